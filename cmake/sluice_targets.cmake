@@ -36,11 +36,11 @@ function(sluice_use_pch target pch)
   add_dependencies(${target} sluice_pch_sums)
 endfunction()
 
-# sluice_library(core_base DEPS … PRIVATE_DEPS …): a static library of all .cpp and .hpp in the current folder; alias sluice::core_base.
+# sluice_library(core_base DEPS … PRIVATE_DEPS …): a static library of all .cpp and .hpp in and below the current folder; alias sluice::core_base.
 function(sluice_library name)
   cmake_parse_arguments(ARG "" "" "DEPS;PRIVATE_DEPS" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
-  file(GLOB headers CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.hpp)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
+  file(GLOB_RECURSE headers CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.hpp)
   set(target sluice_${name})
   if(sources)
     add_library(${target} STATIC ${sources})

@@ -12,7 +12,7 @@
 
 #include "core/base/clock.hpp"
 #include "core/client/client.hpp"
-#include "core/node/partition_host.hpp"
+#include "core/node/partition/partition_host.hpp"
 
 namespace sluice::client {
 

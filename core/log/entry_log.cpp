@@ -6,10 +6,10 @@
 #include <fmt/format.h>
 
 #include "core/base/mutation.hpp"
-#include "core/log/chain.hpp"
 #include "core/log/entry_log_impl.hpp"
-#include "core/log/recovery.hpp"
-#include "core/log/segment_reader.hpp"
+#include "core/log/format/chain.hpp"
+#include "core/log/read/segment_reader.hpp"
+#include "core/log/recovery/recovery.hpp"
 
 namespace sluice::log {
 

@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "core/log/entry_log.hpp"
-#include "core/log/frontier_writer.hpp"
-#include "core/log/persist.hpp"
-#include "core/log/read_ahead.hpp"
-#include "core/log/recovery.hpp"
-#include "core/log/segment_scan.hpp"
+#include "core/log/read/read_ahead.hpp"
+#include "core/log/recovery/recovery.hpp"
+#include "core/log/recovery/segment_scan.hpp"
+#include "core/log/write/frontier_writer.hpp"
+#include "core/log/write/persist.hpp"
 
 namespace sluice::log {
 

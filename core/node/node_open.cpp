@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "core/base/mutation.hpp"
-#include "core/log/recovery.hpp"
+#include "core/log/recovery/recovery.hpp"
 #include "core/node/errc.hpp"
 #include "core/node/node_impl.hpp"
 

@@ -14,7 +14,7 @@
 #include "runtime/config/loader.hpp"
 #include "runtime/config/suggest.hpp"
 #include "runtime/http/errc.hpp"
-#include "runtime/pipeline/supervisor.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/plugin/plugin.hpp"
 
 namespace sluice::app {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/bench/large_log.hpp"
 
-#include "core/log/chain.hpp"
-#include "core/log/checkpoint.hpp"
-#include "core/log/frontier.hpp"
-#include "core/log/index.hpp"
+#include "core/log/format/chain.hpp"
+#include "core/log/format/checkpoint.hpp"
+#include "core/log/format/frontier.hpp"
+#include "core/log/format/index.hpp"
 #include "core/storage/posix_storage.hpp"
 #include "runtime/bench/log_run.hpp"
 

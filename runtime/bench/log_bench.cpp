@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "core/base/random.hpp"
-#include "core/log/segment_page.hpp"
-#include "core/log/unsynced_budget.hpp"
+#include "core/log/format/segment_page.hpp"
+#include "core/log/write/unsynced_budget.hpp"
 #include "runtime/bench/log_floor.hpp"
 #include "runtime/bench/log_run.hpp"
 #include "runtime/bench/warm_memory.hpp"

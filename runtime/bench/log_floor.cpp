@@ -15,7 +15,7 @@
 
 #include "core/base/bytes.hpp"
 #include "core/base/checksum.hpp"
-#include "core/log/read_buffers.hpp"
+#include "core/log/read/read_buffers.hpp"
 
 namespace sluice::bench {
 namespace {

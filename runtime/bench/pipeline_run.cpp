@@ -9,7 +9,7 @@
 
 #include "core/client/client.hpp"
 #include "core/node/node.hpp"
-#include "runtime/pipeline/supervisor.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
 
 namespace sluice::bench {
 namespace {

@@ -12,7 +12,7 @@
 #include "core/client/client.hpp"
 #include "runtime/http/producers.hpp"
 #include "runtime/http/router.hpp"
-#include "runtime/pipeline/supervisor.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
 
 namespace sluice::http {
 

@@ -11,7 +11,7 @@
 #include "runtime/http/api_json.hpp"
 #include "runtime/http/errc.hpp"
 #include "runtime/http/record_json.hpp"
-#include "runtime/pipeline/dead_letter.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
 
 namespace sluice::http {
 

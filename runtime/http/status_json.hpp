@@ -9,7 +9,7 @@
 #include "core/client/client.hpp"
 #include "core/client/topic.hpp"
 #include "runtime/pipeline/status.hpp"
-#include "runtime/pipeline/supervisor.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
 
 namespace boost::json {
 class object;

@@ -3,7 +3,7 @@
 
 #include "core/base/assert.hpp"
 #include "runtime/pipeline/status.hpp"
-#include "runtime/pipeline/supervisor.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
 
 namespace sluice::pipeline {
 

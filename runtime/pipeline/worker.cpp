@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "runtime/pipeline/dead_letter.hpp"
-#include "runtime/pipeline/dead_letter_writer.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 

@@ -6,10 +6,10 @@
 
 #include "core/base/assert.hpp"
 #include "core/base/checksum.hpp"
-#include "core/log/checkpoint.hpp"
-#include "core/log/frontier.hpp"
-#include "core/log/index.hpp"
-#include "core/log/segment_page.hpp"
+#include "core/log/format/checkpoint.hpp"
+#include "core/log/format/frontier.hpp"
+#include "core/log/format/index.hpp"
+#include "core/log/format/segment_page.hpp"
 
 namespace {
 

@@ -5,7 +5,7 @@
 
 #include "core/base/assert.hpp"
 #include "core/base/checksum.hpp"
-#include "core/node/transfer_checkpoint.hpp"
+#include "core/node/replication/transfer_checkpoint.hpp"
 
 using sluice::Bytes;
 using sluice::ByteVector;

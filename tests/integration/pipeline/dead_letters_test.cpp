@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "runtime/pipeline/dead_letter.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "tests/integration/pipeline/pipeline_fixture.hpp"
 
 namespace sluice::pipeline {

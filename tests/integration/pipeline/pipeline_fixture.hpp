@@ -15,7 +15,7 @@
 
 #include "core/client/client.hpp"
 #include "core/node/node.hpp"
-#include "runtime/pipeline/supervisor.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "tests/integration/pipeline/fake_plugin.hpp"
 
 namespace sluice::pipeline {

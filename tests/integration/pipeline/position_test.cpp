@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Sinks with a durable position of their own, held against what was committed.
-#include "runtime/pipeline/dead_letter.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "tests/integration/pipeline/pipeline_fixture.hpp"
 
 namespace sluice::pipeline {

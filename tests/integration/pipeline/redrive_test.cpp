@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/pipeline/dead_letter.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "tests/integration/pipeline/pipeline_fixture.hpp"
 
 namespace sluice::pipeline {

@@ -5,8 +5,8 @@
 #include <cstdio>
 #include <set>
 
-#include "runtime/pipeline/dead_letter.hpp"
-#include "runtime/pipeline/outcome_window.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/pipeline/sink/outcome_window.hpp"
 #include "tests/integration/pipeline/pipeline_fixture.hpp"
 
 namespace sluice::pipeline {

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "core/entry/limits.hpp"
-#include "runtime/pipeline/dead_letter.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "tests/integration/pipeline/pipeline_fixture.hpp"
 
 namespace sluice::pipeline {

@@ -8,9 +8,9 @@
 #include <gtest/gtest.h>
 
 #include "core/base/checksum.hpp"
-#include "core/log/chain.hpp"
-#include "core/log/install.hpp"
-#include "core/log/segment_page.hpp"
+#include "core/log/format/chain.hpp"
+#include "core/log/format/segment_page.hpp"
+#include "core/log/repair/install.hpp"
 #include "tests/simulation/log/log_simulation.hpp"
 
 namespace sluice::sim {

@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "core/log/chain.hpp"
-#include "core/log/read_ahead.hpp"
+#include "core/log/format/chain.hpp"
+#include "core/log/read/read_ahead.hpp"
 
 namespace sluice::sim {
 namespace {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Damage in a sealed segment is overwritten, and a crash meets each step of it.
-#include "core/log/mend.hpp"
+#include "core/log/repair/mend.hpp"
 
 #include <algorithm>
 
 #include <gtest/gtest.h>
 
-#include "core/log/frontier.hpp"
+#include "core/log/format/frontier.hpp"
 #include "tests/simulation/log/log_world.hpp"
 #include "tests/simulation/storage/aftermath.hpp"
 

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "core/base/random.hpp"
-#include "core/log/scrub_record.hpp"
+#include "core/log/format/scrub_record.hpp"
 #include "tests/simulation/log/log_world.hpp"
 
 namespace sluice::sim {

@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "core/log/frontier.hpp"
-#include "core/log/segment_page.hpp"
+#include "core/log/format/frontier.hpp"
+#include "core/log/format/segment_page.hpp"
 #include "tests/simulation/node/group_world.hpp"
 #include "tests/simulation/storage/write_back.hpp"
 

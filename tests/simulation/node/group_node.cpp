@@ -5,9 +5,9 @@
 
 #include <fmt/format.h>
 
-#include "core/log/read_ahead.hpp"
-#include "core/node/open_replica.hpp"
-#include "core/node/scrub_pace.hpp"
+#include "core/log/read/read_ahead.hpp"
+#include "core/node/disk/scrub_pace.hpp"
+#include "core/node/replication/open_replica.hpp"
 #include "core/storage/posix_storage.hpp"
 #include "core/storage/witness_record.hpp"
 #include "tests/simulation/vsr/describe.hpp"

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "core/log/frontier.hpp"
+#include "core/log/format/frontier.hpp"
 #include "tests/simulation/node/group_world.hpp"
 
 namespace sluice::sim {

@@ -14,7 +14,7 @@
 #include "core/base/clock.hpp"
 #include "core/base/random.hpp"
 #include "core/base/u128.hpp"
-#include "core/node/group_peers.hpp"
+#include "core/node/replication/group_peers.hpp"
 #include "core/vsr/ids.hpp"
 #include "tests/simulation/node/group_node.hpp"
 

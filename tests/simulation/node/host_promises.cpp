@@ -6,7 +6,7 @@
 
 #include "core/base/assert.hpp"
 #include "core/node/errc.hpp"
-#include "core/node/group_host.hpp"
+#include "core/node/group/group_host.hpp"
 #include "tests/simulation/node/host_world.hpp"
 
 namespace sluice::sim {

@@ -8,8 +8,8 @@
 
 #include "core/base/assert.hpp"
 #include "core/entry/batch.hpp"
-#include "core/log/read_ahead.hpp"
-#include "core/node/open_group.hpp"
+#include "core/log/read/read_ahead.hpp"
+#include "core/node/group/open_group.hpp"
 
 namespace sluice::sim {
 

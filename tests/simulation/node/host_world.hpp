@@ -12,7 +12,7 @@
 
 #include "core/base/clock.hpp"
 #include "core/log/entry_log.hpp"
-#include "core/node/partition_host.hpp"
+#include "core/node/partition/partition_host.hpp"
 #include "core/node/shard.hpp"
 #include "core/partition/partition_state.hpp"
 #include "tests/simulation/storage/sim_io_queue.hpp"

@@ -15,10 +15,10 @@
 #include <vector>
 
 #include "core/base/clock.hpp"
-#include "core/node/group_host.hpp"
-#include "core/node/open_replica.hpp"
-#include "core/node/state_log.hpp"
-#include "core/node/state_writer.hpp"
+#include "core/node/group/group_host.hpp"
+#include "core/node/replication/open_replica.hpp"
+#include "core/node/replication/state_log.hpp"
+#include "core/node/replication/state_writer.hpp"
 #include "tests/simulation/storage/sim_io_queue.hpp"
 #include "tests/simulation/storage/sim_storage.hpp"
 

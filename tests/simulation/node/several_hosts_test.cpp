@@ -5,9 +5,9 @@
 #include <gmock/gmock.h>
 
 #include "core/entry/batch.hpp"
-#include "core/node/catalog_host.hpp"
-#include "core/node/open_group.hpp"
-#include "core/node/partition_host.hpp"
+#include "core/node/group/catalog_host.hpp"
+#include "core/node/group/open_group.hpp"
+#include "core/node/partition/partition_host.hpp"
 
 namespace sluice::sim {
 namespace {

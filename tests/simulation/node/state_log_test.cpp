@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "core/node/state_log.hpp"
+#include "core/node/replication/state_log.hpp"
 #include "tests/simulation/storage/aftermath.hpp"
 #include "tests/simulation/storage/extent.hpp"
 

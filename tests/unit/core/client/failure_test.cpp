@@ -4,7 +4,7 @@
 #include <fstream>
 #include <future>
 
-#include "core/log/frontier.hpp"
+#include "core/log/format/frontier.hpp"
 #include "core/node/errc.hpp"
 #include "core/storage/errc.hpp"
 #include "tests/unit/core/client/client_fixture.hpp"

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "core/log/frontier_writer.hpp"
-#include "core/log/recovery.hpp"
+#include "core/log/recovery/recovery.hpp"
+#include "core/log/write/frontier_writer.hpp"
 
 #include "tests/unit/core/log/log_fixture.hpp"
 

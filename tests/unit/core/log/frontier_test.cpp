@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "core/base/checksum.hpp"
-#include "core/log/recovery.hpp"
+#include "core/log/recovery/recovery.hpp"
 #include "tests/simulation/storage/sim_io_queue.hpp"
 #include "tests/unit/core/log/log_fixture.hpp"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/log/frontier_writer.hpp"
+#include "core/log/write/frontier_writer.hpp"
 
 #include <limits>
 

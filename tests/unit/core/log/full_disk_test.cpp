@@ -2,7 +2,7 @@
 // A full disk is no fault: what waits is written to the same places once there is room.
 #include <algorithm>
 
-#include "core/log/recovery.hpp"
+#include "core/log/recovery/recovery.hpp"
 #include "tests/unit/core/log/log_fixture.hpp"
 
 namespace sluice::test {

@@ -11,7 +11,7 @@
 #include "core/base/clock.hpp"
 #include "core/entry/batch.hpp"
 #include "core/log/entry_log.hpp"
-#include "core/log/segment_page.hpp"
+#include "core/log/format/segment_page.hpp"
 #include "tests/unit/core/log/memory_storage.hpp"
 
 namespace sluice::test {

@@ -3,7 +3,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "core/log/segment_dump.hpp"
+#include "core/log/read/segment_dump.hpp"
 #include "tests/unit/core/log/log_fixture.hpp"
 
 namespace sluice::test {

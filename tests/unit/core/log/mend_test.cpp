@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/log/mend.hpp"
+#include "core/log/repair/mend.hpp"
 
 #include <gmock/gmock.h>
 
-#include "core/log/frontier.hpp"
+#include "core/log/format/frontier.hpp"
 #include "tests/unit/core/entry/in_place_of.hpp"
 #include "tests/unit/core/log/log_fixture.hpp"
 

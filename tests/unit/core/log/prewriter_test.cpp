@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/log/prewriter.hpp"
+#include "core/log/write/prewriter.hpp"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 // A sequential reader finds the next entries read before he asks for them.
 #include <deque>
 
-#include "core/log/read_ahead.hpp"
+#include "core/log/read/read_ahead.hpp"
 #include "tests/unit/core/log/log_fixture.hpp"
 
 namespace sluice::test {

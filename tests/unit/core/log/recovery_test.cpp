@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/log/recovery.hpp"
+#include "core/log/recovery/recovery.hpp"
 
 #include <algorithm>
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/log/repair.hpp"
+#include "core/log/repair/repair.hpp"
 
 #include <gmock/gmock.h>
 
-#include "core/log/frontier_writer.hpp"
-#include "core/log/recovery.hpp"
+#include "core/log/recovery/recovery.hpp"
+#include "core/log/write/frontier_writer.hpp"
 #include "tests/unit/core/log/log_fixture.hpp"
 
 namespace sluice::test {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/log/scrub_record.hpp"
+#include "core/log/format/scrub_record.hpp"
 
 #include <vector>
 

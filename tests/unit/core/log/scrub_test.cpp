@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/log/scrub.hpp"
+#include "core/log/repair/scrub.hpp"
 
 #include <cerrno>
 
 #include <gmock/gmock.h>
 
-#include "core/log/frontier.hpp"
-#include "core/log/segment_scan.hpp"
+#include "core/log/format/frontier.hpp"
+#include "core/log/recovery/segment_scan.hpp"
 #include "tests/unit/core/log/log_fixture.hpp"
 
 namespace sluice::test {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/log/segment_judge.hpp"
+#include "core/log/recovery/segment_judge.hpp"
 
 #include <functional>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/log/segment_reader.hpp"
+#include "core/log/read/segment_reader.hpp"
 
 #include <string>
 #include <vector>

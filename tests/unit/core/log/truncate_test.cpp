@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "core/log/frontier.hpp"
-#include "core/log/verify.hpp"
+#include "core/log/format/frontier.hpp"
+#include "core/log/recovery/verify.hpp"
 #include "tests/unit/core/log/log_fixture.hpp"
 
 namespace sluice::test {

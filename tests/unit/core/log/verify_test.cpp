@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/log/verify.hpp"
+#include "core/log/recovery/verify.hpp"
 
 #include <gmock/gmock.h>
 
-#include "core/log/recovery.hpp"
+#include "core/log/recovery/recovery.hpp"
 #include "tests/unit/core/log/log_fixture.hpp"
 
 namespace sluice::test {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "core/log/segment_dump.hpp"
-#include "core/log/verify.hpp"
+#include "core/log/read/segment_dump.hpp"
+#include "core/log/recovery/verify.hpp"
 #include "tests/unit/core/log/log_fixture.hpp"
 
 namespace sluice::test {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/node/catalog_host.hpp"
+#include "core/node/group/catalog_host.hpp"
 
 #include <fmt/format.h>
 
-#include "core/node/open_group.hpp"
+#include "core/node/group/open_group.hpp"
 #include "tests/unit/core/node/host_fixture.hpp"
 
 namespace sluice::node {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/node/data_directory.hpp"
+#include "core/node/disk/data_directory.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/node/disk_room.hpp"
+#include "core/node/disk/disk_room.hpp"
 
 #include <gtest/gtest.h>
 

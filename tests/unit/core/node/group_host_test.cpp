@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/node/group_host.hpp"
+#include "core/node/group/group_host.hpp"
 
 #include "core/node/errc.hpp"
 #include "core/storage/posix_storage.hpp"

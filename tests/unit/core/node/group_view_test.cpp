@@ -6,7 +6,7 @@
 
 #include "core/log/errc.hpp"
 #include "core/node/errc.hpp"
-#include "core/node/group_host.hpp"
+#include "core/node/group/group_host.hpp"
 #include "tests/unit/core/node/host_fixture.hpp"
 
 namespace sluice::node {

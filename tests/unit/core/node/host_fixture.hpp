@@ -15,8 +15,8 @@
 #include "core/base/clock.hpp"
 #include "core/entry/batch.hpp"
 #include "core/log/entry_log.hpp"
-#include "core/log/segment_page.hpp"
-#include "core/node/group_host.hpp"
+#include "core/log/format/segment_page.hpp"
+#include "core/node/group/group_host.hpp"
 #include "tests/unit/core/log/memory_storage.hpp"
 
 namespace sluice::node {

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "core/node/open_group.hpp"
-#include "core/node/partition_host.hpp"
+#include "core/node/group/open_group.hpp"
+#include "core/node/partition/partition_host.hpp"
 #include "tests/unit/core/node/host_fixture.hpp"
 
 namespace sluice::node {

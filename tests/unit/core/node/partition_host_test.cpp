@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A partition that is taken away while calls of it are on the disk. Each test would touch freed memory if it went before they ended.
-#include "core/node/partition_host.hpp"
+#include "core/node/partition/partition_host.hpp"
 
 #include "core/node/errc.hpp"
 #include "core/partition/errc.hpp"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/log/errc.hpp"
-#include "core/node/scrub_pace.hpp"
+#include "core/node/disk/scrub_pace.hpp"
 #include "tests/unit/core/node/partition_fixture.hpp"
 
 namespace sluice::node {

@@ -12,7 +12,7 @@
 
 #include <gmock/gmock.h>
 
-#include "core/node/open_replica.hpp"
+#include "core/node/replication/open_replica.hpp"
 #include "tests/unit/core/node/host_fixture.hpp"
 
 namespace sluice::node {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/node/reconciler.hpp"
+#include "core/node/partition/reconciler.hpp"
 
 #include <gmock/gmock.h>
 

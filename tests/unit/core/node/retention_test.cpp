@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/node/retention.hpp"
+#include "core/node/partition/retention.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/node/scrub_pace.hpp"
+#include "core/node/disk/scrub_pace.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/node/state_log.hpp"
+#include "core/node/replication/state_log.hpp"
 
 #include <algorithm>
 #include <fstream>
@@ -13,7 +13,7 @@
 #include "core/base/checksum.hpp"
 #include "core/log/errc.hpp"
 #include "core/node/errc.hpp"
-#include "core/node/state_writer.hpp"
+#include "core/node/replication/state_writer.hpp"
 #include "tests/unit/core/hex_dump.hpp"
 #include "tests/unit/core/node/host_fixture.hpp"
 

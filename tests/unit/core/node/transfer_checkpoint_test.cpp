@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "core/node/transfer_checkpoint.hpp"
+#include "core/node/replication/transfer_checkpoint.hpp"
 
 #include <gtest/gtest.h>
 

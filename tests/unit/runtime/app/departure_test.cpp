@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/app/departure.hpp"
+#include "runtime/app/daemon/departure.hpp"
 
 #include <unistd.h>
 

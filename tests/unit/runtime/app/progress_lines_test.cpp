@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/app/progress_lines.hpp"
+#include "runtime/app/daemon/progress_lines.hpp"
 
 #include <gtest/gtest.h>
 

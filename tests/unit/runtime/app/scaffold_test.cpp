@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/app/scaffold.hpp"
+#include "runtime/app/commands/offline/scaffold.hpp"
 
 #include <gtest/gtest.h>
 

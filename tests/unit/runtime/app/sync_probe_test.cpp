@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/app/sync_probe.hpp"
+#include "runtime/app/commands/offline/sync_probe.hpp"
 
 #include <filesystem>
 #include <string>

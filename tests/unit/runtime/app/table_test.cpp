@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/app/table.hpp"
+#include "runtime/app/commands/table.hpp"
 
 #include <gtest/gtest.h>
 

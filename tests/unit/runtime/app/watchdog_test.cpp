@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/app/watchdog.hpp"
+#include "runtime/app/daemon/watchdog.hpp"
 
 #include <future>
 #include <vector>

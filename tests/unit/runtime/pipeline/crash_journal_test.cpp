@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/pipeline/crash_journal.hpp"
+#include "runtime/pipeline/supervisor/crash_journal.hpp"
 
 #include <gtest/gtest.h>
 

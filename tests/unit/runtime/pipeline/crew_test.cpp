@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/pipeline/crew.hpp"
+#include "runtime/pipeline/supervisor/crew.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/pipeline/lane.hpp"
+#include "runtime/pipeline/sink/lane.hpp"
 
 #include <iostream>
 

@@ -2,7 +2,7 @@
 // A lane with the rest of the worker around it, reduced to what a test wants to see.
 #pragma once
 
-#include "runtime/pipeline/lane.hpp"
+#include "runtime/pipeline/sink/lane.hpp"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/pipeline/outcome_window.hpp"
+#include "runtime/pipeline/sink/outcome_window.hpp"
 
 #include <gtest/gtest.h>
 

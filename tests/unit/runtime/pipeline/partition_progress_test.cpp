@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/pipeline/partition_progress.hpp"
+#include "runtime/pipeline/sink/partition_progress.hpp"
 
 #include <iostream>
 #include <random>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/pipeline/split_roster.hpp"
+#include "runtime/pipeline/source/split_roster.hpp"
 
 #include <gtest/gtest.h>
 

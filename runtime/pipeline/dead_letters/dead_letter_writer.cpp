@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
+
+#include <utility>
+
+namespace sluice::pipeline {
+namespace {
+
+// Nobody can write there now. That is said of each letter, and stops nothing else.
+bool is_out_of_use(const Error& error) {
+  return error.is(client::Errc::kPartitionRefused) || error.is(client::Errc::kPartitionUnavailable) || error.is(client::Errc::kStandsStill);
+}
+
+}  // namespace
+
+Result<void> DeadLetterWriter::begin(client::PartitionRef partition) {
+  const std::lock_guard beginning(begin_mutex_);
+  {
+    const std::lock_guard lock(mutex_);
+    if (partition_ == partition) return {};
+  }
+  const auto begun = client_->begin_source(partition, connector_);
+  if (!begun && !is_out_of_use(begun.error())) return fail(begun.error());
+  const std::lock_guard lock(mutex_);
+  partition_ = partition;
+  hold(begun ? *begun : client::BegunSource{});
+  return {};
+}
+
+void DeadLetterWriter::hold(const client::BegunSource& begun) {
+  epoch_ = begun.epoch;
+  sequence_ = begun.state ? begun.state->sequence : 0;
+}
+
+void DeadLetterWriter::append(client::AppendBatch letters, client::Completion<client::AppendResult> done) {
+  // Held for the call too: batches reach the partition in the order of their sequence.
+  std::unique_lock lock(mutex_);
+  if (epoch_ == Epoch{}) {
+    waiting_.push_back({std::move(letters), std::move(done)});
+    if (waiting_.size() > 1) return;
+    const client::PartitionRef partition = partition_;
+    lock.unlock();
+    return client_->begin_source(partition, connector_, [self = shared_from_this(), partition](const Result<client::BegunSource>& begun) {
+      self->on_begun(partition, begun);
+    });
+  }
+  if (auto set = letters.set_state({.connector = connector_, .sequence = ++sequence_}, epoch_); !set)
+    return done(fail(std::move(set).error()));
+  client_->append(partition_, std::move(letters), std::move(done));
+}
+
+void DeadLetterWriter::on_begun(client::PartitionRef partition, const Result<client::BegunSource>& begun) {
+  std::unique_lock lock(mutex_);
+  if (begun && partition == partition_) hold(*begun);
+  std::vector<Letters> waiting = std::exchange(waiting_, {});
+  lock.unlock();
+  for (Letters& letters : waiting) {
+    if (begun) {
+      append(std::move(letters.batch), std::move(letters.done));
+    } else {
+      letters.done(fail(begun.error()));
+    }
+  }
+}
+
+}  // namespace sluice::pipeline

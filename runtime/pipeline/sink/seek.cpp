@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/sink/seek.hpp"
+
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "core/base/overload.hpp"
+
+namespace sluice::pipeline {
+namespace {
+
+Result<Offset> offset_of(client::Client& client, const client::TopicName& topic, const client::PartitionInfo& partition,
+                         const SeekTarget& target) {
+  return std::visit(Overload{[&](const config::StartEarliest&) -> Result<Offset> { return partition.first_offset; },
+                             [&](const config::StartLatest&) -> Result<Offset> { return partition.next_offset; },
+                             [&](const TimestampUs& at) { return client.offset_for_time(partition.ref, at); },
+                             [&](const Offset& offset) -> Result<Offset> {
+                               if (offset >= partition.first_offset && offset <= partition.next_offset) return offset;
+                               return fail(sluice::Errc::kInvalidArgument,
+                                           fmt::format("partition {} of {} has offsets {} to {}, not {}", partition.index,
+                                                       client::to_string(topic), partition.first_offset, partition.next_offset, offset));
+                             }},
+                    target.to);
+}
+
+}  // namespace
+
+Result<void> seek(client::Client& client, const config::ConnectorConfig& config, const SeekTarget& target, bool& begun) {
+  if (config.type != config::ConnectorType::kSink) {
+    return fail(sluice::Errc::kInvalidArgument,
+                fmt::format("{} is a source: where it goes on is in its own state, not in an offset", config.key));
+  }
+  std::vector<std::pair<client::PartitionRef, Offset>> places;
+  for (const config::StreamConfig& stream : config.streams) {
+    if (target.topic && *target.topic != stream.name) continue;
+    SLUICE_TRY(const client::TopicInfo topic, client.describe_topic(stream.name));
+    for (const client::PartitionInfo& partition : topic.partitions) {
+      if (target.partition && *target.partition != partition.index) continue;
+      if (partition.refused) return fail(*partition.refused);
+      SLUICE_TRY(const Offset offset, offset_of(client, topic.name, partition, target));
+      places.emplace_back(partition.ref, offset);
+    }
+  }
+  if (places.empty()) return fail(sluice::Errc::kNotFound, fmt::format("{} reads no such partition", config.key));
+  begun = true;
+  for (const auto& [partition, offset] : places) SLUICE_CHECK(client.seek(partition, config.key, offset));
+  return {};
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/sink/sink_lag.hpp"
+
+#include <algorithm>
+
+namespace sluice::pipeline {
+namespace {
+
+// When the log took the first record from there on.
+std::optional<TimestampUs> taken_at(client::Client& client, const client::PartitionInfo& partition, Offset from) {
+  const auto found =
+      client.read(partition.ref, client::ReadRequest{.from = std::max(from, partition.first_offset), .records_max = 1, .bytes_max = 1});
+  if (!found || found->records.empty()) return std::nullopt;
+  return found->records.front().timestamp;
+}
+
+// Of that partition; null if the sink never had it. A worker that has not begun since somebody moved the sink shows where it was before.
+PartitionStatus* find_or_add(client::Client& client, const std::string& key, const client::TopicName& topic,
+                             const client::PartitionInfo& partition, ConnectorStatus& status) {
+  const auto is_that = [&](const PartitionStatus& shown) { return shown.topic == topic && shown.partition == partition.index; };
+  const auto known = std::ranges::find_if(status.partitions, is_that);
+  const auto position = client.position(partition.ref, key);
+  const bool is_here = known != status.partitions.end();
+  if (!position || !*position || (is_here && known->epoch >= (*position)->epoch)) return is_here ? &*known : nullptr;
+  PartitionStatus& shown = is_here ? *known : status.partitions.emplace_back();
+  shown = {};
+  shown.topic = topic;
+  shown.partition = partition.index;
+  shown.epoch = (*position)->epoch;
+  shown.start_offset = (*position)->start_offset;
+  shown.committed_next = (*position)->committed_next;
+  shown.accounting = (*position)->accounting;
+  return &shown;
+}
+
+}  // namespace
+
+void show_lag(client::Client& client, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status) {
+  for (const config::StreamConfig& stream : config.streams) {
+    const auto topic = client.describe_topic(stream.name);
+    if (!topic) continue;
+    for (const client::PartitionInfo& partition : topic->partitions) {
+      if (partition.refused) continue;
+      PartitionStatus* const shown = find_or_add(client, config.key, topic->name, partition, status);
+      if (shown == nullptr) continue;
+      shown->high_watermark = std::max({shown->high_watermark, partition.next_offset, shown->committed_next});
+      shown->lag_records = shown->high_watermark - shown->committed_next;
+      if (shown->lag_records == 0) shown->oldest_at.reset();
+      if (shown->lag_records != 0 && !shown->oldest_at) shown->oldest_at = taken_at(client, partition, shown->committed_next);
+      shown->lag_seconds = shown->oldest_at ? std::max(0.0, static_cast<double>(now - *shown->oldest_at) / 1e6) : 0.0;
+    }
+  }
+  std::ranges::sort(status.partitions, {}, place_of);
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+// How the records of a poll get into the log, and the source's state with them.
+#include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
+#include "runtime/pipeline/source/source_worker.hpp"
+
+namespace sluice::pipeline {
+
+client::SourceState SourceWorker::next_state(Polled& polled, const SourceSplit& split) const {
+  const PolledRecords& records = polled.records;
+  client::SourceState next = split.state;
+  next.sequence = split.sequence_tried + 1;
+  next.writer_version = descriptor_.version.substr(0, partition::kWriterVersionMax);
+  if (polled.report.state) {
+    next.bytes = *std::move(polled.report.state);
+    next.state_version = descriptor_.state_version;
+  }
+  next.accounting.delivered += records.records;
+  next.accounting.skipped += records.skipped;
+  next.accounting.dead_lettered += records.dead_letters.size();
+  next.in += records.records + records.skipped + records.dead_letters.size();
+  return next;
+}
+
+bool SourceWorker::has_room(const Polled& polled) const {
+  const client::PartitionRef partition = polled.records.parts.back().to;
+  const client::SourceState& state = splits_.at(*polled.report.split).state;
+  const auto load = context_.client->source_load(partition);
+  const auto stored = context_.client->source_state(partition, state.connector);
+  if (!load || !stored) return true;  // the append says why
+  const ByteVector& bytes = polled.report.state ? *polled.report.state : state.bytes;
+  return load->state_bytes + bytes.size() <= partition::kSourceStatesBytesMax + (*stored ? (*stored)->bytes.size() : 0);
+}
+
+Result<void> SourceWorker::append_all(Polled& polled) {
+  SourceSplit& split = splits_.at(*polled.report.split);
+  // What goes before the state would go into the log again with every attempt.
+  if (split.refused && !has_room(polled)) return fail(*split.refused);
+
+  // First what does not carry the state, all at once. Only when the log has it may the state say so.
+  SLUICE_CHECK(append_dead_letters(polled.records.dead_letters));
+  std::vector<PolledRecords::Part>& parts = polled.records.parts;
+  for (std::size_t i = 0; i + 1 < parts.size(); ++i) start_append(parts[i].to, std::move(parts[i].batch));
+  SLUICE_CHECK(await_appends());
+
+  client::SourceState next = next_state(polled, split);
+  PolledRecords::Part& last = parts.back();
+  SLUICE_CHECK(last.batch.set_state(next, split.epochs[last.place]));
+  split.sequence_tried = next.sequence;
+  start_append(last.to, std::move(last.batch));
+  if (polled.report.records > 0) poll_ahead();  // an origin that has nothing is asked at its own pace
+  const auto appended = await_appends();
+  if (!appended && appended.error().is(client::Errc::kPartitionLimit)) split.refused = appended.error();
+  SLUICE_CHECK(appended);
+  split.state = std::move(next);
+  return {};
+}
+
+Result<void> SourceWorker::append_dead_letters(const std::vector<Record>& letters) {
+  if (letters.empty()) return {};
+  client::AppendBatch batch;
+  for (const Record& letter : letters) SLUICE_CHECK(batch.add(letter.view()));
+  context_.dead_letters->append(std::move(batch), counted());
+  SLUICE_CHECK(await_appends());
+  log_.warn("{} records could not be stored and became dead letters", letters.size());
+  return {};
+}
+
+void SourceWorker::start_append(client::PartitionRef to, client::AppendBatch batch) {
+  context_.client->append(to, std::move(batch), counted());
+}
+
+client::Completion<client::AppendResult> SourceWorker::counted() {
+  ++under_way_;
+  return [this, inbox = inbox_](Result<client::AppendResult> result) mutable {
+    inbox->post([this, result = std::move(result)] {
+      --under_way_;
+      if (!result && !append_error_) append_error_ = result.error();
+    });
+  };
+}
+
+Result<void> SourceWorker::await_appends() {
+  while (under_way_ > 0) {
+    if (stopping() && now() >= end_by()) {
+      uncertain_ = true;
+      return fail(sluice::Errc::kTimeout, "the log did not answer before the end");
+    }
+    wait(stopping() ? end_by() : now() + kPollWaitMax);
+  }
+  if (!append_error_) return {};
+  Error error = *std::move(append_error_);
+  append_error_.reset();
+  return fail(std::move(error));
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "core/base/random.hpp"
+#include "core/client/client.hpp"
+#include "runtime/config/connector_config.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/plugin/source_instance.hpp"
+
+namespace sluice::pipeline {
+
+// What one poll of a source handed out, on its way into the log.
+struct PolledRecords {
+  struct Part {
+    client::PartitionRef to;
+    std::size_t place;  // of the partition among those of all outputs, in the order in which they were added
+    client::AppendBatch batch;
+  };
+  std::vector<Part> parts;  // in order of their first record, never none: without records, the one where a state goes
+  std::vector<Record> dead_letters;
+  std::uint64_t records = 0;  // in `parts`
+  std::uint64_t skipped = 0;
+  std::optional<plugin::Outcome> stop;  // a record that may not be passed over: the poll is not acknowledged, and the connector stops
+};
+
+// Encodes what a source hands out into one append per partition as it comes. Partition: explicit, else hash(key), else one partition for
+// the whole poll, in turn. Worker thread.
+class SourceBatch final : public plugin::RecordSink {
+ public:
+  struct Options {
+    std::string connector;
+    std::string plugin_version;
+    U128 cluster_id;
+    config::Disposition refused = config::Disposition::kDeadLetter;  // what becomes of records that cannot be stored
+    std::uint64_t seed = 0;                                          // of record ids
+  };
+
+  explicit SourceBatch(Options options) : options_(std::move(options)), ids_(options_.seed) {}
+
+  // Outputs in the order of the configuration, each with at least one partition.
+  void add_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions);
+
+  // Everything since the last call. Keyless records go to the next partition from now on.
+  [[nodiscard]] PolledRecords take();
+
+  [[nodiscard]] plugin::AppendAnswer append(const RecordView& record, std::uint32_t output,
+                                            std::optional<PartitionIndex> partition) override;
+  [[nodiscard]] plugin::AppendAnswer refuse(const RecordView& record, std::uint32_t output, const plugin::Outcome& why) override;
+
+ private:
+  struct Partition {
+    client::PartitionRef ref;
+    std::size_t place = 0;
+    client::AppendBatch batch;
+    std::size_t size_bytes = 0;  // of the batch, or of the one before: the next is likely to be as large
+  };
+  struct Output {
+    client::TopicName topic;
+    std::vector<Partition> partitions;
+    std::size_t sticky = 0;  // of keyless records
+  };
+
+  Options options_;
+  SeededRandom ids_;
+  std::vector<Output> outputs_;
+  std::size_t partitions_ = 0;    // of all outputs
+  std::vector<Partition*> used_;  // that have records, in order of their first one
+  PolledRecords polled_;          // its parts are made by take()
+  std::uint64_t dead_letter_bytes_ = 0;
+};
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+// From a loaded plugin to a source that is open where it left off.
+#include <algorithm>
+#include <span>
+
+#include <fmt/format.h>
+
+#include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/source/source_worker.hpp"
+#include "runtime/plugin/loaded_plugin.hpp"
+
+namespace sluice::pipeline {
+
+SourceWorker::SourceWorker(WorkerContext context) : Worker(std::move(context)), rate_(rate_of(context_), now()) {}
+SourceWorker::~SourceWorker() = default;
+
+Ending SourceWorker::work(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
+  auto ending = [&]() -> std::optional<Ending> {
+    const auto index = plugin->find(/*is_sink=*/false, config().connector);
+    if (!index) return failed(index.error());
+    descriptor_ = plugin->description().connectors[*index];
+    context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) { status.plugin_version = descriptor_.version; });
+    if (auto stopped = prepare_outputs()) return stopped;
+    if (auto stopped = create_instance(plugin)) return stopped;
+    return restore_and_open();
+  }();
+  if (!ending) ending = serve();
+  if (instance_) wind_down();
+  return *std::move(ending);
+}
+
+std::optional<Ending> SourceWorker::prepare_outputs() {
+  return persist([&](std::uint32_t) -> std::optional<plugin::Outcome> {
+    if (config().failure.record == config::Disposition::kDeadLetter) {
+      if (const auto dead_letters = prepare_dead_letters(); !dead_letters) return to_outcome(dead_letters.error());
+    }
+    return begin_outputs();
+  });
+}
+
+std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
+  batch_ = std::make_unique<SourceBatch>(SourceBatch::Options{.connector = config().key,
+                                                              .plugin_version = descriptor_.version,
+                                                              .cluster_id = context_.cluster_id,
+                                                              .refused = config().failure.record,
+                                                              .seed = system_random().next()});
+  partitions_.clear();
+  for (const config::StreamConfig& stream : config().streams) {
+    const auto topic = ensure_topic(stream.name, stream.topic);
+    if (!topic) return to_outcome(topic.error());
+    const std::size_t first = partitions_.size();
+    for (const client::PartitionInfo& partition : topic->partitions) {
+      // A source cannot leave a partition out: keys belong to it, and its newest state may be there.
+      if (partition.refused) return to_outcome(*partition.refused);
+      partitions_.push_back(partition.ref);
+    }
+    batch_->add_output(topic->name, std::span(partitions_).subspan(first));
+  }
+  // Also if the source has splits: the connector's own state is from before it had them.
+  const std::string whole(plugin::kWholeOrigin);
+  auto begun = std::move(begin_splits({&whole, 1}).front());
+  if (!begun) return std::move(begun).error();
+  splits_.insert_or_assign(whole, *std::move(begun));
+  return std::nullopt;
+}
+
+std::optional<Ending> SourceWorker::create_instance(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
+  auto created = plugin::SourceInstance::create(plugin, descriptor_.id, instance_options());
+  if (!created) return failed(std::move(created).error());
+  instance_ = *std::move(created);
+  watch(instance_);
+  if (auto too_many = check_workers()) return failed(*std::move(too_many));
+  return std::nullopt;
+}
+
+std::optional<Ending> SourceWorker::restore_and_open() {
+  auto ended = persist([&](std::uint32_t attempt) -> std::optional<plugin::Outcome> {
+    SourceSplit& whole = splits_.at(std::string(plugin::kWholeOrigin));
+    if (auto failure = restore(whole)) return failure;
+    const auto opened = call([&] { return instance_->open(config().plugin_config_json, whole.saved(), call_options(attempt)); });
+    return opened ? std::nullopt : std::optional(opened.error());
+  });
+  if (ended) return ended;
+  return persist([&](std::uint32_t) { return update_splits(); });
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/source/source_worker.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "runtime/pipeline/failure.hpp"
+
+namespace sluice::pipeline {
+
+Ending SourceWorker::serve() {
+  context_.board->enter(StateTracker::Phase::kRunning);
+  log_.info("running");
+  show_retry();
+  while (!stopping() && !ending_) {
+    // What was handed out already gets its answer first: somebody may wait for it.
+    if (paused() && !ahead_ && !pause()) continue;
+    inbox_->run(Instant{0});
+    if (retry_.waiting(now())) {
+      wait(retry_.due_at());
+      continue;
+    }
+    if (!ahead_) look_for_splits();
+    if (splits_.empty() || ending_) {
+      show_retry();
+      if (!ending_) wait(std::min(next_list_, now() + kPollWaitMax));
+      continue;
+    }
+    std::optional<Polled> polled = ahead_ ? std::exchange(ahead_, std::nullopt) : poll(now() + kPollWaitMax);
+    if (polled) {
+      take(*std::move(polled));
+    } else {
+      wait(rate_.next_at());
+    }
+    if (!uncertain_) show_retry();
+  }
+  if (ahead_ && !uncertain_) give_back(*ahead_);
+  return ending_.value_or(Ending{});
+}
+
+std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
+  const std::uint64_t allowed = rate_.available(now());
+  if (allowed == 0) return std::nullopt;
+
+  woken_->store(false, std::memory_order_release);
+  plugin::PollRequest request;
+  request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(allowed, config().batching.records_max));
+  request.bytes_max = std::min(config().batching.bytes_max, kPollBytesMax);
+  request.wait_until = wait_until;
+  request.batch_id = ++batch_id_;
+  // A poll that waits for input is no stall; one that waits longer than it may, is.
+  context_.board->update([&](ConnectorStatus&, StateTracker& tracker, Instant) { tracker.call_begins(request.wait_until); });
+  auto report = gate_.pass([&] { return instance_->poll(request, *batch_, call_options(retry_.attempts() + 1)); });
+  context_.board->update([](ConnectorStatus&, StateTracker& tracker, Instant) { tracker.call_ends(); });
+  PolledRecords records = batch_->take();
+  if (!records.stop && !report.failure) rate_.take(report.records);
+  return Polled{request.batch_id, request.wait_until, std::move(report), std::move(records)};
+}
+
+void SourceWorker::poll_ahead() {
+  if (descriptor_.batches_in_flight_max < 2 || stopping() || paused() || ending_ || splits_are_due()) return;
+  // Without waiting: the answer for the batch before it must not wait for input.
+  ahead_ = poll(now());
+  const bool empty = ahead_ && ahead_->report.records == 0 && !ahead_->report.state && !ahead_->report.failure && !ahead_->records.stop;
+  if (empty) ahead_.reset();
+}
+
+void SourceWorker::take(Polled polled) {
+  plugin::PollReport& report = polled.report;
+  if (polled.records.stop) {
+    give_back(polled);
+    return fail_session(*std::move(polled.records.stop), /*restartable=*/false);
+  }
+  if (report.failure) return poll_failed(*report.failure);
+  // A source that says the same at every idle poll must not fill the log with it.
+  const client::SourceState* const known = report.split ? &splits_.at(*report.split).state : nullptr;
+  const bool same_state = report.state && known->state_version == descriptor_.state_version && *report.state == known->bytes;
+  if (report.records == 0 && same_state) report.state.reset();
+  if (report.records == 0 && !report.state) {
+    retry_.succeeded();
+    if (!report.full) idle(polled.wait_until);
+    return;
+  }
+  deliver(polled);
+  if (report.records == 0 && retry_.attempts() == 0) idle(polled.wait_until);
+}
+
+void SourceWorker::give_back(const Polled& polled) {
+  if (polled.report.failure || polled.report.records == 0) return;
+  std::ignore = gate_.pass([&] { return instance_->on_result(polled.batch_id, /*acknowledged=*/false, call_options()); });
+}
+
+void SourceWorker::idle(Instant until) {
+  while (!stopping() && !woken() && !paused() && now() < until) wait(until);
+}
+
+void SourceWorker::poll_failed(const plugin::Outcome& outcome) {
+  if (stopping()) return;
+  if (stops_connector(outcome)) return fail_session(outcome, /*restartable=*/false);
+  if (ends_session(outcome)) return fail_session(outcome, /*restartable=*/true);
+  retry_.failed(now(), random_.next(), outcome.retry_after);
+  log_.warn("attempt {} failed: {}", retry_.attempts(), outcome.text);
+  context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {
+    ++status.retries;
+    status.last_error = to_problem(outcome, context_.clock->wall());
+  });
+}
+
+void SourceWorker::deliver(Polled& polled) {
+  const plugin::PollReport& report = polled.report;
+  context_.board->update([](ConnectorStatus&, StateTracker& tracker, Instant now) { tracker.set_lagging(true, now); });
+  const auto appended = append_all(polled);
+  if (uncertain_) return;  // the log knows; on_result would be a guess
+  if (report.records > 0) {
+    const auto told = call([&] { return instance_->on_result(polled.batch_id, appended.has_value(), call_options()); });
+    if (!told) {
+      log_.warn("on_result failed, {}: {}", appended ? "the records are in the log" : "the records are not in the log", told.error().text);
+      context_.board->report(told.error());
+      if (stops_connector(told.error()) || ends_session(told.error())) fail_session(told.error(), ends_session(told.error()));
+    }
+  }
+  context_.board->update([&](ConnectorStatus& status, StateTracker& tracker, Instant now) {
+    tracker.set_lagging(false, now);
+    status.bytes_in += report.bytes;
+    if (appended) status.bytes_out += report.bytes;
+    if (!appended && report.records > 0) ++status.nacks;
+  });
+  if (appended) {
+    context_.roster->show(*report.split, splits_.at(*report.split).state);
+    retry_.succeeded();
+    context_.board->succeeded();
+    return;
+  }
+  // What came after it can only follow it.
+  if (ahead_) give_back(*std::exchange(ahead_, std::nullopt));
+  plugin::Outcome outcome = to_outcome(appended.error());
+  if (appended.error().is(client::Errc::kPartitionLimit)) {
+    // Splits that have ended make room for its state.
+    outcome.outcome_class = plugin::OutcomeClass::kTransient;
+    context_.roster->report_no_room();
+  }
+  if (stops_connector(outcome)) return fail_session(outcome, /*restartable=*/false);
+  if (partition_is_gone(appended.error())) return fail_session(outcome, /*restartable=*/true);
+  poll_failed(outcome);
+}
+
+bool SourceWorker::pause() {
+  log_.info("pausing");
+  const auto paused_now = call([&] { return instance_->pause(call_options()); });
+  if (!paused_now) poll_failed(paused_now.error());
+  wait_while_paused();
+  if (stopping() || ending_) return false;
+  const auto resumed = call([&] { return instance_->resume(call_options()); });
+  context_.board->enter(StateTracker::Phase::kRunning);
+  if (!resumed) poll_failed(resumed.error());
+  return !ending_;
+}
+
+void SourceWorker::show_retry() {
+  context_.board->update([&](ConnectorStatus&, StateTracker& tracker, Instant) {
+    if (retry_.attempts() > 0) {
+      tracker.set_retry(retry_.due_at());
+    } else if (!unread_.empty()) {
+      tracker.set_retry(next_list_);
+    } else {
+      tracker.clear_retry();
+    }
+  });
+}
+
+void SourceWorker::wind_down() {
+  (void)end_by();
+  context_.board->enter(StateTracker::Phase::kStopping);
+  const auto closed = call([&] { return instance_->close(call_options()); });
+  if (!closed && !ends_session(closed.error())) log_.warn("close failed: {}", closed.error().text);
+  destroy(std::move(instance_));
+}
+
+void SourceWorker::fail_session(plugin::Outcome outcome, bool restartable) {
+  if (!ending_) ending_ = failed(std::move(outcome), restartable);
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "runtime/pipeline/rate_limit.hpp"
+#include "runtime/pipeline/source/source_batch.hpp"
+#include "runtime/pipeline/source/split_roster.hpp"
+#include "runtime/pipeline/worker.hpp"
+
+namespace sluice::pipeline {
+
+inline constexpr std::chrono::milliseconds kPollWaitMax{500};  // of one poll: how long a stop or pause may have to wait for it
+inline constexpr std::uint64_t kPollBytesMax = 32ULL << 20;    // so that a poll into one partition fits into one entry with its state
+
+// One split as its instance reads it.
+struct SourceSplit {
+  client::SourceState state;         // as acknowledged
+  std::uint64_t sequence_tried = 0;  // of the newest append with state, acknowledged or not
+  std::vector<Epoch> epochs;         // by place of the partition, see SourceBatch
+  std::optional<Error> refused;      // why a state of it had no room: from then on, room is looked for first
+
+  [[nodiscard]] std::optional<plugin::SavedState> saved() const {
+    if (state.state_version == 0) return std::nullopt;  // the source has never set one, only the counts are there
+    return plugin::SavedState{state.state_version, state.bytes};
+  }
+};
+
+// Runs one source: poll → append → acknowledgement → on_result, one batch after the other. The state rides in the entry of the batch's last
+// append, and that append is made only when all others of the batch are acknowledged, so the state never runs ahead of the records. While
+// the log takes a batch, a source that may have several in flight already hands out the next one, which waits here for its turn. Each batch
+// is of one split, with a state and a tenure of its own. Thread: as Worker.
+class SourceWorker final : public Worker {
+ public:
+  explicit SourceWorker(WorkerContext context);
+  ~SourceWorker() override;
+
+ private:
+  Ending work(const std::shared_ptr<plugin::LoadedPlugin>& plugin) override;
+
+  // source_start.cpp
+  [[nodiscard]] std::optional<Ending> prepare_outputs();
+  [[nodiscard]] std::optional<plugin::Outcome> begin_outputs();
+  [[nodiscard]] std::optional<Ending> create_instance(const std::shared_ptr<plugin::LoadedPlugin>& plugin);
+  [[nodiscard]] std::optional<Ending> restore_and_open();
+
+  // source_splits.cpp
+  // From now on nobody else appends for them. What the log holds of each, in their order; nothing counts if stopping() meanwhile.
+  [[nodiscard]] std::vector<plugin::CallResult<SourceSplit>> begin_splits(std::span<const std::string> names);
+  // Brings its state into the plugin's version.
+  [[nodiscard]] std::optional<plugin::Outcome> restore(SourceSplit& split);
+  // If it succeeds, the split is in splits_.
+  [[nodiscard]] std::optional<plugin::Outcome> assign_split(const std::string& name, SourceSplit split);
+  // Begins and assigns them. Those for which that fails are in unread_; returned is what concerns the whole instance.
+  [[nodiscard]] std::optional<plugin::Outcome> read_splits(std::span<const std::string> names);
+  // Asks which splits there are, and reads this instance's share of them.
+  [[nodiscard]] std::optional<plugin::Outcome> update_splits();
+  [[nodiscard]] std::optional<plugin::Outcome> read_whole();
+  [[nodiscard]] std::optional<plugin::Outcome> check_workers() const;
+  [[nodiscard]] bool splits_are_due();
+  // update_splits() if it is due; no batch is in flight.
+  void look_for_splits();
+  void show_splits() const;
+  // The name under which the log keeps it.
+  [[nodiscard]] std::string source_name(const std::string& split) const;
+
+  // ended_splits.cpp
+  // Makes the log forget some splits that have ended, if it is short of room for others.
+  void make_room();
+  // How many of them it has forgotten.
+  [[nodiscard]] std::size_t forget(std::span<const KnownSplit> splits);
+
+  // Asks the core `count` things at once, `ask(i, done)`, and waits for the answers. Nothing: there was none, or stopping() came first.
+  template <typename T, typename Ask>
+  std::vector<std::optional<Result<T>>> ask_all(std::size_t count, Ask&& ask) {
+    // Shared with the answers: they may come when nobody waits for them any more.
+    struct Asked {
+      std::vector<std::optional<Result<T>>> answers;
+      std::size_t missing;
+    };
+    const auto asked = std::make_shared<Asked>(std::vector<std::optional<Result<T>>>(count), count);
+    for (std::size_t i = 0; i < count; ++i) {
+      ask(i, client::Completion<T>([asked, i, inbox = inbox_](Result<T> answer) {
+            inbox->post([asked, i, answer = std::move(answer)]() mutable {
+              if (asked->answers.empty()) return;
+              asked->answers[i] = std::move(answer);
+              --asked->missing;
+            });
+          }));
+    }
+    const Instant deadline = now() + client::kOperationDeadline;
+    while (asked->missing > 0 && !stopping() && now() < deadline) wait(deadline);
+    return std::exchange(asked->answers, {});
+  }
+
+  // A poll that is over, and what it handed out.
+  struct Polled {
+    std::uint64_t batch_id;
+    Instant wait_until;
+    plugin::PollReport report;
+    PolledRecords records;
+  };
+
+  // source_worker.cpp
+  [[nodiscard]] Ending serve();
+  // Nothing if the rate does not allow a record now.
+  [[nodiscard]] std::optional<Polled> poll(Instant wait_until);
+  void poll_ahead();
+  void take(Polled polled);
+  void idle(Instant until);
+  [[nodiscard]] bool pause();
+  void deliver(Polled& polled);
+  // Not in the log: the source hands the same records out again.
+  void give_back(const Polled& polled);
+  void wind_down();
+  void show_retry();
+  void poll_failed(const plugin::Outcome& outcome);
+  void fail_session(plugin::Outcome outcome, bool restartable);
+
+  // source_append.cpp
+  [[nodiscard]] Result<void> append_all(Polled& polled);
+  [[nodiscard]] Result<void> append_dead_letters(const std::vector<Record>& letters);
+  [[nodiscard]] client::SourceState next_state(Polled& polled, const SourceSplit& split) const;
+  // Whether the partition that gets the state of this poll has room for it.
+  [[nodiscard]] bool has_room(const Polled& polled) const;
+  void start_append(client::PartitionRef to, client::AppendBatch batch);
+  // For an append that begins: counts it in under_way_ until it is answered; its error, if any, ends in append_error_.
+  [[nodiscard]] client::Completion<client::AppendResult> counted();
+  [[nodiscard]] Result<void> await_appends();
+
+  std::shared_ptr<plugin::SourceInstance> instance_;
+  plugin::ConnectorDescriptor descriptor_;
+  std::unique_ptr<SourceBatch> batch_;
+  std::vector<client::PartitionRef> partitions_;  // of all outputs
+  std::map<std::string, SourceSplit, std::less<>> splits_;
+  SplitNames unread_;  // splits of this instance that could not be assigned so far
+  Instant listed_at_{0};
+  Instant next_list_{0};
+  std::uint64_t batch_id_ = 0;
+  std::optional<Polled> ahead_;  // handed out while the log took the one before it
+  std::uint32_t under_way_ = 0;
+  std::optional<Error> append_error_;
+  bool uncertain_ = false;  // the end came before the core's answer
+  RateLimit rate_;
+  std::optional<Ending> ending_;
+};
+
+}  // namespace sluice::pipeline
