@@ -113,3 +113,12 @@ function(sluice_unit_tests folder)
     sluice_test(unit_${name} SOURCES ${sources} LABELS unit DEPS ${ARGN})
   endif()
 endfunction()
+
+# sluice_add_subdirectories(): adds each subfolder of the current folder that has a CMakeLists.txt.
+function(sluice_add_subdirectories)
+  file(GLOB lists CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt)
+  foreach(list IN LISTS lists)
+    get_filename_component(folder ${list} DIRECTORY)
+    add_subdirectory(${folder})
+  endforeach()
+endfunction()

@@ -1,3 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-add_subdirectory(sinks)
-add_subdirectory(sources)
+sluice_add_subdirectories()
