@@ -8,3 +8,9 @@ sluice_fuzzer(catalog_fuzz DEPS sluice::core_metadata)
 sluice_fuzzer(process_message_fuzz DEPS sluice::runtime_isolation)
 sluice_fuzzer(state_fuzz DEPS sluice::core_vsr)
 sluice_fuzzer(transfer_fuzz DEPS sluice::core_node)
+
+# A fuzzer may also declare its target in NAME_fuzz.cmake, beside its source.
+file(GLOB fuzzer_definitions CONFIGURE_DEPENDS *_fuzz.cmake)
+foreach(definition IN LISTS fuzzer_definitions)
+  include(${definition})
+endforeach()
