@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// How a thread waits for another one. A processor that has gone to sleep takes as long to wake, above all in a virtual machine, as a device
-// or the other thread takes to answer. So whoever waited a short time the last time looks out for a moment before it sleeps, and lets
-// everybody else run meanwhile. Whose waits are long, or who finds the processors busy, which then do not sleep, sleeps at once.
+// Optional spin-waiting. Waking a sleeping processor can take as long as the awaited work, above all in a virtual machine, so a thread
+// whose last wait was short may spin briefly before it sleeps. It skips spinning after a long wait or under CPU contention.
+// Spinning costs up to a core under light load, so it is off unless the environment has SLUICE_SPIN_WAIT=1.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <cstdlib>
+#include <string_view>
 #include <thread>
 
 #include "core/base/clock.hpp"
@@ -18,16 +20,23 @@ enum class Sight : std::uint8_t {
   kCrowd,  // others need the processors: who gives way gets his turn late
 };
 
+[[nodiscard]] inline bool spin_wait_requested() {
+  const char* const value = std::getenv("SLUICE_SPIN_WAIT");
+  return value != nullptr && std::string_view(value) == "1";
+}
+
 // Whether it pays to look out, from the waits before. Not thread-safe.
 class Waits {
  public:
   static constexpr std::chrono::microseconds kShort{500};
   static constexpr std::chrono::milliseconds kCrowdPause{100};
 
-  explicit Waits(const Clock& clock = system_clock()) : clock_(clock) {}
+  explicit Waits(const Clock& clock = system_clock(), bool enabled = spin_wait_requested()) : clock_(clock), enabled_(enabled) {}
 
-  void begin() { began_ = clock_.monotonic(); }
-  void end() { are_short_ = clock_.monotonic() - began_ < kShort; }
+  void begin() {
+    if (enabled_) began_ = clock_.monotonic();
+  }
+  void end() { are_short_ = enabled_ && clock_.monotonic() - began_ < kShort; }
   // Of the wait that has begun.
   [[nodiscard]] bool pay() const { return are_short_ && began_ >= crowded_until_; }
   void note(Sight sight) {
@@ -36,6 +45,7 @@ class Waits {
 
  private:
   const Clock& clock_;
+  bool enabled_;
   Clock::Monotonic began_{};
   Clock::Monotonic crowded_until_{};
   bool are_short_ = false;

@@ -8,9 +8,26 @@ namespace {
 
 using std::chrono::microseconds;
 
+TEST(Waits, SpinOnlyWhenTheEnvironmentAsks) {
+  const auto spins_after_short_wait = [] {
+    const ManualClock clock;
+    Waits waits(clock);
+    waits.begin();
+    waits.end();
+    waits.begin();
+    return waits.pay();
+  };
+  ::setenv("SLUICE_SPIN_WAIT", "1", 1);
+  EXPECT_TRUE(spins_after_short_wait());
+  ::setenv("SLUICE_SPIN_WAIT", "0", 1);
+  EXPECT_FALSE(spins_after_short_wait());
+  ::unsetenv("SLUICE_SPIN_WAIT");
+  EXPECT_FALSE(spins_after_short_wait());
+}
+
 TEST(Waits, PayAfterAShortOne) {
   ManualClock clock;
-  Waits waits(clock);
+  Waits waits(clock, true);
   waits.begin();
   EXPECT_FALSE(waits.pay());
   clock.advance(Waits::kShort - microseconds(1));
@@ -25,7 +42,7 @@ TEST(Waits, PayAfterAShortOne) {
 
 TEST(Waits, DoNotPayForAWhileAfterACrowd) {
   ManualClock clock;
-  Waits waits(clock);
+  Waits waits(clock, true);
   waits.begin();
   waits.end();
   waits.note(Sight::kCrowd);
