@@ -32,12 +32,15 @@ function(sluice_sdk_library name)
   set_target_properties(sluice_${name} PROPERTIES CXX_STANDARD 20 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 endfunction()
 
-sluice_sdk_library(sdk_pure src/base64.cpp src/duration.cpp src/size.cpp src/outcome_class.cpp src/retry.cpp src/retry_progress.cpp
-  src/circuit_breaker.cpp src/split_name.cpp src/utf8.cpp)
+find_package(ZLIB REQUIRED)
 
-sluice_sdk_library(sdk src/async_sink.cpp src/config_parse.cpp src/config_schema.cpp src/context.cpp src/entry.cpp src/http_client.cpp src/http_outcome.cpp src/http_transfer.cpp
-  src/json.cpp src/nearest.cpp src/push_queue.cpp src/push_source.cpp src/record.cpp src/record_json.cpp src/retry_call.cpp src/sink.cpp src/source.cpp src/split_source.cpp)
-target_link_libraries(sluice_sdk PUBLIC sluice::sdk_abi sluice::sdk_pure PRIVATE CURL::libcurl)
+file(GLOB sdk_pure_sources CONFIGURE_DEPENDS src/pure/*.cpp)
+sluice_sdk_library(sdk_pure ${sdk_pure_sources})
+target_link_libraries(sluice_sdk_pure PRIVATE ZLIB::ZLIB)
+
+file(GLOB sdk_sources CONFIGURE_DEPENDS src/*.cpp)
+sluice_sdk_library(sdk ${sdk_sources})
+target_link_libraries(sluice_sdk PUBLIC sluice::sdk_abi sluice::sdk_pure PRIVATE CURL::libcurl ZLIB::ZLIB)
 # It needs what only a plugin defines (SLUICE_PLUGIN), so it must stay an archive member of its own.
 set_source_files_properties(src/entry.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_compile_definitions(sluice_sdk PUBLIC SLUICE_SDK_VERSION="${SLUICE_VERSION}" PRIVATE BOOST_JSON_NO_LIB BOOST_JSON_STATIC_LINK)
