@@ -1,12 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-add_subdirectory(base)
-add_subdirectory(config)
-add_subdirectory(plugin)
-add_subdirectory(isolation)
-add_subdirectory(plugin_host)
-add_subdirectory(contract)
-add_subdirectory(pipeline)
-add_subdirectory(metrics)
-add_subdirectory(http)
-add_subdirectory(bench)
-add_subdirectory(app)
+sluice_add_subdirectories()

@@ -7,7 +7,7 @@
     scripts/replication_fleet.py --same DIR...
 
 The first form ends with exit code 1 if anything is wrong in a seed, or too little happens in a range. --write puts the sums into
-docs/reference/replication-fleet.md. With --keep a long run can be done in pieces: what a range of the same program gave is taken from
+docs/internals/replication-fleet.md. With --keep a long run can be done in pieces: what a range of the same program gave is taken from
 there. The second one compares the hashes of a few seeds between builds: same seed, same run.
 """
 import argparse
@@ -22,7 +22,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib
 import kept  # noqa: E402
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-PAGE = os.path.join(ROOT, "docs/reference/replication-fleet.md")
+PAGE = os.path.join(ROOT, "docs/internals/replication-fleet.md")
 RANGE = 10_000  # seeds of one process
 SAME_SEEDS = 20
 MOST = re.compile(r"(of one step at most)$")

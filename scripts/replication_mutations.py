@@ -6,7 +6,7 @@
     scripts/replication_mutations.py [--build DIR] [--only NAME...] [--rotate N] [--keep FILE] [--write]
 
 Per rule it starts at several places, SEEDS_MAX seeds each, and takes the median. A rule that is not found from every place is a survivor,
-and so is one whose median is above MEDIAN_MAX: the exit code is 1. --write puts the table into docs/reference/replication-mutations.md.
+and so is one whose median is above MEDIAN_MAX: the exit code is 1. --write puts the table into docs/internals/replication-mutations.md.
 With --keep a long run can be done in pieces: what the same program gave for a rule is taken from there.
 """
 import argparse
@@ -22,7 +22,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib
 import kept  # noqa: E402
 import mutation_rules  # noqa: E402
 
-TABLE = os.path.join(mutation_rules.ROOT, "docs/reference/replication-mutations.md")
+TABLE = os.path.join(mutation_rules.ROOT, "docs/internals/replication-mutations.md")
 FIRST_SEEDS = [1 + 100_000 * i for i in range(9)]
 SEEDS_MAX = 10_000
 MEDIAN_MAX = 500

@@ -1,9 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Installs what building, testing and running Sluice needs on Debian 12, and only what is missing. Idempotent.
-#   scripts/setup.sh          everything (default)
-#   scripts/setup.sh --build  only what a release build and a run need
+#   scripts/setup.sh                       everything (default)
+#   scripts/setup.sh --build               what a release build of every connector needs
+#   scripts/setup.sh --build FOLDER...     what the daemon and these connector or test folders need
+# A folder under connectors/ or tests/ lists its own Debian packages in packages.txt; "#" starts a comment.
 set -euo pipefail
+cd "$(dirname "$0")/.."
 
 build_packages=(
   clang-19 libclang-rt-19-dev mold ccache cmake ninja-build pkg-config git ca-certificates python3
@@ -12,15 +15,31 @@ build_packages=(
 )
 test_packages=(
   e2fsprogs mount gcc-12 clang-tidy-19 clang-format-19 llvm-19 strace binutils openssl iproute2 util-linux curl
-  redis-server libhiredis-dev sqlite3
+  redis-server libhiredis-dev sqlite3 logrotate nftables shellcheck python3-venv xz-utils dpkg-dev file
 )
 
 packages=("${build_packages[@]}")
-[ "${1:-}" = "--build" ] || packages+=("${test_packages[@]}")
+if [ $# -eq 0 ]; then
+  packages+=("${test_packages[@]}")
+  mapfile -t lists < <(find connectors tests -name packages.txt)
+elif [ "$1" = --build ]; then
+  shift
+  [ $# -gt 0 ] || set -- connectors/*/*/
+  for folder in "$@"; do
+    [ -d "$folder" ] || { echo "setup: no such folder: $folder" >&2; exit 2; }
+  done
+  mapfile -t lists < <(find "$@" -maxdepth 1 -name packages.txt)
+else
+  echo "usage: scripts/setup.sh [--build [FOLDER...]]" >&2
+  exit 2
+fi
+for list in "${lists[@]}"; do
+  mapfile -t -O "${#packages[@]}" packages < <(sed 's/#.*//' "$list" | grep -oE '[^[:space:]]+')
+done
 
 . /etc/os-release
 if [ "${ID:-}" != debian ] || [ "${VERSION_ID:-}" != 12 ]; then
-  echo "setup: this script knows Debian 12 only (here: ${PRETTY_NAME:-unknown}); install the packages it lists by hand: ${packages[*]}" >&2
+  echo "setup: only Debian 12 is supported (found ${PRETTY_NAME:-unknown}); install the equivalents of these packages: ${packages[*]}" >&2
   exit 1
 fi
 

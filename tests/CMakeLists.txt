@@ -1,7 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-add_subdirectory(simulation)
-add_subdirectory(unit)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME Style.HoldsForTheWholeTree COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/style_test.py ${CMAKE_SOURCE_DIR})
 add_test(NAME Style.ArchitectureTableIsTrue COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/architecture_test.py ${CMAKE_SOURCE_DIR})
 add_test(NAME Style.GuideNamesTestsThatExist COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/guide_test.py ${CMAKE_SOURCE_DIR})
@@ -21,8 +18,4 @@ target_link_libraries(cancel_probe PRIVATE sluice::sdk)
 add_test(NAME Faults.cancel
   COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/integration/faults/cancel_test.py $<TARGET_FILE:cancel_probe>)
 set_tests_properties(Crash.stop_test Faults.http_sink Faults.cancel PROPERTIES LABELS "integration" TIMEOUT 300)
-add_subdirectory(abi)
-add_subdirectory(integration)
-if(SLUICE_FUZZ)
-  add_subdirectory(fuzz)
-endif()
+sluice_add_subdirectories()

@@ -1,4 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
+if(NOT SLUICE_FUZZ)
+  return()
+endif()
+
 sluice_fuzzer(entry_fuzz DEPS sluice::core_entry)
 sluice_fuzzer(batch_fuzz DEPS sluice::core_entry)
 sluice_fuzzer(message_fuzz DEPS sluice::core_entry)
@@ -13,4 +17,9 @@ sluice_fuzzer(transfer_fuzz DEPS sluice::core_node)
 file(GLOB fuzzer_definitions CONFIGURE_DEPENDS *_fuzz.cmake)
 foreach(definition IN LISTS fuzzer_definitions)
   include(${definition})
+endforeach()
+
+file(GLOB fuzzer_lists CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_fuzz.cmake)
+foreach(list IN LISTS fuzzer_lists)
+  include(${list})
 endforeach()

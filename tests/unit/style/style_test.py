@@ -14,17 +14,19 @@ ROOT = os.path.abspath(sys.argv[1] if len(sys.argv) > 1 else os.path.join(os.pat
 # Who may include whom inside the tree: folder -> prefixes of what its files may include (its own folder is always allowed).
 CORE = {
     "core/base": [],
-    "core/entry": ["core/base"],
+    "core/entry": ["core/base", "sluice/utf8.hpp"],
     "core/storage": ["core/base"],
     "core/log": ["core/base", "core/entry", "core/storage"],
     "core/metadata": ["core/base", "core/entry"],
     "core/partition": ["core/base", "core/entry"],
     "core/vsr": ["core/base", "core/entry"],
-    "core/node": ["core/base", "core/entry", "core/storage", "core/log", "core/metadata", "core/partition", "core/vsr"],
-    "core/client": ["core/base", "core/entry", "core/log", "core/metadata", "core/partition", "core/node"],
+    "core/bus": ["core/base", "core/entry", "core/vsr", "core/log"],
+    "core/cluster": ["core/base", "core/entry", "core/storage", "core/log", "core/metadata", "core/partition", "core/vsr", "core/bus", "core/node"],
+    "core/node": ["core/base", "core/entry", "core/storage", "core/log", "core/metadata", "core/partition", "core/vsr", "core/bus"],
+    "core/client": ["core/base", "core/entry", "core/log", "core/metadata", "core/partition", "core/node", "core/bus", "core/cluster"],
 }
 PURE_SDK = ["sluice/abi/", "sluice/base64.hpp", "sluice/duration.hpp", "sluice/outcome_class.hpp", "sluice/retry.hpp", "sluice/size.hpp",
-            "sluice/split_name.hpp", "sluice/utf8.hpp"]
+            "sluice/split_name.hpp", "sluice/utf8.hpp", "sluice/line_decoder.hpp", "sluice/gzip.hpp", "sluice/edit_distance.hpp"]
 RUNTIME = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limits.hpp", "runtime"] + PURE_SDK
 INCLUDES = dict(CORE)
 INCLUDES.update({
@@ -33,11 +35,14 @@ INCLUDES.update({
     "connectors": ["sluice/"],
     "templates": ["sluice/"],
     # The error catalog lists the codes of every library.
-    "runtime/app": RUNTIME + ["core/log", "core/storage", "core/node", "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp"],
+    "runtime/app": RUNTIME + ["core/log", "core/storage", "core/node", "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp",
+                              "core/bus/errc.hpp"],
     "runtime/bench": RUNTIME + ["core/log", "core/storage", "core/node", "core/entry"],
+    "runtime/store": RUNTIME,
     "runtime": RUNTIME,
 })
-ASIO_ALLOWED = ("core/bus", "core/node", "core/client", "runtime", "connectors", "tests")
+INCLUDES["runtime/cluster"] = INCLUDES["runtime/app"] + ["core/metadata", "core/bus", "core/cluster"]
+ASIO_ALLOWED = ("core/bus", "core/cluster", "core/node", "core/client", "runtime", "connectors", "tests")
 DLL_ALLOWED = ("runtime/plugin", "tests/abi")
 PURE = ("core/entry", "core/metadata", "core/partition", "core/vsr")
 PURE_FORBIDDEN = {"thread", "mutex", "condition_variable", "fstream", "filesystem", "iostream", "random", "future", "fcntl.h", "unistd.h"}
