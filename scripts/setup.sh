@@ -15,7 +15,7 @@ build_packages=(
 )
 test_packages=(
   e2fsprogs mount gcc-12 clang-tidy-19 clang-format-19 llvm-19 strace binutils openssl iproute2 util-linux curl
-  redis-server libhiredis-dev sqlite3 logrotate nftables shellcheck python3-venv xz-utils dpkg-dev file
+  redis-server libhiredis-dev sqlite3 logrotate nftables shellcheck python3-venv xz-utils dpkg-dev file tinyproxy-bin
 )
 
 packages=("${build_packages[@]}")

@@ -4,6 +4,7 @@
 
 Run it in the tree: python3 tests/unit/style/style_test.py [ROOT]. It prints every finding as file:line and exits 1 if there is one.
 """
+import collections
 import os
 import re
 import subprocess
@@ -26,7 +27,8 @@ CORE = {
     "core/client": ["core/base", "core/entry", "core/log", "core/metadata", "core/partition", "core/node", "core/bus", "core/cluster"],
 }
 PURE_SDK = ["sluice/abi/", "sluice/base64.hpp", "sluice/duration.hpp", "sluice/outcome_class.hpp", "sluice/retry.hpp", "sluice/size.hpp",
-            "sluice/split_name.hpp", "sluice/utf8.hpp", "sluice/line_decoder.hpp", "sluice/gzip.hpp", "sluice/edit_distance.hpp"]
+            "sluice/split_name.hpp", "sluice/utf8.hpp", "sluice/line_decoder.hpp", "sluice/gzip.hpp", "sluice/edit_distance.hpp",
+            "sluice/http_request_head.hpp"]
 RUNTIME = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limits.hpp", "runtime"] + PURE_SDK
 INCLUDES = dict(CORE)
 INCLUDES.update({
@@ -58,10 +60,11 @@ BANNED = [
     (re.compile(r"\b(TODO|FIXME|XXX)\b(?!\(connector-author\))"), ("core", "sdk", "runtime", "connectors", "tests"), "do it, or file an issue"),
     (re.compile(r"#include <(format|print)>"), ("core", "sdk", "runtime", "connectors", "tests"), "fmt: libstdc++ 12 has neither"),
     (re.compile(r"co_await .*\(\s*\{|co_await .*\[[^\]]*\]\s*[({]"), ("core", "runtime"), "name the argument first: gcc 12 double-frees it"),
-    (re.compile(r"\b(Manager|Helper|Util)\b|\b\w+(Manager|Helper|Utils?)\b"), ("core", "sdk", "runtime", "connectors"), "find the noun"),
+    (re.compile(r"\b(Manager|Helper|Util)\b|\b\w+(Manager|Helper|Utils?)\b"), ("core", "sdk", "runtime", "connectors"), "name the class after its job"),
 ]
 LINES_MAX = 600
 COLUMNS_MAX = 140
+FILES_PER_FOLDER_MAX = 40
 
 
 def tracked():
@@ -85,7 +88,7 @@ def check_file(path, text, findings):
         if not any("SPDX-License-Identifier: Apache-2.0" in line for line in lines[:2]):
             findings.append((path, 1, "first line must be the SPDX line"))
         if len(lines) > LINES_MAX:
-            findings.append((path, len(lines), f"{len(lines)} lines: a file beyond {LINES_MAX} holds two concepts"))
+            findings.append((path, len(lines), f"{len(lines)} lines, the limit is {LINES_MAX}: split the file by responsibility"))
     if not is_code:
         return
     folder = folder_of(path)
@@ -122,9 +125,17 @@ def check_include(path, number, folder, allowed, target, findings):
         findings.append((path, number, f"{target}: inside core/, files are touched in core/storage only"))
 
 
+def check_folder_sizes(files, findings):
+    counts = collections.Counter(os.path.dirname(path) for path in files if path.endswith((".cpp", ".hpp", ".h", ".c", ".py", ".sh")))
+    for folder, count in counts.items():
+        if count > FILES_PER_FOLDER_MAX:
+            findings.append((folder, 1, f"{count} source files, the limit is {FILES_PER_FOLDER_MAX}: group them into subfolders by role"))
+
+
 def main():
     findings = []
     files = tracked()
+    check_folder_sizes(files, findings)
     for path in files:
         full = os.path.join(ROOT, path)
         if not os.path.isfile(full) or path.endswith((".png", ".bin")) or "/corpus/" in path:
