@@ -5,9 +5,8 @@
     cmake --preset mutation && cmake --build --preset mutation --target mutations
     scripts/mutations.py [--build DIR] [--only NAME...] [--rotate N] [--jobs N]
 
-First every test binary runs with all rules in force, the exhaustive ones in full; a failure there ends it. Then, per rule, the binaries run in the order of the time
-that they took, and stop at their first failing test. A binary that takes far longer than it did counts as tripped. A rule that no test
-misses is a survivor: the exit code is 1, and a test is to be written.
+All test binaries must first pass without a mutation. For each mutation they then run, fastest first, until a test fails or times out.
+The exit code is 1 if no test detects a mutation.
 """
 import argparse
 import collections
@@ -73,7 +72,7 @@ def baseline(build):
         result = run(build, binary, None, BASELINE_SECONDS_MAX)
         if result.status != "passed":
             print(said_by(result), file=sys.stderr)
-            sys.exit(f"mutations: {binary} fails with every rule in force ({result.status} {result.test})")
+            sys.exit(f"mutations: {binary} fails without any mutation ({result.status} {result.test})")
         seconds[binary] = result.seconds
     if not seconds:
         sys.exit(f"mutations: no tests in {build}/bin: cmake --preset mutation && cmake --build --preset mutation --target mutations")
@@ -96,19 +95,19 @@ def main():
     build = os.path.abspath(arguments.build)
     chosen = mutation_rules.choose(mutation_rules.read_rules(replication=False), arguments)
     seconds = baseline(build)
-    print("mutations: all rules in force: " + ", ".join(f"{binary} {took:.1f} s" for binary, took in seconds.items()), flush=True)
+    print("mutations: baseline: " + ", ".join(f"{binary} {took:.1f} s" for binary, took in seconds.items()), flush=True)
     survivors = []
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
         for rule, tripped in zip(chosen, pool.map(lambda rule: trip(build, seconds, rule), chosen)):
             if tripped is None:
                 survivors.append(rule)
-                print(f"SURVIVES {rule.name}: no test notices  ({rule.sentence})", flush=True)
+                print(f"SURVIVES {rule.name}: no test detects it  ({rule.sentence})", flush=True)
                 continue
             binary, result = tripped
             if result.status == "not started":
                 print(said_by(result), file=sys.stderr)
-                sys.exit(f"mutations: {binary} did not come to its first test with {rule.name}; is {build} up to date?")
-            note = ", which did not end" if result.status == "timeout" else ""
+                sys.exit(f"mutations: {binary} did not reach its first test with {rule.name}; is {build} up to date?")
+            note = ", timed out" if result.status == "timeout" else ""
             print(f"{rule.name}: {result.test}{note}  ({rule.sentence})", flush=True)
     print(f"mutations: {len(chosen)} rules broken, {len(survivors)} survivors")
     return 1 if survivors else 0

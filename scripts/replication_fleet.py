@@ -6,9 +6,7 @@
     scripts/replication_fleet.py [--build DIR] [--first-seed N] [--seeds K] [--jobs J] [--keep FILE] [--write]
     scripts/replication_fleet.py --same DIR...
 
-The first form ends with exit code 1 if anything is wrong in a seed, or too little happens in a range. --write puts the sums into
-docs/internals/replication-fleet.md. With --keep a long run can be done in pieces: what a range of the same program gave is taken from
-there. The second one compares the hashes of a few seeds between builds: same seed, same run.
+The first form exits with 1 if a seed fails or a range exercises too little. The second checks that several builds run the same seeds identically.
 """
 import argparse
 import collections
@@ -45,7 +43,7 @@ def run_range(build, first, seeds):
     said = re.search(rf"^{seeds} seeds: (.*)$", done.stdout, re.MULTILINE)
     print(f"{first}..{first + seeds - 1}: exit code {done.returncode}: {done.stdout.strip()}", flush=True)
     if done.returncode != 0 or not said:
-        sys.exit(f"replication_fleet: seeds {first} to {first + seeds - 1} are not well")
+        sys.exit(f"replication_fleet: seeds {first} to {first + seeds - 1} failed")
     return {name: int(number) for number, name in re.findall(r"(\d+) ([^,]+)", said.group(1))}
 
 
@@ -58,16 +56,38 @@ def sum_up(ranges):
     return sums
 
 
-HEAD = """# Many seeds of replication
+HEAD = """# Replication simulator coverage
 
-Made by `scripts/replication_fleet.py --write`: `sluice-sim`, compiled by {compiler} at {optimised}, with every rule in force, in ranges of {range} seeds.
-Nothing was wrong in any of them. Each range also had to reach the floors of `tests/simulation/vsr/sluice_sim.cpp`, below which a run means nothing.
+[The simulator](simulator.md) ran {seeds} seeds ({first} to {last}) without violating an invariant, built with {compiler} at {optimised}.
+Each range of {range} seeds also met the minimum counts in `tests/simulation/vsr/sluice_sim.cpp`. `scripts/replication_fleet.py --write` generates this page.
 
-Seeds {first} to {last}, {seeds} in all:
-
-| what happened | in all | per seed |
+| Counter | Total | Per seed |
 |---|---|---|
 """
+# Row titles for the counters whose short names do not explain themselves.
+TITLES = {
+    "answered": "requests answered",
+    "known requests": "duplicate requests recognised",
+    "in doubt": "replicas in doubt",
+    "old disks refused": "rolled-back disks rejected",
+    "back from a lost disk": "recoveries from a lost disk",
+    "two in doubt": "two replicas in doubt at once",
+    "fenced": "replicas fenced",
+    "cuts": "links cut",
+    "ends of all logs lost": "tails of all logs lost",
+    "end of one log kept": "tail of only one log kept",
+    "doubles refused": "cloned nodes rejected",
+    "groups left by all nodes": "groups deleted on all nodes",
+    "born in a later view": "replicas created in a later view",
+    "born late": "replicas created late",
+    "late notices": "late disk completions",
+    "entries committed there": "entries committed in real hosts",
+    "checkpoints installed there": "checkpoints installed in real hosts",
+    "events of one seed at least": "minimum events per seed",
+    "groups of one seed at least": "minimum groups per seed",
+    "replicas of one seed at least": "minimum replicas per seed",
+    "messages of one step at most": "maximum messages per step",
+}
 
 
 def made_by(build):
@@ -82,8 +102,8 @@ def made_by(build):
 
 def row(name, number, seeds):
     if MOST.search(name) or LEAST.search(name):
-        return f"| {name} | {number} | |\n"
-    return f"| {name} | {number:,} | {number / seeds:.2f} |\n".replace(",", " ")
+        return f"| {TITLES.get(name, name)} | {number} | |\n"
+    return f"| {TITLES.get(name, name)} | {number:,} | {number / seeds:.2f} |\n".replace(",", " ")
 
 
 def same(builds):
@@ -101,15 +121,15 @@ def main():
     parser.add_argument("--first-seed", type=int, default=20_000)
     parser.add_argument("--seeds", type=int, default=RANGE)
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="ranges at a time")
-    parser.add_argument("--keep", metavar="FILE", help="where to find what ranges gave, and to put it")
-    parser.add_argument("--write", action="store_true", help="the sums go to docs/")
+    parser.add_argument("--keep", metavar="FILE", help="save results here and resume from them")
+    parser.add_argument("--write", action="store_true", help="update docs/internals/replication-fleet.md")
     parser.add_argument("--same", nargs="+", metavar="DIR", help="compare these builds, and run nothing else")
     arguments = parser.parse_args()
     if arguments.same:
         same(arguments.same)
         return
     if arguments.seeds % RANGE != 0:
-        sys.exit(f"replication_fleet: --seeds is a multiple of {RANGE}")
+        sys.exit(f"replication_fleet: --seeds must be a multiple of {RANGE}")
     last = arguments.first_seed + arguments.seeds
     results = kept.Kept(arguments.keep, program(arguments.build))
 
