@@ -10,10 +10,10 @@
 namespace sluice::log {
 namespace {
 
-constexpr std::size_t kCopyBytes = 1u << 20;
+constexpr std::size_t kSetAsideCopyBytes = 1u << 20;
 
 Result<void> copy_range(storage::File& from, const FileRange& range, storage::File& to) {
-  ByteVector buffer(static_cast<std::size_t>(std::min<std::uint64_t>(kCopyBytes, range.end - range.position)));
+  ByteVector buffer(static_cast<std::size_t>(std::min<std::uint64_t>(kSetAsideCopyBytes, range.end - range.position)));
   for (std::uint64_t at = range.position; at < range.end;) {
     const std::size_t want = static_cast<std::size_t>(std::min<std::uint64_t>(buffer.size(), range.end - at));
     SLUICE_TRY(const std::size_t got, from.read(at, MutableBytes(buffer).first(want)));
@@ -27,7 +27,7 @@ Result<void> copy_range(storage::File& from, const FileRange& range, storage::Fi
 Result<bool> is_copy(storage::File& from, const FileRange& range, storage::File& copy) {
   SLUICE_TRY(const std::uint64_t size, copy.size());
   if (size != range.end - range.position) return false;
-  ByteVector left(static_cast<std::size_t>(std::min<std::uint64_t>(kCopyBytes, size)));
+  ByteVector left(static_cast<std::size_t>(std::min<std::uint64_t>(kSetAsideCopyBytes, size)));
   ByteVector right(left.size());
   for (std::uint64_t at = 0; at < size; at += left.size()) {
     SLUICE_TRY(const std::size_t got, from.read(range.position + at, left));
