@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # `cmake --install BUILD --component daemon`: programs, plugins and the unit; `--component sdk` is in sdk/ and templates/.
 install(TARGETS sluice sluice-plugin-host RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT daemon)
-get_property(connectors GLOBAL PROPERTY SLUICE_CONNECTORS)
-install(TARGETS ${connectors} LIBRARY DESTINATION lib/sluice/plugins COMPONENT daemon)
 # The unit names the prefix that is installed to, which may be given only then.
 install(CODE "set(CMAKE_INSTALL_BINDIR \"${CMAKE_INSTALL_BINDIR}\")
 configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/sluice.service.in\"
@@ -25,10 +23,23 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_DAEMON_PACKAGE_NAME sluice)
 set(CPACK_DEBIAN_SDK_PACKAGE_NAME sluice-sdk)
 set(CPACK_COMPONENT_DAEMON_DESCRIPTION "Connector runtime with its own durable log")
-set(CPACK_COMPONENT_SDK_DESCRIPTION "What connectors of Sluice are built with: headers, libraries, templates")
+set(CPACK_COMPONENT_SDK_DESCRIPTION "Headers, libraries and templates for building Sluice connectors")
 set(CPACK_DEBIAN_DAEMON_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_DAEMON_PACKAGE_DEPENDS passwd)
-set(CPACK_DEBIAN_SDK_PACKAGE_DEPENDS "sluice (= ${SLUICE_VERSION}), cmake (>= 3.25), libcurl4-openssl-dev, libgtest-dev, libgmock-dev")
+set(CPACK_DEBIAN_DAEMON_PACKAGE_DEPENDS "passwd, libcurl4 (>= ${SLUICE_CURL_MINIMUM})")
+set(CPACK_DEBIAN_SDK_PACKAGE_DEPENDS "sluice (= ${SLUICE_VERSION}), cmake (>= 3.25), libcurl4-openssl-dev (>= ${SLUICE_CURL_MINIMUM}), zlib1g-dev, libgtest-dev, libgmock-dev")
 set(CPACK_DEBIAN_DAEMON_PACKAGE_CONTROL_EXTRA "${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst;${CMAKE_CURRENT_SOURCE_DIR}/debian/prerm")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+
+# One more package for each PACKAGE of sluice_connector(), so that the daemon does not depend on every client library.
+get_property(connector_packages GLOBAL PROPERTY SLUICE_CONNECTOR_PACKAGES)
+list(REMOVE_DUPLICATES connector_packages)
+foreach(package IN LISTS connector_packages)
+  string(TOUPPER ${package} component)
+  list(APPEND CPACK_COMPONENTS_ALL ${package})
+  set(CPACK_COMPONENT_${component}_DESCRIPTION "Sluice connectors for ${package}")
+  set(CPACK_DEBIAN_${component}_PACKAGE_NAME sluice-${package})
+  set(CPACK_DEBIAN_${component}_PACKAGE_SECTION net)
+  set(CPACK_DEBIAN_${component}_PACKAGE_SHLIBDEPS ON)
+  set(CPACK_DEBIAN_${component}_PACKAGE_DEPENDS "sluice (= ${SLUICE_VERSION}), libcurl4 (>= ${SLUICE_CURL_MINIMUM})")
+endforeach()
 include(CPack)

@@ -21,12 +21,19 @@ stop_daemon() {  # pid file
     kill -TERM "$pid"
     for _ in $(seq 600); do runs "$1" || break; sleep 0.1; done
     if runs "$1"; then
-      echo "quickstart: the daemon with pid $pid is still there after 60 s; see daemon.log beside $1" >&2
+      echo "quickstart: the daemon with pid $pid did not stop within 60 s; see daemon.log beside $1" >&2
       exit 1
     fi
     echo "quickstart: stopped the daemon with pid $pid"
   fi
   rm -f "$1"
+}
+
+# Installs and builds only what the daemon and these connectors need.
+build_with() {  # connector folders
+  scripts/setup.sh --build "$@"
+  cmake --preset release -DSLUICE_ALL_CONNECTORS=OFF >/dev/null
+  cmake --build --preset release --target sluice sluice-plugin-host "${@##*/}"
 }
 
 if [ "${1:-}" = --stop ]; then
@@ -48,9 +55,7 @@ if [ ! -f "$input" ] || [ ! -r "$input" ]; then
 fi
 input=$(realpath "$input")
 
-scripts/setup.sh --build
-cmake --preset release -DSLUICE_ALL_CONNECTORS=ON >"$(mktemp)" 2>&1 || { cmake --preset release -DSLUICE_ALL_CONNECTORS=ON; exit 1; }
-cmake --build --preset release --target product
+build_with connectors/sources/file_source connectors/sinks/file_sink
 sluice=$root/build/release/bin/sluice
 
 # Each input file has a workspace of its own (snapshot, configuration, data, output), and so has each new file of the same name after a rotation.

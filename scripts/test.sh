@@ -1,26 +1,36 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Sets everything up, builds the dev preset (ASan + UBSan) and runs all tests. Fails if a test is skipped or if there are fewer than the floor.
+# Installs missing packages, builds and runs the tests: the fault sweeps optimised, the rest under ASan and UBSan.
+#   scripts/test.sh         every test that needs only Debian's packages
+#   scripts/test.sh --all   also runs tests/servers/*/install.sh and the tests labelled `servers`
+# Fails if a test is skipped or if fewer tests run than tests/count_floor requires.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . scripts/lib/stages.sh
+shopt -s nullglob
 
-budget 9 "dev build" "configure dev" "build dev"
-budget 6 tests tests
+case "$*" in
+  "") excluded='^(sweep|servers)$' installers=() ;;
+  --all) excluded='^sweep$' installers=(tests/servers/*/install.sh) ;;
+  *) echo "usage: scripts/test.sh [--all]" >&2; exit 2 ;;
+esac
 
 stage setup scripts/setup.sh
-stage "configure dev" cmake --preset dev -DSLUICE_ALL_CONNECTORS=ON
-stage "build dev" cmake --build --preset dev
-stage "tests" ctest --preset dev --no-tests=error --output-junit Testing/results.xml
+for installer in "${installers[@]}"; do stage "$installer" bash "$installer"; done
+stage "dev build" build_preset dev all
+stage tests ctest --preset dev -LE "$excluded" --output-junit Testing/results.xml
+stage "fault sweeps build" build_preset release sweeps
+stage "fault sweeps" ctest --preset sweeps --output-junit Testing/results.xml
 
-read -r total skipped < <(python3 - <<'PY'
+read -r total skipped < <(python3 - build/{dev,release}/Testing/results.xml <<'PY'
+import sys
 import xml.etree.ElementTree as tree
-root = tree.parse("build/dev/Testing/results.xml").getroot()
-print(root.get("tests"), int(root.get("skipped", 0)) + int(root.get("disabled", 0)))
+runs = [tree.parse(path).getroot() for path in sys.argv[1:]]
+print(sum(int(run.get("tests")) for run in runs), sum(int(run.get(kind, 0)) for run in runs for kind in ("skipped", "disabled")))
 PY
 )
 floor=$(grep -v '^#' tests/count_floor)
-echo "tests: $total run, floor $floor, skipped or disabled $skipped"
+echo "tests: $total run (minimum $floor), $skipped skipped or disabled"
 [ "$skipped" -eq 0 ] || { echo "test.sh: no test may be skipped or disabled" >&2; exit 1; }
-[ "$total" -ge "$floor" ] || { echo "test.sh: fewer tests than tests/count_floor says; tests were lost" >&2; exit 1; }
+[ "$total" -ge "$floor" ] || { echo "test.sh: fewer tests ran than tests/count_floor requires" >&2; exit 1; }
 stage_summary

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules of core/base/mutation.def, for the scripts that break them one at a time."""
 import collections
-import datetime
 import os
 import re
+import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -26,15 +26,15 @@ def read_rules(replication):
     rules = [rule for rule in rules if rule.name.startswith(REPLICATION) == replication]
     missing = [rule.name for rule in rules if rule.name not in placed]
     if missing:
-        sys.exit(f"mutations: nothing breaks {', '.join(missing)}")
+        sys.exit(f"mutations: no SLUICE_MUTATED branch uses {', '.join(missing)}")
     return rules
 
 
 def add_options(parser):
     parser.add_argument("--build", default=os.path.join(ROOT, "build/mutation"))
-    parser.add_argument("--only", nargs="+", metavar="NAME", help="these rules")
-    parser.add_argument("--rotate", type=int, metavar="N", help="N rules, others every day")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="rules at a time")
+    parser.add_argument("--only", nargs="+", metavar="NAME", help="run only these mutations")
+    parser.add_argument("--rotate", type=int, metavar="N", help="run N mutations, chosen by the commit hash")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="mutations to run in parallel")
 
 
 def choose(rules, arguments):
@@ -45,7 +45,7 @@ def choose(rules, arguments):
             sys.exit(f"mutations: core/base/mutation.def has no {', '.join(sorted(unknown))} for this script")
         return [rule for rule in rules if rule.name in arguments.only]
     if arguments.rotate:
-        first = datetime.date.today().toordinal() * arguments.rotate
+        first = int(subprocess.check_output(["git", "-C", ROOT, "rev-parse", "HEAD"]), 16) * arguments.rotate
         return [rules[(first + i) % len(rules)] for i in range(min(arguments.rotate, len(rules)))]
     return rules
 

@@ -43,7 +43,7 @@ def main():
         if delivered >= len(lines):
             break
         if status["state"] == "error" or time.monotonic() > deadline:
-            sys.exit(f"quickstart: {delivered} of {len(lines)} lines delivered, the sink is {status['state']}; ask: {arguments.sluice} connector why file_out "
+            sys.exit(f"quickstart: {delivered} of {len(lines)} lines delivered, the sink is {status['state']}; for the cause, run: {arguments.sluice} connector why file_out "
                      f"--config {arguments.config}")
         time.sleep(0.1)
     if sys.stdout.isatty():
@@ -59,8 +59,8 @@ def main():
     print(f"quickstart: {len(lines)} lines went in, sha256 {went_in.hexdigest()}")
     print(f"quickstart: {count} records came out, sha256 {came_out.hexdigest()}")
     if went_in.hexdigest() != came_out.hexdigest():
-        sys.exit("quickstart: what came out is not what went in")
-    print("quickstart: equal")
+        sys.exit("quickstart: the output differs from the input")
+    print("quickstart: input and output are equal")
 
 
 if __name__ == "__main__":

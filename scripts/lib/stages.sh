@@ -23,7 +23,7 @@ print_budget() {  # minutes name stages…
       if [ "${stage_names[i]}" = "$wanted" ] || [ "$wanted" = all ]; then sum=$((sum + stage_seconds[i])); fi
     done
   done
-  printf '%6s  of %2s  %s%s\n' "$((sum / 60)):$(printf %02d $((sum % 60)))" "$minutes" "$name" "$([ "$sum" -le $((minutes * 60)) ] || echo '  ABOVE ITS BUDGET')"
+  printf '%6s  of %2s  %s%s\n' "$((sum / 60)):$(printf %02d $((sum % 60)))" "$minutes" "$name" "$([ "$sum" -le $((minutes * 60)) ] || echo '  OVER BUDGET')"
 }
 stage_summary() {
   local i row parts
@@ -35,4 +35,10 @@ stage_summary() {
     IFS='|' read -ra parts <<<"$row"
     print_budget "${parts[@]}"
   done
+}
+# build_preset PRESET TARGET…: configures the preset with every connector and builds the targets.
+build_preset() {
+  local preset=$1
+  shift
+  cmake --preset "$preset" -DSLUICE_ALL_CONNECTORS=ON && cmake --build --preset "$preset" --target "$@"
 }

@@ -70,7 +70,7 @@ def steps(path):
             elif "file" in marks:
                 step = Step(number, "file", marks["file"], "", marks)
             elif text == "```sh":
-                raise Failed(f"line {number}: commands belong into a ```console block, with their output")
+                raise Failed(f"line {number}: commands belong in a ```console block, with their output")
             else:
                 step = Step(number, "shown", None, "", marks)
         elif text:
@@ -113,7 +113,7 @@ class Shell:
             lines = []
         finally:
             killer.cancel()
-        raise Failed("the shell has gone, or a command took too long; its last words:\n" + "\n".join(lines))
+        raise Failed("the shell exited or a command timed out; last output:\n" + "\n".join(lines))
 
     def stop(self):
         self.process.kill()
