@@ -132,7 +132,8 @@ ByteVector Catalog::encode_snapshot() const {
   ByteVector out;
   ByteWriter writer(out);
   // Where there is nothing that came with version 3, the release before reads it too.
-  const std::uint16_t version = connectors_.all().empty() && consumer_groups_.all().empty() ? 2 : 3;
+  std::uint16_t version = connectors_.all().empty() && consumer_groups_.all().empty() ? 2 : 3;
+  for (const auto& [name, topic] : topics_) version = std::max(version, required_version(topic.options));
   writer.put(version);
   writer.put(applied_.value());
   writer.put(next_group_.value());

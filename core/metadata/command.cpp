@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/metadata/command.hpp"
 
+#include <map>
+
 #include <fmt/format.h>
 
 #include "core/base/overload.hpp"
@@ -55,6 +57,28 @@ std::optional<std::optional<std::uint64_t>> get_optional_u64(ByteReader& reader)
   const auto value = reader.get<std::uint64_t>();
   if (!value || *present > 1 || (*present == 0 && *value != 0)) return std::nullopt;
   return *present == 1 ? value : std::nullopt;
+}
+
+// Options added since version 4 follow the fixed fields as {tag u8, value u64}, by ascending tag. Defaults are not written.
+enum class OptionTag : std::uint8_t { kIndexSync = 1 };
+
+std::map<OptionTag, std::uint64_t> tagged_options(const TopicOptions& options) {
+  std::map<OptionTag, std::uint64_t> out;
+  if (options.index_sync) out[OptionTag::kIndexSync] = 1;
+  return out;
+}
+
+Result<void> decode_tagged_options(ByteReader& fields, TopicOptions& options) {
+  for (std::uint8_t previous = 0; !fields.finished();) {
+    const auto tag = fields.get<std::uint8_t>();
+    const auto value = fields.get<std::uint64_t>();
+    if (!tag || !value || *tag <= previous) return malformed_command("a topic option is truncated or out of order");
+    previous = *tag;
+    if (OptionTag{*tag} != OptionTag::kIndexSync || *value != 1)
+      return malformed_command(fmt::format("unknown topic option {} = {}", *tag, *value));
+    options.index_sync = true;
+  }
+  return {};
 }
 
 Result<Command> decode_topic_command(CommandKind kind, ByteReader& reader) {
@@ -138,7 +162,15 @@ void encode(ByteWriter& writer, const TopicOptions& options) {
   put_optional_u64(fields, options.retention.hard_bytes);
   const auto& age = options.retention.age;
   put_optional_u64(fields, age ? std::optional(static_cast<std::uint64_t>(age->count())) : std::nullopt);
+  for (const auto& [tag, value] : tagged_options(options)) {
+    fields.put(static_cast<std::uint8_t>(tag));
+    fields.put(value);
+  }
   writer.put_sized(block);
+}
+
+std::uint16_t required_version(const TopicOptions& options) {
+  return tagged_options(options).empty() ? 2 : 4;
 }
 
 Result<TopicName> decode_topic_name(ByteReader& reader) {
@@ -182,7 +214,7 @@ Result<TopicOptions> decode_topic_options(ByteReader& reader) {
   const auto age_ms = get_optional_u64(fields);
   if (!age_ms || (*age_ms && **age_ms > kRetentionAgeMaxMs)) return malformed_command("the retention age is cut short or out of range");
   if (*age_ms) options.retention.age = std::chrono::milliseconds(**age_ms);
-  if (!fields.finished()) return malformed_command("bytes left over after the topic options");
+  SLUICE_CHECK(decode_tagged_options(fields, options));
   return options;
 }
 
@@ -190,7 +222,8 @@ ByteVector encode(const Command& command) {
   ByteVector out;
   ByteWriter writer(out);
   const CommandKind kind = kind_of(command);
-  writer.put(version_for(kind));
+  const auto* created = std::get_if<CreateTopic>(&command);
+  writer.put(created != nullptr ? required_version(created->options) : version_for(kind));
   writer.put(static_cast<std::uint16_t>(kind));
   std::visit(Overload{
                  [&](const CreateTopic& create) {

@@ -13,8 +13,8 @@
 namespace sluice::metadata {
 
 // Version of commands and snapshots. A reader takes every version up to this one and refuses a newer one with both numbers.
-// Version 3 is written for connectors and consumer groups alone.
-inline constexpr std::uint16_t kFormatVersion = 3;
+// Version 3 is written for connectors and consumer groups alone, version 4 for topics with tagged options.
+inline constexpr std::uint16_t kFormatVersion = 4;
 
 struct CreateTopic {
   TopicName name;
@@ -71,6 +71,8 @@ using Command = std::variant<CreateTopic, DeleteTopic, SetPaused, DefineConnecto
 void encode(ByteWriter& writer, const TopicName& name);
 void encode(ByteWriter& writer, const ConsumerGroupName& name);
 void encode(ByteWriter& writer, const TopicOptions& options);
+// The oldest format version that can hold these options.
+[[nodiscard]] std::uint16_t required_version(const TopicOptions& options);
 [[nodiscard]] Result<TopicName> decode_topic_name(ByteReader& reader);
 [[nodiscard]] Result<ConsumerGroupName> decode_consumer_group_name(ByteReader& reader);
 [[nodiscard]] Result<TopicOptions> decode_topic_options(ByteReader& reader);

@@ -51,6 +51,7 @@ struct TopicOptions {
   std::chrono::milliseconds flush_interval{1000};  // enforce_fsync = false only; kFlushIntervalMin..kFlushIntervalMax
   std::uint64_t segment_bytes = 1ULL << 30;        // kSegmentBytesMin..kSegmentBytesMax
   RetentionOptions retention{};
+  bool index_sync = false;  // fsync the index concurrently with every fsync of the log
 
   friend bool operator==(const TopicOptions&, const TopicOptions&) = default;
 };

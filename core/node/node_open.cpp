@@ -64,6 +64,7 @@ log::LogOptions Node::Impl::log_options(const metadata::Topic& topic, GroupId gr
   out.group = group;
   out.incarnation = topic.incarnation;
   out.segment_bytes = topic.options.segment_bytes;
+  out.index_sync = topic.options.index_sync;
   out.hot_bytes = std::clamp(kHotBytesOfTopic / topic.groups.size(), kHotBytesMin, log::kHotBytesDefault);
   return out;
 }

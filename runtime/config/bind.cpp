@@ -109,7 +109,23 @@ StreamConfig bind_stream(const Reader& reader) {
                     .retention = {.bytes = reader.maybe_size({"retention", "bytes"}),
                                   .wait_for_consumers = reader.flag({"retention", "wait_for_consumers"}),
                                   .hard_bytes = reader.maybe_size({"retention", "hard_bytes"}),
-                                  .age = reader.maybe_duration({"retention", "age"})}}};
+                                  .age = reader.maybe_duration({"retention", "age"})},
+                    .index_sync = reader.flag({"index_sync"})}};
+}
+
+std::optional<ClusterConfig> bind_cluster(const Reader& reader) {
+  const auto members = reader.maybe<Tree::Array>({"cluster", "members"});
+  if (!members) return std::nullopt;
+  ClusterConfig out{.name = reader.text({"cluster", "name"}),
+                    .node = reader.text({"cluster", "node"}),
+                    .secret = reader.text({"cluster", "secret"}),
+                    .previous_secret = reader.text({"cluster", "previous_secret"}),
+                    .listen = reader.text({"cluster", "listen"})};
+  for (const Tree& item : *members) {
+    out.members.push_back({.name = Reader(item).text({"name"}), .address = Reader(item).text({"address"})});
+    if (out.listen.empty() && out.members.back().name == out.node) out.listen = out.members.back().address;
+  }
+  return out;
 }
 
 // `low` must not be above `high`; the finding is where the one stands that was written.
@@ -152,6 +168,9 @@ DaemonConfig bind_daemon(const Tree& tree, const std::filesystem::path& file) {
   out.recovery.verify_sealed = reader.text({"recovery", "verify"}) == "full";
   out.recovery.scrub_bytes_per_second = reader.size({"recovery", "scrub_rate"});
   out.recovery.scrub_interval = reader.duration({"recovery", "scrub_interval"});
+  out.reload = {.watch = reader.flag({"reload", "watch"}), .interval = reader.duration({"reload", "interval"})};
+  out.cluster = bind_cluster(reader);
+  out.message_bus.replica_read_buffer_size = reader.size({"message_bus", "replica_read_buffer_size"});
   return out;
 }
 
@@ -163,6 +182,7 @@ ConnectorConfig bind_connector(const Tree& tree) {
   out.plugin = reader.text({"plugin"});
   out.connector = reader.text({"connector"});
   out.enabled = reader.flag({"enabled"});
+  out.node = reader.text({"node"});
   out.start_from = start_from(reader.text({"start_from"}));
   out.out_of_range_to_earliest = reader.text({"on_out_of_range"}) == "earliest";
   out.ordering = ordering(reader.text({"ordering"}));

@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -23,11 +24,16 @@ struct Origin {
   std::uint32_t line = 0;    // 1-based
   std::uint32_t column = 0;  // 1-based
   std::string variable;      // name of the environment variable, or empty
+  friend bool operator==(const Origin&, const Origin&) = default;
 };
 [[nodiscard]] std::string to_string(const Origin& origin);
 
-struct StartEarliest {};
-struct StartLatest {};
+struct StartEarliest {
+  friend bool operator==(const StartEarliest&, const StartEarliest&) = default;
+};
+struct StartLatest {
+  friend bool operator==(const StartLatest&, const StartLatest&) = default;
+};
 using StartFrom = std::variant<StartEarliest, StartLatest, TimestampUs>;
 
 enum class Ordering : std::uint8_t { kPartition, kKey, kNone };
@@ -38,12 +44,14 @@ struct TransientPolicy {
   std::optional<std::uint32_t> attempts_max;
   std::optional<std::chrono::milliseconds> duration_max;
   Disposition then = Disposition::kStop;
+  friend bool operator==(const TransientPolicy&, const TransientPolicy&) = default;
 };
 
 struct FailureConfig {
   TransientPolicy transient;
   Disposition record = Disposition::kDeadLetter;
   double dead_letter_ratio_max = 0.5;  // of the last 1000 outcomes, judged once there are 100
+  friend bool operator==(const FailureConfig&, const FailureConfig&) = default;
 };
 
 struct BatchingConfig {
@@ -52,6 +60,7 @@ struct BatchingConfig {
   std::chrono::milliseconds linger{0};
   std::uint64_t unacked_records_max = 10'000;  // sinks: accepted but not yet durable, per partition
   std::uint64_t unacked_bytes_max = 64ULL << 20;
+  friend bool operator==(const BatchingConfig&, const BatchingConfig&) = default;
 };
 
 // After a connector has failed (never after outcomes of class invalid_config or fatal).
@@ -59,6 +68,7 @@ struct RestartConfig {
   bool enabled = true;
   std::chrono::milliseconds base_delay{1000};
   std::chrono::milliseconds max_delay{60'000};
+  friend bool operator==(const RestartConfig&, const RestartConfig&) = default;
 };
 
 // Where the plugin runs.
@@ -68,12 +78,16 @@ enum class Isolation : std::uint8_t { kInProcess, kProcess };
 struct ProcessConfig {
   std::uint64_t memory_bytes_max = 1ULL << 30;
   std::chrono::milliseconds call_timeout{60'000};
+  friend bool operator==(const ProcessConfig&, const ProcessConfig&) = default;
 };
 
 struct StreamConfig {
   client::TopicName name;
   client::TopicOptions topic;  // used when the connector makes the topic
+  friend bool operator==(const StreamConfig&, const StreamConfig&) = default;
 };
+
+inline constexpr std::string_view kEveryNode = "*";
 
 struct ConnectorConfig {
   std::string key;  // [a-z][a-z0-9]*(_[a-z0-9]+)*, ≤ 64
@@ -81,6 +95,7 @@ struct ConnectorConfig {
   std::string plugin;     // an id in the plugin search path, or a path
   std::string connector;  // id inside the plugin; empty = the plugin's only connector of this type
   bool enabled = true;
+  std::string node{};                      // a cluster member's name, kEveryNode, or empty for any one node
   StartFrom start_from = StartEarliest{};  // sinks, for partitions without a committed offset
   bool out_of_range_to_earliest = false;   // on_out_of_range = "earliest"; default: error
   Ordering ordering = Ordering::kPartition;
@@ -98,6 +113,7 @@ struct ConnectorConfig {
   std::vector<std::string> secrets;                     // resolved secret values, to be masked wherever text leaves the process
   Origin origin;                                        // of the file
   std::map<std::string, Origin> plugin_config_origins;  // JSON pointer → place, to map a plugin's config error back
+  friend bool operator==(const ConnectorConfig&, const ConnectorConfig&) = default;
 };
 
 }  // namespace sluice::config

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,29 @@ struct RecoveryConfig {
   std::chrono::milliseconds scrub_interval = std::chrono::hours{7 * 24};
 };
 
+struct ReloadConfig {
+  bool watch = false;  // reload when the contents of connectors_dir change
+  std::chrono::milliseconds interval{2000};
+};
+
+struct ClusterMember {
+  std::string name{};
+  std::string address{};  // host:port
+};
+
+struct ClusterConfig {
+  std::string name{};
+  std::string node{};                    // the name of one of `members`
+  std::string secret{};                  // empty only if every address is a loopback address
+  std::string previous_secret{};         // also accepted during a rotation; may be empty
+  std::vector<ClusterMember> members{};  // 1, 3 or 5, in file order; names and addresses are unique
+  std::string listen{};                  // host:port; defaults to this node's member address
+};
+
+struct MessageBusConfig {
+  std::uint64_t replica_read_buffer_size = 32U << 10;  // 0 = unbuffered
+};
+
 struct DaemonConfig {
   std::filesystem::path file;                             // absolute path of sluice.toml
   std::filesystem::path data_dir;                         // required; relative paths are relative to the file
@@ -42,6 +66,9 @@ struct DaemonConfig {
   HttpConfig http;
   LogConfig log;
   RecoveryConfig recovery;
+  ReloadConfig reload{};
+  std::optional<ClusterConfig> cluster{};  // absent on a single node
+  MessageBusConfig message_bus{};
   std::shared_ptr<const Tree> defaults;  // [defaults] as written, validated; laid below every connector file. Null if there is none.
 };
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "runtime/config/cluster_schema.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/schemas.hpp"
 
@@ -8,18 +9,18 @@ namespace {
 Schema plugins_schema() {
   return {.name = "plugins",
           .kind = Kind::kTable,
-          .description = "Where plugins are found and how they are looked at.",
+          .description = "Plugin discovery.",
           .members = {
               {.name = "path",
                .kind = Kind::kArray,
-               .description = "Folders that are searched in order for `<id>.so`, before the built-in places.",
+               .description = "Directories searched in order for `<id>.so`, before the built-in plugin directories.",
                .default_toml = "[]",
                .minimum = 0,
                .maximum = 64,
-               .members = {{.description = "A folder.", .judge = judge_not_empty}}},
+               .members = {{.description = "A directory.", .judge = judge_not_empty}}},
               {.name = "probe_timeout",
                .kind = Kind::kDuration,
-               .description = "How long the child process that inspects a plugin may take.",
+               .description = "Timeout for the child process that inspects a plugin.",
                .default_toml = "\"10s\"",
                .minimum = 100,
                .maximum = 5 * kMinuteMs},
@@ -29,7 +30,7 @@ Schema plugins_schema() {
 Schema http_schema() {
   return {.name = "http",
           .kind = Kind::kTable,
-          .description = "The control plane: health, metrics and the API that the other commands talk to.",
+          .description = "The HTTP server for health checks, metrics and the API that the CLI uses.",
           .members = {
               {.name = "address",
                .kind = Kind::kString,
@@ -39,12 +40,12 @@ Schema http_schema() {
                .judge = judge_loopback_address},
               {.name = "socket",
                .kind = Kind::kString,
-               .description = "Unix socket of the same API, made with mode 0660.",
+               .description = "Path of a Unix socket that serves the same API, created with mode 0660.",
                .default_note = "`<data_dir>/sluice.sock`",
                .judge = judge_socket_path},
               {.name = "allowed_hosts",
                .kind = Kind::kArray,
-               .description = "Names a request's `Host` header may have beside `localhost`, `127.0.0.1` and `[::1]`.",
+               .description = "Accepted `Host` header values in addition to `localhost`, `127.0.0.1` and `[::1]`.",
                .default_toml = "[]",
                .minimum = 0,
                .maximum = 64,
@@ -55,16 +56,16 @@ Schema http_schema() {
 Schema log_schema() {
   return {.name = "log",
           .kind = Kind::kTable,
-          .description = "The daemon's own log, on stderr.",
+          .description = "Diagnostic logging, written to stderr.",
           .members = {
               {.name = "level",
                .kind = Kind::kString,
-               .description = "The least important lines that are written.",
+               .description = "Minimum log level.",
                .default_toml = "\"info\"",
                .choices = {"trace", "debug", "info", "warn", "error"}},
               {.name = "format",
                .kind = Kind::kString,
-               .description = "Lines for people or one JSON object a line.",
+               .description = "Plain text, or one JSON object per line.",
                .default_toml = "\"text\"",
                .choices = {"text", "json"}},
           }};
@@ -74,44 +75,60 @@ Schema recovery_schema() {
   return {
       .name = "recovery",
       .kind = Kind::kTable,
-      .description = "How what is stored is checked: at a start, and beside the work.",
+      .description = "Checksum verification of stored data, at startup and in the background.",
       .members = {
           {.name = "verify",
            .kind = Kind::kString,
-           .description =
-               "`tail` believes the seals of complete segments and checks the rest before anything is served: a start on much data is "
-               "fast, and the scrub looks at the others afterwards. `full` checks every byte of every segment first; a partition with "
-               "damage anywhere is then refused.",
+           .description = "`tail` verifies only unsealed segments at startup, which is fast, and leaves sealed segments to the background "
+                          "scrub. `full` verifies every segment at startup and takes a partition offline if any of it is corrupt.",
            .default_toml = "\"tail\"",
            .choices = {"full", "tail"}},
           {.name = "scrub_rate",
            .kind = Kind::kSize,
-           .description =
-               "How many bytes of complete segments are checked in a second beside the work, by the whole daemon. 0 checks none: "
-               "damage is then found when the records are read.",
+           .description = "Bytes per second that the background scrub verifies, across all partitions. 0 disables the scrub; corruption is "
+                          "then detected when records are read.",
            .default_toml = "\"16MiB\"",
            .minimum = 0,
            .maximum = 16LL << 30},
           {.name = "scrub_interval",
            .kind = Kind::kDuration,
-           .description = "How long after it was checked a complete segment is checked again. What the start did not check comes first.",
+           .description = "How often each sealed segment is verified again. Segments that were not verified at startup go first.",
            .default_toml = "\"7d\"",
            .minimum = kHourMs,
            .maximum = 365 * 24 * kHourMs},
       }};
 }
 
+Schema reload_schema() {
+  return {.name = "reload",
+          .kind = Kind::kTable,
+          .description = "Automatic reload of connector files. SIGHUP and `sluice reload` work regardless of these settings.",
+          .members = {
+              {.name = "watch",
+               .kind = Kind::kBool,
+               .description = "Reload when the files in `connectors_dir` change.",
+               .default_toml = "false"},
+              {.name = "interval",
+               .kind = Kind::kDuration,
+               .description = "How often `connectors_dir` is checked for changes.",
+               .default_toml = "\"2s\"",
+               .minimum = 50,
+               .maximum = kHourMs},
+          }};
+}
+
 Schema defaults_schema() {
   return {.name = "defaults",
           .kind = Kind::kTable,
-          .description = "What a connector file that is silent about these gets. The same keys as there.",
-          .members = {failure_schema(),
-                      batching_schema(),
-                      restart_schema(),
-                      {.name = "topic",
-                       .kind = Kind::kTable,
-                       .description = "Options of topics that connectors make; the keys of `[[streams]]` without `stream` and `topic`.",
-                       .members = topic_members()}}};
+          .description = "Default settings for all connectors. A connector file overrides them key by key.",
+          .members = {
+              failure_schema(),
+              batching_schema(),
+              restart_schema(),
+              {.name = "topic",
+               .kind = Kind::kTable,
+               .description = "Default options for topics that connectors create: the keys of `[[streams]]` except `stream` and `topic`.",
+               .members = topic_members()}}};
 }
 
 }  // namespace
@@ -122,30 +139,29 @@ const Schema& daemon_schema() {
       .members = {
           {.name = "data_dir",
            .kind = Kind::kString,
-           .description = "Folder of the log and everything else the daemon keeps. Made if missing; locked while the daemon runs.",
+           .description = "Directory for topics, offsets and connector state. Created if missing; locked while the daemon runs.",
            .is_required = true,
            .judge = judge_not_empty},
           {.name = "runtime_dir",
            .kind = Kind::kString,
            .description =
-               "Folder on a tmpfs where the daemon notes what it acknowledged last, so that after a kill the log goes on without "
-               "a gap. Its last part is made if missing. With systemd: `RuntimeDirectory=` and "
-               "`RuntimeDirectoryPreserve=restart`.",
+               "Directory on a tmpfs that records the last acknowledged write, so that offsets continue without a gap after the process is "
+               "killed. Created if its parent exists. With systemd, set `RuntimeDirectory=` and `RuntimeDirectoryPreserve=restart`.",
            .default_note = "`$RUNTIME_DIRECTORY`, else `/dev/shm/sluice-<user id>`"},
           {.name = "connectors_dir",
            .kind = Kind::kString,
-           .description = "Folder of the connector files, `*.toml`.",
+           .description = "Directory of connector files (`*.toml`).",
            .default_toml = "\"connectors.d\"",
            .judge = judge_not_empty},
           {.name = "shards",
            .kind = Kind::kInteger,
-           .description = "Threads that own partitions. 0 is one per core, at most 16.",
+           .description = "Number of threads that serve partitions. 0 means one per core, up to 16.",
            .default_toml = "0",
            .minimum = 0,
            .maximum = 64},
           {.name = "shutdown_deadline",
            .kind = Kind::kDuration,
-           .description = "How long a stop may take to drain every connector.",
+           .description = "Time allowed for all connectors to drain at shutdown.",
            .default_toml = "\"30s\"",
            .minimum = kSecondMs,
            .maximum = 60 * kMinuteMs},
@@ -153,6 +169,9 @@ const Schema& daemon_schema() {
           http_schema(),
           log_schema(),
           recovery_schema(),
+          reload_schema(),
+          cluster_schema(),
+          message_bus_schema(),
           defaults_schema(),
           {.name = "connectors",
            .kind = Kind::kMap,

@@ -46,11 +46,11 @@ bool is_ipv4(std::string_view host) {
   }
 }
 
+}  // namespace
+
 bool is_loopback(std::string_view host) {
   return host == "localhost" || host == "[::1]" || (host.starts_with("127.") && is_ipv4(host));
 }
-
-}  // namespace
 
 bool is_connector_key(std::string_view text) {
   if (text.empty() || text.size() > kConnectorKeyBytesMax || !is_lower(text.front()) || text.back() == '_') return false;

@@ -15,6 +15,8 @@ inline constexpr std::size_t kConnectorKeyBytesMax = 64;
 // sockaddr_un holds no longer path.
 inline constexpr std::size_t kSocketPathBytesMax = 107;
 
+[[nodiscard]] bool is_loopback(std::string_view host);
+
 // [a-z][a-z0-9]*(_[a-z0-9]+)*, at most kConnectorKeyBytesMax bytes.
 [[nodiscard]] bool is_connector_key(std::string_view text);
 

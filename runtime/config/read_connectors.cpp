@@ -10,6 +10,7 @@
 #include "runtime/base/files.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/bind.hpp"
+#include "runtime/config/cluster_schema.hpp"
 #include "runtime/config/environment.hpp"
 #include "runtime/config/json_schema.hpp"
 #include "runtime/config/judges.hpp"
@@ -161,6 +162,7 @@ class ConnectorReader {
     resolve_references(tree, environment_, reading_.findings);
     collect_secrets(tree, connector_schema(), "", secrets_);
     validate(tree, connector_schema(), "", reading_.findings);
+    check_pinned_node(daemon_, tree, reading_.findings);
     check_written(tree, reading_.findings);
     if (daemon_.defaults != nullptr) apply_defaults(tree, *daemon_.defaults);
     fill_defaults(tree, connector_schema());

@@ -5,11 +5,13 @@
 
 #include "runtime/base/files.hpp"
 #include "runtime/config/bind.hpp"
+#include "runtime/config/cluster_schema.hpp"
 #include "runtime/config/environment.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/references.hpp"
 #include "runtime/config/schemas.hpp"
+#include "runtime/config/secrets.hpp"
 #include "runtime/config/toml_reader.hpp"
 #include "runtime/config/validate.hpp"
 
@@ -69,6 +71,10 @@ DaemonReading read_daemon(const std::filesystem::path& file, const Environment& 
   out.config = bind_daemon(tree, absolute);
   out.config.defaults = std::move(defaults);
   check_socket(out.config, tree, out.findings);
+  if (out.config.cluster) check_cluster(*out.config.cluster, *tree.find("cluster"), out.findings);
+  Secrets secrets;
+  collect_secrets(tree, daemon_schema(), "", secrets);
+  warn_of_literals(absolute.string(), secrets.literals, out.findings);
   return out;
 }
 

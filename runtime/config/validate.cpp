@@ -115,6 +115,10 @@ class Validation {
   bool leaf(Tree& tree, const Schema& schema, const std::string& path) {
     if (schema.kind == Kind::kAny) return true;
     if (tree.is_external && tree.get<std::string>() != nullptr) tree = typed_from_text(schema, *tree.get<std::string>(), tree.origin);
+    // Zero needs no unit.
+    const auto* integer = tree.get<std::int64_t>();
+    if ((schema.kind == Kind::kSize || schema.kind == Kind::kDuration) && integer != nullptr && *integer == 0)
+      tree.value = std::string("0");
     if (auto problem = wrong_type(tree, schema))
       return report(tree.origin, fmt::format("`{}` must be {}, {}", path, expectation(schema), *problem));
     if (auto problem = wrong_value(tree, schema)) return report(tree.origin, fmt::format("`{}` {}", path, *problem));

@@ -25,8 +25,11 @@ ByteVector golden(std::uint16_t version) {
 Catalog expected(std::uint16_t version) {
   RetentionOptions retention{.bytes = 1ULL << 20, .wait_for_consumers = true, .hard_bytes = 2ULL << 20};
   if (version >= 2) retention.age = std::chrono::hours(24);
-  const TopicOptions quick{
-      .partitions = 2, .enforce_fsync = false, .flush_interval = std::chrono::milliseconds(100), .segment_bytes = 1ULL << 20};
+  const TopicOptions quick{.partitions = 2,
+                           .enforce_fsync = false,
+                           .flush_interval = std::chrono::milliseconds(100),
+                           .segment_bytes = 1ULL << 20,
+                           .index_sync = version >= 4};
   std::vector<Command> history{CreateTopic{{"s", "a"}, quick, View(3)},
                                SetPaused{"orders", true},
                                SetPaused{"audit", true},

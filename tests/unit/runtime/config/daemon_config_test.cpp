@@ -78,15 +78,12 @@ TEST_F(DaemonConfigFile, TellsEverythingThatIsWrongWithItsPlace) {
                "shards = \"4\"\nshutdown_deadline = 30\n[http]\nadress = \"127.0.0.1:1\"\n[log]\nlevel = "
                "\"warning\"\n[defaults.batching]\nlinger = \"2h\"\n");
   EXPECT_EQ(world_.findings(),
-            "sluice.toml:1:10: error: `shards` must be an integer, not \"4\": remove the quotes\n"
-            "sluice.toml:2:21: error: `shutdown_deadline` must be a duration such as \"30s\" or \"500ms\", not the integer 30: write it in "
-            "quotes and with a unit\n"
-            "sluice.toml:4:1: error: unknown key `adress` in `http`; did you mean `address`?\n"
-            "sluice.toml:6:9: error: `log.level` is `warning`; it must be one of trace, debug, info, warn, error\n"
-            "sluice.toml:8:10: error: `defaults.batching.linger` is 2h; allowed: 0s to 1m\n"
-            "sluice.toml:1:1: error: `data_dir` is required and missing: Folder of the log and everything else the daemon keeps. Made if "
-            "missing; locked "
-            "while the daemon runs.\n");
+            "sluice.toml:1:10: error: `shards` must be an integer, not \"4\": remove the quotes\nsluice.toml:2:21: error: "
+            "`shutdown_deadline` must be a duration such as \"30s\" or \"500ms\", not the integer 30: write it in quotes and with a "
+            "unit\nsluice.toml:4:1: error: unknown key `adress` in `http`; did you mean `address`?\nsluice.toml:6:9: error: `log.level` is "
+            "`warning`; it must be one of trace, debug, info, warn, error\nsluice.toml:8:10: error: `defaults.batching.linger` is 2h; "
+            "allowed: 0s to 1m\nsluice.toml:1:1: error: `data_dir` is required and missing: Directory for topics, offsets and connector "
+            "state. Created if missing; locked while the daemon runs.\n");
 }
 
 TEST_F(DaemonConfigFile, TellsSyntaxErrorsAndDoubleKeysWithTheirPlace) {

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+// The [cluster] and [message_bus] tables, and the rules that span several of their keys.
+#pragma once
+
+#include <vector>
+
+#include "runtime/config/loader.hpp"
+#include "runtime/config/schema.hpp"
+
+namespace sluice::config {
+
+[[nodiscard]] Schema cluster_schema();
+[[nodiscard]] Schema message_bus_schema();
+
+// `table` is the validated [cluster] table that `cluster` was bound from.
+void check_cluster(const ClusterConfig& cluster, const Tree& table, std::vector<Finding>& findings);
+// Checks the `node` key of a validated connector file against the member list.
+void check_pinned_node(const DaemonConfig& daemon, const Tree& connector, std::vector<Finding>& findings);
+
+}  // namespace sluice::config
