@@ -63,11 +63,23 @@ struct CheckedInstance::HostCalls {
     auto& instance = *static_cast<CheckedInstance*>(host_data);
     if (instance.may_call("changed", /*worker_only=*/false)) instance.host_splits_->changed(instance.host_splits_->host_data);
   }
+  static void set_condition(void* host_data, const sluice_condition* condition) noexcept {
+    auto& instance = *static_cast<CheckedInstance*>(host_data);
+    if (!instance.may_call("set_condition", /*worker_only=*/false)) return;
+    instance.host_conditions_->set(instance.host_conditions_->host_data, condition);
+  }
+  static void clear_condition(void* host_data, sluice_text code, sluice_text subject) noexcept {
+    auto& instance = *static_cast<CheckedInstance*>(host_data);
+    if (!instance.may_call("clear_condition", /*worker_only=*/false)) return;
+    instance.host_conditions_->clear(instance.host_conditions_->host_data, code, subject);
+  }
   // What another extension lends for longer than a call cannot be taken away here.
   static const void* get_extension(void* host_data, const char* id) noexcept {
     const auto& instance = *static_cast<const CheckedInstance*>(host_data);
-    const bool is_splits = id != nullptr && std::string_view(id) == SLUICE_EXTENSION_SPLITS;
-    return is_splits && instance.host_splits_ != nullptr ? &instance.splits_table_ : nullptr;
+    const std::string_view wanted = id == nullptr ? "" : id;
+    if (wanted == SLUICE_EXTENSION_SPLITS && instance.host_splits_ != nullptr) return &instance.splits_table_;
+    if (wanted == SLUICE_EXTENSION_CONDITIONS && instance.host_conditions_ != nullptr) return &instance.conditions_table_;
+    return nullptr;
   }
 };
 
@@ -99,6 +111,12 @@ CheckedInstance::CheckedInstance(const sluice_host& host)
                    .host_data = this,
                    .begin_split = &HostCalls::begin_split,
                    .changed = &HostCalls::splits_changed};
+  host_conditions_ = static_cast<const sluice_host_conditions*>(host.get_extension(host.host_data, SLUICE_EXTENSION_CONDITIONS));
+  conditions_table_ = {.struct_size = sizeof conditions_table_,
+                       .reserved = 0,
+                       .host_data = this,
+                       .set = &HostCalls::set_condition,
+                       .clear = &HostCalls::clear_condition};
 }
 
 bool CheckedInstance::may_call(const char* function, bool worker_only) noexcept {

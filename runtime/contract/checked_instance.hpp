@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include <sluice/abi/call.h>
+#include <sluice/abi/conditions.h>
 #include <sluice/abi/host.h>
 #include <sluice/abi/outcome.h>
 #include <sluice/abi/splits.h>
@@ -115,6 +116,8 @@ class CheckedInstance {
   sluice_host table_{};
   const sluice_host_splits* host_splits_ = nullptr;  // null: the host has none for this instance
   sluice_host_splits splits_table_{};
+  const sluice_host_conditions* host_conditions_ = nullptr;
+  sluice_host_conditions conditions_table_{};
   Breach breach_;
   Loans loans_{breach_};
   std::atomic<bool> closed_{false};

@@ -20,6 +20,7 @@ extern "C" {
 #include <cstring>
 
 #include <fmt/format.h>
+#include <sluice/abi/conditions.h>
 
 namespace sluice::isolation {
 
@@ -58,6 +59,20 @@ plugin::Outcome lost(std::string_view code, std::string text) {
   out.text = std::move(text);
   out.hint = "It is started again by [restart]; what it had taken and not made durable is delivered again.";
   return out;
+}
+
+void forward_condition(ByteReader& in, const sluice_host& host) {
+  const auto* to = static_cast<const sluice_host_conditions*>(host.get_extension(host.host_data, SLUICE_EXTENSION_CONDITIONS));
+  std::uint8_t is_set = 0;
+  sluice_condition condition{};
+  condition.struct_size = sizeof condition;
+  if (to == nullptr || !get(in, is_set) || !get(in, condition.severity)) return;
+  if (!get(in, condition.code) || !get(in, condition.subject) || !get(in, condition.text) || !get(in, condition.hint)) return;
+  if (is_set != 0) {
+    to->set(to->host_data, &condition);
+  } else {
+    to->clear(to->host_data, condition.code, condition.subject);
+  }
 }
 
 }  // namespace
@@ -248,6 +263,9 @@ void PluginProcess::handle(Bytes event) {
       host_.log(host_.host_data, level, std::string(file.ptr, file.len).c_str(), line, message);
       return;
     }
+    case ChildEvent::kCondition:
+      forward_condition(in, host_);
+      return;
     case ChildEvent::kWake:
       host_.wake(host_.host_data);
       return;

@@ -71,6 +71,16 @@ class EventServices final : public plugin::HostServices {
   std::int32_t level_min_;
 };
 
+void send_condition(const plugin::Condition& condition, bool is_set) {
+  ByteVector event;
+  ByteWriter out(event);
+  out.put(static_cast<std::uint8_t>(ChildEvent::kCondition));
+  out.put(static_cast<std::uint8_t>(is_set ? 1 : 0));
+  out.put(static_cast<std::int32_t>(condition.severity));
+  for (const std::string* text : {&condition.code, &condition.subject, &condition.text, &condition.hint}) out.put_sized(cut(*text));
+  send_event(event, 0);
+}
+
 class Server {
  public:
   Server(std::filesystem::path file, SharedArea area) : file_(std::move(file)), area_(std::move(area)) {}
@@ -133,6 +143,7 @@ class Server {
     try {
       if (kind == CallKind::kCreate) return create(in, outcome);
       if (!served_) return kUnreadable;
+      if (kind == CallKind::kOpen && host_) host_->conditions().clear();
       return served_->call(kind, call, in, out, outcome);
     } catch (const std::exception& thrown) {
       outcome.outcome() = plugin::contract_violation(fmt::format("{} threw an exception: {}", name_of(kind), thrown.what()));
@@ -166,6 +177,7 @@ class Server {
     }
     host_.emplace(plugin::HostTable::Options{
         .connector_key = std::string(key.ptr, key.len), .secrets = {}, .services = std::make_shared<EventServices>(level)});
+    host_->conditions().observe(&send_condition);
     const sluice_connector_factory& factory = *opened->factory;
     auto served =
         is_sink != 0 ? serve_sink(factory, index, host_->table(), outcome) : serve_source(factory, index, *host_, limits, outcome);

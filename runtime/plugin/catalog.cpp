@@ -212,9 +212,20 @@ Result<PluginDescription> PluginCatalog::inspect(std::string_view plugin) {
 }
 
 Result<std::optional<Outcome>> PluginCatalog::try_open(const TrialRequest& request) {
+  SLUICE_TRY(TrialReport report, trial(request));
+  return std::move(report.failure);
+}
+
+Result<TrialReport> PluginCatalog::trial(const TrialRequest& request) {
   SLUICE_TRY(const fs::path file, resolve(request.plugin));
   SLUICE_CHECK(impl_->inspect_file(file));
   return plugin::try_open(impl_->options.probe_program, file, request);
+}
+
+Result<std::optional<Outcome>> PluginCatalog::validate(const TrialRequest& request) {
+  SLUICE_TRY(const fs::path file, resolve(request.plugin));
+  SLUICE_CHECK(impl_->inspect_file(file));
+  return try_validate(impl_->options.probe_program, file, request, impl_->options.probe_timeout);
 }
 
 const fs::path& PluginCatalog::host_program() const {

@@ -99,6 +99,7 @@ HostTable::HostTable(Options options) : options_(std::move(options)), metrics_(s
   table_.wall_us = &Callbacks::wall_us;
   table_.random = &Callbacks::random;
   table_.get_extension = &Callbacks::get_extension;
+  offer(SLUICE_EXTENSION_CONDITIONS, conditions_.table());
 }
 
 std::uint32_t HostTable::register_metric(std::int32_t kind, std::string_view name) {
@@ -142,7 +143,7 @@ std::vector<PluginMetric> HostTable::metrics() const {
 }
 
 bool host_has_extension(std::string_view id) {
-  return id == SLUICE_EXTENSION_ASYNC_COMPLETE || id == SLUICE_EXTENSION_SPLITS;
+  return id == SLUICE_EXTENSION_ASYNC_COMPLETE || id == SLUICE_EXTENSION_SPLITS || id == SLUICE_EXTENSION_CONDITIONS;
 }
 
 }  // namespace sluice::plugin

@@ -17,6 +17,7 @@
 
 #include "core/base/clock.hpp"
 #include "core/base/random.hpp"
+#include "runtime/plugin/conditions.hpp"
 #include "runtime/plugin/outcome.hpp"
 
 namespace sluice::plugin {
@@ -76,6 +77,7 @@ class HostTable {
   // From now on the plugin's calls do nothing. For an instance that was abandoned: its late calls must not reach the runtime.
   void silence() { silent_.store(true, std::memory_order_release); }
 
+  [[nodiscard]] ConditionSet& conditions() { return conditions_; }
   [[nodiscard]] std::vector<PluginMetric> metrics() const;
   struct MetricSample {
     std::string_view name;  // as long as the table
@@ -99,6 +101,7 @@ class HostTable {
   [[nodiscard]] Metric* metric_at(std::uint32_t handle);
 
   Options options_;
+  ConditionSet conditions_{*options_.clock, options_.secrets};
   sluice_host table_{};
   std::vector<std::pair<std::string_view, const void*>> extensions_;
   std::atomic<bool> silent_{false};

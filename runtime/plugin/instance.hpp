@@ -152,6 +152,7 @@ class Instance {
   [[nodiscard]] bool cancelled() const { return core_->cancelled(); }
   [[nodiscard]] std::optional<RunningCall> running_call() const { return core_->running_call(); }
   [[nodiscard]] std::vector<PluginMetric> metrics() const { return core_->host().metrics(); }
+  [[nodiscard]] std::vector<Condition> conditions() const { return core_->host().conditions().list(); }
   // Gives up on a call that never returns: from now on the plugin's calls to its host do nothing, and destruction leaks the plugin's side.
   void abandon() { core_->set_abandoned(); }
   [[nodiscard]] bool abandoned() const { return core_->abandoned(); }

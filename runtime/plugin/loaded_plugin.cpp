@@ -2,6 +2,7 @@
 #include "runtime/plugin/loaded_plugin.hpp"
 
 #include <fmt/format.h>
+#include <sluice/abi/config_validator.h>
 
 namespace sluice::plugin {
 
@@ -47,6 +48,22 @@ CallResult<std::uint32_t> LoadedPlugin::find(bool is_sink, std::string_view conn
     outcome.hint = "correct the key `connector`";
   }
   return std::unexpected(std::move(outcome));
+}
+
+std::optional<Outcome> LoadedPlugin::validate(std::uint32_t index, std::string_view config_json) {
+  if (opened_.entry == nullptr) return std::nullopt;
+  const void* const table = opened_.entry->get_factory(SLUICE_CONFIG_VALIDATOR_ID);
+  // Earlier hosts asked for one id only, so a plugin could return its connector factory for every id and still work.
+  if (table == nullptr || table == opened_.factory) return std::nullopt;
+  const auto& validator = *static_cast<const sluice_config_validator*>(table);
+  if (validator.struct_size < sizeof validator || validator.validate == nullptr) {
+    return contract_violation("the plugin's table for " SLUICE_CONFIG_VALIDATOR_ID " is too short or lacks a function");
+  }
+  const std::vector<std::string> no_secrets;
+  OutcomeSlot failure(no_secrets);
+  const std::lock_guard lock(control_);
+  if (validator.validate(index, {config_json.data(), config_json.size()}, failure.writer()) == SLUICE_OK) return std::nullopt;
+  return failure.outcome().value_or(contract_violation("the plugin rejected the configuration without giving a reason"));
 }
 
 }  // namespace sluice::plugin

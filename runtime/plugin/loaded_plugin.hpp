@@ -27,6 +27,8 @@ class LoadedPlugin {
   // Index of a connector: by id, or the only one of its kind if `connector` is empty. The failure is of class invalid_config and lists what
   // there is.
   [[nodiscard]] CallResult<std::uint32_t> find(bool is_sink, std::string_view connector) const;
+  // Runs the plugin's configuration validator in this process. Returns the fault, or nothing if there is none or no validator.
+  [[nodiscard]] std::optional<Outcome> validate(std::uint32_t index, std::string_view config_json);
   // As those of the factory.
   [[nodiscard]] virtual const sluice_sink* create_sink(std::uint32_t index, const sluice_host* host,
                                                        const sluice_outcome_writer* failure) const {

@@ -65,6 +65,7 @@ struct PluginDescription {
 
 class LoadedPlugin;  // loaded_plugin.hpp
 struct Outcome;      // outcome.hpp
+struct TrialReport;  // trial.hpp
 
 // A connector to be opened once, to see whether it can be.
 struct TrialRequest {
@@ -107,6 +108,11 @@ class PluginCatalog {
   // Opens the connector in a child process, without a state and without a record, and closes it. Nothing: it opened. An outcome: why not,
   // as the connector says it. An error: the plugin could not be used, died, or did not come back by the deadline.
   [[nodiscard]] Result<std::optional<Outcome>> try_open(const TrialRequest& request);
+  // Like try_open, and also returns the conditions that the connector set while it opened.
+  [[nodiscard]] Result<TrialReport> trial(const TrialRequest& request);
+  // Runs the connector's own validation of the configuration in a child process, without opening it. Returns the first fault, or nothing
+  // if the configuration is valid or the plugin has no validator. Uses probe_timeout instead of the request's deadline.
+  [[nodiscard]] Result<std::optional<Outcome>> validate(const TrialRequest& request);
   // Copies the file to <copy_dir>/<sha256>/, inspects the copy and loads it. The same contents are loaded once; a rebuilt file is another
   // plugin.
   [[nodiscard]] Result<std::shared_ptr<LoadedPlugin>> load(std::string_view plugin);

@@ -78,6 +78,7 @@ CallResult<std::unique_ptr<SinkInstance>> SinkInstance::create(std::unique_ptr<C
 CallResult<void> SinkInstance::open(std::string_view config_json, const CallOptions& call) {
   Core& core = this->core();
   if (core.cancelled()) return std::unexpected(core.cancelled_outcome("open"));
+  core.host().conditions().clear();
   return core.simple_call("open", [&](const sluice_outcome_writer* failure) {
     const sluice_call abi_call = InstanceCore::call_of(call);
     return core.sink.open(core.sink.self, &abi_call, {config_json.data(), config_json.size()}, failure);

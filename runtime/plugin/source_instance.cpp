@@ -130,6 +130,7 @@ CallResult<ByteVector> SourceInstance::migrate_state(const SavedState& from, con
 
 CallResult<void> SourceInstance::open(std::string_view config_json, const std::optional<SavedState>& state, const CallOptions& call) {
   Core& core = this->core();
+  core.host().conditions().clear();
   return core.simple_call_unless_cancelled("open", [&](const sluice_outcome_writer* failure) {
     const sluice_call abi_call = InstanceCore::call_of(call);
     const sluice_source_state saved = state ? abi_state(*state) : sluice_source_state{};

@@ -47,29 +47,59 @@ Outcome outcome_of(const json::object& object, const std::vector<std::string>& s
   return out;
 }
 
-}  // namespace
-
-std::string trial_to_json(const Result<std::optional<Outcome>>& tried) {
-  if (!tried) return to_json(Result<PluginDescription>(std::unexpected(tried.error())));
-  if (!*tried) return json::serialize(json::object{{"ok", true}});
-  const Outcome& why = **tried;
-  return json::serialize(json::object{{"ok", false},
-                                      {"outcome",
-                                       {{"class", to_string(why.outcome_class)},
-                                        {"scope", to_string(why.scope)},
-                                        {"code", why.code},
-                                        {"text", why.text},
-                                        {"hint", why.hint},
-                                        {"pointer", why.pointer},
-                                        {"http_status", why.http_status}}}});
+std::vector<Condition> conditions_of(const json::object& report, const std::vector<std::string>& secrets) {
+  std::vector<Condition> out;
+  if (!report.contains("conditions")) return out;
+  for (const json::value& each : report.at("conditions").as_array()) {
+    const json::object& object = each.as_object();
+    out.push_back({.code = text_of(object, "code", kOutcomeCodeBytesMax, secrets),
+                   .subject = text_of(object, "subject", kConditionSubjectBytesMax, secrets),
+                   .severity = named(object, "severity", std::array{Severity::kInfo, Severity::kWarning, Severity::kError}),
+                   .text = text_of(object, "text", kOutcomeTextBytesMax, secrets),
+                   .hint = text_of(object, "hint", kOutcomeTextBytesMax, secrets),
+                   .since = TimestampUs(json::value_to<std::int64_t>(object.at("since_us")))});
+  }
+  return out;
 }
 
-Result<std::optional<Outcome>> trial_from_json(std::string_view text, std::string_view name, const std::vector<std::string>& secrets) {
+}  // namespace
+
+std::string trial_to_json(const Result<TrialReport>& tried) {
+  if (!tried) return to_json(Result<PluginDescription>(std::unexpected(tried.error())));
+  const std::optional<Outcome>& why = tried->failure;
+  json::object out{{"ok", !why}};
+  if (why) {
+    out["outcome"] = json::object{{"class", to_string(why->outcome_class)},
+                                  {"scope", to_string(why->scope)},
+                                  {"code", why->code},
+                                  {"text", why->text},
+                                  {"hint", why->hint},
+                                  {"pointer", why->pointer},
+                                  {"http_status", why->http_status}};
+  }
+  json::array conditions;
+  for (const Condition& each : tried->conditions) {
+    conditions.emplace_back(json::object{{"code", each.code},
+                                         {"subject", each.subject},
+                                         {"severity", to_string(each.severity)},
+                                         {"text", each.text},
+                                         {"hint", each.hint},
+                                         {"since_us", each.since.value()}});
+  }
+  if (!conditions.empty()) out["conditions"] = std::move(conditions);
+  return json::serialize(out);
+}
+
+Result<TrialReport> trial_from_json(std::string_view text, std::string_view name, const std::vector<std::string>& secrets) {
   try {
     const json::value parsed = json::parse(text);
     const json::object& object = parsed.as_object();
-    if (object.at("ok").as_bool()) return std::optional<Outcome>();
-    if (object.contains("outcome")) return std::optional(outcome_of(object.at("outcome").as_object(), secrets));
+    TrialReport report{.conditions = conditions_of(object, secrets)};
+    if (object.at("ok").as_bool()) return report;
+    if (object.contains("outcome")) {
+      report.failure = outcome_of(object.at("outcome").as_object(), secrets);
+      return report;
+    }
   } catch (const std::exception& malformed) {
     return fail(Errc::kBadDescriptor,
                 fmt::format("{}: the process that opened it gave no usable answer: {}", name, clean_text(malformed.what(), 256, secrets)));
@@ -78,8 +108,7 @@ Result<std::optional<Outcome>> trial_from_json(std::string_view text, std::strin
   return std::unexpected(std::move(refused).error());
 }
 
-Result<std::optional<Outcome>> try_open(const std::filesystem::path& program, const std::filesystem::path& file,
-                                        const TrialRequest& request) {
+Result<TrialReport> try_open(const std::filesystem::path& program, const std::filesystem::path& file, const TrialRequest& request) {
   const std::string name = file.string();
   SLUICE_TRY(const std::string answer, ask_plugin_host({.program = program,
                                                         .arguments = {"--open", name, request.is_sink ? "sink" : "source",
@@ -90,6 +119,21 @@ Result<std::optional<Outcome>> try_open(const std::filesystem::path& program, co
                                                         .doing = "opening",
                                                         .done = "opened"}));
   return trial_from_json(answer, name, request.secrets);
+}
+
+Result<std::optional<Outcome>> try_validate(const std::filesystem::path& program, const std::filesystem::path& file,
+                                            const TrialRequest& request, std::chrono::milliseconds timeout) {
+  const std::string name = file.string();
+  SLUICE_TRY(const std::string answer,
+             ask_plugin_host({.program = program,
+                              .arguments = {"--validate", name, request.is_sink ? "sink" : "source", request.connector},
+                              .input = request.config_json,
+                              .timeout = timeout,
+                              .name = name,
+                              .doing = "validating the configuration",
+                              .done = "checked"}));
+  SLUICE_TRY(TrialReport report, trial_from_json(answer, name, request.secrets));
+  return std::move(report.failure);
 }
 
 }  // namespace sluice::plugin

@@ -2,6 +2,7 @@
 // sluice-plugin-host --probe FILE: loads a plugin where its death harms nobody and prints what it says of itself as one line of JSON.
 // sluice-plugin-host --open FILE KIND CONNECTOR DEADLINE_MS: opens one of its connectors with the configuration on standard input, closes
 // it, and prints what came of it.
+// sluice-plugin-host --validate FILE KIND CONNECTOR: validates the configuration on standard input without opening the connector.
 // sluice-plugin-host --serve FILE MEMORY_BYTES: runs one of its connectors for the daemon, which has set up the descriptors
 // (runtime/isolation). Exit codes: 0 = a line was printed, 64 = wrong usage; anything else, and every signal, is the plugin's doing.
 #include <sys/prctl.h>
@@ -38,8 +39,8 @@
 namespace {
 
 using sluice::plugin::LoadedPlugin;
-using sluice::plugin::Outcome;
 using sluice::plugin::PluginDescription;
+using sluice::plugin::TrialReport;
 
 constexpr int kUsageExit = 64;
 constexpr rlim_t kCpuSecondsMax = 30;
@@ -86,18 +87,26 @@ struct Trial {
   bool is_sink = false;
   std::string connector;
   std::chrono::milliseconds deadline{};
+  bool validate_only = false;
 };
 
 template <typename Instance, typename... State>
-std::optional<Outcome> open_and_close(std::shared_ptr<LoadedPlugin> plugin, const Trial& trial, const std::string& config, State... state) {
+TrialReport open_and_close(std::shared_ptr<LoadedPlugin> plugin, const Trial& trial, const std::string& config, State... state) {
   auto created = Instance::create(std::move(plugin), trial.connector, {.connector_key = "trial"});
-  if (!created) return created.error();
+  if (!created) return {.failure = created.error()};
   const sluice::plugin::CallOptions call{.attempt = 1, .deadline = sluice::system_clock().monotonic() + trial.deadline};
   auto opened = (*created)->open(config, state..., call);
-  if (!opened) return opened.error();
+  auto conditions = (*created)->conditions();
+  if (!opened) return {.failure = opened.error(), .conditions = std::move(conditions)};
   // What happens while it closes says nothing of the back end.
   std::ignore = (*created)->close(call);
-  return std::nullopt;
+  return {.conditions = std::move(conditions)};
+}
+
+TrialReport validate(LoadedPlugin& plugin, const Trial& trial, const std::string& config) {
+  const auto index = plugin.find(trial.is_sink, trial.connector);
+  if (!index) return {.failure = index.error()};
+  return {.failure = plugin.validate(*index, config)};
 }
 
 std::string try_to_open(const Trial& trial) {
@@ -105,6 +114,7 @@ std::string try_to_open(const Trial& trial) {
   auto opened = sluice::plugin::open_plugin(trial.file, trial.file.filename().string());
   if (!opened) return sluice::plugin::trial_to_json(std::unexpected(opened.error()));
   auto plugin = std::make_shared<LoadedPlugin>(*std::move(opened));
+  if (trial.validate_only) return sluice::plugin::trial_to_json(validate(*plugin, trial, config));
   if (trial.is_sink) return sluice::plugin::trial_to_json(open_and_close<sluice::plugin::SinkInstance>(std::move(plugin), trial, config));
   const std::optional<sluice::plugin::SavedState> fresh;
   return sluice::plugin::trial_to_json(open_and_close<sluice::plugin::SourceInstance>(std::move(plugin), trial, config, fresh));
@@ -114,16 +124,19 @@ std::string answer_to(std::span<char*> words) {
   const std::string_view kind(words[0]);
   const std::filesystem::path file(words[1]);
   if (kind == "--probe") return inspect(file);
+  const bool validate_only = kind == "--validate";
   return try_to_open({.file = file,
                       .is_sink = std::string_view(words[2]) == "sink",
                       .connector = words[3],
-                      .deadline = std::chrono::milliseconds(std::strtoll(words[4], nullptr, 10))});
+                      .deadline = std::chrono::milliseconds(validate_only ? 0 : std::strtoll(words[4], nullptr, 10)),
+                      .validate_only = validate_only});
 }
 
 bool is_usage(std::span<char*> words) {
   if (words.empty()) return false;
   const std::string_view kind(words[0]);
-  return (kind == "--probe" && words.size() == 2) || (kind == "--open" && words.size() == 5) || (kind == "--serve" && words.size() == 3);
+  return (kind == "--probe" && words.size() == 2) || (kind == "--open" && words.size() == 5) ||
+         (kind == "--validate" && words.size() == 4) || (kind == "--serve" && words.size() == 3);
 }
 
 }  // namespace
@@ -133,6 +146,7 @@ int main(int argc, char** argv) {
   if (!is_usage(words)) {
     fmt::print(stderr,
                "usage: sluice-plugin-host --probe FILE\n       sluice-plugin-host --open FILE sink|source CONNECTOR DEADLINE_MS\n"
+               "       sluice-plugin-host --validate FILE sink|source CONNECTOR\n"
                "       sluice-plugin-host --serve FILE MEMORY_BYTES\n");
     return kUsageExit;
   }

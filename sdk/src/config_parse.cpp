@@ -136,6 +136,18 @@ Value read_list(const Field& field, const std::string& pointer, const json::valu
   return list;
 }
 
+Value read_integer_list(const Field& field, const std::string& pointer, const json::value& value) {
+  const json::array* array = value.if_array();
+  if (array == nullptr) wrong_type(pointer, "a list of integers", value);
+  check_length(field, pointer, array->size(), "entries");
+  std::vector<std::int64_t> list;
+  for (const json::value& item : *array) {
+    if (!item.is_int64()) wrong_type(child_pointer(pointer, std::to_string(list.size())), "a 64-bit integer", item);
+    list.push_back(item.get_int64());
+  }
+  return list;
+}
+
 Value read_map(const Field& field, const std::string& pointer, const json::value& value) {
   const json::object* object = value.if_object();
   if (object == nullptr) wrong_type(pointer, "a table of strings", value);
@@ -168,6 +180,8 @@ Value read_value(const Field& field, const std::string& pointer, const json::val
       return read_size(field, pointer, value);
     case FieldType::kTextList:
       return read_list(field, pointer, value);
+    case FieldType::kIntegerList:
+      return read_integer_list(field, pointer, value);
     case FieldType::kTextMap:
     case FieldType::kSecretMap:
       return read_map(field, pointer, value);
@@ -183,17 +197,34 @@ void refuse_unknown_keys(const Schema& schema, const json::object& object, const
   for (const Field& field : schema.fields) known.push_back(field.name);
   for (const auto& entry : object) {
     if (std::find(known.begin(), known.end(), entry.key()) != known.end()) continue;
+    const auto has_alias = [&](const Field& field) { return std::ranges::count(field.aliases, std::string_view(entry.key())) > 0; };
+    if (std::ranges::any_of(schema.fields, has_alias)) continue;
     const auto suggestion = nearest(entry.key(), known);
     throw ConfigError(child_pointer(pointer, entry.key()), "unknown key \"" + std::string(entry.key()) + '"',
                       suggestion ? "did you mean \"" + *suggestion + "\"?" : "");
   }
 }
 
+// Returns the name or alias under which the object sets the field; the name if it is not set.
+std::string key_in_use(const Field& field, const json::object& object, const std::string& pointer) {
+  std::string key = field.name;
+  for (const std::string& alias : field.aliases) {
+    if (!object.contains(alias)) continue;
+    if (object.contains(key)) {
+      throw ConfigError(child_pointer(pointer, alias), std::string(alias).append(" and ").append(key).append(" are the same setting"),
+                        "set only " + field.name);
+    }
+    key = alias;
+  }
+  return key;
+}
+
 void read_object(const Schema& schema, const json::object& object, const std::string& pointer, void* out) {
   refuse_unknown_keys(schema, object, pointer);
   for (const Field& field : schema.fields) {
-    const std::string here = child_pointer(pointer, field.name);
-    const json::value* value = object.if_contains(field.name);
+    const std::string key = key_in_use(field, object, pointer);
+    const std::string here = child_pointer(pointer, key);
+    const json::value* value = object.if_contains(key);
     if (field.type == FieldType::kSection) {
       if (value != nullptr && !value->is_object()) wrong_type(here, "a table", *value);
       read_object(*field.section, value == nullptr ? json::object() : value->get_object(), here, field.descend(out));

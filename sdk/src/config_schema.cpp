@@ -28,6 +28,7 @@ json::value written(const Value& value, FieldType type) {
     for (const std::string& entry : *list) array.emplace_back(text_of(entry));
     return array;
   }
+  if (const auto* numbers = std::get_if<std::vector<std::int64_t>>(&value)) return json::array(numbers->begin(), numbers->end());
   json::object object;
   for (const auto& [name, entry] : std::get<TextPairs>(value)) object.emplace(name, text_of(entry));
   return object;
@@ -76,8 +77,9 @@ void describe_type(const Field& field, json::object& out) {
       break;
     }
     case FieldType::kTextList:
+    case FieldType::kIntegerList:
       out["type"] = "array";
-      out["items"] = string_schema(false);
+      out["items"] = json::object{{"type", field.type == FieldType::kTextList ? "string" : "integer"}};
       out["minItems"] = written(*field.min, FieldType::kInteger);
       out["maxItems"] = written(*field.max, FieldType::kInteger);
       break;
@@ -91,6 +93,18 @@ void describe_type(const Field& field, json::object& out) {
     case FieldType::kSection:
       break;
   }
+}
+
+void describe_path(const Field& field, json::object& out) {
+  if (field.path == PathKind::kNone) return;
+  json::object& text = field.type == FieldType::kTextList ? out["items"].as_object() : out;
+  text["format"] = field.path == PathKind::kPath ? "sluice-path" : "sluice-path-pattern";
+}
+
+json::object alias_schema(const Field& field, json::object property) {
+  property["deprecated"] = true;
+  property["description"] = text_of("Alias of `" + field.name + "`.");
+  return property;
 }
 
 bool has_required(const Schema& schema) {
@@ -107,10 +121,16 @@ json::object object_schema(const Schema& schema) {
       property = object_schema(*field.section);
     } else {
       describe_type(field, property);
+      describe_path(field, property);
       if (field.fallback && !is_secret(field.type)) property["default"] = written(*field.fallback, field.type);
     }
     property["description"] = text_of(field.description);
-    properties[field.name] = std::move(property);
+    // The host fills in defaults, which would then conflict with a value given under an alias.
+    if (!field.aliases.empty()) property.erase("default");
+    properties[field.name] = property;
+    for (const std::string& alias : field.aliases) properties[alias] = alias_schema(field, property);
+    // Any one of the names satisfies a required key, which the parser checks.
+    if (!field.aliases.empty()) continue;
     if (field.type == FieldType::kSection ? has_required(*field.section) : field.required) required.emplace_back(text_of(field.name));
   }
   json::object out{{"type", "object"}, {"additionalProperties", false}, {"properties", std::move(properties)}};
@@ -137,6 +157,8 @@ std::string_view type_name(FieldType type) {
       return "secret";
     case FieldType::kTextList:
       return "list of strings";
+    case FieldType::kIntegerList:
+      return "list of integers";
     case FieldType::kTextMap:
       return "table of strings";
     case FieldType::kSecretMap:
@@ -174,8 +196,10 @@ void table_rows(const Schema& schema, const std::string& prefix, std::string& ou
     }
     std::string fallback = "required";
     if (field.fallback) fallback = is_secret(field.type) ? "none" : '`' + json::serialize(written(*field.fallback, field.type)) + '`';
-    out += "| `" + key + "` | " + std::string(type_name(field.type)) + " | " + fallback + " | " + allowed(field) + " | " +
-           field.description + " |\n";
+    out +=
+        "| `" + key + "` | " + std::string(type_name(field.type)) + " | " + fallback + " | " + allowed(field) + " | " + field.description;
+    for (const std::string& alias : field.aliases) out += " Alias: `" + alias + "`.";
+    out += " |\n";
   }
 }
 

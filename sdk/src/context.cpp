@@ -28,6 +28,23 @@ Gauge Context::gauge(std::string_view name, std::string_view help) const {
   return {*host_, host_->metric(host_->host_data, SLUICE_METRIC_GAUGE, abi_text(name), abi_text(help))};
 }
 
+void Context::set_condition(const Condition& condition) const {
+  const auto* const conditions = detail::host_extension<sluice_host_conditions>(*host_, SLUICE_EXTENSION_CONDITIONS);
+  if (conditions == nullptr) return;
+  const sluice_condition abi{.struct_size = sizeof(sluice_condition),
+                             .severity = static_cast<std::int32_t>(condition.severity),
+                             .code = abi_text(condition.code),
+                             .subject = abi_text(condition.subject),
+                             .text = abi_text(condition.text),
+                             .hint = abi_text(condition.hint)};
+  conditions->set(conditions->host_data, &abi);
+}
+
+void Context::clear_condition(std::string_view code, std::string_view subject) const {
+  const auto* const conditions = detail::host_extension<sluice_host_conditions>(*host_, SLUICE_EXTENSION_CONDITIONS);
+  if (conditions != nullptr) conditions->clear(conditions->host_data, abi_text(code), abi_text(subject));
+}
+
 void Context::splits_changed() const {
   if (const sluice_host_splits* const splits = detail::host_splits(*host_)) splits->changed(splits->host_data);
 }

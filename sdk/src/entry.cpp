@@ -2,6 +2,7 @@
 // The functions behind sluice_entry_v1, over the registrations that SLUICE_PLUGIN defines.
 #include <string>
 
+#include <sluice/abi/config_validator.h>
 #include <sluice/plugin.hpp>
 
 #include "thunk.hpp"
@@ -58,6 +59,18 @@ const sluice_source* factory_create_source(std::uint32_t index, const sluice_hos
   return created(failure, [&] { return create_source(registration_of_kind(index, SLUICE_KIND_SOURCE), *host); });
 }
 
+sluice_status validate_config(std::uint32_t index, sluice_text config_json, const sluice_outcome_writer* failure) noexcept {
+  try {
+    const Registration* registration = registration_at(index);
+    if (registration == nullptr) throw FatalError("host.contract", "there is no connector " + std::to_string(index));
+    registration->validate(view(config_json));
+    return SLUICE_OK;
+  } catch (...) {
+    report_thrown(false, report_to(failure));
+    return SLUICE_FAILED;
+  }
+}
+
 }  // namespace
 
 sluice_status entry_init(const sluice_host* /*host*/, const sluice_outcome_writer* failure) noexcept {
@@ -76,6 +89,8 @@ sluice_status entry_init(const sluice_host* /*host*/, const sluice_outcome_write
 void entry_deinit() noexcept {}
 
 const void* entry_get_factory(const char* factory_id) noexcept {
+  static constexpr sluice_config_validator kValidator = {sizeof(sluice_config_validator), 0, validate_config};
+  if (std::string_view(factory_id) == SLUICE_CONFIG_VALIDATOR_ID) return &kValidator;
   static const sluice_connector_factory factory = {sizeof(sluice_connector_factory),
                                                    static_cast<std::uint32_t>(registrations().size()),
                                                    factory_descriptor,

@@ -47,11 +47,11 @@ void RetryKeys::bind(Binding<RetryKeys>& b) {
   using std::chrono::minutes;
   const RetryKeys defaults;
   b.optional("max_attempts", &RetryKeys::max_attempts, defaults.max_attempts, {.min = 1, .max = 100},
-             "Attempts in total, the first included.");
+             "Maximum number of attempts, including the first.");
   b.optional("base_delay", &RetryKeys::base_delay, defaults.base_delay, {.min = Duration{1}, .max = minutes(1)},
-             "Wait before the second attempt, give or take a fifth; it doubles with each further one.");
+             "Delay before the first retry. It doubles with each retry and has 20% jitter.");
   b.optional("max_delay", &RetryKeys::max_delay, defaults.max_delay, {.min = Duration{1}, .max = minutes(10)},
-             "No wait is longer, whatever the back end asks for.");
+             "Maximum delay between attempts. It also caps a delay that the back end requests.");
 }
 
 void RetryKeys::validate() const {
@@ -61,14 +61,14 @@ void RetryKeys::validate() const {
 void BreakerKeys::bind(Binding<BreakerKeys>& b) {
   const BreakerKeys defaults;
   b.optional("threshold", &BreakerKeys::threshold, defaults.threshold, {.min = 1, .max = 1'000'000},
-             "So many calls that fail one after the other keep all further ones away from the back end.");
+             "Number of consecutive failures that opens the circuit breaker.");
   b.optional("cool_down", &BreakerKeys::cool_down, defaults.cool_down, {.min = Duration{1}, .max = std::chrono::hours(24)},
-             "For so long; then one call tries.");
+             "How long the circuit breaker stays open before it allows a trial call.");
 }
 
 BreakerGauges::BreakerGauges(const Context& context)
     : state_(context.gauge("breaker_state", "State of the circuit breaker: 0 closed, 1 open, 2 half open")),
-      cool_down_(context.gauge("breaker_cool_down_seconds", "After so long the circuit breaker lets a call try")) {}
+      cool_down_(context.gauge("breaker_cool_down_seconds", "Seconds until the circuit breaker allows a trial call")) {}
 
 void BreakerGauges::show(const CircuitBreaker& breaker, std::uint64_t now_ns) const {
   state_.set(static_cast<double>(breaker.state(now_ns)));

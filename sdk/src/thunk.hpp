@@ -12,9 +12,15 @@
 
 namespace sluice::detail {
 
+// Returns null if the host lacks the extension.
+template <typename Table>
+[[nodiscard]] const Table* host_extension(const sluice_host& host, const char* id) {
+  return static_cast<const Table*>(host.get_extension(host.host_data, id));
+}
+
 // Null: the host knows no splits.
 [[nodiscard]] inline const sluice_host_splits* host_splits(const sluice_host& host) {
-  return static_cast<const sluice_host_splits*>(host.get_extension(host.host_data, SLUICE_EXTENSION_SPLITS));
+  return host_extension<sluice_host_splits>(host, SLUICE_EXTENSION_SPLITS);
 }
 
 // Borrows the texts of `from`.

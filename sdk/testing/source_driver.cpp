@@ -113,6 +113,7 @@ std::optional<Outcome> SourceDriver::open(std::string_view config_json, std::opt
 
 std::optional<Outcome> SourceDriver::open_source(std::string_view config_json, std::optional<std::string> state) {
   const CallOrder::Call running(order_, CallOrder::State::kClosed, "open");
+  host_.clear_conditions();
   CallMemory memory;
   OutcomeCollector failure(host_);
   const std::optional<std::string> all_state = state;

@@ -25,6 +25,7 @@ bool is_broken(sluice_text text) {
 TestHost::TestHost(std::string connector_key) : key_(std::move(connector_key)), flights_(std::make_unique<Flights>(*this)) {
   std::signal(SIGPIPE, SIG_IGN);
   fill_table();
+  fill_conditions_table();
 }
 TestHost::~TestHost() = default;
 
@@ -87,10 +88,51 @@ void TestHost::fill_table() {
                    return sluice_status{SLUICE_FAILED};
                  },
              .changed = [](void* host_data) { ++self(host_data).split_changes_; }};
-  table_.get_extension = [](void* host_data, const char* id) -> const void* {
-    if (std::string_view(id) == SLUICE_EXTENSION_SPLITS) return &self(host_data).splits_;
-    return std::string_view(id) == SLUICE_EXTENSION_ASYNC_COMPLETE ? self(host_data).flights_->table() : nullptr;
+  table_.get_extension = [](void* host_data, const char* id) { return self(host_data).extension(id); };
+}
+
+const void* TestHost::extension(std::string_view id) const {
+  if (id == SLUICE_EXTENSION_SPLITS) return &splits_;
+  if (id == SLUICE_EXTENSION_CONDITIONS) return &conditions_table_;
+  return id == SLUICE_EXTENSION_ASYNC_COMPLETE ? flights_->table() : nullptr;
+}
+
+void TestHost::fill_conditions_table() {
+  conditions_table_.struct_size = sizeof conditions_table_;
+  conditions_table_.host_data = this;
+  conditions_table_.set = [](void* host_data, const sluice_condition* abi) {
+    TestHost& host = self(host_data);
+    if (abi == nullptr || is_broken(abi->code) || is_broken(abi->subject) || is_broken(abi->text) || is_broken(abi->hint)) {
+      return host.note_violation("a condition has a null pointer");
+    }
+    if (abi->code.len == 0 || abi->text.len == 0) return host.note_violation("a condition has no code or no text");
+    const Condition condition{.code = std::string(view(abi->code)),
+                              .subject = std::string(view(abi->subject)),
+                              .severity = static_cast<Severity>(abi->severity),
+                              .text = std::string(view(abi->text)),
+                              .hint = std::string(view(abi->hint))};
+    const std::scoped_lock lock(host.mutex_);
+    host.conditions_[{condition.code, condition.subject}] = condition;
   };
+  conditions_table_.clear = [](void* host_data, sluice_text code, sluice_text subject) {
+    TestHost& host = self(host_data);
+    if (is_broken(code) || is_broken(subject)) return host.note_violation("a condition was cleared with a null pointer");
+    const std::scoped_lock lock(host.mutex_);
+    host.conditions_.erase({std::string(view(code)), std::string(view(subject))});
+  };
+}
+
+std::vector<Condition> TestHost::conditions() const {
+  const std::scoped_lock lock(mutex_);
+  std::vector<Condition> all;
+  all.reserve(conditions_.size());
+  for (const auto& entry : conditions_) all.push_back(entry.second);
+  return all;
+}
+
+void TestHost::clear_conditions() {
+  const std::scoped_lock lock(mutex_);
+  conditions_.clear();
 }
 
 void TestHost::use_manual_clock() {

@@ -13,7 +13,8 @@
 //
 // From it come parse_config (an unknown key, a wrong type, a value out of range is a ConfigError with its JSON pointer), config_schema
 // (JSON Schema) and config_table (the README's table). Types: bool, whole numbers, double, std::string, enums with names, Duration, Size,
-// Secret, structs, std::vector<std::string>, std::map<std::string, std::string> and std::map<std::string, Secret>. [any thread]
+// Secret, structs, std::vector of std::string or std::int64_t, std::map<std::string, std::string> and std::map<std::string, Secret>. [any
+// thread]
 #pragma once
 
 #include <memory>
@@ -53,6 +54,14 @@ class Binding {
   // A table of its own, bound by S::bind. It may be left out if all its fields are optional.
   template <typename S>
   void section(std::string name, S C::* member, std::string description);
+
+  // Marks a declared string or list of strings as file paths. The host resolves relative values against the connector file's directory.
+  // Empty strings are left as they are.
+  void path(std::string_view name) { detail::mark_path(schema_, name, detail::PathKind::kPath); }
+  // The same for glob patterns. Glob characters in the directory's name are escaped with a backslash.
+  void path_pattern(std::string_view name) { detail::mark_path(schema_, name, detail::PathKind::kPattern); }
+  // Accepts `old_name` for a declared key that is not a section. Setting both is a ConfigError.
+  void alias(std::string old_name, std::string_view name) { detail::add_alias(schema_, std::move(old_name), name); }
 
   [[nodiscard]] detail::Schema take() && { return std::move(schema_); }
 

@@ -16,7 +16,7 @@ namespace sluice::detail {
 
 // Durations are milliseconds, sizes bytes, secrets and enum values texts.
 using TextPairs = std::vector<std::pair<std::string, std::string>>;
-using Value = std::variant<bool, std::int64_t, double, std::string, std::vector<std::string>, TextPairs>;
+using Value = std::variant<bool, std::int64_t, double, std::string, std::vector<std::string>, TextPairs, std::vector<std::int64_t>>;
 
 enum class FieldType : std::uint8_t {
   kBool,
@@ -30,8 +30,11 @@ enum class FieldType : std::uint8_t {
   kTextList,
   kTextMap,
   kSecretMap,
-  kSection
+  kSection,
+  kIntegerList
 };
+
+enum class PathKind : std::uint8_t { kNone, kPath, kPattern };
 
 struct Schema;
 
@@ -44,6 +47,8 @@ struct Field {
   std::optional<Value> min;  // of the value; of a text, list or map: of its length, as an integer
   std::optional<Value> max;
   std::vector<std::string> names;  // kEnum: what it may be
+  std::vector<std::string> aliases;
+  PathKind path = PathKind::kNone;
   std::function<void(void* object, Value&& value)> set;
   std::function<void*(void* object)> descend;  // kSection: the member itself
   std::shared_ptr<const Schema> section;       // kSection
@@ -53,6 +58,10 @@ struct Schema {
   std::vector<Field> fields;
   std::function<void(const void* object)> validate;  // may be empty
 };
+
+// Both throw std::logic_error if the key is not declared yet or does not support the option.
+void mark_path(Schema& schema, std::string_view name, PathKind kind);
+void add_alias(Schema& schema, std::string alias, std::string_view name);
 
 // Fills the object; a ConfigError names the first fault by its JSON pointer.
 void parse_into(const Schema& schema, std::string_view json, void* object);

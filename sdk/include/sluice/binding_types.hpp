@@ -43,6 +43,7 @@ struct EnumName {
 namespace detail {
 
 using TextList = std::vector<std::string>;
+using IntegerList = std::vector<std::int64_t>;
 using TextMap = std::map<std::string, std::string>;
 using SecretMap = std::map<std::string, Secret>;
 
@@ -55,7 +56,8 @@ concept Ranged = WholeNumber<T> || std::same_as<T, double> || std::same_as<T, Du
 template <typename T>
 concept AnyMap = std::same_as<T, TextMap> || std::same_as<T, SecretMap>;
 template <typename T>
-concept Sized = std::same_as<T, std::string> || std::same_as<T, Secret> || std::same_as<T, TextList> || AnyMap<T>;
+concept Sized =
+    std::same_as<T, std::string> || std::same_as<T, Secret> || std::same_as<T, TextList> || std::same_as<T, IntegerList> || AnyMap<T>;
 template <typename T>
 concept Bindable = Ranged<T> || Sized<T> || NamedEnum<T> || std::same_as<T, bool>;
 
@@ -74,6 +76,7 @@ template <Bindable T>
   if constexpr (std::same_as<T, Size>) return FieldType::kSize;
   if constexpr (std::same_as<T, Secret>) return FieldType::kSecret;
   if constexpr (std::same_as<T, TextList>) return FieldType::kTextList;
+  if constexpr (std::same_as<T, IntegerList>) return FieldType::kIntegerList;
   if constexpr (std::same_as<T, TextMap>) return FieldType::kTextMap;
   if constexpr (std::same_as<T, SecretMap>) return FieldType::kSecretMap;
 }

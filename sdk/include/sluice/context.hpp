@@ -4,9 +4,11 @@
 #include <cstdint>
 #include <source_location>
 #include <stop_token>
+#include <string>
 #include <string_view>
 
 #include <sluice/abi/call.h>
+#include <sluice/abi/conditions.h>
 #include <sluice/abi/host.h>
 #include <sluice/outcome.hpp>
 
@@ -18,6 +20,21 @@ enum class LogLevel : std::int32_t {
   kInfo = SLUICE_LOG_INFO,
   kWarn = SLUICE_LOG_WARN,
   kError = SLUICE_LOG_ERROR,
+};
+
+enum class Severity : std::int32_t {
+  kInfo = SLUICE_SEVERITY_INFO,        // expected, but explains a delay
+  kWarning = SLUICE_SEVERITY_WARNING,  // probably a mistake
+  kError = SLUICE_SEVERITY_ERROR,      // some data cannot move until an operator acts
+};
+
+// A lasting situation that an operator should see, though no call fails. The pair of code and subject identifies it.
+struct Condition {
+  std::string code = {};     // stable, for example "file.unreadable"
+  std::string subject = {};  // the file, table or pattern concerned
+  Severity severity = Severity::kWarning;
+  std::string text = {};  // a complete message that names the subject
+  std::string hint = {};  // what to do
 };
 
 // A number that only grows. Copyable; valid as long as its Context. [any thread]
@@ -58,6 +75,11 @@ class Context {
   // The name is a constant of the connector: [a-z_][a-z0-9_]*. The host prefixes it and adds the connector's key as a label.
   [[nodiscard]] Counter counter(std::string_view name, std::string_view help) const;
   [[nodiscard]] Gauge gauge(std::string_view name, std::string_view help) const;
+
+  // Shows the condition in the connector's status until it is cleared or the connector is opened again. Setting it again updates the texts
+  // and keeps the start time. A host without the conditions extension ignores both calls.
+  void set_condition(const Condition& condition) const;
+  void clear_condition(std::string_view code, std::string_view subject = {}) const;
 
   // Sources: there is something to poll.
   void wake() const { host_->wake(host_->host_data); }

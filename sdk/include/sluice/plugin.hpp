@@ -49,6 +49,7 @@ struct Registration {
   std::string (*migrate_state)(std::uint32_t from_version, std::string_view state);  // null = there is none
   bool completes_later;                                                              // an AsyncSink
   bool has_splits;                                                                   // a SplitSource
+  void (*validate)(std::string_view config_json) = nullptr;                          // throws ConfigError
 };
 
 inline constexpr const char* kAsyncSinkExtensions[] = {SLUICE_EXTENSION_ASYNC_COMPLETE};
@@ -74,6 +75,7 @@ template <Connector T>
   r.descriptor.max_batches_in_flight = kIsSink ? 1 : kFrom.max_batches_in_flight;
   r.descriptor.state_version = kIsSink ? 0 : kFrom.state_version;
   r.schema = [] { return config_schema<typename T::Config>(); };
+  r.validate = [](std::string_view config_json) { (void)parse_config<typename T::Config>(config_json); };
   r.completes_later = std::derived_from<T, AsyncSink>;
   r.has_splits = std::derived_from<T, SplitSource>;
   if (r.completes_later) {

@@ -51,6 +51,15 @@ struct RetryKeys {
   void validate() const;
   [[nodiscard]] RetryPolicy policy() const { return {.max_attempts = max_attempts, .base_delay = base_delay, .max_delay = max_delay}; }
 };
+
+// Declares the standard [plugin_config.connect] table. Pass its policy() to check_connectivity in open.
+template <typename C>
+void bind_connect(Binding<C>& b, RetryKeys C::* member) {
+  b.section(
+      "connect", member,
+      "Retry policy of the connectivity check at start-up. When the attempts run out, the daemon keeps retrying with its own backoff.");
+}
+
 struct BreakerKeys {
   std::uint32_t threshold = BreakerPolicy{}.threshold;
   Duration cool_down = BreakerPolicy{}.cool_down;

@@ -7,6 +7,7 @@
 //
 // The schema is JSON Schema (draft 7) of that object. What the host reads from it: type, properties, required, additionalProperties, enum,
 // default, minimum, maximum, pattern, items, description, and `writeOnly: true` for secrets, whose values are masked everywhere.
+// A string with `"format": "sluice-path"` or `"sluice-path-pattern"` is made absolute, relative to the connector file, before it arrives.
 #ifndef SLUICE_ABI_CONFIG_H
 #define SLUICE_ABI_CONFIG_H
 

@@ -17,21 +17,21 @@ TEST(Trial, AnOutcomeComesBackAsItWasButForSecrets) {
   why.hint = "another password than hush";
   why.pointer = "/url";
   why.http_status = 401;
-  const auto back = trial_from_json(trial_to_json(std::optional(why)), "x.so", {"hush"});
-  ASSERT_TRUE(back && *back);
-  EXPECT_EQ((*back)->outcome_class, why.outcome_class);
-  EXPECT_EQ((*back)->scope, why.scope);
-  EXPECT_EQ((*back)->code, why.code);
-  EXPECT_EQ((*back)->pointer, why.pointer);
-  EXPECT_EQ((*back)->http_status, 401);
-  EXPECT_THAT((*back)->text, HasSubstr("the server did not like "));
-  EXPECT_EQ(((*back)->text + (*back)->hint).find("hush"), std::string::npos);
+  const auto back = trial_from_json(trial_to_json(TrialReport{.failure = why}), "x.so", {"hush"});
+  ASSERT_TRUE(back && back->failure);
+  EXPECT_EQ(back->failure->outcome_class, why.outcome_class);
+  EXPECT_EQ(back->failure->scope, why.scope);
+  EXPECT_EQ(back->failure->code, why.code);
+  EXPECT_EQ(back->failure->pointer, why.pointer);
+  EXPECT_EQ(back->failure->http_status, 401);
+  EXPECT_THAT(back->failure->text, HasSubstr("the server did not like "));
+  EXPECT_EQ((back->failure->text + back->failure->hint).find("hush"), std::string::npos);
 }
 
 TEST(Trial, SuccessAndRefusalsComeBack) {
-  const auto opened = trial_from_json(trial_to_json(std::optional<Outcome>()), "x.so", {});
+  const auto opened = trial_from_json(trial_to_json(TrialReport{}), "x.so", {});
   ASSERT_TRUE(opened.has_value());
-  EXPECT_FALSE(opened->has_value());
+  EXPECT_FALSE(opened->failure.has_value());
   const auto refused = trial_from_json(trial_to_json(fail(Errc::kTooNew, "why")), "x.so", {});
   ASSERT_FALSE(refused.has_value());
   EXPECT_TRUE(refused.error().is(Errc::kTooNew));

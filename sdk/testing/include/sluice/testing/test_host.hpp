@@ -10,6 +10,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <sluice/abi/host.h>
@@ -59,6 +60,10 @@ class TestHost {
 
   [[nodiscard]] std::vector<LogLine> logs() const;
   [[nodiscard]] std::vector<RetryNote> retries() const;
+  // The conditions that are set now, ordered by code and subject.
+  [[nodiscard]] std::vector<Condition> conditions() const;
+  // The drivers call this before open, as the daemon does.
+  void clear_conditions();
   [[nodiscard]] std::uint64_t wakes() const { return wakes_; }
   // Blocks until a source wakes its host, or at once if it did since the last time. For one thread.
   void wait_for_wake() {
@@ -88,6 +93,8 @@ class TestHost {
 
   static TestHost& self(void* host_data) { return *static_cast<TestHost*>(host_data); }
   void fill_table();
+  void fill_conditions_table();
+  [[nodiscard]] const void* extension(std::string_view id) const;
   std::uint32_t metric_handle(std::int32_t kind, std::string_view name);
   void change_metric(std::uint32_t handle, std::int32_t kind, double value);
 
@@ -102,6 +109,8 @@ class TestHost {
   std::vector<LogLine> logs_;
   std::vector<RetryNote> retries_;
   std::vector<Metric> metrics_;
+  std::map<std::pair<std::string, std::string>, Condition> conditions_;
+  sluice_host_conditions conditions_table_{};
   std::optional<std::string> violation_;
   std::unique_ptr<Flights> flights_;
   sluice_host_splits splits_{};
