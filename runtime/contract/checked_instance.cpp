@@ -73,12 +73,28 @@ struct CheckedInstance::HostCalls {
     if (!instance.may_call("clear_condition", /*worker_only=*/false)) return;
     instance.host_conditions_->clear(instance.host_conditions_->host_data, code, subject);
   }
+  static sluice_status set_topic(void* host_data, sluice_text topic) noexcept {
+    auto& instance = *static_cast<CheckedInstance*>(host_data);
+    if (!instance.may_call("set_topic", /*worker_only=*/true)) return SLUICE_FAILED;
+    return instance.host_poll_options_->set_topic(instance.host_poll_options_->host_data, topic);
+  }
+  static sluice_status request_result(void* host_data) noexcept {
+    auto& instance = *static_cast<CheckedInstance*>(host_data);
+    if (!instance.may_call("request_result", /*worker_only=*/true)) return SLUICE_FAILED;
+    return instance.host_poll_options_->request_result(instance.host_poll_options_->host_data);
+  }
+  static std::uint32_t partition_count(void* host_data) noexcept {
+    auto& instance = *static_cast<CheckedInstance*>(host_data);
+    if (!instance.may_call("partition_count", /*worker_only=*/true)) return 0;
+    return instance.host_poll_options_->partition_count(instance.host_poll_options_->host_data);
+  }
   // What another extension lends for longer than a call cannot be taken away here.
   static const void* get_extension(void* host_data, const char* id) noexcept {
     const auto& instance = *static_cast<const CheckedInstance*>(host_data);
     const std::string_view wanted = id == nullptr ? "" : id;
     if (wanted == SLUICE_EXTENSION_SPLITS && instance.host_splits_ != nullptr) return &instance.splits_table_;
     if (wanted == SLUICE_EXTENSION_CONDITIONS && instance.host_conditions_ != nullptr) return &instance.conditions_table_;
+    if (wanted == SLUICE_EXTENSION_POLL_OPTIONS && instance.host_poll_options_ != nullptr) return &instance.poll_options_table_;
     return nullptr;
   }
 };
@@ -117,6 +133,13 @@ CheckedInstance::CheckedInstance(const sluice_host& host)
                        .host_data = this,
                        .set = &HostCalls::set_condition,
                        .clear = &HostCalls::clear_condition};
+  host_poll_options_ = static_cast<const sluice_host_poll_options*>(host.get_extension(host.host_data, SLUICE_EXTENSION_POLL_OPTIONS));
+  poll_options_table_ = {.struct_size = sizeof poll_options_table_,
+                         .reserved = 0,
+                         .host_data = this,
+                         .set_topic = &HostCalls::set_topic,
+                         .request_result = &HostCalls::request_result,
+                         .partition_count = &HostCalls::partition_count};
 }
 
 bool CheckedInstance::may_call(const char* function, bool worker_only) noexcept {

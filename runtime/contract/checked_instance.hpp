@@ -11,6 +11,7 @@
 #include <sluice/abi/conditions.h>
 #include <sluice/abi/host.h>
 #include <sluice/abi/outcome.h>
+#include <sluice/abi/poll_options.h>
 #include <sluice/abi/splits.h>
 
 #include "runtime/contract/breach.hpp"
@@ -118,6 +119,8 @@ class CheckedInstance {
   sluice_host_splits splits_table_{};
   const sluice_host_conditions* host_conditions_ = nullptr;
   sluice_host_conditions conditions_table_{};
+  const sluice_host_poll_options* host_poll_options_ = nullptr;
+  sluice_host_poll_options poll_options_table_{};
   Breach breach_;
   Loans loans_{breach_};
   std::atomic<bool> closed_{false};

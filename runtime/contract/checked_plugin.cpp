@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <utility>
 
-#include <sluice/abi/splits.h>
+#include <sluice/abi/async_complete.h>
 
 #include "runtime/contract/checked_tables.hpp"
 
@@ -30,9 +30,10 @@ class CheckedPlugin final : public plugin::LoadedPlugin {
 }  // namespace
 
 std::shared_ptr<plugin::LoadedPlugin> hold_to_contract(std::shared_ptr<plugin::LoadedPlugin> plugin) {
-  // What another extension lends outlives a call, and cannot be taken away here.
+  // What this extension lends outlives a call, and cannot be taken away here.
   for (const plugin::ConnectorDescriptor& connector : plugin->description().connectors) {
-    if (std::ranges::any_of(connector.required_extensions, [](const auto& id) { return id != SLUICE_EXTENSION_SPLITS; })) return plugin;
+    if (std::ranges::any_of(connector.required_extensions, [](const auto& id) { return id == SLUICE_EXTENSION_ASYNC_COMPLETE; }))
+      return plugin;
   }
   return std::make_shared<CheckedPlugin>(std::move(plugin));
 }

@@ -66,7 +66,7 @@ struct AnswerPacket {
 [[nodiscard]] std::optional<AnswerPacket> decode_answer(Bytes packet);
 
 // The element of a list follows, or its end.
-enum class ListTag : std::uint8_t { kEnd = 0, kElement = 1, kRecordFailed = 2, kCallFailed = 3, kDurable = 4, kSplit = 5 };
+enum class ListTag : std::uint8_t { kEnd = 0, kElement = 1, kRecordFailed = 2, kCallFailed = 3, kDurable = 4, kSplit = 5, kTopic = 6 };
 
 enum class ChildEvent : std::uint8_t { kLog = 1, kWake = 2, kRetrying = 3, kCondition = 4 };
 enum class HostEvent : std::uint8_t { kCancel = 1 };

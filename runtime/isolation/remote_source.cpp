@@ -3,6 +3,7 @@
 #include <optional>
 #include <string_view>
 
+#include <sluice/abi/poll_options.h>
 #include <sluice/abi/splits.h>
 
 #include "runtime/isolation/remote_instance.hpp"
@@ -14,7 +15,8 @@ namespace {
 struct RemoteSource {
   RemoteSource(std::unique_ptr<PluginProcess> process, const sluice_host& host)
       : instance(std::move(process), host),
-        host_splits(static_cast<const sluice_host_splits*>(host.get_extension(host.host_data, SLUICE_EXTENSION_SPLITS))) {}
+        host_splits(static_cast<const sluice_host_splits*>(host.get_extension(host.host_data, SLUICE_EXTENSION_SPLITS))),
+        poll_options(static_cast<const sluice_host_poll_options*>(host.get_extension(host.host_data, SLUICE_EXTENSION_POLL_OPTIONS))) {}
 
   static RemoteSource& of(void* self) { return *static_cast<RemoteSource*>(self); }
 
@@ -50,6 +52,7 @@ struct RemoteSource {
     out.put(request->max_bytes);
     out.put(request->wait_until_ns);
     out.put(request->batch_id);
+    out.put(source.poll_options == nullptr ? 0U : source.poll_options->partition_count(source.poll_options->host_data));
     bool turned_away = false;
     const auto read = [&](ByteReader& in) {
       for (std::uint8_t tag = 0; get(in, tag) && tag != static_cast<std::uint8_t>(ListTag::kEnd);) {
@@ -59,6 +62,12 @@ struct RemoteSource {
           (void)source.host_splits->begin_split(source.host_splits->host_data, split);
           continue;
         }
+        if (tag == static_cast<std::uint8_t>(ListTag::kTopic)) {
+          sluice_text topic{};
+          if (source.poll_options == nullptr || !get(in, topic)) return false;
+          (void)source.poll_options->set_topic(source.poll_options->host_data, topic);
+          continue;
+        }
         std::uint32_t output = 0;
         std::int32_t partition = 0;
         if (!source.record.read(in) || !get(in, output) || !get(in, partition)) return false;
@@ -66,11 +75,7 @@ struct RemoteSource {
         const std::int32_t answer = writer->append(writer->host_data, &source.record.abi(), output, partition);
         turned_away = answer == SLUICE_APPEND_FULL || answer == SLUICE_APPEND_INVALID;
       }
-      std::uint8_t has_state = 0;
-      sluice_bytes state{};
-      if (!get(in, has_state) || !get(in, state)) return false;
-      if (has_state != 0 && !turned_away) (void)writer->set_state(writer->host_data, state);
-      return true;
+      return source.read_poll_state(in, *writer, turned_away);
     };
     const auto fail = [&](const sluice_outcome& outcome) { writer->fail(writer->host_data, &outcome); };
     const sluice_status status = source.instance.run(CallKind::kPoll, *call, read, fail, request->wait_until_ns);
@@ -83,6 +88,16 @@ struct RemoteSource {
     outcome.text = "the poll of the plugin's process held more than the log takes at once; it is asked again";
     fail(abi_outcome(outcome));
     return SLUICE_FAILED;
+  }
+
+  bool read_poll_state(ByteReader& in, const sluice_source_writer& writer, bool discard) const {
+    std::uint8_t has_state = 0;
+    sluice_bytes state{};
+    std::uint8_t result_requested = 0;
+    if (!get(in, has_state) || !get(in, state) || !get(in, result_requested)) return false;
+    if (has_state == 0 || discard) return true;
+    (void)writer.set_state(writer.host_data, state);
+    return result_requested == 0 || (poll_options != nullptr && poll_options->request_result(poll_options->host_data) == SLUICE_OK);
   }
 
   template <typename Fail>
@@ -158,6 +173,7 @@ struct RemoteSource {
 
   RemoteInstance instance;
   const sluice_host_splits* host_splits;
+  const sluice_host_poll_options* poll_options;
   bool has_splits = false;
   ReadRecord record;
   sluice_source table{};

@@ -7,6 +7,7 @@
 #include "core/entry/limits.hpp"
 #include "runtime/isolation/served.hpp"
 #include "runtime/plugin/complete_table.hpp"
+#include "runtime/plugin/host_poll_options.hpp"
 #include "runtime/plugin/host_splits.hpp"
 #include "runtime/plugin/poll_writer.hpp"
 
@@ -37,6 +38,8 @@ class Room final : public plugin::RecordSink {
     refused_ += std::min<std::uint64_t>(entry::kRecordBytesMax, (record.payload ? record.payload->size() : 0) + 1024);
     return plugin::AppendAnswer::kOk;
   }
+  // The daemon resolves the topic when it receives the poll.
+  plugin::CallResult<std::uint32_t> route(std::uint32_t output, std::string_view) override { return output; }
 
  private:
   std::uint64_t taken_ = 0;
@@ -46,8 +49,8 @@ class Room final : public plugin::RecordSink {
 class ServedSource final : public Served {
  public:
   ServedSource(const sluice_source& source, const sluice_source_splits* splits, std::unique_ptr<plugin::HostSplits> host_splits,
-               const ServedLimits& limits)
-      : source_(source), splits_(splits), host_splits_(std::move(host_splits)), limits_(limits) {
+               std::unique_ptr<plugin::HostPollOptions> poll_options, const ServedLimits& limits)
+      : source_(source), splits_(splits), host_splits_(std::move(host_splits)), poll_options_(std::move(poll_options)), limits_(limits) {
     options_.record_bytes_max = limits.record_bytes_max;
     options_.state_bytes_max = limits.state_bytes_max;
   }
@@ -161,6 +164,14 @@ class ServedSource final : public Served {
     ByteWriter& out;
     std::uint64_t too_long = 0;  // bytes of a record that cannot cross
     bool has_split = false;      // it was said whose poll this is, or there are none
+    std::string topic{};         // as last sent to the daemon
+
+    void send_topic() {
+      if (topic == judge.topic()) return;
+      topic = judge.topic();
+      out.put(static_cast<std::uint8_t>(ListTag::kTopic));
+      out.put_sized(topic);
+    }
 
     void say_split() {
       if (has_split || !judge.split()) return;
@@ -179,6 +190,7 @@ class ServedSource final : public Served {
         return SLUICE_APPEND_INVALID;
       }
       poll.say_split();
+      poll.send_topic();
       poll.out.put(static_cast<std::uint8_t>(ListTag::kElement));
       put_record(poll.out, *record);
       poll.out.put(output);
@@ -199,10 +211,12 @@ class ServedSource final : public Served {
     request.struct_size = sizeof request;
     if (!get(in, request.max_records) || !get(in, request.max_bytes) || !get(in, request.wait_until_ns) || !get(in, request.batch_id))
       return kUnreadable;
-    const plugin::PollRequest limits{.records_max = request.max_records, .bytes_max = request.max_bytes};
+    plugin::PollRequest limits{.records_max = request.max_records, .bytes_max = request.max_bytes};
+    if (!get(in, limits.partitions)) return kUnreadable;
     Room room;
     plugin::PollWriter judge(limits, room, options_, no_secrets(), splits_ == nullptr ? nullptr : host_splits_.get());
     host_splits_->set_poll(&judge);
+    poll_options_->set_poll(&judge);
     Poll poll{.judge = judge, .out = out, .has_split = splits_ == nullptr};
     const sluice_source_writer writer{.struct_size = sizeof writer,
                                       .reserved = 0,
@@ -212,6 +226,7 @@ class ServedSource final : public Served {
                                       .fail = &Poll::fail};
     std::int32_t status = source_.poll(source_.self, &call, &request, &writer);
     host_splits_->set_poll(nullptr);
+    poll_options_->set_poll(nullptr);
     poll.say_split();
     out.put(static_cast<std::uint8_t>(ListTag::kEnd));
     outcome.outcome() = std::move(judge.outcome());
@@ -226,12 +241,14 @@ class ServedSource final : public Served {
     }
     out.put(static_cast<std::uint8_t>(report.state ? 1 : 0));
     out.put_sized(report.state ? Bytes(*report.state) : Bytes());
+    out.put(static_cast<std::uint8_t>(report.result_requested ? 1 : 0));
     return status;
   }
 
   sluice_source source_;
   const sluice_source_splits* splits_;  // null: it has none
   std::unique_ptr<plugin::HostSplits> host_splits_;
+  std::unique_ptr<plugin::HostPollOptions> poll_options_;
   ServedLimits limits_;
   plugin::InstanceOptions options_;
 };
@@ -241,6 +258,7 @@ class ServedSource final : public Served {
 std::unique_ptr<Served> serve_source(const sluice_connector_factory& factory, std::uint32_t index, plugin::HostTable& host,
                                      const ServedLimits& limits, plugin::OutcomeSlot& failure) {
   auto host_splits = std::make_unique<plugin::HostSplits>(host);
+  auto poll_options = std::make_unique<plugin::HostPollOptions>(host);
   const sluice_source* source = factory.create_source(index, host.table(), failure.writer());
   if (source == nullptr) return nullptr;
   if (!plugin::is_complete(*source)) {
@@ -252,7 +270,7 @@ std::unique_ptr<Served> serve_source(const sluice_connector_factory& factory, st
     failure.outcome() = plugin::contract_violation("the source's table for " SLUICE_EXTENSION_SPLITS " is too short or lacks a function");
     return nullptr;
   }
-  return std::make_unique<ServedSource>(*source, splits, std::move(host_splits), limits);
+  return std::make_unique<ServedSource>(*source, splits, std::move(host_splits), std::move(poll_options), limits);
 }
 
 }  // namespace sluice::isolation

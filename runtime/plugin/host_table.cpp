@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <sluice/abi/async_complete.h>
+#include <sluice/abi/poll_options.h>
 #include <sluice/abi/splits.h>
 #include <sluice/abi/version.h>
 
@@ -143,7 +144,8 @@ std::vector<PluginMetric> HostTable::metrics() const {
 }
 
 bool host_has_extension(std::string_view id) {
-  return id == SLUICE_EXTENSION_ASYNC_COMPLETE || id == SLUICE_EXTENSION_SPLITS || id == SLUICE_EXTENSION_CONDITIONS;
+  return id == SLUICE_EXTENSION_ASYNC_COMPLETE || id == SLUICE_EXTENSION_SPLITS || id == SLUICE_EXTENSION_CONDITIONS ||
+         id == SLUICE_EXTENSION_POLL_OPTIONS;
 }
 
 }  // namespace sluice::plugin

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <sluice/abi/poll_options.h>
 
 #include "runtime/base/text.hpp"
 
@@ -64,6 +65,25 @@ sluice_status PollWriter::begin_split(sluice_text raw) noexcept {
   return SLUICE_FAILED;
 }
 
+sluice_status PollWriter::set_topic(sluice_text topic) noexcept {
+  const auto name = read_text(topic);
+  if (!name || name->size() > SLUICE_TOPIC_NAME_MAX_BYTES) {
+    (void)blame(fmt::format("poll set a topic name that is null or longer than {} bytes", SLUICE_TOPIC_NAME_MAX_BYTES));
+    return SLUICE_FAILED;
+  }
+  topic_ = *name;
+  return SLUICE_OK;
+}
+
+sluice_status PollWriter::request_result() noexcept {
+  if (!report_.state) {
+    (void)blame("poll called request_result before set_state");
+    return SLUICE_FAILED;
+  }
+  report_.result_requested = true;
+  return SLUICE_OK;
+}
+
 std::string PollWriter::malformed(const sluice_record& record) {
   if (record.struct_size < sizeof(sluice_record)) return "is shorter than the record of this ABI";
   if ((record.flags & ~kSourceFlags) != 0) return "has unknown flags";
@@ -93,6 +113,14 @@ std::int32_t PollWriter::append(const sluice_record& record, std::uint32_t outpu
   if (report_.full || report_.records >= request_.records_max) {
     report_.full = true;
     return SLUICE_APPEND_FULL;
+  }
+  if (!topic_.empty()) {
+    auto routed = records_.route(output, topic_);
+    if (!routed) {
+      if (!violation_) violation_ = std::move(routed).error();
+      return SLUICE_APPEND_INVALID;
+    }
+    output = *routed;
   }
   std::optional<Outcome> fault;
   headers_.clear();

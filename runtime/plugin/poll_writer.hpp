@@ -25,6 +25,12 @@ class PollWriter {
   [[nodiscard]] sluice_status begin_split(sluice_text name) noexcept;
   // Empty until it is known.
   [[nodiscard]] const std::optional<std::string>& split() const { return report_.split; }
+  // The functions of sluice.poll-options/1.
+  [[nodiscard]] sluice_status set_topic(sluice_text topic) noexcept;
+  [[nodiscard]] sluice_status request_result() noexcept;
+  [[nodiscard]] std::uint32_t partition_count() const { return request_.partitions; }
+  // Where the next append goes; empty for the output's own topic.
+  [[nodiscard]] const std::string& topic() const { return topic_; }
   // `failure`: the verdict on the call's status.
   [[nodiscard]] PollReport finish(std::optional<Outcome> failure);
 
@@ -47,6 +53,7 @@ class PollWriter {
   const HostSplits* splits_;
   sluice_source_writer writer_{};
   Headers headers_;
+  std::string topic_;
   PollReport report_;
   std::optional<Outcome> violation_;
   std::optional<Outcome> outcome_;

@@ -4,7 +4,9 @@
 #include <fmt/format.h>
 
 #include "core/base/assert.hpp"
+#include "runtime/base/text.hpp"
 #include "runtime/plugin/complete_table.hpp"
+#include "runtime/plugin/host_poll_options.hpp"
 #include "runtime/plugin/host_splits.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 #include "runtime/plugin/poll_writer.hpp"
@@ -21,6 +23,7 @@ struct SourceInstance::Core final : InstanceCore {
   const sluice_source_splits* splits = nullptr;  // null: it reads its origin as a whole
   std::optional<bool> is_whole;                  // as it was listed first
   HostSplits host_splits;
+  HostPollOptions poll_options{host()};
 };
 
 namespace {
@@ -63,6 +66,14 @@ class StateBytes {
 };
 
 }  // namespace
+
+CallResult<std::uint32_t> RecordSink::route(std::uint32_t /*output*/, std::string_view topic) {
+  Outcome outcome;
+  outcome.code = error_info(Errc::kUnsupportedExtension).name;
+  outcome.text = fmt::format("the source routed a record to the topic '{}', but this host writes only to the topics in [[streams]]",
+                             clean_text(topic, kOutcomeTextBytesMax));
+  return std::unexpected(std::move(outcome));
+}
 
 SourceInstance::SourceInstance(std::unique_ptr<Core> core) : Instance(std::move(core)) {}
 
@@ -189,6 +200,7 @@ PollReport SourceInstance::poll(const PollRequest& request, RecordSink& records,
     return {.records = 0, .bytes = 0, .full = false, .split = {}, .state = {}, .failure = core.cancelled_outcome("poll")};
   PollWriter writer(request, records, core.options(), core.host().secrets(), core.splits == nullptr ? nullptr : &core.host_splits);
   core.host_splits.set_poll(&writer);
+  core.poll_options.set_poll(&writer);
   auto failure = core.call("poll", writer.outcome(), [&] {
     const sluice_call abi_call = InstanceCore::call_of(call);
     const sluice_poll_request abi_request{.struct_size = sizeof(sluice_poll_request),
@@ -199,6 +211,7 @@ PollReport SourceInstance::poll(const PollRequest& request, RecordSink& records,
     return core.source.poll(core.source.self, &abi_call, &abi_request, writer.writer());
   });
   core.host_splits.set_poll(nullptr);
+  core.poll_options.set_poll(nullptr);
   return writer.finish(std::move(failure));
 }
 

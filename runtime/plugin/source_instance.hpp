@@ -32,6 +32,9 @@ class RecordSink {
   // A record that cannot be stored as it is (too large, headers beyond the limits): it goes by the failure policy, the poll goes on as if
   // it had been taken. `record` has those headers that are within the limits. kFull and kInvalid as above.
   [[nodiscard]] virtual AppendAnswer refuse(const RecordView& record, std::uint32_t output, const Outcome& why) = 0;
+  // Returns the output index that append() and refuse() get for records routed to `topic` in the stream of `output`. The name comes from
+  // the plugin and only its length is checked. A failure fails the poll. The default rejects every topic.
+  [[nodiscard]] virtual CallResult<std::uint32_t> route(std::uint32_t output, std::string_view topic);
 };
 
 // What the log holds of a source.
@@ -44,7 +47,8 @@ struct PollRequest {
   std::uint32_t records_max = 1000;
   std::uint64_t bytes_max = 4ULL << 20;  // keys, payloads and headers; one record is taken even if it is larger
   Clock::Monotonic wait_until{0};
-  std::uint64_t batch_id = 0;  // increasing; names the records in on_result()
+  std::uint64_t batch_id = 0;    // increasing; names the records in on_result()
+  std::uint32_t partitions = 0;  // of the first output; 0 = unknown
 };
 
 // The split of an origin that has no parts.
@@ -57,6 +61,10 @@ struct PollReport {
   std::optional<std::string> split;  // whose records and state these are; there if anything is
   std::optional<ByteVector> state;   // holds once all these records are in the log; absent = unchanged
   std::optional<Outcome> failure;    // then the caller drops what the poll appended, and its state
+  bool result_requested = false;     // the source wants on_result() even without records
+
+  // Whether the caller owes the source an on_result() for this poll.
+  [[nodiscard]] bool needs_result() const { return !failure && (records > 0 || result_requested); }
 };
 
 // A source of a plugin. Everything it returns is checked; nothing it returns or throws harms the process.

@@ -9,7 +9,7 @@ namespace {
 std::size_t size_of(std::span<const SourceRecord> records) {
   std::size_t size = 0;
   for (const SourceRecord& record : records) {
-    size += record.key.value_or("").size() + record.payload.value_or("").size();
+    size += record.key.value_or("").size() + record.payload.value_or("").size() + record.topic.size();
     for (const Header& header : record.headers) size += header.name().size() + header.value().size();
   }
   return size;
@@ -46,6 +46,7 @@ Push::Push(std::span<const SourceRecord> from, Route to, PushSource::Done whom)
     SourceRecord& copy = records.emplace_back(record);
     if (record.key) copy.key = kept(*record.key);
     if (record.payload) copy.payload = kept(*record.payload);
+    copy.topic = kept(record.topic);
     const std::size_t first = headers.size();
     for (const Header& header : record.headers) {
       const std::string_view name = kept(header.name());

@@ -2,11 +2,11 @@
 #include <sluice/record_json.hpp>
 
 #include <array>
-#include <boost/json/serialize.hpp>
 #include <cstddef>
 #include <cstdint>
 
 #include <sluice/base64.hpp>
+#include <sluice/json_document.hpp>
 #include <sluice/utf8.hpp>
 
 namespace sluice {
@@ -19,7 +19,7 @@ void append_json_name(std::string_view name, std::string& out) {
 
 void append_json_text(std::string_view name, std::string_view text, std::string& out) {
   append_json_name(name, out);
-  out.append(boost::json::serialize(boost::json::string_view(text.data(), text.size())));
+  append_json_string(text, out);
 }
 
 void append_json_number(std::string_view name, std::int64_t number, std::string& out) {

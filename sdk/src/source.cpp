@@ -6,11 +6,39 @@
 #include <utility>
 #include <vector>
 
+#include <sluice/abi/poll_options.h>
 #include <sluice/plugin.hpp>
+#include <sluice/topic_name.hpp>
 
 #include "thunk.hpp"
 
 namespace sluice {
+namespace {
+
+const sluice_host_poll_options& poll_options_of(const sluice_host& host) {
+  if (const auto* options = detail::host_extension<sluice_host_poll_options>(host, SLUICE_EXTENSION_POLL_OPTIONS)) return *options;
+  throw FatalError("plugin.unsupported_extension",
+                   "the source needs the extension " SLUICE_EXTENSION_POLL_OPTIONS ", which this host lacks", {.hint = "upgrade Sluice"});
+}
+
+}  // namespace
+
+void SourceWriter::select_topic(std::string_view topic) {
+  const sluice_host_poll_options& options = poll_options_of(host_);
+  if ((!topic.empty() && !is_topic_name(topic)) || options.set_topic(options.host_data, abi_text(topic)) != SLUICE_OK) {
+    throw FatalError("source.invalid_record",
+                     "the source routed a record to \"" + std::string(topic) + "\", which is not a valid topic name",
+                     {.hint = "the connector should convert external names with sluice::to_topic_name"});
+  }
+  topic_ = topic;
+}
+
+void SourceWriter::checkpoint(std::string_view state) {
+  const sluice_host_poll_options& options = poll_options_of(host_);
+  set_state(state);
+  if (options.request_result(options.host_data) != SLUICE_OK) throw FatalError("host.contract", "the host rejected a checkpoint");
+  result_requested_ = true;
+}
 
 void SourceWriter::begin_split() {
   const std::string* const name = std::exchange(split_due_, nullptr);
@@ -22,6 +50,7 @@ void SourceWriter::begin_split() {
 
 AppendResult SourceWriter::append(const SourceRecord& record, Route route) {
   begin_split();
+  if (record.topic != topic_) select_topic(record.topic);
   sluice_record abi{};
   abi.struct_size = sizeof abi;
   unsigned flags = 0;
@@ -127,8 +156,12 @@ sluice_status source_open(void* self, const sluice_call* call, sluice_text confi
 sluice_status source_poll(void* self, const sluice_call* call, const sluice_poll_request* abi,
                           const sluice_source_writer* abi_writer) noexcept {
   SourceInstance& instance = source_instance(self);
-  const PollRequest request{
-      .max_records = abi->max_records, .max_bytes = abi->max_bytes, .wait_until_ns = abi->wait_until_ns, .batch_id = abi->batch_id};
+  const auto* const options = host_extension<sluice_host_poll_options>(instance.context.host(), SLUICE_EXTENSION_POLL_OPTIONS);
+  const PollRequest request{.max_records = abi->max_records,
+                            .max_bytes = abi->max_bytes,
+                            .wait_until_ns = abi->wait_until_ns,
+                            .batch_id = abi->batch_id,
+                            .partitions = options == nullptr ? 0 : options->partition_count(options->host_data)};
   SourceWriter writer(*abi_writer, instance.context.host());
   const auto report = [&](const sluice_outcome& outcome) noexcept { abi_writer->fail(abi_writer->host_data, &outcome); };
   return guarded(instance.context, *call, [&] { instance.opened().poll(request, writer); }, report);

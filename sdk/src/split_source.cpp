@@ -16,7 +16,7 @@ void SplitSource::poll(const PollRequest& request, SourceWriter& writer) {
     writer.split_due_ = &reading.name;
     reading.reader->poll(now, writer);
     if (writer.split_due_ != nullptr) continue;
-    if (writer.handed_out() > 0) in_flight_.push_back({request.batch_id, reading.reader.get()});
+    if (writer.expects_result()) in_flight_.push_back({request.batch_id, reading.reader.get()});
     return;
   }
   idle(request.wait_until_ns);

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include <sluice/testing/source_driver.hpp>
+#include <sluice/topic_name.hpp>
 
 namespace sluice::testing {
 
@@ -22,6 +23,7 @@ struct RunningPoll {
   bool has_begun = false;  // a split
   std::uint64_t bytes = 0;
   PollReport report = {};
+  std::string topic = {};  // of the following appends
   std::thread::id thread = std::this_thread::get_id();
 
   [[nodiscard]] bool usable(const char* what) const {
@@ -34,6 +36,17 @@ struct RunningPoll {
     const bool lacks = has_splits && !has_begun;
     if (lacks) host->note_violation("a poll of a source with splits that did not begin with begin_split");
     return lacks;
+  }
+  [[nodiscard]] sluice_status set_topic(std::string_view name) {
+    if (!usable("set_topic") || (!name.empty() && !is_topic_name(name))) return SLUICE_FAILED;
+    topic = name;
+    return SLUICE_OK;
+  }
+  [[nodiscard]] sluice_status request_result() {
+    if (!usable("request_result")) return SLUICE_FAILED;
+    report.result_requested = report.state.has_value();
+    if (!report.result_requested) host->note_violation("request_result was called before set_state");
+    return report.result_requested ? SLUICE_OK : SLUICE_FAILED;
   }
   [[nodiscard]] sluice_status begin_split(const std::string& name) {
     if (!usable("begin_split")) return SLUICE_FAILED;

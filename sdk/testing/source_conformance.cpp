@@ -35,6 +35,7 @@ class Collection {
       if (polled.failure) {
         ++failures_;
       } else {
+        if (polled.result_requested) take(polled);
         ++idle;
       }
     }

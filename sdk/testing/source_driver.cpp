@@ -69,6 +69,7 @@ struct SourceDriver::Running : RunningPoll {
     TakenRecord& taken = poll.report.records.emplace_back(copied(*record));
     taken.output = output;
     taken.partition = partition;
+    taken.topic = poll.topic;
     return SLUICE_APPEND_OK;
   }
   static sluice_status set_state(void* host_data, sluice_bytes state) {
@@ -192,7 +193,7 @@ PollReport SourceDriver::poll(const PollLimits& limits) {
     report.records.clear();
     report.state.reset();
   }
-  if (!report.failure && (!report.records.empty() || report.too_large > 0))
+  if (!report.failure && (!report.records.empty() || report.too_large > 0 || report.result_requested))
     in_flight_.push_back({request.batch_id, report.state, report.split});
   return report;
 }

@@ -26,6 +26,7 @@ TestHost::TestHost(std::string connector_key) : key_(std::move(connector_key)), 
   std::signal(SIGPIPE, SIG_IGN);
   fill_table();
   fill_conditions_table();
+  fill_poll_options_table();
 }
 TestHost::~TestHost() = default;
 
@@ -94,7 +95,25 @@ void TestHost::fill_table() {
 const void* TestHost::extension(std::string_view id) const {
   if (id == SLUICE_EXTENSION_SPLITS) return &splits_;
   if (id == SLUICE_EXTENSION_CONDITIONS) return &conditions_table_;
+  if (id == SLUICE_EXTENSION_POLL_OPTIONS) return &poll_options_;
   return id == SLUICE_EXTENSION_ASYNC_COMPLETE ? flights_->table() : nullptr;
+}
+
+void TestHost::fill_poll_options_table() {
+  poll_options_.struct_size = sizeof poll_options_;
+  poll_options_.host_data = this;
+  poll_options_.set_topic = [](void* host_data, sluice_text topic) {
+    RunningPoll* const poll = self(host_data).running_poll_;
+    return poll == nullptr || is_broken(topic) ? sluice_status{SLUICE_FAILED} : poll->set_topic(view(topic));
+  };
+  poll_options_.request_result = [](void* host_data) {
+    RunningPoll* const poll = self(host_data).running_poll_;
+    return poll == nullptr ? sluice_status{SLUICE_FAILED} : poll->request_result();
+  };
+  poll_options_.partition_count = [](void* host_data) {
+    const RunningPoll* const poll = self(host_data).running_poll_;
+    return poll == nullptr ? 0 : poll->limits.partitions;
+  };
 }
 
 void TestHost::fill_conditions_table() {

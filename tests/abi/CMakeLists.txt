@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 add_subdirectory(broken)
+add_subdirectory(extensions)
 
 # Every connector's library exports the entry and nothing else: symbols that leak could be bound to another plugin's or to the daemon's.
 get_property(connectors GLOBAL PROPERTY SLUICE_CONNECTORS)

@@ -25,6 +25,7 @@ struct SourceRecord {
   std::uint32_t schema_id = 0;
   std::uint64_t id_low = 0;  // both words 0: the host makes an id
   std::uint64_t id_high = 0;
+  std::string_view topic = {};  // a topic in the stream of the route's output (see topic_name.hpp); empty = the output's own topic
 };
 
 enum class AppendResult : std::int32_t {
@@ -45,10 +46,15 @@ class SourceWriter {
   SourceWriter(const SourceWriter&) = delete;
   SourceWriter& operator=(const SourceWriter&) = delete;
 
-  // Throws FatalError if the record is impossible: no such output or partition.
+  // Throws FatalError if the record is impossible: no such output or partition, or an invalid topic name.
   [[nodiscard]] AppendResult append(const SourceRecord& record, Route route = {});
   // The state that holds once all records of this poll are in the log. Throws FatalError if it is longer than state.max_bytes.
   void set_state(std::string_view state);
+  // Like set_state, but on_result follows even if the poll has no records. Use it to confirm a position to the origin only once it is
+  // stored, for example to advance an idle replication slot.
+  void checkpoint(std::string_view state);
+  // Whether on_result will follow this poll, unless the poll fails.
+  [[nodiscard]] bool expects_result() const { return handed_out_ > 0 || result_requested_; }
   // Records handed out so far in this poll, those that were too large among them. Above 0: on_result follows.
   [[nodiscard]] std::uint32_t handed_out() const { return handed_out_; }
 
@@ -56,11 +62,14 @@ class SourceWriter {
   friend class SplitSource;
   // Tells the host whose poll this is, once something comes of it.
   void begin_split();
+  void select_topic(std::string_view topic);
 
   const sluice_source_writer& abi_;
   const sluice_host& host_;
   const std::string* split_due_ = nullptr;  // whose turn it is, if the host has not been told yet
   std::uint32_t handed_out_ = 0;
+  std::string topic_;  // as last given to the host
+  bool result_requested_ = false;
 };
 
 struct PollRequest {
@@ -68,6 +77,7 @@ struct PollRequest {
   std::uint64_t max_bytes;
   std::uint64_t wait_until_ns;  // on Context::monotonic_ns
   std::uint64_t batch_id;
+  std::uint32_t partitions = 0;  // of the topic of the first [[streams]] entry; 0 = unknown
 };
 
 enum class BatchResult : std::int32_t { kAcked = SLUICE_BATCH_ACKED, kNacked = SLUICE_BATCH_NACKED };
@@ -91,8 +101,9 @@ class Source {
   // Hands out what there is. With nothing at hand it may wait until wait_until_ns, or return at once: then the host waits until that time
   // or until Context::wake.
   virtual void poll(const PollRequest& request, SourceWriter& writer) = 0;
-  // Once for each poll that handed out records, also if all of them were too large, in order. After kNacked the next poll hands out the
-  // same records again (or the origin does, see push_source.hpp). Destructive work at the origin belongs here, after kAcked.
+  // Once for each poll that called checkpoint or handed out records, also if all of them were too large, in order. After kNacked the next
+  // poll hands out the same records again (or the origin does, see push_source.hpp). Destructive work at the origin belongs here, after
+  // kAcked.
   virtual void on_result(std::uint64_t batch_id, BatchResult result) = 0;
   virtual void pause() {}
   virtual void resume() {}

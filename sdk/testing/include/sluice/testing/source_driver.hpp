@@ -30,6 +30,7 @@ struct TakenRecord {
   std::int64_t origin_timestamp_us = 0;
   std::uint32_t output = 0;
   std::int32_t partition = SLUICE_ANY_PARTITION;
+  std::string topic = {};  // empty = the output's own
 };
 
 struct PollReport {
@@ -39,6 +40,7 @@ struct PollReport {
   std::string split;                 // whose records and state these are, if the source has splits
   std::uint32_t too_large = 0;       // records that were above max_record_bytes; handed out all the same
   std::optional<Outcome> failure;
+  bool result_requested = false;  // by SourceWriter::checkpoint: the poll is in flight even without records
 };
 
 struct PollLimits {

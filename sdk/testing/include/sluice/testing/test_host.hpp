@@ -14,6 +14,7 @@
 #include <vector>
 
 #include <sluice/abi/host.h>
+#include <sluice/abi/poll_options.h>
 #include <sluice/abi/splits.h>
 #include <sluice/context.hpp>
 #include <sluice/outcome.hpp>
@@ -94,6 +95,7 @@ class TestHost {
   static TestHost& self(void* host_data) { return *static_cast<TestHost*>(host_data); }
   void fill_table();
   void fill_conditions_table();
+  void fill_poll_options_table();
   [[nodiscard]] const void* extension(std::string_view id) const;
   std::uint32_t metric_handle(std::int32_t kind, std::string_view name);
   void change_metric(std::uint32_t handle, std::int32_t kind, double value);
@@ -114,6 +116,7 @@ class TestHost {
   std::optional<std::string> violation_;
   std::unique_ptr<Flights> flights_;
   sluice_host_splits splits_{};
+  sluice_host_poll_options poll_options_{};
   RunningPoll* running_poll_ = nullptr;
   std::atomic<std::uint64_t> split_changes_{0};
 };

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <sluice/abi/poll_options.h>
+
+#include "runtime/plugin/host_table.hpp"
+#include "runtime/plugin/poll_writer.hpp"
+
+namespace sluice::plugin {
+
+// The host's side of sluice.poll-options/1: forwards to the running poll. Worker thread. Lives as long as the source instance.
+class HostPollOptions {
+ public:
+  explicit HostPollOptions(HostTable& host) { host.offer(SLUICE_EXTENSION_POLL_OPTIONS, &table_); }
+  HostPollOptions(const HostPollOptions&) = delete;
+  HostPollOptions& operator=(const HostPollOptions&) = delete;
+
+  // Null between polls.
+  void set_poll(PollWriter* poll) { poll_ = poll; }
+
+ private:
+  static sluice_status on_set_topic(void* self, sluice_text topic) noexcept {
+    PollWriter* const poll = static_cast<HostPollOptions*>(self)->poll_;
+    return poll == nullptr ? SLUICE_FAILED : poll->set_topic(topic);
+  }
+  static sluice_status on_request_result(void* self) noexcept {
+    PollWriter* const poll = static_cast<HostPollOptions*>(self)->poll_;
+    return poll == nullptr ? SLUICE_FAILED : poll->request_result();
+  }
+  static std::uint32_t on_partition_count(void* self) noexcept {
+    const PollWriter* const poll = static_cast<HostPollOptions*>(self)->poll_;
+    return poll == nullptr ? 0 : poll->partition_count();
+  }
+
+  sluice_host_poll_options table_{.struct_size = sizeof(sluice_host_poll_options),
+                                  .reserved = 0,
+                                  .host_data = this,
+                                  .set_topic = &on_set_topic,
+                                  .request_result = &on_request_result,
+                                  .partition_count = &on_partition_count};
+  PollWriter* poll_ = nullptr;
+};
+
+}  // namespace sluice::plugin
