@@ -10,12 +10,12 @@
 #include <sluice/abi/version.h>
 
 #include "runtime/base/files.hpp"
-#include "runtime/plugin/elf_file.hpp"
+#include "runtime/plugin/inspection/elf_file.hpp"
+#include "runtime/plugin/inspection/plugin_file.hpp"
+#include "runtime/plugin/inspection/probe.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 #include "runtime/plugin/open_plugin.hpp"
 #include "runtime/plugin/plugin.hpp"
-#include "runtime/plugin/plugin_file.hpp"
-#include "runtime/plugin/probe.hpp"
 #include "runtime/plugin/trial.hpp"
 
 namespace sluice::plugin {

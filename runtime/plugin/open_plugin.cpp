@@ -12,8 +12,8 @@
 #include <fmt/format.h>
 
 #include "runtime/base/text.hpp"
-#include "runtime/plugin/elf_file.hpp"
 #include "runtime/plugin/host_table.hpp"
+#include "runtime/plugin/inspection/elf_file.hpp"
 
 namespace sluice::plugin {
 

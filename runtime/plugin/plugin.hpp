@@ -75,6 +75,7 @@ struct TrialRequest {
   std::string config_json;
   std::vector<std::string> secrets;  // masked in what comes back
   std::chrono::milliseconds deadline{};
+  std::uint32_t workers = 1;  // validate() rejects more than one for a source without splits
 };
 
 // A plugin that was found, judged and inspected, and its private copy.

@@ -13,7 +13,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/plugin/description_json.hpp"
-#include "runtime/plugin/plugin_host.hpp"
+#include "runtime/plugin/inspection/plugin_host.hpp"
 
 namespace sluice::plugin {
 
@@ -124,14 +124,14 @@ Result<TrialReport> try_open(const std::filesystem::path& program, const std::fi
 Result<std::optional<Outcome>> try_validate(const std::filesystem::path& program, const std::filesystem::path& file,
                                             const TrialRequest& request, std::chrono::milliseconds timeout) {
   const std::string name = file.string();
-  SLUICE_TRY(const std::string answer,
-             ask_plugin_host({.program = program,
-                              .arguments = {"--validate", name, request.is_sink ? "sink" : "source", request.connector},
-                              .input = request.config_json,
-                              .timeout = timeout,
-                              .name = name,
-                              .doing = "validating the configuration",
-                              .done = "checked"}));
+  SLUICE_TRY(const std::string answer, ask_plugin_host({.program = program,
+                                                        .arguments = {"--validate", name, request.is_sink ? "sink" : "source",
+                                                                      request.connector, std::to_string(request.workers)},
+                                                        .input = request.config_json,
+                                                        .timeout = timeout,
+                                                        .name = name,
+                                                        .doing = "validating the configuration",
+                                                        .done = "checked"}));
   SLUICE_TRY(TrialReport report, trial_from_json(answer, name, request.secrets));
   return std::move(report.failure);
 }

@@ -2,7 +2,7 @@
 // sluice-plugin-host --probe FILE: loads a plugin where its death harms nobody and prints what it says of itself as one line of JSON.
 // sluice-plugin-host --open FILE KIND CONNECTOR DEADLINE_MS: opens one of its connectors with the configuration on standard input, closes
 // it, and prints what came of it.
-// sluice-plugin-host --validate FILE KIND CONNECTOR: validates the configuration on standard input without opening the connector.
+// sluice-plugin-host --validate FILE KIND CONNECTOR WORKERS: validates the configuration on standard input without opening anything.
 // sluice-plugin-host --serve FILE MEMORY_BYTES: runs one of its connectors for the daemon, which has set up the descriptors
 // (runtime/isolation). Exit codes: 0 = a line was printed, 64 = wrong usage; anything else, and every signal, is the plugin's doing.
 #include <sys/prctl.h>
@@ -88,6 +88,7 @@ struct Trial {
   std::string connector;
   std::chrono::milliseconds deadline{};
   bool validate_only = false;
+  std::int64_t workers = 1;
 };
 
 template <typename Instance, typename... State>
@@ -103,10 +104,21 @@ TrialReport open_and_close(std::shared_ptr<LoadedPlugin> plugin, const Trial& tr
   return {.conditions = std::move(conditions)};
 }
 
-TrialReport validate(LoadedPlugin& plugin, const Trial& trial, const std::string& config) {
-  const auto index = plugin.find(trial.is_sink, trial.connector);
+TrialReport validate(const std::shared_ptr<LoadedPlugin>& plugin, const Trial& trial, const std::string& config) {
+  const auto index = plugin->find(trial.is_sink, trial.connector);
   if (!index) return {.failure = index.error()};
-  return {.failure = plugin.validate(*index, config)};
+  if (auto fault = plugin->validate(*index, config)) return {.failure = std::move(fault)};
+  if (trial.is_sink || trial.workers <= 1) return {};
+  // Only an instance can tell whether it supports splits. Creating one does no I/O.
+  const auto source = sluice::plugin::SourceInstance::create(plugin, trial.connector, {.connector_key = "trial"});
+  if (!source) return {.failure = source.error()};
+  if ((*source)->may_have_splits()) return {};
+  sluice::plugin::Outcome fault;
+  fault.outcome_class = sluice::OutcomeClass::kInvalidConfig;
+  fault.code = "config.invalid";
+  fault.text = fmt::format("workers = {}, but this source has no splits to read in parallel", trial.workers);
+  fault.hint = "set workers = 1";
+  return {.failure = std::move(fault)};
 }
 
 std::string try_to_open(const Trial& trial) {
@@ -114,7 +126,7 @@ std::string try_to_open(const Trial& trial) {
   auto opened = sluice::plugin::open_plugin(trial.file, trial.file.filename().string());
   if (!opened) return sluice::plugin::trial_to_json(std::unexpected(opened.error()));
   auto plugin = std::make_shared<LoadedPlugin>(*std::move(opened));
-  if (trial.validate_only) return sluice::plugin::trial_to_json(validate(*plugin, trial, config));
+  if (trial.validate_only) return sluice::plugin::trial_to_json(validate(plugin, trial, config));
   if (trial.is_sink) return sluice::plugin::trial_to_json(open_and_close<sluice::plugin::SinkInstance>(std::move(plugin), trial, config));
   const std::optional<sluice::plugin::SavedState> fresh;
   return sluice::plugin::trial_to_json(open_and_close<sluice::plugin::SourceInstance>(std::move(plugin), trial, config, fresh));
@@ -125,18 +137,20 @@ std::string answer_to(std::span<char*> words) {
   const std::filesystem::path file(words[1]);
   if (kind == "--probe") return inspect(file);
   const bool validate_only = kind == "--validate";
+  const std::int64_t number = std::strtoll(words[4], nullptr, 10);
   return try_to_open({.file = file,
                       .is_sink = std::string_view(words[2]) == "sink",
                       .connector = words[3],
-                      .deadline = std::chrono::milliseconds(validate_only ? 0 : std::strtoll(words[4], nullptr, 10)),
-                      .validate_only = validate_only});
+                      .deadline = std::chrono::milliseconds(validate_only ? 0 : number),
+                      .validate_only = validate_only,
+                      .workers = validate_only ? number : 1});
 }
 
 bool is_usage(std::span<char*> words) {
   if (words.empty()) return false;
   const std::string_view kind(words[0]);
   return (kind == "--probe" && words.size() == 2) || (kind == "--open" && words.size() == 5) ||
-         (kind == "--validate" && words.size() == 4) || (kind == "--serve" && words.size() == 3);
+         (kind == "--validate" && words.size() == 5) || (kind == "--serve" && words.size() == 3);
 }
 
 }  // namespace
@@ -146,7 +160,7 @@ int main(int argc, char** argv) {
   if (!is_usage(words)) {
     fmt::print(stderr,
                "usage: sluice-plugin-host --probe FILE\n       sluice-plugin-host --open FILE sink|source CONNECTOR DEADLINE_MS\n"
-               "       sluice-plugin-host --validate FILE sink|source CONNECTOR\n"
+               "       sluice-plugin-host --validate FILE sink|source CONNECTOR WORKERS\n"
                "       sluice-plugin-host --serve FILE MEMORY_BYTES\n");
     return kUsageExit;
   }

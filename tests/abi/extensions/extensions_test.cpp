@@ -127,6 +127,12 @@ TEST_F(ExtensionCatalog, ValidateRunsThePluginsOwnChecks) {
   EXPECT_EQ(fault.text, "a *** contains a space");
 }
 
+TEST_F(ExtensionCatalog, ValidateRejectsSeveralWorkersForASourceWithoutSplits) {
+  TrialRequest parallel = request("{}");
+  parallel.workers = 2;
+  EXPECT_THAT(catalog_->validate(parallel).value().value_or(Outcome{}).text, HasSubstr("workers = 2"));
+}
+
 TEST_F(ExtensionCatalog, APluginWithoutAValidatorPasses) {
   install("frozen_1_1");
   EXPECT_FALSE(catalog_->validate(request("{}", "frozen_1_1")).value());

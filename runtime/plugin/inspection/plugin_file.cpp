@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/plugin/plugin_file.hpp"
+#include "runtime/plugin/inspection/plugin_file.hpp"
 
 #include <openssl/evp.h>
 #include <sys/stat.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/plugin/probe.hpp"
+#include "runtime/plugin/inspection/probe.hpp"
 
 #include "runtime/plugin/description_json.hpp"
-#include "runtime/plugin/plugin_host.hpp"
+#include "runtime/plugin/inspection/plugin_host.hpp"
 
 namespace sluice::plugin {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/plugin/elf_file.hpp"
+#include "runtime/plugin/inspection/elf_file.hpp"
 
 #include <elf.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/plugin/plugin_host.hpp"
+#include "runtime/plugin/inspection/plugin_host.hpp"
 
 #include <fcntl.h>
 #include <poll.h>
