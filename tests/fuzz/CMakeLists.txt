@@ -18,8 +18,3 @@ file(GLOB fuzzer_definitions CONFIGURE_DEPENDS *_fuzz.cmake)
 foreach(definition IN LISTS fuzzer_definitions)
   include(${definition})
 endforeach()
-
-file(GLOB fuzzer_lists CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_fuzz.cmake)
-foreach(list IN LISTS fuzzer_lists)
-  include(${list})
-endforeach()
