@@ -31,7 +31,8 @@ class HttpClient::Impl {
     if (multi_ != nullptr) idle_.push_back(std::make_unique<detail::HttpTransfer>(options_));
     if (idle_.empty() || idle_.front()->handle() == nullptr) {
       release();
-      throw ConnectorError("http.setup", "libcurl could not be set up", {.hint = "is the process out of memory or file descriptors?"});
+      throw ConnectorError("http.setup", "libcurl could not be initialised",
+                           {.hint = "check whether the process is out of memory or file descriptors"});
     }
     wake_.emplace(stop_, Wake{multi_});
   }
@@ -43,7 +44,8 @@ class HttpClient::Impl {
   }
 
   void start(const HttpRequest& request, std::size_t tag) {
-    if (in_flight() == kHttpRequestsMax) throw FatalError("http.too_many", "more requests at once than an HttpClient takes");
+    if (in_flight() == kHttpRequestsMax)
+      throw FatalError("http.too_many", "HttpClient::start was called with kHttpRequestsMax requests already in flight");
     if (idle_.empty()) idle_.push_back(std::make_unique<detail::HttpTransfer>(options_));
     Transfer transfer = std::move(idle_.back());
     idle_.pop_back();
@@ -59,7 +61,7 @@ class HttpClient::Impl {
 
   HttpFinished next() {
     while (ended_.empty()) {
-      if (busy_.empty()) throw FatalError("http.nothing", "an HttpClient was asked for the end of a request, but none is under way");
+      if (busy_.empty()) throw FatalError("http.nothing", "HttpClient::next was called with no request in flight");
       if (stop_.stop_requested()) {
         end(busy_.front().get());
         ended_.back()->cancel(ended_.back()->tag());

@@ -13,16 +13,26 @@ struct StatusHint {
   int status;
   const char* hint;
 };
-constexpr std::array<StatusHint, 6> kStatusHints{
-    {{400, "the server does not accept this record as it is: compare its body with what the server expects"},
-     {401, "check the credentials in the configuration"},
-     {403, "the credentials are known but may not do this: check their rights"},
-     {404, "check the path of the URL"},
-     {405, "check the method and the path of the URL"},
-     {413, "the server's limit for a request is smaller: lower the batch size"}}};
+constexpr auto kStatusHints = std::to_array<StatusHint>({
+    {400, "the server rejected the record: compare its payload with the format that the server expects"},
+    {401, "check the credentials in the configuration"},
+    {402, "check the billing status and quota of the account"},
+    {403, "check the credentials and their permissions"},
+    {404, "check the path of the URL"},
+    {405, "check the method and the path of the URL"},
+    {407, "check the user name and password in the proxy setting"},
+    {410, "the endpoint was removed: configure its new URL"},
+    {413, "the request exceeds the server's size limit: lower the batch size"},
+    {415, "check that the server accepts the Content-Type and the compression"},
+    {421, "the server does not serve this host name: check the host in the URL"},
+    {426, "the server requires another protocol: try an https:// URL"},
+    {502, "a gateway cannot reach the service: check that the service is running"},
+    {503, "the service is down or overloaded: check its health"},
+    {504, "a gateway timed out waiting for the service: check its health"},
+});
 
 std::string hint_of(int status) {
-  if (status >= 300 && status < 400) return "redirects are not followed: configure the address it points to";
+  if (status >= 300 && status < 400) return "redirects are not followed: configure the URL that the server redirects to";
   const auto* found = std::find_if(kStatusHints.begin(), kStatusHints.end(), [status](const StatusHint& h) { return h.status == status; });
   return found == kStatusHints.end() ? "" : found->hint;
 }

@@ -18,25 +18,33 @@ const char* hint_of(CURLcode code, int os_error) {
   switch (code) {
     case CURLE_URL_MALFORMAT:
     case CURLE_UNSUPPORTED_PROTOCOL:
-      return "check the URL: http:// or https://, a host, a path";
+      return "check that the URL has the form http://HOST/PATH or https://HOST/PATH";
     case CURLE_COULDNT_RESOLVE_HOST:
-      return "check the host in the URL; if it is right, this machine's name server does not know it (getent hosts HOST)";
+      return "check the host in the URL; if it is correct, check this machine's name server (getent hosts HOST)";
     case CURLE_COULDNT_CONNECT:
-      return os_error == ECONNREFUSED ? "nothing listens there: check host and port in the URL, and that the server runs"
-                                      : "check host and port in the URL, and the way from this machine to there";
+      return os_error == ECONNREFUSED ? "nothing listens there: check host and port in the URL, and that the server is running"
+                                      : "check host and port in the URL, and the network route to the server";
     case CURLE_OPERATION_TIMEDOUT:
       return "check host and port in the URL, a firewall that drops packets, and whether the server hangs; if it is only slow, raise the "
              "timeouts";
     case CURLE_PEER_FAILED_VERIFICATION:
-      return "if the server is the right one, name the file of the authority that signed its certificate, or of a self-signed certificate "
-             "itself, in ca_file; the URL must have the host that the certificate names";
+      return "if you trust this server, name the file of its CA certificate (or its self-signed certificate) in ca_file; the host in the "
+             "URL must match the certificate";
     case CURLE_SSL_CACERT_BADFILE:
-      return "ca_file must be a readable file of certificates in PEM";
+      return "ca_file must be a readable file of PEM certificates";
+    case CURLE_SSL_CERTPROBLEM:
+      return "cert_file and key_file must be readable PEM files that match; an encrypted key needs key_password";
     case CURLE_SSL_CONNECT_ERROR:
-      return "check that the server speaks TLS at this port: http:// and https:// have different ones";
+      return "check that the server uses TLS on this port, and whether it requires a client certificate (cert_file)";
     default:
-      return "check that the server is well, and that nothing between cuts connections";
+      return "check the server's health, and whether a proxy or firewall closes connections";
   }
+}
+
+// With TLS 1.3 the server rejects a client certificate after the client has begun to send. libcurl reports that as an I/O error.
+bool is_client_certificate_alert(std::string_view problem) {
+  const std::size_t alert = problem.find(" alert ");
+  return alert != problem.npos && (problem.find("certificate", alert) != problem.npos || problem.find("unknown ca", alert) != problem.npos);
 }
 
 bool failed_before_sending(CURLcode code) {
@@ -74,12 +82,10 @@ HttpTransfer::HttpTransfer(const HttpOptions& options) : options_(options), easy
   curl_easy_setopt(easy_, CURLOPT_NOSIGNAL, 1L);
   curl_easy_setopt(easy_, CURLOPT_QUICK_EXIT, 1L);  // do not wait for a resolver thread that hangs
   curl_easy_setopt(easy_, CURLOPT_PROTOCOLS_STR, "http,https");
-  curl_easy_setopt(easy_, CURLOPT_PROXY, "");  // an empty one also switches off http_proxy and its kin in the environment
   curl_easy_setopt(easy_, CURLOPT_FOLLOWLOCATION, 0L);
   curl_easy_setopt(easy_, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
-  curl_easy_setopt(easy_, CURLOPT_SSL_VERIFYPEER, 1L);
-  curl_easy_setopt(easy_, CURLOPT_SSL_VERIFYHOST, 2L);
-  if (!options_.ca_file.empty()) curl_easy_setopt(easy_, CURLOPT_CAINFO, options_.ca_file.c_str());
+  set_tls();
+  set_proxy();
   curl_easy_setopt(easy_, CURLOPT_USERAGENT, options_.user_agent.c_str());
   curl_easy_setopt(easy_, CURLOPT_TCP_KEEPALIVE, 1L);
   curl_easy_setopt(easy_, CURLOPT_ERRORBUFFER, error_text_);
@@ -87,6 +93,32 @@ HttpTransfer::HttpTransfer(const HttpOptions& options) : options_(options), easy
   curl_easy_setopt(easy_, CURLOPT_WRITEDATA, this);
   curl_easy_setopt(easy_, CURLOPT_HEADERFUNCTION, &HttpTransfer::on_header);
   curl_easy_setopt(easy_, CURLOPT_HEADERDATA, this);
+  curl_easy_setopt(easy_, CURLOPT_PREREQFUNCTION, &HttpTransfer::on_connected);
+  curl_easy_setopt(easy_, CURLOPT_PREREQDATA, this);
+}
+
+void HttpTransfer::set_tls() {
+  curl_easy_setopt(easy_, CURLOPT_SSL_VERIFYPEER, 1L);
+  curl_easy_setopt(easy_, CURLOPT_SSL_VERIFYHOST, 2L);
+  if (!options_.ca_file.empty()) {
+    curl_easy_setopt(easy_, CURLOPT_CAINFO, options_.ca_file.c_str());
+    curl_easy_setopt(easy_, CURLOPT_CAPATH, nullptr);  // its default keeps the system's CAs trusted
+  }
+  if (options_.cert_file.empty()) return;
+  curl_easy_setopt(easy_, CURLOPT_SSLCERT, options_.cert_file.c_str());
+  if (!options_.key_file.empty()) curl_easy_setopt(easy_, CURLOPT_SSLKEY, options_.key_file.c_str());
+  // Set even when empty: OpenSSL would otherwise prompt on the terminal.
+  curl_easy_setopt(easy_, CURLOPT_KEYPASSWD, std::string(options_.key_password.reveal()).c_str());
+}
+
+void HttpTransfer::set_proxy() {
+  // Empty values switch off http_proxy, no_proxy and related environment variables.
+  curl_easy_setopt(easy_, CURLOPT_PROXY, std::string(options_.proxy.reveal()).c_str());
+  curl_easy_setopt(easy_, CURLOPT_NOPROXY, "");
+  curl_easy_setopt(easy_, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+  if (options_.proxy_ca_file.empty()) return;
+  curl_easy_setopt(easy_, CURLOPT_PROXY_CAINFO, options_.proxy_ca_file.c_str());
+  curl_easy_setopt(easy_, CURLOPT_PROXY_CAPATH, nullptr);
 }
 
 HttpTransfer::~HttpTransfer() {
@@ -99,6 +131,9 @@ bool HttpTransfer::prepare(const HttpRequest& request, std::size_t tag) {
   request_body_bytes_ = request.body.size();
   answer_header_bytes_ = 0;
   drained_bytes_ = 0;
+  sends_ = 0;
+  needs_response_body_ = request.needs_response_body;
+  headers_complete_ = false;
   error_text_[0] = '\0';
   headers_.clear();
   return easy_ != nullptr ? set_request(request) : refuse("libcurl has no memory for another request");
@@ -157,8 +192,15 @@ std::int64_t HttpTransfer::remaining_ms(std::uint64_t deadline_ns) const {
 void HttpTransfer::finish(CURLcode code) {
   long status = 0;
   curl_easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &status);
-  // The body was cut by us, after the answer had come.
-  if (code == CURLE_OK || (code == CURLE_WRITE_ERROR && result_.body_cut)) {
+  curl_off_t body_bytes = 0;
+  curl_easy_getinfo(easy_, CURLINFO_SIZE_UPLOAD_T, &body_bytes);
+  const bool sent_whole = static_cast<std::size_t>(body_bytes) >= request_body_bytes_;
+  // A server may reject a request that it has only partly received, but it cannot accept one.
+  const bool status_suffices = !needs_response_body_ && headers_complete_ && status >= (sent_whole ? 200 : 300);
+  const bool cut_by_us = code == CURLE_WRITE_ERROR && result_.body_cut;
+  result_.resent = sends_ > 1;
+  if (code == CURLE_OK || cut_by_us || status_suffices) {
+    result_.body_cut = result_.body_cut || code != CURLE_OK;
     result_.end = HttpEnd::kAnswered;
     result_.status = static_cast<int>(status);
     curl_off_t retry_after_s = 0;
@@ -167,23 +209,38 @@ void HttpTransfer::finish(CURLcode code) {
     if (retry_after_s > 0) result_.retry_after = std::chrono::seconds(std::min(retry_after_s, kYearS));
     return;
   }
+  finish_without_response(code, sent_whole);
+}
+
+void HttpTransfer::finish_without_response(CURLcode code, bool sent_whole) {
   long request_bytes = 0;  // headers, and what of the body went with them
-  curl_off_t body_bytes = 0;
   curl_easy_getinfo(easy_, CURLINFO_REQUEST_SIZE, &request_bytes);
-  curl_easy_getinfo(easy_, CURLINFO_SIZE_UPLOAD_T, &body_bytes);
   result_.body.clear();
-  if (failed_before_sending(code) || request_bytes == 0) {
+  result_.problem = error_text_[0] != '\0' ? error_text_ : curl_easy_strerror(code);
+  const bool certificate_rejected = is_client_certificate_alert(result_.problem);
+  if (failed_before_sending(code) || sends_ == 0 || request_bytes == 0 || certificate_rejected) {
     result_.end = HttpEnd::kNotSent;
   } else {
-    result_.end = static_cast<std::size_t>(body_bytes) >= request_body_bytes_ ? HttpEnd::kBrokenAfterSending : HttpEnd::kBrokenWhileSending;
+    result_.end = sent_whole ? HttpEnd::kBrokenAfterSending : HttpEnd::kBrokenWhileSending;
   }
-  result_.problem = error_text_[0] != '\0' ? error_text_ : curl_easy_strerror(code);
   long os_error = 0;
   curl_easy_getinfo(easy_, CURLINFO_OS_ERRNO, &os_error);
   if (code == CURLE_COULDNT_CONNECT && os_error != 0) {
     result_.problem += ": " + std::generic_category().message(static_cast<int>(os_error));
   }
   result_.hint = hint_of(code, static_cast<int>(os_error));
+  long tunnel_status = 0;
+  curl_easy_getinfo(easy_, CURLINFO_HTTP_CONNECTCODE, &tunnel_status);
+  if (certificate_rejected) {
+    result_.hint = "the server requires a client certificate that it trusts: check cert_file and key_file";
+  } else if (!options_.proxy.empty() && sends_ == 0 && tunnel_status / 100 != 2) {
+    result_.hint = "check the host, port and credentials in the proxy setting, and that the proxy allows and can reach the server";
+  }
+}
+
+int HttpTransfer::on_connected(void* self, char* /*peer_ip*/, char* /*local_ip*/, int /*peer_port*/, int /*local_port*/) noexcept {
+  ++static_cast<HttpTransfer*>(self)->sends_;
+  return CURL_PREREQFUNC_OK;
 }
 
 std::size_t HttpTransfer::on_body(char* data, std::size_t size, std::size_t count, void* self) noexcept {
@@ -202,8 +259,12 @@ std::size_t HttpTransfer::on_body(char* data, std::size_t size, std::size_t coun
   return transfer.drained_bytes_ > kDrainBytes ? CURL_WRITEFUNC_ERROR : bytes;
 }
 
-std::size_t HttpTransfer::on_header(char* /*data*/, std::size_t size, std::size_t count, void* self) noexcept {
-  std::uint64_t& total = static_cast<HttpTransfer*>(self)->answer_header_bytes_;
+std::size_t HttpTransfer::on_header(char* data, std::size_t size, std::size_t count, void* self) noexcept {
+  auto& transfer = *static_cast<HttpTransfer*>(self);
+  const std::string_view line(data, size * count);
+  if (line.starts_with("HTTP/")) transfer.headers_complete_ = false;  // the final response may follow a 1xx one
+  if (line == "\r\n" || line == "\n") transfer.headers_complete_ = true;
+  std::uint64_t& total = transfer.answer_header_bytes_;
   total += size * count;
   return total > kAnswerHeaderBytesMax ? 0 : size * count;
 }

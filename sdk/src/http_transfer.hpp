@@ -70,9 +70,13 @@ class HttpTransfer {
   void cancel(std::size_t tag);
 
  private:
+  void set_tls();
+  void set_proxy();
+  void finish_without_response(CURLcode code, bool sent_whole);
   bool set_request(const HttpRequest& request);
   bool refuse(std::string problem);
   [[nodiscard]] std::int64_t remaining_ms(std::uint64_t deadline_ns) const;
+  static int on_connected(void* self, char* peer_ip, char* local_ip, int peer_port, int local_port) noexcept;
   static std::size_t on_body(char* data, std::size_t size, std::size_t count, void* self) noexcept;
   static std::size_t on_header(char* data, std::size_t size, std::size_t count, void* self) noexcept;
 
@@ -86,6 +90,9 @@ class HttpTransfer {
   std::size_t request_body_bytes_ = 0;
   std::uint64_t drained_bytes_ = 0;
   std::uint64_t answer_header_bytes_ = 0;
+  unsigned sends_ = 0;  // times that a connection was ready for this request
+  bool needs_response_body_ = true;
+  bool headers_complete_ = false;
   char error_text_[CURL_ERROR_SIZE] = {};
 };
 

@@ -14,6 +14,7 @@
 #include <sluice/duration.hpp>
 #include <sluice/outcome.hpp>
 #include <sluice/outcome_class.hpp>
+#include <sluice/secret.hpp>
 #include <sluice/size.hpp>
 
 namespace sluice {
@@ -22,8 +23,13 @@ struct HttpOptions {
   Duration connect_timeout{10'000};  // name, TCP and TLS together
   Duration total_timeout{30'000};    // of the whole request; > 0
   Size max_body = 1 * kMiB;          // of an answer; the rest is dropped
-  std::string ca_file = {};          // PEM; empty = the system's. Certificates and names are always verified.
+  std::string ca_file = {};          // PEM, trusted instead of the system's CAs. Certificates and names are always verified.
   std::string user_agent = "sluice";
+  std::string cert_file = {};  // PEM client certificate chain; empty = none
+  std::string key_file = {};   // its private key; empty = it is in cert_file
+  Secret key_password = {};
+  Secret proxy = {};               // URL, possibly with credentials; empty = connect directly
+  std::string proxy_ca_file = {};  // as ca_file, for an https:// proxy
 };
 
 // A view: everything must live until the request has ended.
@@ -37,6 +43,8 @@ struct HttpRequest {
   std::span<const HttpHeader> headers = {};
   std::string_view body = {};
   std::uint64_t deadline_ns = UINT64_MAX;  // on the steady clock: Context::deadline_ns; the earlier of it and total_timeout counts
+  // False if the caller needs only the status: a response that breaks off after its headers is then kAnswered, with body_cut.
+  bool needs_response_body = true;
 };
 
 enum class HttpEnd : std::uint8_t {
@@ -51,10 +59,11 @@ struct HttpResult {
   HttpEnd end = HttpEnd::kNotSent;
   int status = 0;
   std::string body;
-  bool body_cut = false;    // longer than max_body
+  bool body_cut = false;    // longer than max_body, or see needs_response_body
   Duration retry_after{0};  // the answer's Retry-After; 0 = no hint
   std::string problem;      // why there was no answer, for a person; without the URL
   std::string hint;         // what to do about it
+  bool resent = false;      // a kept connection broke, and the request was sent again on a new one
 };
 
 struct HttpFinished {

@@ -26,7 +26,7 @@ struct Verdict {
 
 // What an HTTP answer to a delivery means; nothing for 2xx.
 //   408, 425, 429, 5xx            transient, record
-//   401, 403, 404, 405, 3xx       transient, connector: the address or the credentials are wrong, no record is to blame
+//   3xx, 401-405, 407, 410, 421, 426   transient, connector: the address, account or credentials are wrong, no record is to blame
 //   400, 413, 422, other 4xx      permanent, record
 //   anything else                 transient, connector: whoever answered does not speak HTTP
 [[nodiscard]] std::optional<Verdict> classify_http_status(int status);

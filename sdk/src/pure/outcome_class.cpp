@@ -42,9 +42,14 @@ std::optional<Verdict> classify_http_status(int status) {
     case 429:
       return kTryRecordAgain;
     case 401:
+    case 402:
     case 403:
     case 404:
     case 405:
+    case 407:
+    case 410:
+    case 421:
+    case 426:
       return kTryConnectorAgain;
     default:
       break;

@@ -102,9 +102,10 @@ TEST(ClassifyHttpStatus, FollowsTheFailureTable) {
   constexpr Verdict kRecordAgain{OutcomeClass::kTransient, OutcomeScope::kRecord};
   constexpr Verdict kConnectorAgain{OutcomeClass::kTransient, OutcomeScope::kConnector};
   for (const int status : {200, 201, 204, 299}) EXPECT_EQ(classify_http_status(status), std::nullopt) << status;
-  for (const int status : {400, 402, 409, 410, 413, 415, 422, 499}) EXPECT_EQ(classify_http_status(status), kRecordGone) << status;
+  for (const int status : {400, 409, 413, 415, 422, 499}) EXPECT_EQ(classify_http_status(status), kRecordGone) << status;
   for (const int status : {408, 425, 429, 500, 501, 503, 599}) EXPECT_EQ(classify_http_status(status), kRecordAgain) << status;
   for (const int status : {301, 302, 307, 401, 403, 404, 405}) EXPECT_EQ(classify_http_status(status), kConnectorAgain) << status;
+  for (const int status : {402, 407, 410, 421, 426}) EXPECT_EQ(classify_http_status(status), kConnectorAgain) << status;
   for (const int status : {-1, 0, 100, 199, 600, 999}) EXPECT_EQ(classify_http_status(status), kConnectorAgain) << status;
 }
 
