@@ -4,15 +4,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 
-#include <sluice/record_json.hpp>
+#include <sluice/retry_call.hpp>
 
 #include "item_report.hpp"
+#include "request_body.hpp"
 
 namespace sluice::http_sink {
 namespace {
 
+constexpr const char* kProbeCondition = "http.probe";
 constexpr std::size_t kExcerptBytes = 300;
 // Of an answer that is only shown, and of one whose items are read.
 constexpr Size kMaxAnswer = 64 * kKiB;
@@ -24,36 +27,13 @@ std::string_view name_of(Enum value) {
   return std::find_if(kNames.begin(), kNames.end(), [value](const auto& entry) { return entry.value == value; })->name;
 }
 
-std::string_view payload_content_type(Format format) {
-  switch (format) {
-    case Format::kJson:
-      return "application/json";
-    case Format::kText:
-      return "text/plain; charset=utf-8";
-    case Format::kCsv:
-      return "text/csv";
-    default:
-      return "application/octet-stream";
-  }
-}
-
-// Without what may hold credentials: user, query and fragment.
-std::string url_to_show(std::string_view url) {
-  const std::size_t authority = url.find("//") + 2;
-  url = url.substr(0, url.find_first_of("?#"));
-  const std::size_t path = url.find('/', authority);
-  const std::size_t at = url.substr(0, path).rfind('@');
-  if (at == std::string_view::npos || at < authority) return std::string(url);
-  return std::string(url.substr(0, authority)) + std::string(url.substr(at + 1));
-}
-
 bool is_for_good(const Outcome& outcome) {
   return outcome.outcome_class == OutcomeClass::kPermanent && outcome.scope == OutcomeScope::kRecord;
 }
 
 }  // namespace
 
-HttpSink::HttpSink(Config config, Context& context) : config_(std::move(config)), context_(context), shown_url_(url_to_show(config_.url)) {
+HttpSink::HttpSink(Config config, Context& context) : config_(std::move(config)), context_(context), shown_url_(redact_url(config_.url)) {
   for (const auto& [name, value] : config_.headers) {
     headers_.push_back({name, value.reveal()});
     has_content_type_ = has_content_type_ || is_same_header(name, "Content-Type");
@@ -61,34 +41,43 @@ HttpSink::HttpSink(Config config, Context& context) : config_(std::move(config))
 }
 
 void HttpSink::open() {
-  client_ = std::make_unique<HttpClient>(HttpOptions{.connect_timeout = config_.connect_timeout,
-                                                     .total_timeout = config_.timeout,
-                                                     .max_body = config_.items.is_used() ? kMaxItemsAnswer : kMaxAnswer,
-                                                     .ca_file = config_.ca_file},
-                                         context_.stop());
+  HttpOptions options = config_.http_options();
+  options.max_body = config_.items.is_used() ? kMaxItemsAnswer : kMaxAnswer;
+  client_ = std::make_unique<HttpClient>(std::move(options), context_.stop());
   requests_.resize(config_.max_in_flight);
-  if (config_.probe != Probe::kNone) probe();
+  if (config_.probe != Probe::kNone) check_connectivity(context_, config_.connect.policy(), [this] { probe(); });
 }
 
 void HttpSink::probe() {
   const std::string_view method = name_of(config_.probe);
-  const HttpResult& answer =
-      client_->perform({.method = method, .url = config_.url, .headers = headers_, .body = {}, .deadline_ns = context_.deadline_ns()});
+  const HttpResult& answer = client_->perform(
+      {.method = method, .url = config_.url, .headers = headers_, .deadline_ns = context_.deadline_ns(), .needs_response_body = false});
   std::optional<Outcome> outcome = http_outcome(answer, true);
   if (!outcome) return;
   if (outcome->outcome_class == OutcomeClass::kCancelled) throw CancelledError();
   if (answer.end == HttpEnd::kAnswered) {
-    // A server may well not know the method of the probe, or be busy: the records will tell.
-    if (outcome->scope == OutcomeScope::kRecord || answer.status == 405) return;
+    if (answer.status == 500) {
+      probe_warned_ = true;
+      context_.set_condition(
+          {.code = kProbeCondition,
+           .subject = {},
+           .severity = Severity::kWarning,
+           .text = fmt::format("the connectivity check {} {} returned 500", method, shown_url_),
+           .hint = "check the health of the endpoint; records are sent anyway, since it may only fail on an empty request"});
+    }
+    // Other statuses may only mean that the endpoint does not support the method, or needs a body.
+    const bool is_down = answer.status >= 502 && answer.status <= 504;
+    if (!is_down && (outcome->scope == OutcomeScope::kRecord || answer.status == 405)) return;
     if (!outcome->hint.empty()) outcome->hint += "; ";
-    outcome->hint += fmt::format("if only {} is answered so, and {} would not be, set probe to another method or to none", method,
-                                 name_of(config_.method));
+    outcome->hint +=
+        fmt::format("if the endpoint rejects {} but accepts {}, set probe to another method or to none", method, name_of(config_.method));
   }
   throw ConnectorError(outcome->code, fmt::format("{} {}: {}", method, shown_url_, outcome->text),
                        {.hint = outcome->hint, .http_status = outcome->http_status, .retry_after = outcome->retry_after});
 }
 
 void HttpSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {
+  assigned_us_ = context_.wall_us();
   if (!parts.empty()) ordering_ = parts.front().ordering();  // one for all that the connector reads
 }
 
@@ -107,6 +96,7 @@ void HttpSink::write(const Batch& batch, WriteResult& result) {
     request.is_free = true;
     settle(write, request.chunk, finished.result);
   }
+  if (std::exchange(probe_warned_, false)) context_.clear_condition(kProbeCondition, {});  // real requests now show the health
   write.fates.report(result);
   if (write.failure) throw OutcomeError(*std::move(write.failure));
 }
@@ -120,9 +110,7 @@ void HttpSink::send_more(Write& write) {
       continue;
     }
     if (write.ended || write.next == write.batch.size() || key_is_under_way(write.batch, write.next)) return;
-    const Chunk chunk = next_chunk(write.batch, write.next);
-    write.next += chunk.count;
-    send(write, chunk);
+    write.next += send(write, {write.next, write.batch.size() - write.next});
   }
 }
 
@@ -133,51 +121,21 @@ bool HttpSink::key_is_under_way(const Batch& batch, std::uint32_t index) const {
                      [&](const Request& request) { return !request.is_free && batch[request.chunk.first].key() == key; });
 }
 
-HttpSink::Chunk HttpSink::next_chunk(const Batch& batch, std::uint32_t first) {
-  if (config_.mode == Mode::kIndividual) return {first, 1};
-  const std::uint32_t most = std::min(batch.size() - first, config_.max_records);
-  std::string record;
-  std::uint64_t bytes = 0;
-  for (std::uint32_t count = 0; count < most; ++count) {
-    record.clear();
-    append_record_json(batch, batch[first + count], record);
-    bytes += record.size() + 1;
-    if (count > 0 && bytes > config_.max_bytes.bytes) return {first, count};
-  }
-  return {first, most};
-}
-
-std::string_view HttpSink::encode(const Batch& batch, Chunk chunk, std::string& body) const {
-  body.clear();
-  if (config_.mode == Mode::kIndividual) {
-    body.append(batch[chunk.first].payload_or_empty());
-    return payload_content_type(batch[chunk.first].format());
-  }
-  const bool is_array = config_.mode == Mode::kJsonArray;
-  if (is_array) body.push_back('[');
-  for (std::uint32_t i = 0; i < chunk.count; ++i) {
-    if (is_array && i > 0) body.push_back(',');
-    append_record_json(batch, batch[chunk.first + i], body);
-    if (!is_array) body.push_back('\n');
-  }
-  if (is_array) body.push_back(']');
-  return is_array ? "application/json" : "application/x-ndjson";
-}
-
-void HttpSink::send(Write& write, Chunk chunk) {
-  if (config_.mode == Mode::kIndividual && write.batch[chunk.first].is_tombstone()) {
-    return fail(write, chunk,
-                RecordError("http.no_payload", "a record without payload (a tombstone) has no body to send",
-                            {.hint = "use mode ndjson or json_array, or filter tombstones out"})
-                    .outcome());
-  }
+std::uint32_t HttpSink::send(Write& write, Chunk chunk) {
   const auto free = std::find_if(requests_.begin(), requests_.end(), [](const Request& request) { return request.is_free; });
+  try {
+    chunk.count = encode_body(config_, write.batch, chunk.first, chunk.count, free->body);
+  } catch (const RecordError& error) {
+    fail(write, {chunk.first, 1}, error.outcome());
+    return 1;
+  }
   free->is_free = false;
   free->chunk = chunk;
   const std::size_t configured = headers_.size();
-  const std::string_view content_type = encode(write.batch, chunk, free->body);
+  const std::string_view content_type = content_type_of(config_.mode, write.batch[chunk.first].format());
   std::string key;
   if (!has_content_type_) headers_.push_back({"Content-Type", content_type});
+  if (config_.compression == Compression::kGzip) headers_.push_back({"Content-Encoding", "gzip"});
   if (config_.mode == Mode::kIndividual) {
     key = dedup_key(write.batch, write.batch[chunk.first]);
     headers_.push_back({"Idempotency-Key", key});
@@ -186,13 +144,35 @@ void HttpSink::send(Write& write, Chunk chunk) {
                   .url = config_.url,
                   .headers = headers_,
                   .body = free->body,
-                  .deadline_ns = context_.deadline_ns()},
+                  .deadline_ns = context_.deadline_ns(),
+                  .needs_response_body = config_.items.is_used()},
                  static_cast<std::size_t>(free - requests_.begin()));
   headers_.resize(configured);
+  return chunk.count;
+}
+
+bool HttpSink::may_be_resent(const Record& record, const HttpResult& answer) const {
+  if (context_.attempt() > 1 || answer.resent) return true;
+  // Attempts count from 1 again after a restart, while a request of the previous run may still be running.
+  return record.timestamp_us() < assigned_us_ && std::chrono::microseconds(context_.wall_us() - assigned_us_) < config_.timeout;
+}
+
+std::optional<Outcome> HttpSink::classify(const Batch& batch, Chunk chunk, const HttpResult& answer) {
+  std::optional<Outcome> outcome = http_outcome(answer, resending_is_harmless());
+  if (outcome && apply_configured_statuses(config_, *outcome)) return outcome;
+  if (outcome) classify_request_fault(config_, *outcome);
+  if (config_.mode != Mode::kIndividual || !may_be_resent(batch[chunk.first], answer)) return outcome;
+  const std::string key = dedup_key(batch, batch[chunk.first]);
+  if (outcome && answer.status == 409) {
+    conflicts_.retry_if_allowed(key, *outcome);
+  } else if (!outcome || is_for_good(*outcome)) {
+    conflicts_.forget(key);
+  }
+  return outcome;
 }
 
 void HttpSink::settle(Write& write, Chunk chunk, const HttpResult& answer) {
-  std::optional<Outcome> outcome = http_outcome(answer, resending_is_harmless());
+  std::optional<Outcome> outcome = classify(write.batch, chunk, answer);
   if (!outcome) {
     if (config_.items.is_used()) return settle_items(write, chunk, answer);
     return write.fates.deliver(chunk.first, chunk.count);
@@ -228,14 +208,14 @@ void HttpSink::fail(Write& write, Chunk chunk, const Outcome& outcome) {
 void HttpSink::settle_items(Write& write, Chunk chunk, const HttpResult& answer) {
   std::vector<Item> items;
   try {
-    if (answer.body_cut) throw UnreadableReport("the answer is too long");
+    if (answer.body_cut) throw UnreadableReport("the response exceeds 64 MiB");
     items = read_items(config_.items, answer.body, chunk.count);
   } catch (const UnreadableReport& e) {
     return fail(
         write, chunk,
         ConnectorError("http.unreadable_items",
                        fmt::format("{} answered {}, but {}: {}", shown_url_, answer.status, e.what(), answer.body.substr(0, kExcerptBytes)),
-                       {.hint = "see plugin_config.items", .http_status = answer.status})
+                       {.hint = "check that the JSON pointers in [plugin_config.items] match the response", .http_status = answer.status})
             .outcome());
   }
   for (std::uint32_t i = 0; i < chunk.count; ++i) {
@@ -248,12 +228,14 @@ void HttpSink::settle_items(Write& write, Chunk chunk, const HttpResult& answer)
     // An item that failed without a status that says how will not do better next time.
     const Verdict verdict =
         classify_http_status(item.status == 0 ? 422 : item.status).value_or(Verdict{OutcomeClass::kPermanent, OutcomeScope::kRecord});
-    const Outcome outcome{.outcome_class = verdict.outcome_class,
-                          .scope = verdict.scope,
-                          .code = "http.item",
-                          .text = fmt::format("{} answered {}, and for this record: {}", shown_url_, answer.status, item.error),
-                          .http_status = item.status,
-                          .retry_after = answer.retry_after};
+    Outcome outcome{
+        .outcome_class = verdict.outcome_class,
+        .scope = verdict.scope,
+        .code = "http.item",
+        .text = fmt::format("{} answered {}, but reported a failure for this record: {}", shown_url_, answer.status, item.error),
+        .http_status = item.status,
+        .retry_after = answer.retry_after};
+    apply_configured_statuses(config_, outcome);
     if (is_for_good(outcome)) {
       write.fates.deliver(index, 1);
       write.fates.fail(index, outcome);

@@ -15,6 +15,7 @@
 
 #include "fates.hpp"
 #include "http_sink_config.hpp"
+#include "status_policy.hpp"
 
 namespace sluice::http_sink {
 
@@ -26,7 +27,7 @@ class HttpSink final : public Sink {
  public:
   using Config = HttpSinkConfig;
   static constexpr Descriptor kDescriptor{
-      .id = "http_sink", .summary = "Records to an HTTP endpoint, one by one or in bulk", .parallel = true};
+      .id = "http_sink", .summary = "Sends records to an HTTP endpoint, one by one or in batches", .parallel = true};
 
   HttpSink(Config config, Context& context);
 
@@ -59,11 +60,11 @@ class HttpSink final : public Sink {
 
   [[nodiscard]] std::uint32_t at_once() const;
   [[nodiscard]] bool key_is_under_way(const Batch& batch, std::uint32_t index) const;
-  [[nodiscard]] Chunk next_chunk(const Batch& batch, std::uint32_t first);
-  // Fills the body and names its content type.
-  [[nodiscard]] std::string_view encode(const Batch& batch, Chunk chunk, std::string& body) const;
+  [[nodiscard]] bool may_be_resent(const Record& record, const HttpResult& answer) const;
+  [[nodiscard]] std::optional<Outcome> classify(const Batch& batch, Chunk chunk, const HttpResult& answer);
   void send_more(Write& write);
-  void send(Write& write, Chunk chunk);
+  // Starts a request with the leading records of `chunk` that fit, or fails the first. Returns the number of records handled.
+  std::uint32_t send(Write& write, Chunk chunk);
   void settle(Write& write, Chunk chunk, const HttpResult& answer);
   void settle_items(Write& write, Chunk chunk, const HttpResult& answer);
   void fail(Write& write, Chunk chunk, const Outcome& outcome);
@@ -76,7 +77,10 @@ class HttpSink final : public Sink {
   std::unique_ptr<HttpClient> client_;
   std::vector<HttpHeader> headers_;
   bool has_content_type_ = false;
+  bool probe_warned_ = false;
   std::string shown_url_;
+  ConflictRetries conflicts_{config_.conflict_retries};
+  std::int64_t assigned_us_ = 0;  // wall clock
 };
 
 }  // namespace sluice::http_sink

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <chrono>
 #include <string_view>
 
 #include <sluice/http_client.hpp>
@@ -14,29 +13,25 @@
 namespace sluice::http_sink {
 namespace {
 
-using std::chrono::hours;
-using std::chrono::milliseconds;
-using std::chrono::seconds;
-
-bool is_header_name(std::string_view name) {
-  static constexpr std::string_view kMarks = "!#$%&'*+-.^_`|~";
-  const auto is_token = [](char c) {
-    return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || kMarks.find(c) != std::string_view::npos;
-  };
-  return !name.empty() && std::all_of(name.begin(), name.end(), is_token);
+void validate_header(const std::string& name, const Secret& value, Compression compression) {
+  static constexpr std::array<std::string_view, 4> kOurs{"Idempotency-Key", "Content-Length", "Transfer-Encoding", "Host"};
+  validate_http_header("/headers", name, value);
+  const auto is_named = [&](std::string_view ours) { return is_same_header(ours, name); };
+  if (std::ranges::any_of(kOurs, is_named) || (compression != Compression::kNone && is_named("Content-Encoding"))) {
+    throw ConfigError("/headers/" + name, fmt::format("http_sink sets the header {} itself; remove it from headers", name));
+  }
 }
 
-void validate_header(const std::string& name, const Secret& value) {
-  static constexpr std::array<std::string_view, 4> kOurs{"Idempotency-Key", "Content-Length", "Transfer-Encoding", "Host"};
-  if (!is_header_name(name)) throw ConfigError("/headers", fmt::format("\"{}\" is not a name of an HTTP header", name));
-  const std::string pointer = "/headers/" + name;
-  if (std::any_of(kOurs.begin(), kOurs.end(), [&](std::string_view ours) { return is_same_header(ours, name); })) {
-    throw ConfigError(pointer, fmt::format("the header {} is set by http_sink itself", name));
+void validate_statuses(const HttpSinkConfig& config) {
+  for (const auto& [key, list] :
+       {std::pair("/retry_statuses", &config.retry_statuses), std::pair("/reject_statuses", &config.reject_statuses)}) {
+    for (const std::int64_t status : *list) {
+      if (status < 400 || status > 599) throw ConfigError(key, fmt::format("{} is not an HTTP error status (400 to 599)", status));
+    }
   }
-  const auto is_control = [](char c) { return (c >= 0 && c < 0x20 && c != '\t') || c == 0x7F; };
-  const std::string_view text = value.reveal();
-  if (std::any_of(text.begin(), text.end(), is_control)) {
-    throw ConfigError(pointer, fmt::format("the value of the header {} has a line break or another control character", name));
+  const auto both = std::ranges::find_first_of(config.reject_statuses, config.retry_statuses);
+  if (both != config.reject_statuses.end()) {
+    throw ConfigError("/reject_statuses", fmt::format("{} is in both retry_statuses and reject_statuses", *both));
   }
 }
 
@@ -48,55 +43,54 @@ bool is_same_header(std::string_view a, std::string_view b) {
 }
 
 void ItemsConfig::bind(Binding<ItemsConfig>& b) {
-  b.optional(
-      "list", &ItemsConfig::list, "", {.min = 0, .max = 512},
-      "JSON pointer to the list of results in an answer, one per record in order, for example /items; empty = the answer is the list.");
+  b.optional("list", &ItemsConfig::list, "", {.min = 0, .max = 512},
+             "JSON pointer to the array of per-record results in the response, such as /results. Empty means the response is the array.");
   b.optional("status", &ItemsConfig::status, "", {.min = 0, .max = 512},
-             "JSON pointer from an item to its HTTP status, for example /index/status; empty = items have none.");
-  b.optional(
-      "error", &ItemsConfig::error, "", {.min = 0, .max = 512},
-      "JSON pointer from an item to its error, for example /index/error: the item has failed if anything but null or false is there.");
+             "JSON pointer to the HTTP status within each result, such as /status.");
+  b.optional("error", &ItemsConfig::error, "", {.min = 0, .max = 512},
+             "JSON pointer to the error within each result, such as /error. Any value other than null or false is a failure.");
 }
 
 void HttpSinkConfig::bind(Binding<HttpSinkConfig>& b) {
-  b.required("url", &HttpSinkConfig::url, {.min = 1, .max = 4096}, "Where records go, http:// or https://.");
-  b.optional("method", &HttpSinkConfig::method, Method::kPost, "POST, PUT or PATCH.");
-  b.optional("mode", &HttpSinkConfig::mode, Mode::kIndividual,
-             "individual: a request per record, its payload as body; ndjson, json_array: many records.");
+  b.required("url", &HttpSinkConfig::url, {.min = 1, .max = 4096}, "Endpoint URL, http:// or https://.");
+  b.optional("method", &HttpSinkConfig::method, Method::kPost, "HTTP method for sending records.");
+  b.optional("mode", &HttpSinkConfig::mode, Mode::kIndividual, "individual sends one request per record. The other modes send batches.");
+  b.optional("payload_only", &HttpSinkConfig::payload_only, false,
+             "In modes ndjson and json_array, send each payload without the envelope that holds its id, key, offset and headers.");
+  b.optional("compression", &HttpSinkConfig::compression, Compression::kNone, "Compression of request bodies. Sets Content-Encoding.");
   b.optional("headers", &HttpSinkConfig::headers, {}, {.min = 0, .max = 64},
-             "Headers of each request, for example Authorization; their values are secret.");
+             "Headers added to every request, such as Authorization. Values are masked in logs.");
   b.optional("idempotent", &HttpSinkConfig::idempotent, false,
-             "The receiver drops what it has seen, by Idempotency-Key or id: then a request without an answer is no possible duplicate.");
-  b.optional(
-      "max_in_flight", &HttpSinkConfig::max_in_flight, 1, {1, kHttpRequestsMax},
-      "Requests at once, as far as the connector's ordering allows: none any, key those of different keys in mode individual, partition "
-      "one.");
-  b.optional("max_records", &HttpSinkConfig::max_records, 500, {1, 10'000}, "Records of one request, for ndjson and json_array.");
+             "Set if the endpoint deduplicates by Idempotency-Key or id. Resent requests are then not counted as possible duplicates.");
+  b.optional("max_in_flight", &HttpSinkConfig::max_in_flight, 1, {1, kHttpRequestsMax},
+             "Maximum concurrent requests. Above 1, it needs the connector's ordering to be none, or key in mode individual.");
+  b.optional("max_records", &HttpSinkConfig::max_records, 500, {1, 10'000}, "Maximum records in a batch request.");
   b.optional("max_bytes", &HttpSinkConfig::max_bytes, 1 * kMiB, {1 * kKiB, 64 * kMiB},
-             "Body of one request, for ndjson and json_array; one record always goes.");
-  b.optional("connect_timeout", &HttpSinkConfig::connect_timeout, seconds(10), {milliseconds(10), hours(1)},
-             "For name, TCP and TLS together.");
-  b.optional("timeout", &HttpSinkConfig::timeout, seconds(30), {milliseconds(10), hours(1)}, "For a whole request.");
-  b.optional("ca_file", &HttpSinkConfig::ca_file, "", {.min = 0, .max = 4000},
-             "PEM file of trusted authorities; empty = the system's. TLS is always verified.");
-  b.optional(
-      "probe", &HttpSinkConfig::probe, Probe::kHead,
-      "The request to url, with the headers, that is made before the first record: it finds out whether there is a way to the server, "
-      "and whether it takes the credentials and knows the path. none: the first record finds out.");
+             "Maximum body of a batch request, before compression. A larger record is sent alone.");
+  b.optional("retry_statuses", &HttpSinkConfig::retry_statuses, {}, {.min = 0, .max = 200},
+             "Statuses to retry under the failure.transient policy, in addition to 408, 425, 429 and 5xx.");
+  b.optional("reject_statuses", &HttpSinkConfig::reject_statuses, {}, {.min = 0, .max = 200},
+             "Statuses never to retry. The failure.record policy handles the record.");
+  b.optional("conflict_retries", &HttpSinkConfig::conflict_retries, 5, {0, 100},
+             "Retries after a 409 response to a resent Idempotency-Key, whose first request may still be running.");
+  bind_http(b);
+  b.optional("probe", &HttpSinkConfig::probe, Probe::kHead,
+             "Method of the connectivity check, a request to url with the headers and no body. none disables the check.");
+  bind_connect(b, &HttpSinkConfig::connect);
   b.section("items", &HttpSinkConfig::items,
-            "How an answer tells the fate of each record, for bulk endpoints that answer 200 all the same.");
+            "Location of per-record results, for bulk endpoints that return 200 even if some records failed.");
 }
 
 void HttpSinkConfig::validate() const {
-  if (!url.starts_with("http://") && !url.starts_with("https://")) {
-    throw ConfigError("/url", "the URL begins neither with http:// nor with https://");
-  }
-  for (const auto& [name, value] : headers) validate_header(name, value);
+  validate_http_url("/url", url);
+  validate_http();
+  validate_statuses(*this);
+  for (const auto& [name, value] : headers) validate_header(name, value, compression);
   if (mode == Mode::kIndividual && items.is_used()) {
-    throw ConfigError("/items", "in mode individual an answer is for one record, and its own status tells what became of it");
+    throw ConfigError("/items", "items requires a batch mode: ndjson, json_array or text");
   }
   if (!items.list.empty() && !items.is_used()) {
-    throw ConfigError("/items", "items.list without items.status or items.error tells nothing about an item");
+    throw ConfigError("/items", "items.list requires items.status or items.error");
   }
   for (const auto& [key, pointer] :
        {std::pair("list", &items.list), std::pair("status", &items.status), std::pair("error", &items.error)}) {

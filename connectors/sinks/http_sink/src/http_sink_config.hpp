@@ -6,8 +6,11 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <sluice/binding.hpp>
+#include <sluice/http_settings.hpp>
+#include <sluice/retry_call.hpp>
 
 namespace sluice::http_sink {
 
@@ -15,13 +18,19 @@ enum class Mode : std::uint8_t {
   kIndividual,  // one record, one request: its payload, with an Idempotency-Key
   kNdjson,      // records as lines of JSON objects
   kJsonArray,   // records as one JSON array
+  kText,        // payloads as lines of plain text
 };
+enum class Compression : std::uint8_t { kNone, kGzip };
 enum class Method : std::uint8_t { kPost, kPut, kPatch };
 // The request that open makes before the first record.
 enum class Probe : std::uint8_t { kHead, kOptions, kGet, kNone };
 
 constexpr auto enum_names(Mode) {
-  return std::to_array<EnumName<Mode>>({{"individual", Mode::kIndividual}, {"ndjson", Mode::kNdjson}, {"json_array", Mode::kJsonArray}});
+  return std::to_array<EnumName<Mode>>(
+      {{"individual", Mode::kIndividual}, {"ndjson", Mode::kNdjson}, {"json_array", Mode::kJsonArray}, {"text", Mode::kText}});
+}
+constexpr auto enum_names(Compression) {
+  return std::to_array<EnumName<Compression>>({{"none", Compression::kNone}, {"gzip", Compression::kGzip}});
 }
 constexpr auto enum_names(Method) {
   return std::to_array<EnumName<Method>>({{"POST", Method::kPost}, {"PUT", Method::kPut}, {"PATCH", Method::kPatch}});
@@ -41,18 +50,21 @@ struct ItemsConfig {
   [[nodiscard]] bool is_used() const { return !status.empty() || !error.empty(); }
 };
 
-struct HttpSinkConfig {
+struct HttpSinkConfig : HttpSettings {
   std::string url;
   Method method = Method::kPost;
   Mode mode = Mode::kIndividual;
+  bool payload_only = false;
+  Compression compression = Compression::kNone;
   std::map<std::string, Secret> headers;
   bool idempotent = false;
   std::uint32_t max_in_flight = 1;
   std::uint32_t max_records = 0;
   Size max_bytes;
-  Duration connect_timeout{0};
-  Duration timeout{0};
-  std::string ca_file;
+  std::vector<std::int64_t> retry_statuses;
+  std::vector<std::int64_t> reject_statuses;
+  std::uint32_t conflict_retries = 0;
+  RetryKeys connect;
   Probe probe = Probe::kHead;
   ItemsConfig items;
 

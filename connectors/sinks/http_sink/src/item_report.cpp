@@ -35,10 +35,10 @@ Item read_item(const ItemsConfig& config, const boost::json::value& value, std::
     boost::json::error_code bad_number;
     item.status = status->is_number() ? status->to_number<int>(bad_number) : 0;
     if (bad_number || item.status < 100 || item.status > 599) {
-      throw UnreadableReport(fmt::format("item {}: {} is no HTTP status", index, boost::json::serialize(*status)));
+      throw UnreadableReport(fmt::format("item {}: {} is not an HTTP status", index, boost::json::serialize(*status)));
     }
   } else if (!config.status.empty() && config.error.empty()) {
-    throw UnreadableReport(fmt::format("item {} has nothing at {}", index, config.status));
+    throw UnreadableReport(fmt::format("item {} has no status at {}", index, config.status));
   }
   item.failed = says_failed(error) || (item.status != 0 && (item.status < 200 || item.status > 299));
   if (item.failed) item.error = error_text(error != nullptr ? *error : value);
@@ -58,11 +58,11 @@ bool is_json_pointer(std::string_view text) {
 std::vector<Item> read_items(const ItemsConfig& config, std::string_view body, std::size_t records) {
   boost::json::error_code error;
   const boost::json::value root = boost::json::parse({body.data(), body.size()}, error);
-  if (error) throw UnreadableReport("the answer is not JSON");
+  if (error) throw UnreadableReport("the response is not JSON");
   const boost::json::value* list = find_at(root, config.list);
-  if (list == nullptr || !list->is_array()) throw UnreadableReport(fmt::format("the answer has no list at \"{}\"", config.list));
+  if (list == nullptr || !list->is_array()) throw UnreadableReport(fmt::format("the response has no array at \"{}\"", config.list));
   const boost::json::array& values = list->get_array();
-  if (values.size() != records) throw UnreadableReport(fmt::format("the answer has {} items for {} records", values.size(), records));
+  if (values.size() != records) throw UnreadableReport(fmt::format("the response has {} items for {} records", values.size(), records));
   std::vector<Item> items;
   items.reserve(records);
   for (std::size_t i = 0; i < records; ++i) items.push_back(read_item(config, values[i], i));

@@ -168,25 +168,21 @@ TEST_P(HttpSinkStatus, HasItsClassAndScope) {
   EXPECT_EQ(server_->seen().size(), 2u);
 }
 
-INSTANTIATE_TEST_SUITE_P(Table, HttpSinkStatus,
-                         ::testing::ValuesIn(std::to_array<StatusCase>({
-                             {400, OutcomeClass::kPermanent, OutcomeScope::kRecord},
-                             {409, OutcomeClass::kPermanent, OutcomeScope::kRecord},
-                             {413, OutcomeClass::kPermanent, OutcomeScope::kRecord},
-                             {422, OutcomeClass::kPermanent, OutcomeScope::kRecord},
-                             {408, OutcomeClass::kTransient, OutcomeScope::kRecord},
-                             {425, OutcomeClass::kTransient, OutcomeScope::kRecord},
-                             {429, OutcomeClass::kTransient, OutcomeScope::kRecord},
-                             {500, OutcomeClass::kTransient, OutcomeScope::kRecord},
-                             {503, OutcomeClass::kTransient, OutcomeScope::kRecord},
-                             {301, OutcomeClass::kTransient, OutcomeScope::kConnector},
-                             {307, OutcomeClass::kTransient, OutcomeScope::kConnector},
-                             {401, OutcomeClass::kTransient, OutcomeScope::kConnector},
-                             {403, OutcomeClass::kTransient, OutcomeScope::kConnector},
-                             {404, OutcomeClass::kTransient, OutcomeScope::kConnector},
-                             {405, OutcomeClass::kTransient, OutcomeScope::kConnector},
-                         })),
-                         [](const auto& param) { return std::to_string(param.param.status); });
+INSTANTIATE_TEST_SUITE_P(
+    Table, HttpSinkStatus,
+    ::testing::ValuesIn(std::to_array<StatusCase>({
+        {400, OutcomeClass::kPermanent, OutcomeScope::kRecord},    {413, OutcomeClass::kPermanent, OutcomeScope::kRecord},
+        {422, OutcomeClass::kPermanent, OutcomeScope::kRecord},    {408, OutcomeClass::kTransient, OutcomeScope::kRecord},
+        {425, OutcomeClass::kTransient, OutcomeScope::kRecord},    {429, OutcomeClass::kTransient, OutcomeScope::kRecord},
+        {500, OutcomeClass::kTransient, OutcomeScope::kRecord},    {503, OutcomeClass::kTransient, OutcomeScope::kRecord},
+        {301, OutcomeClass::kTransient, OutcomeScope::kConnector}, {307, OutcomeClass::kTransient, OutcomeScope::kConnector},
+        {401, OutcomeClass::kTransient, OutcomeScope::kConnector}, {403, OutcomeClass::kTransient, OutcomeScope::kConnector},
+        {404, OutcomeClass::kTransient, OutcomeScope::kConnector}, {405, OutcomeClass::kTransient, OutcomeScope::kConnector},
+        {402, OutcomeClass::kTransient, OutcomeScope::kConnector}, {407, OutcomeClass::kTransient, OutcomeScope::kConnector},
+        {410, OutcomeClass::kTransient, OutcomeScope::kConnector}, {421, OutcomeClass::kTransient, OutcomeScope::kConnector},
+        {426, OutcomeClass::kTransient, OutcomeScope::kConnector}, {431, OutcomeClass::kTransient, OutcomeScope::kConnector},
+    })),
+    [](const auto& param) { return std::to_string(param.param.status); });
 
 TEST_F(HttpSinkFailure, PassesRetryAfterOn) {
   serve([](const HttpSeen&) { return HttpReply{.status = 503, .headers = {{"Retry-After", "7"}}}; });
@@ -364,12 +360,12 @@ TEST_F(HttpSinkProbe, SendsTheHeadersAndNoRecord) {
 TEST_F(HttpSinkProbe, OnlyAnswersThatRecordsWouldGetTooStopTheOpening) {
   int status = 0;
   serve([&](const HttpSeen&) { return HttpReply{.status = status}; });
-  for (const int good : {204, 400, 405, 429, 500, 501, 503}) {
+  for (const int good : {204, 400, 405, 429, 500, 501}) {
     status = good;
     testing::SinkOf<HttpSink> sink;
     EXPECT_FALSE(sink->open("{\"url\": \"" + server_->url("/in") + "\"}")) << status;
   }
-  for (const int bad : {301, 401, 403, 404}) {
+  for (const int bad : {301, 401, 402, 403, 404, 410, 502, 503}) {
     status = bad;
     testing::SinkOf<HttpSink> sink;
     const std::optional<Outcome> failure = sink->open("{\"url\": \"" + server_->url("/in") + R"(", "probe": "GET"})");
@@ -513,6 +509,16 @@ TEST_F(HttpSinkItems, AnUnreadableAnswerMovesNothing) {
 
 TEST(HttpSink, RefusesABadConfigurationByItsPlace) {
   const std::vector<std::pair<std::string, std::string>> cases{
+      {R"({"url": "x/in"})", "/url"},
+      {R"({"url": "http://"})", "/url"},
+      {R"({"url": "http:///in"})", "/url"},
+      {R"({"url": "http://x:99999/"})", "/url"},
+      {R"({"url": "http://x/a b"})", "/url"},
+      {R"({"url": "http://x/", "proxy": "y:3128"})", "/proxy"},
+      {R"({"url": "http://x/", "key_file": "/k"})", "/key_file"},
+      {R"({"url": "http://x/", "retry_statuses": [200]})", "/retry_statuses"},
+      {R"({"url": "http://x/", "retry_statuses": [409], "reject_statuses": [409]})", "/reject_statuses"},
+      {R"({"url": "http://x/", "compression": "gzip", "headers": {"Content-Encoding": "br"}})", "/headers/Content-Encoding"},
       {R"({"url": "ftp://x/"})", "/url"},
       {R"({"url": "http://x/", "headers": {"X Y": "1"}})", "/headers"},
       {R"({"url": "http://x/", "headers": {"X": "1\r\nHost: y"}})", "/headers/X"},

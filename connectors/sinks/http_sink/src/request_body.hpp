@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// Encodes records as the body of a request.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <sluice/record.hpp>
+
+#include "http_sink_config.hpp"
+
+namespace sluice::http_sink {
+
+// Replaces `body` with up to `count` records from index `first`, and returns how many it holds. Stops before a record that would exceed
+// the configured limits or that the mode cannot represent. Throws RecordError if the first record cannot be represented.
+[[nodiscard]] std::uint32_t encode_body(const HttpSinkConfig& config, const Batch& batch, std::uint32_t first, std::uint32_t count,
+                                        std::string& body);
+
+[[nodiscard]] std::string_view content_type_of(Mode mode, Format first_record);
+
+}  // namespace sluice::http_sink
