@@ -20,9 +20,13 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <boost/asio/write.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
+#include <sluice/http_request_head.hpp>
 #include <sluice/outcome.hpp>
+
+#include "connection_stream.hpp"
 
 namespace sluice::webhook_source {
 namespace {
@@ -35,9 +39,6 @@ using asio::ip::tcp;
 constexpr auto kTuple = asio::as_tuple(asio::use_awaitable);
 constexpr std::uint32_t kHeadBytesMax = 64U << 10;
 constexpr std::size_t kBufferBytesMax = 128U << 10;
-// A sender that is still writing reads the refusal only if what it writes is taken.
-constexpr std::uint64_t kDiscardBytesMax = 64ULL << 20;
-constexpr std::chrono::seconds kDiscardTime{2};
 constexpr std::chrono::milliseconds kAcceptPause{100};  // after accept has failed, for example for want of descriptors
 constexpr std::chrono::milliseconds kStopGrace{500};
 
@@ -45,37 +46,37 @@ constexpr std::chrono::milliseconds kStopGrace{500};
 struct Shared {
   ListenerOptions options;
   ListenerHandler handler;
+  std::unique_ptr<asio::ssl::context> tls = make_tls_context(options.tls);
   bool stopping = false;
 };
 
 class Session {
  public:
-  Session(tcp::socket socket, Shared& shared) : shared_(shared), stream_(std::move(socket)), buffer_(kBufferBytesMax) {}
+  Session(tcp::socket socket, Shared& shared) : shared_(shared), stream_(std::move(socket), shared.tls.get()), buffer_(kBufferBytesMax) {}
 
   asio::awaitable<void> run() {
-    bool go_on = true;
-    while (go_on && !shared_.stopping) {
-      Parser parser;
-      parser.header_limit(kHeadBytesMax);
-      parser.body_limit(shared_.options.max_body);
-      idle_ = true;
-      stream_.expires_after(shared_.options.timeout);
-      const auto [error, bytes] = co_await http::async_read_header(stream_, buffer_, parser, kTuple);
-      idle_ = false;
+    if (stream_.tls() != nullptr) {
+      stream_.tcp().expires_after(shared_.options.timeout);
+      const auto [error] = co_await stream_.tls()->async_handshake(asio::ssl::stream_base::server, kTuple);
       if (error) {
-        co_await refuse_unread(error);
+        co_await discard();  // lets the client read the alert
         co_return;
       }
-      go_on = co_await exchange(parser);
     }
+    co_await serve_requests();
+    if (stream_.tls() == nullptr || shared_.stopping) co_return;
+    become_idle();
+    stream_.tcp().expires_after(kHttpLingerIdleTime);
+    co_await stream_.tls()->async_shutdown(kTuple);
   }
 
   // Ends one that waits for a request; another one ends after its answer.
   void end_if_idle() {
-    if (std::exchange(idle_, false)) stream_.close();
+    if (std::exchange(idle_, false)) stream_.tcp().close();
   }
   [[nodiscard]] bool is_idle() const { return idle_; }
-  void abort() { stream_.close(); }
+  [[nodiscard]] std::chrono::steady_clock::time_point idle_since() const { return idle_since_; }
+  void abort() { stream_.tcp().close(); }
 
  private:
   using Parser = http::request_parser<http::string_body>;
@@ -86,16 +87,46 @@ class Session {
     std::optional<HttpAnswer> answer;
   };
 
+  void become_idle() {
+    idle_ = stream_.tcp().socket().is_open();
+    idle_since_ = std::chrono::steady_clock::now();
+  }
+
+  asio::awaitable<void> serve_requests() {
+    bool go_on = true;
+    while (go_on && !shared_.stopping) {
+      Parser parser;
+      parser.header_limit(kHeadBytesMax);
+      parser.body_limit(shared_.options.max_body);
+      become_idle();
+      stream_.tcp().expires_after(shared_.options.timeout);
+      const auto [error, bytes] = co_await http::async_read_header(stream_, buffer_, parser, kTuple);
+      if (!std::exchange(idle_, false)) co_return;  // evicted, so the request could not be answered
+      if (error) {
+        co_await refuse_unread(error);
+        co_return;
+      }
+      go_on = co_await exchange(parser);
+    }
+  }
+
   // One request whose head has been read. Answers false if the connection is to be closed.
   asio::awaitable<bool> exchange(Parser& parser) {
     const bool is_head = parser.get().method() == http::verb::head;
+    HttpRequestHead head(parser.get().target(), parser.get().version());
+    for (const auto& field : parser.get()) head.add_header(field.name_string(), field.value());
+    if (const auto invalid = head.rejection()) {
+      HttpAnswer rejection = {invalid->status, invalid->reason};
+      if (co_await write(std::move(rejection), false, is_head)) co_await discard();
+      co_return false;
+    }
     // Such a body would be read as none, and "stored" be said of nothing.
     const bool is_unmeasured = !is_head && !parser.content_length() && !parser.chunked();
     const bool has_body = is_unmeasured || parser.content_length().value_or(0) > 0 || parser.chunked();
-    HttpPost post = head_of(parser);
-    HttpAnswer answer = {405, "only POST is taken here"};
+    HttpPost post = head_of(parser, head);
+    HttpAnswer answer = {405, "method not allowed; use POST"};
     if (is_head || parser.get().method() == http::verb::post) answer = shared_.handler.admit(post);
-    if (answer.status == 200 && is_unmeasured) answer = {411, "say how long the body is, by Content-Length or in chunks"};
+    if (answer.status == 200 && is_unmeasured) answer = {411, "the request needs Content-Length or Transfer-Encoding: chunked"};
     if (answer.status != 200 || is_head) {
       const bool keep = parser.keep_alive() && !has_body;
       const bool written = co_await write(std::move(answer), keep, is_head);
@@ -114,10 +145,10 @@ class Session {
     co_return written&& keep;
   }
 
-  static HttpPost head_of(const Parser& parser) {
+  static HttpPost head_of(const Parser& parser, const HttpRequestHead& head) {
     HttpPost post;
-    const auto target = parser.get().target();
-    post.path.assign(target.data(), std::min(target.find('?'), target.size()));
+    post.path = head.target().substr(0, head.target().find('?'));
+    post.content_codings = head.content_codings();
     for (const auto& field : parser.get()) {
       post.headers.emplace_back(std::string(field.name_string().data(), field.name_string().size()),
                                 std::string(field.value().data(), field.value().size()));
@@ -126,10 +157,10 @@ class Session {
   }
 
   asio::awaitable<beast::error_code> read_body(Parser& parser) {
-    stream_.expires_after(shared_.options.timeout);
-    if (beast::iequals(parser.get()[http::field::expect], "100-continue")) {
-      http::response<http::empty_body> go_ahead(http::status::continue_, 11);
-      const auto [error, bytes] = co_await http::async_write(stream_, go_ahead, kTuple);
+    stream_.tcp().expires_after(shared_.options.timeout);
+    if (parser.get().version() >= 11 && beast::iequals(parser.get()[http::field::expect], "100-continue")) {
+      const std::string_view go_ahead = "HTTP/1.1 100 Continue\r\n\r\n";
+      const auto [error, bytes] = co_await asio::async_write(stream_, asio::buffer(go_ahead), kTuple);
       if (error) co_return error;
     }
     const auto [error, bytes] = co_await http::async_read(stream_, buffer_, parser, kTuple);
@@ -148,29 +179,34 @@ class Session {
     });
     co_await pending->timer.async_wait(kTuple);
     if (pending->answer) co_return *std::move(pending->answer);
-    co_return HttpAnswer{503, "the log has not answered in time: it may have the records or not, so send them again"};
+    co_return HttpAnswer{503, "timed out while storing the records; retry the request, which may create duplicates"};
   }
 
   asio::awaitable<bool> write(HttpAnswer answer, bool keep_alive, bool head_only) {
-    shared_.handler.answers(answer.status);
+    shared_.handler.answers(answer);
     http::response<http::string_body> message(static_cast<http::status>(answer.status), 11);
     message.set(http::field::server, "sluice");
+    message.set(http::field::date, format_http_date(std::chrono::system_clock::now()));
     message.set(http::field::content_type, "text/plain; charset=utf-8");
     if (answer.status == 405) message.set(http::field::allow, "POST, HEAD");
+    if (answer.status == 415) message.set(http::field::accept_encoding, "gzip");
     if (answer.status == 503) message.set(http::field::retry_after, std::to_string(shared_.options.retry_after.count()));
     message.keep_alive(keep_alive);
     if (!head_only) message.body() = std::move(answer.text) + '\n';
     message.prepare_payload();
-    stream_.expires_after(shared_.options.timeout);
-    const auto [error, bytes] = co_await http::async_write(stream_, message, kTuple);
+    stream_.tcp().expires_after(shared_.options.timeout);
+    // One buffer makes one TLS record.
+    std::ostringstream text;
+    text << message;
+    const auto [error, bytes] = co_await asio::async_write(stream_, asio::buffer(text.view()), kTuple);
     co_return !error;
   }
 
   // A request that is malformed or too long, as far as the sender can be told.
   asio::awaitable<void> refuse_unread(beast::error_code error) {
-    HttpAnswer answer = {400, "this is not an HTTP request: " + error.message()};
-    if (error == http::error::body_limit) answer = {413, fmt::format("a body has at most {} bytes here", shared_.options.max_body)};
-    if (error == http::error::header_limit) answer = {431, fmt::format("the headers have at most {} bytes here", kHeadBytesMax)};
+    HttpAnswer answer = {400, "malformed HTTP request: " + error.message()};
+    if (error == http::error::body_limit) answer = {413, fmt::format("the body exceeds max_body ({} bytes)", shared_.options.max_body)};
+    if (error == http::error::header_limit) answer = {431, fmt::format("the headers exceed {} bytes", kHeadBytesMax)};
     const bool is_over = error == http::error::end_of_stream || error == http::error::partial_message;
     if (is_over || error.category() != http::make_error_code(http::error::bad_method).category()) co_return;
     if (co_await write(std::move(answer), false, false)) co_await discard();
@@ -178,20 +214,23 @@ class Session {
 
   asio::awaitable<void> discard() {
     beast::error_code ignored;
-    std::ignore = stream_.socket().shutdown(tcp::socket::shutdown_send, ignored);
-    stream_.expires_after(kDiscardTime);
+    std::ignore = stream_.tcp().socket().shutdown(tcp::socket::shutdown_send, ignored);
+    become_idle();
+    const auto deadline = std::chrono::steady_clock::now() + kHttpLingerTime;
     std::array<char, 16'384> sink;
-    for (std::uint64_t taken = 0; taken < kDiscardBytesMax;) {
-      const auto [error, bytes] = co_await stream_.async_read_some(asio::buffer(sink), kTuple);
+    for (std::uint64_t taken = 0; taken < kHttpLingerBytes && std::chrono::steady_clock::now() < deadline;) {
+      stream_.tcp().expires_after(kHttpLingerIdleTime);
+      const auto [error, bytes] = co_await stream_.tcp().async_read_some(asio::buffer(sink), kTuple);
       if (error) co_return;
       taken += bytes;
     }
   }
 
   Shared& shared_;
-  beast::tcp_stream stream_;
+  ConnectionStream stream_;
   beast::flat_buffer buffer_;
-  bool idle_ = false;
+  bool idle_ = true;
+  std::chrono::steady_clock::time_point idle_since_ = std::chrono::steady_clock::now();
 };
 
 }  // namespace
@@ -204,13 +243,16 @@ std::vector<std::string_view> HttpPost::values_of(std::string_view name) const {
   return values;
 }
 
+bool is_ip_address(const std::string& text) {
+  beast::error_code error;
+  std::ignore = asio::ip::make_address(text, error);
+  return !error;
+}
+
 class HttpListener::Impl {
  public:
   Impl(ListenerOptions options, ListenerHandler handler) : shared_{std::move(options), std::move(handler)} {
-    beast::error_code error;
-    const auto address = asio::ip::make_address(shared_.options.address, error);
-    if (error) throw ConfigError("/address", fmt::format("\"{}\" is not an IP address", shared_.options.address));
-    listen({address, shared_.options.port});
+    listen({asio::ip::make_address(shared_.options.address), shared_.options.port});
     spawn(accept_all());
     thread_ = std::thread([this] { io_.run(); });
   }
@@ -231,6 +273,7 @@ class HttpListener::Impl {
   }
 
   [[nodiscard]] tcp::endpoint endpoint() const { return endpoint_; }
+  [[nodiscard]] bool has_tls() const { return shared_.tls != nullptr; }
 
  private:
   void listen(const tcp::endpoint& at) {
@@ -242,8 +285,8 @@ class HttpListener::Impl {
       endpoint_ = acceptor_.local_endpoint();
     } catch (const boost::system::system_error& error) {
       const char* hint = error.code() == asio::error::address_in_use
-                             ? "another program has the port; `ss -ltnp` names it"
-                             : "the address must be one of this machine, and ports below 1024 need the right";
+                             ? "another process is using the port; find it with `ss -ltnp`"
+                             : "the address must belong to this machine, and ports below 1024 need CAP_NET_BIND_SERVICE";
       throw ConnectorError("webhook.listen",
                            fmt::format("cannot listen on {} port {}: {}", shared_.options.address, at.port(), error.code().message()),
                            {.hint = hint});
@@ -270,8 +313,8 @@ class HttpListener::Impl {
 
   // Who says nothing makes room for who may have something to say.
   bool end_an_idle_one() {
-    const auto idle = std::find_if(sessions_.begin(), sessions_.end(), [](const Session& session) { return session.is_idle(); });
-    if (idle == sessions_.end()) return false;
+    const auto idle = std::ranges::min_element(sessions_, {}, [](const Session& s) { return std::pair(!s.is_idle(), s.idle_since()); });
+    if (idle == sessions_.end() || !idle->is_idle()) return false;
     idle->end_if_idle();
     return true;
   }
@@ -306,7 +349,7 @@ HttpListener::~HttpListener() = default;
 
 std::string HttpListener::url() const {
   std::ostringstream text;
-  text << "http://" << impl_->endpoint();
+  text << (impl_->has_tls() ? "https://" : "http://") << impl_->endpoint();
   return text.str();
 }
 

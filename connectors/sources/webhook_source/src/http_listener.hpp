@@ -10,11 +10,14 @@
 #include <utility>
 #include <vector>
 
+#include "tls_config.hpp"
+
 namespace sluice::webhook_source {
 
 struct HttpPost {
   std::string path;  // without the query
   std::vector<std::pair<std::string, std::string>> headers;
+  std::vector<std::string> content_codings;  // in lower case
   std::string body;
 
   // The values of all headers of this name, in order; upper and lower case are the same.
@@ -33,6 +36,7 @@ struct ListenerOptions {
   std::uint32_t max_connections = 0;
   std::chrono::milliseconds timeout{0};  // for a request to arrive, and then for its answer
   std::chrono::seconds retry_after{0};   // goes with each answer 503
+  TlsConfig tls{};
 };
 
 // What an HttpListener asks. Called on its thread, so neither may block.
@@ -44,14 +48,16 @@ struct ListenerHandler {
   // the time-out, when the sender was told 503.
   std::function<void(HttpPost post, Answer answer)> take;
   // Before each answer that is sent, the listener's own among them.
-  std::function<void(unsigned status)> answers;
+  std::function<void(const HttpAnswer& answer)> answers;
 };
+
+[[nodiscard]] bool is_ip_address(const std::string& text);
 
 // Takes POST requests on one thread of its own, which also waits for all answers at a time. A HEAD is answered as a POST would be that
 // brings nothing, for senders that look first.
 class HttpListener {
  public:
-  // Listens. Throws ConfigError (address) or ConnectorError.
+  // Listens. The address must pass is_ip_address. Throws ConnectorError.
   HttpListener(ListenerOptions options, ListenerHandler handler);
   HttpListener(const HttpListener&) = delete;
   HttpListener& operator=(const HttpListener&) = delete;

@@ -8,6 +8,9 @@
 
 #include <sluice/binding.hpp>
 
+#include "signature.hpp"
+#include "tls_config.hpp"
+
 namespace sluice::webhook_source {
 
 enum class Mode : std::uint8_t {
@@ -24,16 +27,20 @@ struct WebhookConfig {
   std::uint16_t port = 0;
   std::string path;
   Mode mode = Mode::kIndividual;
+  std::string encoding;
   Size max_body;
+  Size max_decompressed_body;
   std::string key_header;
   std::vector<std::string> headers;
   Secret secret;  // empty = none is asked for
   std::string secret_header;
   Duration timeout{0};
-  Duration come_again{0};
+  Duration retry_after{0};
   std::uint32_t max_connections = 0;
   std::uint32_t queue_records = 0;
   Size queue_bytes;
+  SignatureConfig signature;
+  TlsConfig tls;
 
   static void bind(Binding<WebhookConfig>& b);
   void validate() const;

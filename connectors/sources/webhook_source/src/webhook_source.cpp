@@ -2,7 +2,6 @@
 #include "webhook_source.hpp"
 
 #include <fmt/format.h>
-#include <openssl/crypto.h>
 
 #include <algorithm>
 #include <chrono>
@@ -11,17 +10,10 @@
 #include <boost/json/basic_parser_impl.hpp>
 #include <sluice/utf8.hpp>
 
+#include "body_decoder.hpp"
+
 namespace sluice::webhook_source {
 namespace {
-
-// Tells by its time no more than the length.
-bool is_same_secret(std::string_view given, std::string_view secret) {
-  return given.size() == secret.size() && CRYPTO_memcmp(given.data(), secret.data(), secret.size()) == 0;
-}
-
-bool is_blank(std::string_view line) {
-  return line.find_first_not_of(" \t\r") == std::string_view::npos;
-}
 
 // Takes whatever a parser finds and keeps nothing of it.
 struct Nothing {
@@ -73,15 +65,15 @@ HttpAnswer answer_to(PushResult result) {
     case PushResult::kStored:
       return {200, "stored"};
     case PushResult::kNotStored:
-      return {503, "the log did not take it: send it again"};
+      return {503, "the records could not be stored; retry the request"};
     case PushResult::kPaused:
-      return {503, "paused: send it again later"};
+      return {503, "the connector is paused; retry later"};
     case PushResult::kFull:
-      return {503, "too much is waiting for the log: send it again later"};
+      return {503, "the queue of records to store is full; retry later"};
     case PushResult::kTooLarge:
-      return {413, "more records or bytes than queue_records and queue_bytes allow"};
+      return {413, "the request exceeds queue_records or queue_bytes; split it"};
   }
-  return {500, "an answer that this connector does not know"};
+  return {500, "internal error: unknown result of storing the records"};
 }
 
 }  // namespace
@@ -99,14 +91,17 @@ void WebhookSource::start() {
                                 .max_body = config_.max_body.bytes,
                                 .max_connections = config_.max_connections,
                                 .timeout = config_.timeout,
-                                .retry_after = std::chrono::ceil<std::chrono::seconds>(config_.come_again)};
+                                .retry_after = std::chrono::ceil<std::chrono::seconds>(config_.retry_after),
+                                .tls = config_.tls};
   const ListenerHandler handler{.admit = [this](const HttpPost& head) { return admit(head); },
                                 .take = [this](const HttpPost& post, ListenerHandler::Answer answer) { take(post, std::move(answer)); },
-                                .answers = [this](unsigned status) { (status == 200 ? taken_ : turned_away_).add(); }};
+                                .answers = [this](const HttpAnswer& response) { record_response(response); }};
   listener_ = std::make_unique<HttpListener>(options, handler);
   context_.log(LogLevel::kInfo, fmt::format("listening on {}{}", listener_->url(), config_.path));
-  if (config_.secret.empty() && !listener_->is_loopback()) {
-    context_.log(LogLevel::kWarn, fmt::format("whoever reaches {} may write: no secret is configured", listener_->url()));
+  const bool authenticates = !config_.secret.empty() || !config_.signature.header.empty() || !config_.tls.client_ca_file.empty();
+  if (!authenticates && !listener_->is_loopback()) {
+    context_.log(LogLevel::kWarn,
+                 fmt::format("{} accepts records from anyone; set secret, signature or tls.client_ca_file", listener_->url()));
   }
 }
 
@@ -118,29 +113,38 @@ HttpAnswer WebhookSource::admit(const HttpPost& head) const {
   if (!config_.secret.empty()) {
     const auto given = head.values_of(config_.secret_header);
     if (given.size() != 1 || !is_same_secret(given.front(), config_.secret.reveal())) {
-      return {403, fmt::format("the header {} does not say what it must", config_.secret_header)};
+      return {403, fmt::format("the header {} is missing or does not match the secret", config_.secret_header)};
     }
   }
-  if (head.path != config_.path) return {404, "there is nothing at this path"};
-  return {200, "welcome"};
+  if (head.path != config_.path) return {404, "the path does not match the path configured for this webhook"};
+  return {200, "ok"};
 }
 
-std::vector<std::string_view> WebhookSource::payloads_of(const HttpPost& post) const {
-  if (config_.mode == Mode::kIndividual) return {post.body};
-  std::vector<std::string_view> lines;
-  std::string_view rest = post.body;
-  while (!rest.empty()) {
-    const std::size_t end = std::min(rest.find('\n'), rest.size());
-    std::string_view line = rest.substr(0, end);
-    rest.remove_prefix(std::min(end + 1, rest.size()));
-    if (is_blank(line)) continue;
-    if (line.back() == '\r') line.remove_suffix(1);
-    lines.push_back(line);
+void WebhookSource::record_response(const HttpAnswer& response) {
+  (response.status == 200 ? taken_ : turned_away_).add();
+  if (response.status == 200) {
+    if (std::exchange(rejection_shown_, false)) context_.clear_condition("webhook.rejected", {});
+  } else if (response.status != 503) {
+    rejection_shown_ = true;
+    context_.set_condition({.code = "webhook.rejected",
+                            .subject = {},
+                            .severity = Severity::kWarning,
+                            .text = fmt::format("the last request was rejected with {}: {}", response.status, response.text),
+                            .hint = "compare the sender's settings with the configuration of this connector"});
   }
-  return lines;
 }
 
 void WebhookSource::take(const HttpPost& post, ListenerHandler::Answer answer) {
+  if (!config_.signature.header.empty()) {
+    const auto given = post.values_of(config_.signature.header);
+    if (given.size() != 1 || !is_valid_signature(config_.signature, post.body, given.front())) {
+      return answer({403, fmt::format("the header {} is missing or is not a valid signature of the body", config_.signature.header)});
+    }
+  }
+  const auto decoded = decode_body(config_, post);
+  if (const auto* rejection = std::get_if<HttpAnswer>(&decoded)) return answer(*rejection);
+  const auto& body = std::get<DecodedBody>(decoded);
+
   std::vector<Header> headers;
   for (const std::string& name : config_.headers) {
     for (const std::string_view value : post.values_of(name)) headers.emplace_back(name, value);
@@ -148,13 +152,11 @@ void WebhookSource::take(const HttpPost& post, ListenerHandler::Answer answer) {
   SourceRecord record{.headers = headers, .origin_timestamp_us = context_.wall_us()};
   const auto keys = config_.key_header.empty() ? std::vector<std::string_view>() : post.values_of(config_.key_header);
   if (!keys.empty()) record.key = keys.front();
-  const auto types = post.values_of("Content-Type");
-  const bool says_json = config_.mode == Mode::kNdjson || (!types.empty() && types.front().find("json") != std::string_view::npos);
 
   std::vector<SourceRecord> records;
-  for (const std::string_view payload : payloads_of(post)) {
+  for (const std::string_view payload : body.payloads) {
     record.payload = payload;
-    record.format = format_of(payload, says_json);
+    record.format = format_of(payload, body.declared_json);
     records.push_back(record);
   }
   push(records, [answer = std::move(answer)](PushResult result) { answer(answer_to(result)); });

@@ -20,7 +20,7 @@ class WebhookSource final : public PushSource {
  public:
   using Config = WebhookConfig;
   static constexpr Descriptor kDescriptor{
-      .id = "webhook_source", .summary = "Takes records by HTTP POST and answers when the log has them", .max_batches_in_flight = 4};
+      .id = "webhook_source", .summary = "Receives records by HTTP POST and responds once they are stored", .max_batches_in_flight = 4};
 
   WebhookSource(const Config& config, Context& context);
 
@@ -32,12 +32,13 @@ class WebhookSource final : public PushSource {
   // On the listener's thread.
   [[nodiscard]] HttpAnswer admit(const HttpPost& head) const;
   void take(const HttpPost& post, ListenerHandler::Answer answer);
-  [[nodiscard]] std::vector<std::string_view> payloads_of(const HttpPost& post) const;
+  void record_response(const HttpAnswer& response);
 
   const Config config_;
   Context& context_;
   const Counter taken_;
   const Counter turned_away_;
+  bool rejection_shown_ = false;            // on the listener's thread
   std::unique_ptr<HttpListener> listener_;  // from start to stop
 };
 

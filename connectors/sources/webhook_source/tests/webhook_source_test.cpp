@@ -161,7 +161,7 @@ TEST_F(WebhookSourceTest, RefusesALongBodyAndTakesOneOfExactlyTheLimit) {
 
 TEST_F(WebhookSourceTest, DoesNotTakeABodyOfUnsaidLengthForNone) {
   open();
-  for (const std::string head : {"POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: gzip\r\n", "POST / HTTP/1.0\r\n"}) {
+  for (const std::string head : {"POST / HTTP/1.1\r\nHost: x\r\n", "POST / HTTP/1.0\r\n"}) {
     const Connection sender(url());
     sender.say(head + "\r\norder 17");
     const std::string answer = sender.heard();
@@ -206,6 +206,21 @@ TEST_F(WebhookSourceTest, AsksForItsSecret) {
   EXPECT_EQ(stored({.url = {}, .body = "x", .headers = {{"authorization", "Bearer abc"}}}).records.size(), 1U);
 }
 
+TEST_F(WebhookSourceTest, ShowsARejectionUntilARequestSucceeds) {
+  open(R"(, "secret": "abc")");
+  ASSERT_EQ(sent({.url = url(), .body = "x"}).status, 403);
+  ASSERT_EQ(source_.host().conditions().size(), 1U);
+  EXPECT_NE(source_.host().conditions()[0].text.find("403: the header Authorization"), std::string::npos);
+  stored({.url = {}, .body = "x", .headers = {{"Authorization", "abc"}}});
+  EXPECT_TRUE(source_.host().conditions().empty());
+}
+
+TEST_F(WebhookSourceTest, RetryAfterIsConfigurable) {
+  open(R"(, "retry_after": "9s")");
+  ASSERT_FALSE(source_->pause());
+  EXPECT_EQ(sent({.url = url(), .body = "x"}).retry_after, std::chrono::seconds(9));
+}
+
 TEST_F(WebhookSourceTest, TakesPostsAtItsPathAlone) {
   open(R"(, "path": "/hook")");
   const std::string base = url().substr(0, url().rfind('/'));
@@ -248,6 +263,10 @@ TEST(WebhookSourceOpen, NamesAPortThatIsTaken) {
 TEST(WebhookSourceOpen, RefusesWhatCannotBe) {
   const std::pair<const char*, const char*> faulty[] = {
       {R"({"port": 0, "address": "example.com"})", "/address"},
+      {R"({"port": 0, "encoding": "klingon"})", "/encoding"},
+      {R"({"port": 0, "signature": {"header": "X-Signature"}})", "/signature/header"},
+      {R"({"port": 0, "signature": {"secret": "hush"}})", "/signature/secret"},
+      {R"({"port": 0, "tls": {"client_ca_file": "/ca.pem"}})", "/tls/cert_file"},
       {R"({"port": 0, "path": "hook"})", "/path"},
       {R"({"port": 0, "secret": ""})", "/secret"},
       {R"({"port": 0, "queue_bytes": "1KiB"})", "/queue_bytes"},
