@@ -35,6 +35,9 @@ asio::awaitable<Result<Response>> exchange(Stream::endpoint peer, const Endpoint
   beast::basic_stream<Stream> stream(co_await asio::this_coro::executor);
   stream.expires_after(kConnectTimeout);
   auto [connect_error] = co_await stream.async_connect(peer, kClientToken);
+  if (connect_error == asio::error::access_denied) {
+    co_return fail(errno_error(connect_error.value(), fmt::format("cannot connect to {}", to_string(endpoint))));
+  }
   if (connect_error) {
     co_return fail(Error(Errc::kNoDaemon, fmt::format("no daemon answers at {}: {}", to_string(endpoint), connect_error.message())));
   }

@@ -50,7 +50,7 @@ Result<void> check_mutation(const Head& head, const Route& route) {
   std::string type = lowered(head.content_type.substr(0, head.content_type.find(';')));
   while (!type.empty() && type.back() == ' ') type.pop_back();
   if (type != kJson && !(route.takes_ndjson && type == kNdjson)) {
-    return fail(Errc::kUnsupportedMediaType, fmt::format("content type '{}' is not taken here; send {}{}", head.content_type, kJson,
+    return fail(Errc::kUnsupportedMediaType, fmt::format("content type '{}' is not supported; send {}{}", head.content_type, kJson,
                                                          route.takes_ndjson ? fmt::format(" or {}", kNdjson) : ""));
   }
   return {};
@@ -74,13 +74,14 @@ bool Router::host_allowed(std::string_view host) const {
 
 Result<const Route*> Router::admit(const Head& head, Request& request) const {
   if (head.host.empty()) return fail(Errc::kBadRequest, "the request has no Host header");
-  if (!host_allowed(head.host)) return fail(Errc::kUnknownHost, fmt::format("host '{}' is not served here", head.host));
+  if (!host_allowed(head.host)) return fail(Errc::kUnknownHost, fmt::format("host '{}' is not in [http] allowed_hosts", head.host));
+  const std::string method = head.method == "HEAD" ? "GET" : head.method;
   bool path_known = false;
   for (const Entry& entry : routes_) {
     if (!matches(entry.pattern, request.segments)) continue;
     path_known = true;
-    if (entry.route.method != head.method) continue;
-    if (head.method != "GET") SLUICE_CHECK(check_mutation(head, entry.route));
+    if (entry.route.method != method) continue;
+    if (method != "GET") SLUICE_CHECK(check_mutation(head, entry.route));
     for (std::size_t i = 0; i < entry.pattern.size(); ++i) {
       const std::string& part = entry.pattern[i];
       if (is_parameter(part)) request.parameters[part.substr(1, part.size() - 2)] = request.segments[i];
@@ -89,7 +90,7 @@ Result<const Route*> Router::admit(const Head& head, Request& request) const {
   }
   if (path_known) return fail(Errc::kMethodNotAllowed, fmt::format("{} is not allowed on {}", head.method, request.path));
   if (refusal_) return fail(*refusal_);
-  return fail(Errc::kNoSuchRoute, fmt::format("there is nothing at {}", request.path));
+  return fail(Errc::kNoSuchRoute, fmt::format("no route matches {}", request.path));
 }
 
 std::string Router::allowed_methods(const Request& request) const {
@@ -98,6 +99,7 @@ std::string Router::allowed_methods(const Request& request) const {
     if (!matches(entry.pattern, request.segments)) continue;
     if (!out.empty()) out += ", ";
     out += entry.route.method;
+    if (entry.route.method == "GET") out += ", HEAD";
   }
   return out;
 }

@@ -39,7 +39,7 @@ using Acceptor = asio::basic_socket_acceptor<Stream>;
 
 constexpr std::size_t kSocketPathMax = 107;
 constexpr std::chrono::milliseconds kAcceptRetryDelay{100};  // after accept failed, for example for want of descriptors
-constexpr int kBacklog = 64;
+constexpr int kBacklog = 512;
 
 Result<tcp::endpoint> loopback_endpoint(const std::string& address) {
   const auto parts = split_host_port(address);
@@ -62,7 +62,7 @@ Result<void> bind_port(Acceptor& acceptor, const std::string& address) {
   if (!error) acceptor.set_option(Acceptor::reuse_address(true), error);
   if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(kBacklog, error);
-  if (error == asio::error::address_in_use) return fail(Errc::kAddressInUse, fmt::format("{} is taken by another process", address));
+  if (error == asio::error::address_in_use) return fail(Errc::kAddressInUse, fmt::format("{} is in use by another process", address));
   if (error) return fail(errno_error(error.value(), fmt::format("cannot listen on {}", address)));
   return {};
 }
@@ -80,13 +80,13 @@ Result<void> clear_stale_socket(asio::io_context& io, const std::filesystem::pat
   struct stat info{};
   if (lstat(path.c_str(), &info) != 0) {
     if (errno == ENOENT) return {};
-    return fail(errno_error(errno, fmt::format("cannot look at {}", path.string())));
+    return fail(errno_error(errno, fmt::format("cannot stat {}", path.string())));
   }
   if (!S_ISSOCK(info.st_mode)) return fail(Errc::kSocketInUse, fmt::format("{} exists and is not a socket", path.string()));
   Local::socket probe(io);
   boost::system::error_code error;
   probe.connect(Local::endpoint(path.string()), error);
-  if (!error) return fail(Errc::kSocketInUse, fmt::format("a live process answers on {}", path.string()));
+  if (!error) return fail(Errc::kSocketInUse, fmt::format("another process is listening on {}", path.string()));
   if (unlink(path.c_str()) != 0) return fail(errno_error(errno, fmt::format("cannot remove the stale socket {}", path.string())));
   return {};
 }
@@ -113,6 +113,17 @@ Result<void> bind_socket(asio::io_context& io, Acceptor& acceptor, const std::fi
 struct Server::Impl {
   Impl(Options given, Router rules) : options(std::move(given)) { shared.router = std::make_shared<const Router>(std::move(rules)); }
 
+  // Evicts the longest idle connection if the limit is reached. Returns false if every connection is serving a request.
+  bool make_room() {
+    const auto open = std::ranges::count(shared.live, false, &SessionShared::Live::evicted);
+    if (std::cmp_less(open, kConnectionsMax)) return true;
+    const auto idle = std::ranges::find_if(shared.live, [](const auto& session) { return !session.busy && !session.evicted; });
+    if (idle == shared.live.end()) return false;
+    idle->evicted = true;
+    idle->close();
+    return true;
+  }
+
   asio::awaitable<void> accept_loop(Acceptor& acceptor) {
     while (acceptor.is_open()) {
       auto [error, socket] = co_await acceptor.async_accept(asio::as_tuple(asio::use_awaitable));
@@ -122,7 +133,7 @@ struct Server::Impl {
         co_await timer.async_wait(asio::as_tuple(asio::use_awaitable));
         continue;
       }
-      if (shared.live.size() >= kConnectionsMax) continue;  // the socket closes as it goes
+      if (!make_room()) continue;  // the socket closes as it goes
       spawn(serve(std::move(socket), shared));
     }
   }

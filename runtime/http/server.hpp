@@ -13,7 +13,7 @@
 
 namespace sluice::http {
 
-inline constexpr std::size_t kConnectionsMax = 128;                    // a further connection is closed at once
+inline constexpr std::size_t kConnectionsMax = 128;                    // one more evicts the longest idle one
 inline constexpr std::uint32_t kHeaderBytesMax = 16u << 10;            // request line and headers
 inline constexpr std::uint64_t kBodyBytesMax = 16ULL << 20;            // the largest body of any route
 inline constexpr std::uint64_t kBodyBytesInFlightMax = 64ULL << 20;    // of all requests together; beyond it 503

@@ -19,6 +19,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
+#include <sluice/http_request_head.hpp>
 
 #include "runtime/http/errc.hpp"
 #include "runtime/http/server.hpp"
@@ -33,9 +34,11 @@ namespace bhttp = boost::beast::http;
 using Socket = asio::generic::stream_protocol::socket;
 
 constexpr auto kTupleToken = asio::as_tuple(asio::use_awaitable);
-constexpr std::uint64_t kDiscardBytesMax = 1ULL << 20;  // of a refused body, so that the peer reads the refusal and not a reset
-constexpr std::chrono::seconds kDiscardTimeout{2};
 constexpr std::size_t kBufferBytesMax = 128u << 10;
+
+bool is_read_only(std::string_view method) {
+  return method == "GET" || method == "HEAD";
+}
 
 Response answer(const Route& route, const Request& request) {
   try {
@@ -93,8 +96,7 @@ class Session {
  public:
   Session(Socket socket, SessionShared& shared)
       : shared_(shared), peer_(peer_name(socket)), stream_(std::move(socket)), buffer_(kBufferBytesMax) {
-    shared_.live.push_front({.busy = false, .close = [this] { stream_.close(); }});
-    place_ = shared_.live.begin();
+    place_ = shared_.live.insert(shared_.live.end(), {.close = [this] { stream_.close(); }});
   }
   ~Session() { shared_.live.erase(place_); }
   Session(const Session&) = delete;
@@ -107,19 +109,25 @@ class Session {
       parser.body_limit(kBodyBytesMax);
       stream_.expires_after(kHeadTimeout);
       auto [error, bytes] = co_await bhttp::async_read_header(stream_, buffer_, parser, kTupleToken);
+      if (place_->evicted) co_return;
       if (error) {
         co_await refuse_unread(error);
         co_return;
       }
       place_->busy = true;
       const bool go_on = co_await exchange(parser);
-      place_->busy = false;
+      become_idle();
       if (!go_on) co_return;
     }
   }
 
  private:
   using Parser = bhttp::request_parser<bhttp::string_body>;
+
+  void become_idle() {
+    place_->busy = false;
+    shared_.live.splice(shared_.live.end(), shared_.live, place_);
+  }
 
   // One request whose head has been read. Answers false if the connection is to be closed.
   asio::awaitable<bool> exchange(Parser& parser) {
@@ -130,14 +138,18 @@ class Session {
     request.peer = peer_;
     request.stop = shared_.stop;
     const bool has_body = parser.content_length().value_or(0) > 0 || message.chunked();
-    auto route = admit(*router, parser, request);
+    HttpRequestHead head(message.target(), message.version());
+    for (const auto& field : message) head.add_header(field.name_string(), field.value());
+    auto route = admit(*router, parser, head, request);
     if (!route) {
-      Response refusal = problem(route.error());
+      const auto invalid = head.rejection();
+      Response refusal = problem(invalid ? invalid->status : http_status(route.error()), route.error());
       if (route.error().is(Errc::kMethodNotAllowed)) refusal.headers.emplace_back("Allow", router->allowed_methods(request));
-      if (request.method != "GET") log_admin(request, refusal.status);
-      const bool keep = message.keep_alive() && !has_body;
+      if (!is_read_only(request.method)) log_admin(request, refusal.status);
+      const bool body_may_follow = has_body || invalid || route.error().is(Errc::kLengthRequired);
+      const bool keep = message.keep_alive() && !body_may_follow;
       const bool written = co_await write(std::move(refusal), message.version(), keep, request.method == "HEAD");
-      if (written && has_body) co_await discard();
+      if (written && body_may_follow) co_await discard();
       co_return written&& keep;
     }
     const std::uint64_t length = parser.content_length().value_or(0);
@@ -147,38 +159,46 @@ class Session {
     Response response = co_await dispatch(**route, request);
     // Peers that do not read must not pile up answers. What changed something is told in any case; those answers are small.
     if (request.method == "GET" && shared_.answer_bytes_in_flight + response.body.size() > kAnswerBytesInFlightMax) {
-      response = problem(Error(Errc::kBusy, fmt::format("answers of {} bytes are being sent already", shared_.answer_bytes_in_flight)));
+      response = problem(
+          Error(Errc::kBusy, fmt::format("the server is busy sending {} bytes of other responses", shared_.answer_bytes_in_flight)));
     }
     const Share answer_share(shared_.answer_bytes_in_flight, response.body.size());
-    if (request.method != "GET") log_admin(request, response.status);
+    if (!is_read_only(request.method)) log_admin(request, response.status);
     const bool keep = message.keep_alive() && !shared_.stop.stop_requested();
-    const bool written = co_await write(std::move(response), message.version(), keep, false);
+    const bool written = co_await write(std::move(response), message.version(), keep, request.method == "HEAD");
     co_return written&& keep;
   }
 
-  Result<const Route*> admit(const Router& router, const Parser& parser, Request& request) const {
+  Result<const Route*> admit(const Router& router, const Parser& parser, const HttpRequestHead& received, Request& request) const {
     const auto& message = parser.get();
-    SLUICE_CHECK(parse_target({message.target().data(), message.target().size()}, request));
+    const auto parsed = parse_target(received.target(), request);  // first, so that the log can name the path
+    if (const auto invalid = received.rejection()) return fail(Errc::kBadRequest, invalid->reason);
+    if (!parsed) return fail(parsed.error());
     const Head head{.method = request.method,
-                    .host = std::string(message[bhttp::field::host]),
+                    .host = received.host(),
                     .content_type = std::string(message[bhttp::field::content_type]),
                     .has_request_header = message.find("X-Sluice-Request") != message.end()};
     SLUICE_TRY(const Route* route, router.admit(head, request));
-    if (message.chunked()) return fail(Errc::kLengthRequired, "chunked request bodies are not taken");
+    if (message.chunked()) return fail(Errc::kLengthRequired, "chunked request bodies are not supported; send Content-Length");
+    // Without a length the body counts as empty, and a producer would get 200 for records that were never read.
+    if (route->takes_ndjson && !parser.content_length()) return fail(Errc::kLengthRequired, "the request has no Content-Length header");
+    if (!received.content_codings().empty()) {
+      return fail(Errc::kUnsupportedMediaType, "Content-Encoding is not supported; send the body uncompressed");
+    }
     const std::uint64_t length = parser.content_length().value_or(0);
     if (length > route->body_bytes_max) {
       return fail(Errc::kBodyTooLarge,
-                  fmt::format("the body has {} bytes; {} takes at most {}", length, request.path, route->body_bytes_max));
+                  fmt::format("the body has {} bytes; {} accepts at most {}", length, request.path, route->body_bytes_max));
     }
     if (shared_.body_bytes_in_flight + length > kBodyBytesInFlightMax) {
-      return fail(Errc::kBusy, fmt::format("request bodies of {} bytes are being taken already", shared_.body_bytes_in_flight));
+      return fail(Errc::kBusy, fmt::format("the server is busy receiving {} bytes of other requests", shared_.body_bytes_in_flight));
     }
     return route;
   }
 
   asio::awaitable<bool> read_body(Parser& parser) {
     stream_.expires_after(kBodyTimeout);
-    if (beast::iequals(parser.get()[bhttp::field::expect], "100-continue")) {
+    if (parser.get().version() >= 11 && beast::iequals(parser.get()[bhttp::field::expect], "100-continue")) {
       bhttp::response<bhttp::empty_body> go_ahead(bhttp::status::continue_, parser.get().version());
       auto [error, bytes] = co_await bhttp::async_write(stream_, go_ahead, kTupleToken);
       if (error) co_return false;
@@ -204,6 +224,7 @@ class Session {
   asio::awaitable<bool> write(Response from, unsigned version, bool keep_alive, bool head_only) {
     bhttp::response<bhttp::string_body> message(static_cast<bhttp::status>(from.status), version);
     message.set(bhttp::field::server, "sluice");
+    message.set(bhttp::field::date, format_http_date(std::chrono::system_clock::now()));
     message.set(bhttp::field::content_type, from.content_type);
     message.set(bhttp::field::cache_control, "no-store");
     message.set("X-Content-Type-Options", "nosniff");
@@ -223,14 +244,14 @@ class Session {
   // A head that could not be read: too large, malformed or never complete.
   asio::awaitable<void> refuse_unread(beast::error_code error) {
     if (error == bhttp::error::header_limit) {
-      co_await write(problem(431, Error(Errc::kBadRequest, fmt::format("request line and headers are beyond {} bytes", kHeaderBytesMax))),
+      co_await write(problem(431, Error(Errc::kBadRequest, fmt::format("the request line and headers exceed {} bytes", kHeaderBytesMax))),
                      11, false, false);
     } else if (error == bhttp::error::body_limit) {
-      co_await write(problem(Error(Errc::kBodyTooLarge, fmt::format("no route takes more than {} bytes", kBodyBytesMax))), 11, false,
-                     false);
+      co_await write(problem(Error(Errc::kBodyTooLarge, fmt::format("the request body exceeds the limit of {} bytes", kBodyBytesMax))), 11,
+                     false, false);
     } else if (error.category() == bhttp::make_error_code(bhttp::error::bad_method).category() && error != bhttp::error::end_of_stream &&
                error != bhttp::error::partial_message) {
-      co_await write(problem(Error(Errc::kBadRequest, fmt::format("not an HTTP request: {}", error.message()))), 11, false, false);
+      co_await write(problem(Error(Errc::kBadRequest, fmt::format("malformed HTTP request: {}", error.message()))), 11, false, false);
     } else {
       co_return;
     }
@@ -240,10 +261,12 @@ class Session {
   asio::awaitable<void> discard() {
     beast::error_code ignored;
     stream_.socket().shutdown(Socket::shutdown_send, ignored);
-    stream_.expires_after(kDiscardTimeout);
-    std::array<char, 4096> sink;
+    become_idle();
+    const auto deadline = std::chrono::steady_clock::now() + kHttpLingerTime;
+    std::array<char, 16'384> sink;
     std::uint64_t taken = 0;
-    while (taken < kDiscardBytesMax) {
+    while (taken < kHttpLingerBytes && std::chrono::steady_clock::now() < deadline) {
+      stream_.expires_after(kHttpLingerIdleTime);
       auto [error, bytes] = co_await stream_.async_read_some(asio::buffer(sink), kTupleToken);
       if (error) co_return;
       taken += bytes;

@@ -30,9 +30,10 @@ struct SessionShared {
   // Closes the socket of each live session; a session adds itself and takes itself out.
   struct Live {
     bool busy = false;
+    bool evicted = false;  // closed to make room; the session has yet to notice
     std::function<void()> close;
   };
-  std::list<Live> live;
+  std::list<Live> live;  // least recently used first
 };
 
 // Serves requests until the peer closes, a limit is passed or the server stops. `shared` outlives it.

@@ -34,7 +34,7 @@ Router make_starting_router(std::string version, std::function<StartProgress()> 
   router.add({.method = "GET", .pattern = "/ready", .handler = [progress = std::move(progress)](const Request&) {
                 return not_ready(progress());
               }});
-  router.refuse_others(Error(Errc::kNotReady, "the log is being opened; GET /ready says how far it is"));
+  router.refuse_others(Error(Errc::kNotReady, "the daemon is still opening its log; GET /ready shows the progress"));
   return router;
 }
 
