@@ -29,7 +29,7 @@ enum class ReplacedLog : std::uint8_t {
 //
 // A checkpoint has the state of a group, not its records: those up to it are not on this disk afterwards. Nothing here or in core/vsr looks
 // at what is still retained. Whoever offers a checkpoint has to choose one at or below the trim floor; else retained records are on fewer
-// disks than a quorum (core/node/replication/group_transfer.cpp).
+// disks than a quorum (core/node/replication/state_transfer.cpp).
 //
 // The owner stores a new witness with the first entry behind it. The one of the old log is in no log that begins here, so until then a
 // start after a crash trusts too little, never too much.

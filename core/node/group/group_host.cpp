@@ -10,12 +10,14 @@
 #include "core/base/mutation.hpp"
 #include "core/log/errc.hpp"
 #include "core/node/errc.hpp"
+#include "core/node/replication/peer_replication.hpp"
+#include "core/node/replication/replica_errors.hpp"
 
 namespace sluice::node {
 namespace {
 
 std::unexpected<Error> stopped_error() {
-  return fail(Errc::kStopped, "the group is closing");
+  return fail(Errc::kStopped, "the partition or catalog is shutting down");
 }
 
 // Of the step under way on this thread: too large for each group to have its own.
@@ -57,20 +59,24 @@ GroupHost::GroupHost(std::unique_ptr<log::EntryLog> log, StateMachine& machine, 
       clock_(clock),
       states_(start.states),
       witness_(start.witness),
-      peers_(std::move(peers)),
-      replica_(peers_ ? peers_->found.replica() : replica_alone(*log, start)),
-      durable_(log->head().op),
-      commit_(peers_ ? peers_->found.applied() : durable_),
-      segment_since_(log->active_since()),
-      log_(std::move(log)) {
-  if (peers_) begin_among_others();
+      log_(std::move(log)),
+      replica_(peers ? peers->found.replica() : replica_alone(*log_, start)),
+      proposals_(peers ? peers->found.applied() : log_->head().op),
+      calls_([this] { maybe_finish_close(); }),
+      checkpointer_(*log_, machine, [this] { request_checkpoint(); }),
+      peers_(peers ? std::make_unique<PeerReplication>(std::move(*peers), *log_, machine, static_cast<Driver&>(*this), replica_, proposals_,
+                                                       calls_, clock)
+                   : nullptr),
+      remover_(*log_, machine, *this, proposals_, calls_, peers_ ? &peers_->transfer() : nullptr),
+      durable_(log_->head().op),
+      segment_since_(log_->active_since()) {
   vsr::Effects& effects = step_effects();
   replica_.start(now(), effects);
   carry_out(effects);
   // Offsets that may have been given out before an unclean stop are not given out again. Where there are others they decide what was.
   if (const auto from = log_->mint_from(); from && !peers_)
-    waiting_.emplace_back(entry::EntryDraft::gap(*from), true, false, [](Result<Proposed>) {});
-  if (peers_) await_deadline();
+    proposals_.push_waiting({entry::EntryDraft::gap(*from), true, false, [](Result<Proposed>) {}});
+  if (peers_) peers_->after_step();
   drain();
 }
 
@@ -78,23 +84,56 @@ GroupHost::~GroupHost() {
   closing_ = true;
   auto close_done = std::exchange(close_done_, {});
   states_.forget(key());
+  checkpointer_.abandon();
   log_.reset();
-  fail_in_flight(stopped_error().error());
+  proposals_.fail_all(stopped_error().error());
   if (close_done) close_done(stopped_error());
+}
+
+void GroupHost::receive(const vsr::Message& message, const Cargo& cargo) {
+  if (peers_) peers_->receive(message, cargo);
+}
+
+void GroupHost::tick() {
+  if (peers_) peers_->tick();
+}
+
+void GroupHost::mend(const Error& damage) {
+  if (peers_) peers_->mend(damage);
+}
+
+void GroupHost::set_fitness(bool fit) {
+  if (!peers_ || is_silent()) return;
+  step(vsr::Fitness{.fit = fit});
+  drain();
+}
+
+bool GroupHost::leads() const {
+  return !peers_ || peers_->leads();
+}
+
+std::uint64_t GroupHost::reign() const {
+  return peers_ ? peers_->term() : 0;
+}
+
+bool GroupHost::is_silent() const {
+  return is_stopped() || (peers_ && peers_->must_reopen());
+}
+
+std::optional<Error> GroupHost::standstill() const {
+  return unrecoverable_error(replica_, log_->options());
 }
 
 void GroupHost::step(const vsr::Event& event) {
   vsr::Effects& effects = step_effects();
   replica_.step(now(), event, effects);
   carry_out(effects);
-  if (!peers_) return;
-  let_proposers_down();
-  await_deadline();
+  if (peers_) peers_->after_step();
 }
 
 void GroupHost::carry_out(const vsr::Effects& effects) {
   if (peers_) {
-    carry_out_among_others(effects);
+    peers_->carry_out(effects);
   } else {
     SLUICE_ASSERT(effects.sends().empty() && !effects.truncate && !effects.install, "a replica that is alone has {} messages",
                   effects.sends().size());
@@ -111,17 +150,12 @@ void GroupHost::carry_out(const vsr::Effects& effects) {
 void GroupHost::on_recorded(const Result<void>& outcome, View view, View log_view) {
   --recording_;
   if (!outcome) {
-    if (peers_) peers_->unrecorded = outcome.error();
+    unrecorded_ = outcome.error();
     return fence(outcome.error());
   }
-  if (peers_) {
-    peers_->proof.recorded = true;
-    peers_->proof.view = view;
-    peers_->proof.log_view = log_view;
-    witness_durable();
-  }
+  if (peers_) peers_->on_recorded(view, log_view);
   drain();
-  if (begins_anew() && recording_ == 0 && !closing_) machine_.on_begins_anew();
+  if (peers_ && peers_->must_reopen() && recording_ == 0 && !closing_) machine_.on_begins_anew();
   maybe_finish_close();
 }
 
@@ -133,35 +167,31 @@ std::optional<Error> GroupHost::storage_full() {
 
 Offset GroupHost::next_offset() const {
   // What others have sent may wait for a record before it goes into the log.
-  Offset next = peers_ && !in_flight_.empty() ? in_flight_[in_flight_.size() - 1].entry.header().next_offset : log_->head().next_offset;
-  for (std::size_t i = 0; i < waiting_.size(); ++i) {
-    const Waiting& item = waiting_[i];
-    next = item.draft.kind() == entry::EntryKind::kGap ? item.draft.header().next_offset : next + item.draft.message_count();
-  }
-  return next;
+  const bool ahead_of_log = peers_ && proposals_.has_in_flight();
+  return proposals_.offset_after_waiting(ahead_of_log ? proposals_.at(proposals_.last()).header().next_offset : log_->head().next_offset);
 }
 
 Error GroupHost::refusal() const {
   if (fenced_) return *fenced_;
-  return closing_ ? stopped_error().error() : not_primary();
+  return closing_ ? stopped_error().error() : not_primary_error(replica_, log_->options());
 }
 
 void GroupHost::propose(entry::EntryDraft draft, bool must_sync, bool begins_segment, ProposeDone done) {
   if (fenced_ || closing_ || !leads()) return done(fail(refusal()));
   if (auto full = storage_full()) return done(fail(std::move(*full)));
   if (fenced_) return done(fail(*fenced_));
-  if (waiting_.empty() && may_append()) {
+  if (!proposals_.has_waiting() && may_append()) {
     append(std::move(draft), must_sync, begins_segment, std::move(done));
   } else {
     if (begins_segment) segment_since_ = clock_.wall();
-    waiting_.emplace_back(std::move(draft), must_sync, begins_segment, std::move(done));
+    proposals_.push_waiting({std::move(draft), must_sync, begins_segment, std::move(done)});
   }
   drain();
 }
 
 bool GroupHost::may_append() const {
   // The stamp continues the log, so what the replica has taken is in it first.
-  if (peers_ && (peers_->cutting || log_->head().op != replica_.held())) return false;
+  if (peers_ && !peers_->may_append()) return false;
   return (recording_ == 0 || SLUICE_MUTATED(kAppendedBeforeRecord)) && replica_.can_prepare();
 }
 
@@ -172,7 +202,7 @@ void GroupHost::append(entry::EntryDraft draft, bool must_sync, bool begins_segm
   stamp.first_of_segment = stamp.first_of_segment || (begins_segment && !SLUICE_MUTATED(kPurgeWithoutRoll));
   if (stamp.first_of_segment) segment_since_ = stamp.timestamp;
   entry::SharedEntry entry = std::move(draft).stamp(stamp);
-  in_flight_.emplace_back(entry, std::move(done));
+  proposals_.push(entry, std::move(done));
   step(vsr::Proposed{vsr::header_of(entry.header())});
   if (peers_) return;  // appended like what comes from others
   ++appending_;
@@ -182,13 +212,12 @@ void GroupHost::append(entry::EntryDraft draft, bool must_sync, bool begins_segm
 
 // Whether one found its place.
 bool GroupHost::append_waiting() {
-  if (waiting_.empty() || !may_append()) return false;
+  if (!proposals_.has_waiting() || !may_append()) return false;
   if (log_->storage_full()) {
     look_again();
     return false;
   }
-  Waiting next = std::move(waiting_.front());
-  waiting_.pop_front();
+  ProposalQueue::Waiting next = proposals_.pop_waiting();
   append(std::move(next.draft), next.must_sync, next.begins_segment, std::move(next.done));
   return true;
 }
@@ -196,13 +225,12 @@ bool GroupHost::append_waiting() {
 // Nobody else may come to see that a full disk has room again.
 void GroupHost::look_again() {
   const auto& after = log_->options().after;
-  if (!after || !in_flight_.empty() || looking_again_) return;
-  looking_again_ = std::make_shared<char>();
-  after(log::kFullRetryInterval, [this, wanted = std::weak_ptr(looking_again_)] {
-    if (wanted.expired()) return;
-    looking_again_.reset();
+  if (!after || proposals_.has_in_flight() || looking_again_) return;
+  looking_again_ = true;
+  after(log::kFullRetryInterval, lifetime_.guard([this] {
+    looking_again_ = false;
     drain();
-  });
+  }));
 }
 
 void GroupHost::on_durable(const Result<void>& outcome) {
@@ -215,15 +243,17 @@ void GroupHost::on_durable(const Result<void>& outcome) {
 }
 
 bool GroupHost::next_is_committed() {
-  if (peers_) return next_is_committed_by_others();
-  if (in_flight_.empty()) return false;
+  if (peers_) {
+    if (const Op limit = peers_->advance(); commit() >= limit) return false;
+    // A checkpoint covers only locally durable entries. If the peers were always faster it would never start, so applying waits for it.
+    return commit() < log_->acknowledged_op() || !checkpointer_.is_pending(commit());
+  }
+  if (!proposals_.has_in_flight()) return false;
   if (durable_ > replica_.commit()) {
-    SLUICE_ASSERT(durable_ > commit_ && durable_ - commit_ <= in_flight_.size(), "op {} is durable, commit {}, {} in flight", durable_,
-                  commit_, in_flight_.size());
-    const entry::EntryHeader& newest = in_flight_[durable_ - commit_ - 1].entry.header();
+    const entry::EntryHeader& newest = proposals_.at(durable_).header();
     step(vsr::EntryDurable{.entry = {newest.op, newest.identity}, .epoch = replica_.epoch()});
   }
-  return commit_ < replica_.commit() || SLUICE_MUTATED(kAppliedBeforeDurable);
+  return commit() < replica_.commit() || SLUICE_MUTATED(kAppliedBeforeDurable);
 }
 
 void GroupHost::drain() {
@@ -251,23 +281,19 @@ void GroupHost::store_witness() {
   witnessed_ = head.op;
   if (witness_ == nullptr) return;
   const log::LogOptions& log = log_->options();
-  witness_->store({log.group, log.incarnation, head.op, head.id, peers_ ? commit_ : head.op});
+  witness_->store({log.group, log.incarnation, head.op, head.id, peers_ ? commit() : head.op});
 }
 
 void GroupHost::apply_front() {
-  const entry::EntryHeader& header = in_flight_.front().entry.header();
-  if (peers_ && header.has(entry::flag::kFirstOfSegment)) keep_for_others();
+  auto [next, done] = proposals_.pop();
+  const entry::EntryHeader& header = next.header();
+  if (peers_) peers_->transfer().before_apply(header);
   if (header.op > witnessed_ && !peers_ && !SLUICE_MUTATED(kWitnessAfterAnswer)) store_witness();
-  commit_ = header.op;
   // The state after a roll is what a later start wants: it reads the checkpoint and the active segment.
-  if (header.has(entry::flag::kFirstOfSegment) && header.op > Op(1)) checkpoint_due_ = true;
+  if (header.has(entry::flag::kFirstOfSegment) && header.op > Op(1)) checkpointer_.request();
   const Proposed proposed{header.op, header.base_offset, header.next_offset};
-  const Result<void> outcome = machine_.apply(in_flight_.front().entry.view);
-  if (peers_) peers_->last_applied = header;
-  // Out of the way before the answer, which may propose again.
-  ProposeDone done = std::move(in_flight_.front().done);
-  in_flight_.pop_front();
-  if (peers_) log_->commit(commit_);
+  const Result<void> outcome = machine_.apply(next.view);
+  if (peers_) log_->commit(commit());
   // Nobody waits here for what another replica has proposed.
   if (outcome) {
     if (done) done(proposed);
@@ -278,62 +304,23 @@ void GroupHost::apply_front() {
 }
 
 void GroupHost::request_checkpoint() {
-  checkpoint_due_ = true;
+  checkpointer_.request();
   maybe_checkpoint();
-}
-
-// What a quorum of others has committed may not be durable here yet.
-bool GroupHost::may_checkpoint() const {
-  return machine_.may_checkpoint() && commit_ <= log_->acknowledged_op();
-}
-
-bool GroupHost::checkpoint_is_due() const {
-  return checkpoint_due_ || log_->bytes_since_checkpoint() >= checkpoint_at_bytes_;
 }
 
 void GroupHost::maybe_checkpoint() {
-  if (checkpointing_ || is_silent() || !may_checkpoint() || !checkpoint_is_due()) return;
-  checkpoint_due_ = false;
-  if (commit_ <= log_->checkpoint_op()) return machine_.on_checkpoint();
+  if (is_silent() || !checkpointer_.take_due(commit())) return;
   write_checkpoint(false);
-  if (peers_) drain();  // what has waited for it: see next_is_committed_by_others
+  if (peers_) drain();  // what has waited for it: see next_is_committed
 }
 
 void GroupHost::write_checkpoint(bool last) {
-  checkpointing_ = true;
-  log_->write_checkpoint(commit_, machine_.encode_checkpoint(),
-                         [this, last](Result<void> outcome) { on_checkpoint_written(std::move(outcome), last); });
-}
-
-void GroupHost::on_checkpoint_written(Result<void> outcome, bool last) {
-  checkpointing_ = false;
-  if (!log_) return;  // the host is being destroyed
-  checkpoint_at_bytes_ = kCheckpointIntervalBytes;
-  if (outcome) {
-    checkpoint_timer_.reset();
-    checkpoint_retry_ = kCheckpointRetryMin;
-    machine_.on_checkpoint();
-  } else if (log_->fenced()) {
-    fence(outcome.error());
-  } else {
-    checkpoint_at_bytes_ += log_->bytes_since_checkpoint();
-    machine_.on_warning(Error(outcome.error()).with("while", "writing a checkpoint"));
-    if (!SLUICE_MUTATED(kCheckpointGivenUp)) try_checkpoint_again();
-  }
-  if (last && !outcome && !fenced_) return finish_close(std::move(outcome));
-  maybe_checkpoint();
-  maybe_finish_close();
-}
-
-// A full disk gets room again, and nobody may append meanwhile.
-void GroupHost::try_checkpoint_again() {
-  const auto& after = log_->options().after;
-  if (!after) return;
-  checkpoint_timer_ = std::make_shared<char>();
-  after(checkpoint_retry_, [this, wanted = std::weak_ptr(checkpoint_timer_)] {
-    if (!wanted.expired()) request_checkpoint();
+  checkpointer_.write(commit(), [this, last](Result<void> outcome) {
+    if (!outcome && log_->fenced()) fence(outcome.error());
+    if (last && !outcome && !fenced_) return finish_close(std::move(outcome));
+    maybe_checkpoint();
+    maybe_finish_close();
   });
-  checkpoint_retry_ = std::min(2 * checkpoint_retry_, kCheckpointRetryMax);
 }
 
 void GroupHost::flush() {
@@ -357,32 +344,11 @@ void GroupHost::start_flush() {
   });
 }
 
-void GroupHost::drop_before(Offset floor) {
-  if (is_silent()) return;
-  if (dropping_) {
-    drop_next_ = floor;
-    return;
-  }
-  if (peers_) return drop_among_others(floor);
-  remove_segments(floor, commit_);
-}
-
-void GroupHost::remove_segments(Offset floor, Op last) {
-  dropping_ = true;
-  log_->drop_before(floor, last, tracked<std::size_t>([this, floor](Result<std::size_t> dropped) {
-                      dropping_ = false;
-                      const auto next = std::exchange(drop_next_, std::nullopt);
-                      // What could not be removed is first in line after the next checkpoint.
-                      if (!dropped) return machine_.on_warning(Error(dropped.error()).with("while", "removing old segments"));
-                      if (next || *dropped == log::kDropSegmentsMax) drop_before(next.value_or(floor));
-                    }));
-}
-
 void GroupHost::fence(const Error& error) {
   // After close, and while the log is destroyed, everybody hears log.stopped: that is no fault.
   if (fenced_ || (closing_ && !close_done_)) return;
   if (error.is(log::Errc::kStorageFull)) {
-    fail_in_flight(error);
+    proposals_.fail_all(error);
   } else {
     become_fenced(error);
   }
@@ -390,62 +356,52 @@ void GroupHost::fence(const Error& error) {
 }
 
 void GroupHost::become_fenced(const Error& error) {
-  fenced_ = Error(Errc::kFatal, fmt::format("group {} is fenced: {}", log_->options().group, error.message()))
+  fenced_ = Error(Errc::kFatal, fmt::format("replication group {} stopped after a fatal error: {}", log_->options().group, error.message()))
                 .with("directory", log_->options().directory)
                 .with("cause", std::string(error.code()));
   for (const auto& [key, value] : error.context()) fenced_->with(key, value);
-  step(vsr::Fenced{});
-  if (peers_) peers_->outbox.clear();
+  if (peers_) {
+    peers_->on_fenced();
+  } else {
+    step(vsr::Fenced{});
+  }
   // The process first: whoever hears of the failure may look for its cause there.
   if (!SLUICE_MUTATED(kFatalToldLast)) machine_.on_fenced(*fenced_);
-  fail_in_flight(*fenced_);
+  proposals_.fail_all(*fenced_);
   if (SLUICE_MUTATED(kFatalToldLast)) machine_.on_fenced(*fenced_);
-}
-
-void GroupHost::fail_in_flight(const Error& error) {
-  const auto fail_all = [&error](auto items) {
-    for (; !items.empty(); items.pop_front()) {
-      if (items.front().done) items.front().done(fail(error));
-    }
-  };
-  auto never_appended = std::exchange(waiting_, {});
-  auto never_told = peers_ ? std::exchange(peers_->let_down, {}) : std::vector<ProposeDone>();
-  // In the order in which they proposed.
-  for (ProposeDone& done : never_told) done(fail(error));
-  fail_all(std::exchange(in_flight_, {}));
-  fail_all(std::move(never_appended));
 }
 
 void GroupHost::close(std::move_only_function<void(Result<void>)> done) {
   SLUICE_ASSERT(!closing_);
   closing_ = true;
   close_done_ = std::move(done);
-  if (peers_) fail_in_flight(undecided());
+  if (peers_) proposals_.fail_all(outcome_unknown_error(log_->options().group));
   log_->stop_waiting();
   states_.stop_waiting_for_room(key());
   maybe_finish_close();
 }
 
 void GroupHost::maybe_finish_close() {
-  if (!close_done_ || draining_ || checkpointing_ || flushing_ || calls_ != 0) return;
+  if (!close_done_ || draining_ || checkpointer_.is_writing() || flushing_ || !calls_.idle()) return;
   if (fenced_) return finish_close(fail(*fenced_));
-  if (!in_flight_.empty() || (recording_ != 0 && (peers_ || !waiting_.empty()))) return;
-  if (!waiting_.empty()) {
+  if (proposals_.has_in_flight() || (recording_ != 0 && (peers_ || proposals_.has_waiting()))) return;
+  if (proposals_.has_waiting()) {
     // Only a full disk can be in their way.
     const auto full = log_->storage_full();
     if (!full) return drain();
-    fail_in_flight(*full);
+    proposals_.fail_all(*full);
   }
   if (const auto ended = log_->fenced()) return finish_close(fail(*ended));
-  if (peers_ && sync_to_close()) return;
-  if (commit_ > log_->checkpoint_op() && may_checkpoint()) return write_checkpoint(true);
+  // The last checkpoint covers the applied entries, which may be durable only on the peers so far.
+  if (peers_ && commit() > log_->acknowledged_op() && !std::exchange(synced_to_close_, true)) return start_flush();
+  if (checkpointer_.can_write(commit())) return write_checkpoint(true);
   finish_close({});
 }
 
 void GroupHost::finish_close(Result<void> outcome) {
   if (!close_done_) return;
   // A log that ends as it should is in no doubt any more, so that has to be in the record.
-  if (peers_ && peers_->unrecorded) return std::exchange(close_done_, {})(fail(*peers_->unrecorded));
+  if (peers_ && unrecorded_) return std::exchange(close_done_, {})(fail(*unrecorded_));
   log_->close([this, done = std::exchange(close_done_, {}), outcome = std::move(outcome)](Result<void> closed) mutable {
     if (SLUICE_MUTATED(kCleanExitOverLoss)) closed = {};
     // Acknowledged bytes that this sync did not make durable are lost like those of any other.

@@ -2,8 +2,6 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <set>
@@ -11,18 +9,13 @@
 #include <vector>
 
 #include "core/base/bytes.hpp"
-#include "core/base/error.hpp"
 #include "core/base/ids.hpp"
 #include "core/entry/entry.hpp"
-#include "core/node/group/proposal.hpp"
-#include "core/node/replication/mending.hpp"
 #include "core/node/replication/transfer_files.hpp"
 #include "core/vsr/outbox.hpp"
 #include "core/vsr/replica.hpp"
 
 namespace sluice::node {
-
-inline constexpr std::uint64_t kServedBytesMax = 4U << 20;  // of the entries that answer one question; one is sent however large it is
 
 // What goes with a message, and what keeps its bytes alive: the entry of a Prepare or a RepairEntry, as it is stored, or a chunk.
 struct Cargo {
@@ -59,49 +52,14 @@ struct FoundReplica {
   [[nodiscard]] vsr::Replica replica() const;
 };
 
-// What a GroupHost keeps for a replica that has others. A replica that is alone has none of it.
+// The extra constructor arguments of a GroupHost whose group has several replicas.
 struct GroupPeers {
-  struct Letter {
-    vsr::ReplicaIndex to;
-    vsr::Gate gate;
-    vsr::Message message;
-    std::vector<vsr::Header> headers;  // to which it points
-    Cargo cargo;
-  };
-
   GroupPeers(ReplicaLinks& to_others, FoundReplica what_was_found, TransferFiles beside_the_log)
       : links(to_others), found(std::move(what_was_found)), transfers(std::move(beside_the_log)) {}
 
   ReplicaLinks& links;
-  FoundReplica found;  // until the host has begun
-  vsr::Outbox<Letter> outbox;
-  vsr::Proof proof;
-  std::optional<Error> unrecorded;            // why a record will never be durable
-  std::optional<entry::SharedEntry> arrived;  // with the message under way
-  std::optional<vsr::Truncation> truncation;  // decided, and not begun yet
-  bool cutting = false;                       // the log is taking something back: nothing is appended
-  bool begins_segment = false;                // the log ends with an empty segment, and the next entry may belong into the one before
-  bool leads = false;                         // as those know who have proposed something
-  std::uint64_t reign = 0;                    // how often it began to
-  Op leads_behind{};                          // the newest entry when it began to: until that is applied, nobody knows what is a repetition
-  std::vector<ProposeDone> let_down;          // proposers who are still to hear that it does not any more
-  std::array<bool, vsr::kReplicasMax> serving{};           // entries are being read for that one
-  std::shared_ptr<char> alive = std::make_shared<char>();  // what was being read comes after the host is gone
-  vsr::Instant ticks_at = vsr::Instant::max();             // a timer runs until then
-  bool damage_told = false;
-  bool witness_due = true;  // it does not say yet what is durable
-  bool synced_to_close = false;
-  Mending mending;  // group_mend.cpp
-
-  // group_transfer.cpp
+  FoundReplica found;
   TransferFiles transfers;
-  std::array<vsr::Checkpoint, 2> offered{};              // the newest first; who has begun with the other one may go on
-  std::optional<entry::EntryHeader> last_applied;        // what the state stands behind
-  std::array<bool, vsr::kReplicasMax> serving_chunks{};  // they are being read for that one
-  Cargo chunk;                                           // with the message under way
-  ByteVector staged;                                     // the chunks so far of the checkpoint that comes
-  bool trouble_told = false;                             // with any of this, since it last went well
-  bool begins_anew = false;                              // with what was staged, and with another host
 };
 
 }  // namespace sluice::node

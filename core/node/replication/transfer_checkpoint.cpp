@@ -38,15 +38,15 @@ ByteVector encode_transfer(const TransferCheckpoint& checkpoint) {
 
 Result<TransferCheckpoint> decode_transfer(Bytes bytes) {
   if (bytes.size() < kHeadBytes + kDigestBytes)
-    return fail(log::Errc::kDamagedCheckpoint, fmt::format("a transfer checkpoint of {} bytes", bytes.size()));
+    return fail(log::Errc::kDamagedCheckpoint, fmt::format("the transfer checkpoint is truncated: it has only {} bytes", bytes.size()));
   const Bytes covered = bytes.first(bytes.size() - kDigestBytes);
   if (xxh3_128(covered) != digest_of(bytes))
-    return fail(log::Errc::kDamagedCheckpoint, "the transfer checkpoint does not match its digest");
+    return fail(log::Errc::kDamagedCheckpoint, "the transfer checkpoint is corrupt: checksum mismatch");
   ByteReader reader(covered);
-  if (reader.get<std::uint64_t>() != kTransferMagic) return fail(log::Errc::kDamagedCheckpoint, "this is no transfer checkpoint");
+  if (reader.get<std::uint64_t>() != kTransferMagic) return fail(log::Errc::kDamagedCheckpoint, "the file is not a transfer checkpoint");
   if (const auto version = reader.get<std::uint32_t>(); version != kTransferVersion)
     return fail(log::Errc::kNewerFormat,
-                fmt::format("a transfer checkpoint of version {}; this release knows {}", *version, kTransferVersion));
+                fmt::format("the transfer checkpoint has format version {}; this release supports {}", *version, kTransferVersion));
   const View view(*reader.get<std::uint32_t>());
   const U128 parent = *reader.get_u128();
   SLUICE_TRY(log::Checkpoint state, log::decode_checkpoint(covered.subspan(kHeadBytes)));

@@ -24,7 +24,8 @@ Result<TransferFiles::Loaded> load_file(storage::Storage& storage, const std::st
   SLUICE_TRY(const ByteVector bytes, storage::read_file(storage, fmt::format("{}/{}", directory, name), kTransferBytesMax));
   SLUICE_TRY(TransferCheckpoint checkpoint, decode_transfer(bytes));
   if (checkpoint.last.op != op)
-    return fail(log::Errc::kDamagedCheckpoint, fmt::format("{}/{} is of op {}", directory, name, checkpoint.last.op));
+    return fail(log::Errc::kDamagedCheckpoint,
+                fmt::format("{}/{} holds the checkpoint of op {}, which does not match its name", directory, name, checkpoint.last.op));
   const vsr::Checkpoint known_as = name_of(checkpoint, bytes);
   return TransferFiles::Loaded{std::move(checkpoint), known_as};
 }
@@ -95,7 +96,8 @@ void TransferFiles::take(const vsr::Checkpoint& name, ByteVector bytes, Done<voi
       [&storage = storage_, directory = directory_, group = group_, name, bytes = std::move(bytes)]() -> Result<void> {
         SLUICE_TRY(const TransferCheckpoint checkpoint, decode_transfer(bytes));
         if (name_of(checkpoint, bytes) != name || group != GroupDirectory{checkpoint.state.group, checkpoint.state.incarnation})
-          return fail(log::Errc::kDamagedCheckpoint, fmt::format("the checkpoint of op {} is another one than was offered", name.last.op));
+          return fail(log::Errc::kDamagedCheckpoint,
+                      fmt::format("the checkpoint received for op {} differs from the one offered", name.last.op));
         return storage::replace_file(storage, directory, name_for(name.last.op, kOffered), bytes);
       },
       [there = there_, op = name.last.op, done = std::move(done)](Result<void> outcome) mutable {

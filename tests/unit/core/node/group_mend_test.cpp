@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Damage in the log of a replica, and the copies of others.
 #include "core/log/errc.hpp"
+#include "core/node/replication/segment_repair.hpp"
 #include "tests/unit/core/entry/in_place_of.hpp"
 #include "tests/unit/core/node/peers_fixture.hpp"
 
