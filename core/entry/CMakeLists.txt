@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_library(core_entry DEPS sluice::core_base)
+sluice_library(core_entry DEPS sluice::core_base PRIVATE_DEPS sluice::sdk_pure)

@@ -242,6 +242,12 @@ EntryDraft EntryDraft::gap(Offset next) {
   return complete(header, ByteVector(kEntryHeaderBytes));
 }
 
+EntryDraft EntryDraft::copy_of(const EntryView& entry) {
+  EntryHeader header = entry.header();
+  header.flags &= static_cast<std::uint16_t>(~(flag::kMustSync | flag::kFirstOfSegment));
+  return {header, ByteVector(entry.bytes().begin(), entry.bytes().end())};
+}
+
 void EntryDraft::set_request(ClientId client, RequestNumber request) {
   header_.client = client;
   header_.request = request;

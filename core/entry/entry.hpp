@@ -128,6 +128,8 @@ class EntryDraft {
   [[nodiscard]] static Result<EntryDraft> operation(EntryKind kind, Bytes body);
   // Offsets [stamp.base_offset, next) are skipped for ever.
   [[nodiscard]] static EntryDraft gap(Offset next);
+  // Copies a verified entry so that it can be stamped again. Keeps its client and request, and does not rehash the body.
+  [[nodiscard]] static EntryDraft copy_of(const EntryView& entry);
 
   // Whose request it is; for the client table.
   void set_request(ClientId client, RequestNumber request);

@@ -4,6 +4,7 @@
 #include <array>
 
 #include <fmt/format.h>
+#include <sluice/utf8.hpp>
 
 #include "core/entry/errc.hpp"
 #include "core/entry/limits.hpp"
@@ -11,36 +12,12 @@
 namespace sluice {
 namespace {
 
-// Strict UTF-8: no over-long forms, no surrogates, nothing above U+10FFFF.
-bool is_header_name_utf8(std::string_view text) {
-  std::size_t i = 0;
-  const auto at = [&](std::size_t index) { return static_cast<std::uint8_t>(text[index]); };
-  while (i < text.size()) {
-    const std::uint8_t lead = at(i);
-    if (lead < 0x80) {
-      ++i;
-      continue;
-    }
-    const std::size_t length = lead >= 0xF0 ? 4 : lead >= 0xE0 ? 3 : 2;
-    if (lead < 0xC2 || lead > 0xF4 || length > text.size() - i) return false;
-    const std::uint8_t second = at(i + 1);
-    const std::uint8_t lowest = lead == 0xE0 ? 0xA0 : lead == 0xF0 ? 0x90 : 0x80;
-    const std::uint8_t highest = lead == 0xED ? 0x9F : lead == 0xF4 ? 0x8F : 0xBF;
-    if (second < lowest || second > highest) return false;
-    for (std::size_t k = 2; k < length; ++k) {
-      if ((at(i + k) & 0xC0) != 0x80) return false;
-    }
-    i += length;
-  }
-  return true;
-}
-
 Result<void> check_header_name(std::string_view name) {
   if (name.empty() || name.size() > entry::kHeaderNameBytesMax) {
     return fail(entry::Errc::kBadRecord,
                 fmt::format("a header name of {} bytes; 1 to {} are allowed", name.size(), entry::kHeaderNameBytesMax));
   }
-  if (!is_header_name_utf8(name)) return fail(entry::Errc::kBadRecord, "a header name is not valid UTF-8");
+  if (!is_utf8(name)) return fail(entry::Errc::kBadRecord, "a header name is not valid UTF-8");
   return {};
 }
 

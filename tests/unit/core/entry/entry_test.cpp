@@ -38,6 +38,20 @@ void forge(ByteVector& bytes, std::size_t at, std::uint64_t value, std::size_t s
   store_le(bytes.data() + 8, identity.high);
 }
 
+TEST(Entry, ACopyKeepsNothingOfTheFirstStamp) {
+  const auto request = [] {
+    EntryDraft draft = operation("hello");
+    draft.set_request(ClientId{11, 12}, RequestNumber{13});
+    return draft;
+  };
+  const SharedEntry first = request().stamp(some_stamp());
+  EntryStamp again = some_stamp();
+  again.op = Op{20};
+  again.base_offset = Offset{300};
+  again.must_sync = again.first_of_segment = false;
+  EXPECT_EQ(bytes_of(EntryDraft::copy_of(first.view).stamp(again)), bytes_of(request().stamp(again)));
+}
+
 TEST(Entry, KeepsEveryFieldOfItsStamp) {
   EntryDraft draft = operation("hello");
   draft.set_request(ClientId{11, 12}, RequestNumber{13});
