@@ -1,0 +1,14 @@
+# SPDX-License-Identifier: Apache-2.0
+foreach(name data_test surface_test)
+  add_test(NAME Compat.${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+  set_tests_properties(Compat.${name} PROPERTIES LABELS "integration;compat" TIMEOUT 300)
+endforeach()
+
+# Connectors scaffolded by the release build against today's SDK with their own CMakeLists.txt, and pass their own tests.
+file(ARCHIVE_EXTRACT INPUT ${CMAKE_CURRENT_SOURCE_DIR}/c36166b/scaffolds.tar.xz DESTINATION ${CMAKE_CURRENT_BINARY_DIR}/scaffolds)
+set(sluice-sdk_DIR ${CMAKE_SOURCE_DIR}/templates/in_tree)
+set(CMAKE_CXX_STANDARD 20)
+foreach(name released_sink released_source)
+  add_subdirectory(${CMAKE_CURRENT_BINARY_DIR}/scaffolds/${name} ${name})
+  set_property(GLOBAL APPEND PROPERTY SLUICE_UNIT_TESTS ${name}_test)
+endforeach()

@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Opens data directories written by a released version. Usage: data_test.py BUILD SOURCE"""
+import json
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration/control"))
+from daemon_fixture import Daemon, main, wait_for
+
+RELEASE = Path(__file__).parent / "c36166b"
+RECORDS = 1400
+
+
+class ReleasedData(unittest.TestCase):
+    def test_after_a_clean_stop(self):
+        self.check("data-clean.tar.xz")
+
+    def test_after_a_kill(self):
+        self.check("data-killed.tar.xz")
+
+    def check(self, archive):
+        daemon = Daemon({})
+        self.addCleanup(daemon.remove)
+        subprocess.run(["tar", "--extract", "--no-same-owner", "--file", RELEASE / archive, "--directory", daemon.root], check=True)
+        expected = [json.loads(line) for line in daemon.read("expected.ndjson").splitlines()]
+        self.assertEqual(len(expected), RECORDS)
+
+        daemon.start()
+        self.assert_serves(daemon, expected)
+        appended = {"partition": 1, "payload": "after the upgrade"}
+        daemon.run_json("produce", "s/t", stdin=json.dumps(appended).encode() + b"\n")
+        self.assertEqual(daemon.stop(), 0)
+
+        daemon.start()
+        self.assert_serves(daemon, [*expected, appended])
+        self.assertEqual(daemon.stop(), 0)
+
+    def assert_serves(self, daemon, expected):
+        def status(key):
+            return daemon.get(f"/api/v1/connectors/{key}")
+
+        wait_for(lambda: status("generate")["state"] == "running", 60, "running source")
+        wait_for(lambda: status("idle")["state"] == "paused", 60, "paused sink")
+        wait_for(lambda: sum(p["accounting"]["delivered"] for p in status("drain")["partitions"]) == len(expected), 60, "drained sink")
+        self.assertTrue(daemon.run_json("connector", "audit", "drain")["consistent"])
+        self.assertEqual(daemon.run_json("state", "show", "generate")["state"]["in"], 500)
+
+        code, out, err = daemon.run("consume", "s/t")
+        self.assertEqual(code, 0, err)
+        for line, wanted in zip(out.splitlines(), expected, strict=True):
+            record = json.loads(line)
+            self.assertEqual({field: record[field] for field in wanted}, wanted)
+
+
+if __name__ == "__main__":
+    main()
