@@ -30,7 +30,8 @@ def parse_flags(command: str) -> tuple[str, ...]:
 
 
 def units_by_source(root: Path) -> dict[Path, Unit]:
-    subprocess.run(["cmake", "--preset", "quick", "-B", BUILD, "-DSLUICE_FUZZ=ON"], cwd=root, check=True, stdout=subprocess.DEVNULL)
+    if subprocess.run(["cmake", "--preset", "quick", "-B", BUILD, "-DSLUICE_FUZZ=ON"], cwd=root, stdout=subprocess.DEVNULL).returncode != 0:
+        raise SystemExit("lint: clang-tidy needs the compile commands, but CMake failed")
     units = {}
     for entry in json.loads((root / BUILD / "compile_commands.json").read_text()):
         file = Path(entry["file"])
