@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <utility>
 
 #include "core/base/ids.hpp"
 #include "core/base/result.hpp"
@@ -29,6 +31,8 @@ class AppendBatch {
     state_ = partition::StateEnvelope{epoch, std::move(state)};
     return {};
   }
+  // For a source's batch that carries no state: it is refused with kFenced unless `epoch` is the source's current one.
+  void set_fence(std::string source, Epoch epoch) { fence_.emplace(std::move(source), epoch); }
   // A batch with the same identity and the same records is stored once, however often it is appended. It carries records.
   void set_request(RequestId request) { request_ = request; }
   void reserve(std::size_t bytes) { builder_.reserve(bytes); }
@@ -41,6 +45,7 @@ class AppendBatch {
   friend class Client;
   entry::BatchBuilder builder_;
   std::optional<partition::StateEnvelope> state_;
+  std::optional<std::pair<std::string, Epoch>> fence_;
   std::optional<RequestId> request_;
 };
 

@@ -49,6 +49,7 @@ void fill_partition(PartitionInfo& info, Result<node::PartitionView> outcome) {
   }
   info.first_offset = outcome->first_offset;
   info.next_offset = outcome->state->next_offset();
+  info.gaps = outcome->state->gaps();
   info.size_bytes = outcome->size_bytes;
   info.scrub.bytes = outcome->scrub->bytes();
   info.scrub.due_segments = outcome->scrub->due();

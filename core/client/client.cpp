@@ -43,6 +43,8 @@ void Client::append(PartitionRef partition, AppendBatch batch, Completion<Append
     section = partition::encode_envelope(*batch.state_);
     partition::SourceState& state = batch.state_->state;
     claim = node::SourceClaim{std::move(state.connector), batch.state_->epoch, state.sequence, state.bytes.size()};
+  } else if (batch.fence_) {
+    claim = node::SourceClaim{.connector = std::move(batch.fence_->first), .epoch = batch.fence_->second, .fence_only = true};
   }
   auto draft = std::move(batch.builder_).finish(section ? std::optional<Bytes>(*section) : std::nullopt);
   if (!draft) return done(fail(std::move(draft).error()));
@@ -76,12 +78,14 @@ Result<Offset> Client::offset_for_time(PartitionRef partition, TimestampUs at) {
   return Answer<Offset>::wait(kOperationDeadline, [&](auto done) { impl_->node.offset_for_time(partition.group, at, std::move(done)); });
 }
 
-Result<GroupPosition> Client::begin_assignment(PartitionRef partition, const std::string& group, Offset start) {
+Result<GroupPosition> Client::begin_assignment(PartitionRef partition, const std::string& group, Offset start, Epoch placement) {
   return Answer<GroupPosition>::wait(kOperationDeadline, [&](auto done) {
-    impl_->propose(partition, partition::BeginAssignment{group, start},
+    impl_->propose(partition, partition::BeginAssignment{group, start, placement},
                    [group, done = std::move(done)](Result<node::PartitionView> outcome) mutable {
                      if (!outcome) return done(fail(std::move(outcome).error()));
-                     GroupPosition position = *outcome->state->consumer(group);
+                     const GroupPosition* begun = outcome->state->consumer(group);
+                     if (begun == nullptr) return done(fail(Errc::kFenced, fmt::format("consumer group '{}' was purged", group)));
+                     GroupPosition position = *begun;
                      position.epoch = outcome->begun;
                      done(position);
                    });
@@ -122,13 +126,14 @@ Result<void> Client::commit(PartitionRef partition, const std::string& group, Ep
                             [&](auto done) { commit(partition, group, epoch, committed_next, accounting, std::move(done)); });
 }
 
-void Client::begin_source(PartitionRef partition, const std::string& source, Completion<BegunSource> done) {
-  impl_->propose(partition, partition::BeginSource{source}, [source, done = std::move(done)](Result<node::PartitionView> outcome) mutable {
-    if (!outcome) return done(fail(std::move(outcome).error()));
-    const partition::SourcePosition* begun = outcome->state->source(source);
-    if (begun == nullptr) return done(fail(Errc::kFenced, fmt::format("source '{}' was forgotten meanwhile", source)));
-    done(BegunSource{outcome->begun, begun->state, outcome->state->forgotten_sequence()});
-  });
+void Client::begin_source(PartitionRef partition, const std::string& source, Completion<BegunSource> done, Epoch placement) {
+  impl_->propose(partition, partition::BeginSource{source, placement},
+                 [source, done = std::move(done)](Result<node::PartitionView> outcome) mutable {
+                   if (!outcome) return done(fail(std::move(outcome).error()));
+                   const partition::SourcePosition* begun = outcome->state->source(source);
+                   if (begun == nullptr) return done(fail(Errc::kFenced, fmt::format("source '{}' was forgotten meanwhile", source)));
+                   done(BegunSource{outcome->begun, begun->state, outcome->state->forgotten_sequence()});
+                 });
 }
 
 Result<BegunSource> Client::begin_source(PartitionRef partition, const std::string& source) {
@@ -179,6 +184,15 @@ void Client::forget_split(PartitionRef partition, const ForgetSplit& forget, Com
   impl_->propose(partition, forget, [done = std::move(done)](Result<node::PartitionView> outcome) mutable {
     if (!outcome) return done(fail(std::move(outcome).error()));
     done({});
+  });
+}
+
+Result<void> Client::forget_connector(PartitionRef partition, const std::string& key) {
+  return Answer<void>::wait(kOperationDeadline, [&](auto done) {
+    impl_->propose(partition, partition::ForgetConnector{key}, [done = std::move(done)](Result<node::PartitionView> outcome) mutable {
+      if (!outcome) return done(fail(std::move(outcome).error()));
+      done({});
+    });
   });
 }
 

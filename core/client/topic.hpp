@@ -2,6 +2,7 @@
 // Names, options and descriptions of streams, topics and partitions, as the runtime and the control plane see them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "core/base/ids.hpp"
 #include "core/base/result.hpp"
 #include "core/metadata/topic.hpp"
+#include "core/partition/position.hpp"
 
 namespace sluice::client {
 
@@ -43,6 +45,15 @@ struct PartitionInfo {
     std::vector<Error> damage{};   // one for each damaged segment, with segment and position
   };
   Scrub scrub{};
+  std::vector<partition::OffsetRange> gaps{};  // offsets that hold no record, ascending
+
+  // The number of offsets in [from, to) that are not in a gap.
+  [[nodiscard]] std::uint64_t records_between(Offset from, Offset to) const {
+    if (to <= from) return 0;
+    std::uint64_t records = to - from;
+    for (const partition::OffsetRange& gap : gaps) records -= std::clamp(gap.to, from, to) - std::clamp(gap.from, from, to);
+    return records;
+  }
 };
 
 struct TopicInfo {

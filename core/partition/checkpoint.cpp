@@ -10,10 +10,11 @@
 namespace sluice::partition {
 namespace {
 
-constexpr std::uint16_t kCheckpointVersion = 5;
+constexpr std::uint16_t kCheckpointVersion = 6;
 constexpr std::uint16_t kFirstVersionWithClients = 2;
 constexpr std::uint16_t kFirstVersionWithForgotten = 4;
 constexpr std::uint16_t kFirstVersionWithResults = 5;
+constexpr std::uint16_t kFirstVersionWithGaps = 6;
 constexpr std::size_t kSourcesMaxOfVersion2 = 64;  // and their names were keys
 
 std::unexpected<Error> malformed_checkpoint(std::string_view what) {
@@ -67,6 +68,20 @@ Result<std::pair<std::string, SourcePosition>> decode_source(ByteReader& reader,
   return out;
 }
 
+Result<std::vector<OffsetRange>> decode_gaps(ByteReader& reader, Offset end) {
+  const auto count = reader.get<std::uint32_t>();
+  if (!count || *count > kGapsMax) return malformed_checkpoint("the list of gaps is truncated or too long");
+  std::vector<OffsetRange> gaps(*count);
+  Offset previous;
+  for (OffsetRange& gap : gaps) {
+    gap.from = Offset(reader.get<std::uint64_t>().value_or(0));
+    gap.to = Offset(reader.get<std::uint64_t>().value_or(0));
+    if (gap.from < previous || gap.to <= gap.from || gap.to > end) return malformed_checkpoint("a gap is truncated or out of order");
+    previous = gap.to;
+  }
+  return gaps;
+}
+
 void encode_source(ByteWriter& writer, const std::string& name, const SourcePosition& position) {
   const bool has_forgotten = position.forgotten != ForgottenSplits{};
   writer.put_sized(name);
@@ -86,9 +101,11 @@ ByteVector PartitionState::encode_checkpoint() const {
   // A release before splits reads what has none.
   const bool fits_version_2 =
       sources_.size() <= kSourcesMaxOfVersion2 && std::ranges::all_of(sources_, [](const auto& source) { return is_key(source.first); });
-  const bool results = clients_.has_results();
+  const bool needs_version_6 = !gaps_.empty() || forgotten_group_epoch_ != Epoch{};
+  const bool results = needs_version_6 || clients_.has_results();
   const bool has_forgotten = results || forgotten_epoch_ != Epoch{};
-  writer.put(results          ? kFirstVersionWithResults
+  writer.put(needs_version_6  ? kFirstVersionWithGaps
+             : results        ? kFirstVersionWithResults
              : has_forgotten  ? kFirstVersionWithForgotten
              : fits_version_2 ? std::uint16_t{2}
                               : std::uint16_t{3});
@@ -112,6 +129,14 @@ ByteVector PartitionState::encode_checkpoint() const {
   writer.put(narrow<std::uint32_t>(sources_.size()));
   for (const auto& [connector, position] : sources_) encode_source(writer, connector, position);
   clients_.encode(writer, results);
+  if (needs_version_6) {
+    writer.put(forgotten_group_epoch_.value());
+    writer.put(narrow<std::uint32_t>(gaps_.size()));
+    for (const OffsetRange& gap : gaps_) {
+      writer.put(gap.from.value());
+      writer.put(gap.to.value());
+    }
+  }
   return out;
 }
 
@@ -161,6 +186,10 @@ Result<PartitionState> PartitionState::decode_checkpoint(Bytes bytes) {
   }
   if (*version >= kFirstVersionWithClients) {
     SLUICE_TRY(state.clients_, ClientTable::decode(reader, results, state.last_op_, state.next_offset_));
+  }
+  if (*version >= kFirstVersionWithGaps) {
+    state.forgotten_group_epoch_ = Epoch(reader.get<std::uint64_t>().value_or(0));
+    SLUICE_TRY(state.gaps_, decode_gaps(reader, state.next_offset_));
   }
   if (!reader.finished()) return malformed_checkpoint("bytes left over at the end");
   return state;

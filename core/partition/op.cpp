@@ -16,8 +16,11 @@ enum class OpKind : std::uint16_t {
   kTrim = 4,
   kStoreState = 5,
   kForgetSplit = 6,
-  kSeekGroup = 7
+  kSeekGroup = 7,
+  kForgetConnector = 8
 };
+
+constexpr std::uint16_t kFirstVersionWithPlacement = 5;
 
 std::unexpected<Error> malformed_op(std::string_view what) {
   return fail(Errc::kMalformed, fmt::format("partition op: {}", what));
@@ -41,7 +44,21 @@ std::uint16_t version_for(const std::string& source) {
   return is_key(source) ? 1 : 2;
 }
 
+Epoch placement_of(const PartitionOp& op) {
+  if (const auto* begin = std::get_if<BeginAssignment>(&op)) return begin->placement;
+  if (const auto* begin = std::get_if<BeginSource>(&op)) return begin->placement;
+  return {};
+}
+
+// Returns nothing if the op is cut short, or has the field although it is 0.
+std::optional<Epoch> get_placement(ByteReader& reader, std::uint16_t version) {
+  if (version < kFirstVersionWithPlacement) return Epoch{};
+  const std::uint64_t placement = reader.get<std::uint64_t>().value_or(0);
+  return placement == 0 ? std::nullopt : std::optional(Epoch(placement));
+}
+
 std::uint16_t version_for(const PartitionOp& op) {
+  if (placement_of(op) != Epoch{} || std::holds_alternative<ForgetConnector>(op)) return kFirstVersionWithPlacement;
   if (const auto* begin = std::get_if<BeginSource>(&op)) return version_for(begin->connector);
   if (const auto* envelope = std::get_if<StateEnvelope>(&op)) return version_for(envelope->state.connector);
   if (std::holds_alternative<ForgetSplit>(op)) return 3;
@@ -109,8 +126,13 @@ ByteVector encode(const PartitionOp& op) {
                    writer.put_sized(seek.group);
                    writer.put(seek.to.value());
                  },
+                 [&](const ForgetConnector& forget) {
+                   put_kind(OpKind::kForgetConnector);
+                   writer.put_sized(forget.key);
+                 },
              },
              op);
+  if (const Epoch placement = placement_of(op); placement != Epoch{}) writer.put(placement.value());
   return out;
 }
 
@@ -125,7 +147,8 @@ Result<PartitionOp> decode_op(Bytes bytes) {
     case OpKind::kBeginAssignment: {
       auto group = get_op_text(reader);
       const auto start = reader.get<std::uint64_t>();
-      if (start) op = BeginAssignment{*std::move(group), Offset(*start)};
+      const auto placement = get_placement(reader, *version);
+      if (start && placement) op = BeginAssignment{*std::move(group), Offset(*start), *placement};
       break;
     }
     case OpKind::kCommitOffset: {
@@ -138,7 +161,8 @@ Result<PartitionOp> decode_op(Bytes bytes) {
     }
     case OpKind::kBeginSource: {
       auto connector = get_op_text(reader);
-      if (connector) op = BeginSource{*std::move(connector)};
+      const auto placement = get_placement(reader, *version);
+      if (connector && placement) op = BeginSource{*std::move(connector), *placement};
       break;
     }
     case OpKind::kTrim: {
@@ -165,6 +189,9 @@ Result<PartitionOp> decode_op(Bytes bytes) {
       if (to) op = SeekGroup{*std::move(group), Offset(*to)};
       break;
     }
+    case OpKind::kForgetConnector:
+      if (auto key = get_op_text(reader)) op = ForgetConnector{*std::move(key)};
+      break;
     default:
       return malformed_op(fmt::format("kind {} does not exist in version {}", *kind, *version));
   }

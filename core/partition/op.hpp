@@ -15,14 +15,15 @@
 namespace sluice::partition {
 
 // A reader takes every version up to these and refuses a newer one with both numbers. Version 2 is written for the splits of sources alone,
-// version 3 to forget one, version 4 to move a consumer group.
-inline constexpr std::uint16_t kOpVersion = 4;
+// version 3 to forget one, version 4 to move a consumer group, version 5 for a placement or to forget a connector.
+inline constexpr std::uint16_t kOpVersion = 5;
 inline constexpr std::uint16_t kEnvelopeVersion = 2;
 
-// Raises the epoch of a consumer group by one. `start` is used if the group is new here.
+// Raises the epoch of a consumer group. `start` is used if the group is new here.
 struct BeginAssignment {
   std::string group{};
   Offset start{};
+  Epoch placement{};  // see epoch.hpp
   friend bool operator==(const BeginAssignment&, const BeginAssignment&) = default;
 };
 struct CommitOffset {
@@ -38,9 +39,10 @@ struct SeekGroup {
   Offset to{};
   friend bool operator==(const SeekGroup&, const SeekGroup&) = default;
 };
-// Raises the epoch of a source by one.
+// Raises the epoch of a source.
 struct BeginSource {
   std::string connector{};
+  Epoch placement{};  // see epoch.hpp
   friend bool operator==(const BeginSource&, const BeginSource&) = default;
 };
 // Takes back all that the partition knows of a split, if `epoch` is still its newest. No epoch that it ever had is given again.
@@ -49,6 +51,11 @@ struct ForgetSplit {
   Epoch epoch{};
   bool counts = false;  // what came of it, as its state has it, is added to its connector's
   friend bool operator==(const ForgetSplit&, const ForgetSplit&) = default;
+};
+// Deletes the consumer group `key`, the source `key` and its splits, if they exist. None of their epochs is used again.
+struct ForgetConnector {
+  std::string key{};
+  friend bool operator==(const ForgetConnector&, const ForgetConnector&) = default;
 };
 // Everything below `floor` may go.
 struct Trim {
@@ -61,7 +68,7 @@ struct StateEnvelope {
   SourceState state{};
   friend bool operator==(const StateEnvelope&, const StateEnvelope&) = default;
 };
-using PartitionOp = std::variant<BeginAssignment, CommitOffset, BeginSource, Trim, StateEnvelope, ForgetSplit, SeekGroup>;
+using PartitionOp = std::variant<BeginAssignment, CommitOffset, BeginSource, Trim, StateEnvelope, ForgetSplit, SeekGroup, ForgetConnector>;
 
 [[nodiscard]] ByteVector encode(const PartitionOp& op);
 // Checks shape and version, not meaning: apply does that.

@@ -7,6 +7,7 @@
 
 #include "core/base/assert.hpp"
 #include "core/base/mutation.hpp"
+#include "core/partition/epoch.hpp"
 #include "core/partition/errc.hpp"
 
 namespace sluice::partition {
@@ -102,7 +103,9 @@ Result<void> PartitionState::check_place(const std::string& group, Offset start)
 Result<void> PartitionState::check(const PartitionOp& op) const {
   if (const auto* begin = std::get_if<BeginAssignment>(&op)) {
     SLUICE_CHECK(check_name("consumer group", begin->group, kMemberNameMax));
-    return consumer(begin->group) != nullptr ? Result<void>() : check_place(begin->group, begin->start);
+    const GroupPosition* known = consumer(begin->group);
+    SLUICE_CHECK(check_placement(begin->group, known != nullptr ? known->epoch : Epoch{}, begin->placement));
+    return known != nullptr ? Result<void>() : check_place(begin->group, begin->start);
   }
   if (const auto* seek = std::get_if<SeekGroup>(&op)) {
     SLUICE_CHECK(check_name("consumer group", seek->group, kMemberNameMax));
@@ -114,10 +117,11 @@ Result<void> PartitionState::check(const PartitionOp& op) const {
     if (source(begin->connector) == nullptr && sources_.size() >= kSourcesMax) {
       return fail(Errc::kLimit, fmt::format("this partition has {} sources, no more are allowed", kSourcesMax));
     }
-    return {};
+    return check_source_placement(sources_, begin->connector, begin->placement);
   }
   if (const auto* envelope = std::get_if<StateEnvelope>(&op)) return check_state(*envelope);
   if (const auto* forget = std::get_if<ForgetSplit>(&op)) return check_forget(*forget);
+  if (const auto* forget = std::get_if<ForgetConnector>(&op)) return check_name("connector", forget->key, kMemberNameMax);
   const Offset floor = std::get<Trim>(op).floor;
   if (floor < floor_offset_ && !SLUICE_MUTATED(kTrimGoesBack))
     return fail(Errc::kTrimBackwards, fmt::format("a trim to {}, everything below {} is trimmed already", floor, floor_offset_));
@@ -181,6 +185,7 @@ Result<Epoch> PartitionState::apply_body(const entry::EntryView& entry) {
       return apply_op(op);
     }
     case entry::EntryKind::kGap:
+      add_gap({header.base_offset, header.next_offset});
       return Epoch{};
     case entry::EntryKind::kCatalogCommand:
       break;
@@ -201,26 +206,43 @@ void PartitionState::forget(const ForgetSplit& forget) {
     together.in += split->second.state->in;
     together.accounting += split->second.state->accounting;
   }
-  if (!SLUICE_MUTATED(kForgottenEpochsReturn)) forgotten_epoch_ = std::max(forgotten_epoch_, split->second.epoch);
+  if (!SLUICE_MUTATED(kForgottenEpochsReturn)) forgotten_epoch_ = std::max(forgotten_epoch_, counter_of(split->second.epoch));
   if (split->second.state) forgotten_sequence_ = std::max(forgotten_sequence_, split->second.state->sequence);
   sources_.erase(split);
+}
+
+void PartitionState::forget_connector(const std::string& key) {
+  if (const auto group = consumers_.find(key); group != consumers_.end()) {
+    forgotten_group_epoch_ = std::max(forgotten_group_epoch_, counter_of(group->second.epoch));
+    consumers_.erase(group);
+  }
+  for (auto at = sources_.begin(); at != sources_.end();) {
+    const std::string& name = (at++)->first;
+    if (key_of(name) == key) forget({.source = name});
+  }
+}
+
+void PartitionState::add_gap(OffsetRange gap) {
+  if (gap.from >= gap.to) return;
+  if (gaps_.size() == kGapsMax) gaps_.erase(gaps_.begin());
+  gaps_.push_back(gap);
 }
 
 Result<Epoch> PartitionState::apply_op(const PartitionOp& op) {
   SLUICE_CHECK(check(op));
   if (const auto* begin = std::get_if<BeginAssignment>(&op)) {
     const auto [position, added] = consumers_.try_emplace(begin->group);
-    if (added) position->second = {.start_offset = begin->start, .committed_next = begin->start};
-    return position->second.epoch = position->second.epoch.next();
+    if (added) position->second = {.epoch = forgotten_group_epoch_, .start_offset = begin->start, .committed_next = begin->start};
+    return position->second.epoch = next_epoch(position->second.epoch, begin->placement);
   }
   if (const auto* seek = std::get_if<SeekGroup>(&op)) {
-    GroupPosition& position = consumers_[seek->group];
+    GroupPosition& position = consumers_.try_emplace(seek->group, GroupPosition{.epoch = forgotten_group_epoch_}).first->second;
     position = {.epoch = position.epoch.next(), .start_offset = seek->to, .committed_next = seek->to};
     return position.epoch;
   }
   if (const auto* begin = std::get_if<BeginSource>(&op)) {
     const auto [source, added] = sources_.try_emplace(begin->connector, SourcePosition{.epoch = forgotten_epoch_});
-    return source->second.epoch = source->second.epoch.next();
+    return source->second.epoch = next_epoch(source->second.epoch, begin->placement);
   }
   if (const auto* commit = std::get_if<CommitOffset>(&op)) {
     GroupPosition& position = consumers_.find(commit->group)->second;
@@ -230,8 +252,11 @@ Result<Epoch> PartitionState::apply_op(const PartitionOp& op) {
     SLUICE_CHECK(store_state(*envelope));
   } else if (const auto* split = std::get_if<ForgetSplit>(&op)) {
     forget(*split);
+  } else if (const auto* connector = std::get_if<ForgetConnector>(&op)) {
+    forget_connector(connector->key);
   } else {
     floor_offset_ = std::get<Trim>(op).floor;
+    std::erase_if(gaps_, [&](const OffsetRange& gap) { return gap.to <= floor_offset_; });
   }
   return Epoch{};
 }

@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/bytes.hpp"
 #include "core/base/ids.hpp"
@@ -41,6 +42,8 @@ class PartitionState {
   [[nodiscard]] Epoch forgotten_epoch() const { return forgotten_epoch_; }
   // The highest of all states that were forgotten here; 0: none was.
   [[nodiscard]] std::uint64_t forgotten_sequence() const { return forgotten_sequence_; }
+  // Offsets at or above the floor that hold no record, ascending.
+  [[nodiscard]] const std::vector<OffsetRange>& gaps() const { return gaps_; }
   [[nodiscard]] const ClientTable& clients() const { return clients_; }
   [[nodiscard]] const GroupPosition* consumer(std::string_view group) const;
   [[nodiscard]] const SourcePosition* source(std::string_view connector) const;
@@ -62,6 +65,8 @@ class PartitionState {
   Result<void> store_state(StateEnvelope envelope);
   void record(const entry::EntryHeader& request, const Result<Epoch>& outcome);
   void forget(const ForgetSplit& forget);
+  void forget_connector(const std::string& key);
+  void add_gap(OffsetRange gap);
 
   Op last_op_;
   U128 last_identity_;
@@ -72,6 +77,8 @@ class PartitionState {
   std::map<std::string, SourcePosition, std::less<>> sources_;
   Epoch forgotten_epoch_;
   std::uint64_t forgotten_sequence_ = 0;
+  Epoch forgotten_group_epoch_;  // as forgotten_epoch_, for consumer groups
+  std::vector<OffsetRange> gaps_;
   ClientTable clients_;
 };
 

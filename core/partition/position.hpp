@@ -40,6 +40,15 @@ inline constexpr std::size_t kConsumersMax = 1024;
 inline constexpr std::size_t kSourcesMax = 4096;
 inline constexpr std::size_t kSourceStatesBytesMax = 64U << 20;  // of all sources together: a checkpoint holds them
 
+inline constexpr std::size_t kGapsMax = 4096;  // a partition remembers the newest ones
+
+// The offsets [from, to).
+struct OffsetRange {
+  Offset from{};
+  Offset to{};
+  friend bool operator==(const OffsetRange&, const OffsetRange&) = default;
+};
+
 // Where the records of a partition went. Cumulative since `start_offset`; each commit carries all of it, and apply refuses a commit
 // whose sum is not committed_next - start_offset. `sluice connector audit` recomputes it from the log.
 struct Accounting {

@@ -9,6 +9,7 @@
 #include "core/base/mutation.hpp"
 #include "core/node/disk/scrub_pace.hpp"
 #include "core/node/errc.hpp"
+#include "core/partition/epoch.hpp"
 #include "core/partition/errc.hpp"
 
 namespace sluice::node {
@@ -100,11 +101,12 @@ std::optional<Error> PartitionHost::no_room_for(const partition::PartitionOp& op
 }
 
 Result<void> PartitionHost::admit(const partition::PartitionOp& op) {
-  if (const auto* begin = std::get_if<partition::BeginSource>(&op)) return admit_source_begin(begin->connector);
+  if (const auto* begin = std::get_if<partition::BeginSource>(&op)) return admit_source_begin(*begin);
   if (const auto* envelope = std::get_if<partition::StateEnvelope>(&op)) {
     return admit_source({envelope->state.connector, envelope->epoch, envelope->state.sequence, envelope->state.bytes.size()});
   }
   if (const auto* forget = std::get_if<partition::ForgetSplit>(&op)) return admit_forget(*forget);
+  if (const auto* forget = std::get_if<partition::ForgetConnector>(&op)) return admit_forget(*forget);
   return state_.check(op);
 }
 
@@ -118,6 +120,7 @@ Result<void> PartitionHost::admit_source(const SourceClaim& claim) {
     return fail(partition::Errc::kFenced, fmt::format("{}: source '{}' appends with epoch {}, the newest assignment has epoch {}",
                                                       options_.name, claim.connector, claim.epoch, tenure.epoch));
   }
+  if (claim.fence_only) return {};
   if (tenure.sequence && claim.sequence <= *tenure.sequence) {
     return fail(partition::Errc::kStateSequence, fmt::format("{}: source '{}' appends state {}, the newest is {}", options_.name,
                                                              claim.connector, claim.sequence, *tenure.sequence));
@@ -135,13 +138,26 @@ Result<void> PartitionHost::admit_source(const SourceClaim& claim) {
   return {};
 }
 
-Result<void> PartitionHost::admit_source_begin(const std::string& connector) {
-  SLUICE_CHECK(state_.check(partition::BeginSource{connector}));
+Result<void> PartitionHost::admit_source_begin(const partition::BeginSource& begin) {
+  const std::string& connector = begin.connector;
+  SLUICE_CHECK(state_.check(begin));
+  SLUICE_CHECK(partition::check_source_placement(tenures_, connector, begin.placement));
   if (!tenures_.contains(connector) && tenures_.size() >= partition::kSourcesMax) {
     return fail(partition::Errc::kLimit, fmt::format("{} has {} sources, no more are allowed", options_.name, partition::kSourcesMax));
   }
   Tenure& tenure = tenures_.try_emplace(connector, Tenure{.epoch = forgotten_epoch_}).first->second;
-  tenure.epoch = tenure.epoch.next();
+  tenure.epoch = partition::next_epoch(tenure.epoch, begin.placement);
+  return {};
+}
+
+Result<void> PartitionHost::admit_forget(const partition::ForgetConnector& forget) {
+  SLUICE_CHECK(state_.check(forget));
+  std::erase_if(tenures_, [&](const auto& source) {
+    if (partition::key_of(source.first) != forget.key) return false;
+    forgotten_epoch_ = std::max(forgotten_epoch_, partition::counter_of(source.second.epoch));
+    states_bytes_ -= source.second.state_bytes;
+    return true;
+  });
   return {};
 }
 
@@ -153,7 +169,7 @@ Result<void> PartitionHost::admit_forget(const partition::ForgetSplit& forget) {
     return fail(partition::Errc::kFenced, fmt::format("{}: source '{}' is to be forgotten after epoch {}, which is not its newest any more",
                                                       options_.name, forget.source, forget.epoch));
   }
-  forgotten_epoch_ = std::max(forgotten_epoch_, forget.epoch);
+  forgotten_epoch_ = std::max(forgotten_epoch_, partition::counter_of(forget.epoch));
   states_bytes_ -= found->second.state_bytes;
   tenures_.erase(found);
   return {};

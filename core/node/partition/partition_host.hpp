@@ -38,6 +38,7 @@ struct SourceClaim {
   Epoch epoch;
   std::uint64_t sequence = 0;
   std::size_t state_bytes = 0;
+  bool fence_only = false;  // the batch carries no state: only the epoch is checked
 };
 struct AppendRequest {
   entry::EntryDraft draft;
@@ -145,7 +146,8 @@ class PartitionHost final : public StateMachine {
   [[nodiscard]] std::optional<Error> no_room_for(const partition::PartitionOp& op) const;
   [[nodiscard]] Result<void> admit(const partition::PartitionOp& op);
   [[nodiscard]] Result<void> admit_source(const SourceClaim& claim);
-  [[nodiscard]] Result<void> admit_source_begin(const std::string& connector);
+  [[nodiscard]] Result<void> admit_source_begin(const partition::BeginSource& begin);
+  [[nodiscard]] Result<void> admit_forget(const partition::ForgetConnector& forget);
   [[nodiscard]] Result<void> admit_forget(const partition::ForgetSplit& forget);
   void read_now(const ReadRequest& request, Completion<ReadOutcome> done);
   void wait_for_records(const ReadRequest& request, Completion<ReadOutcome> done);

@@ -22,6 +22,9 @@ const std::vector<PartitionOp> kEveryOp{
     StateEnvelope{Epoch(2), {.connector = "files", .sequence = 3, .bytes = {std::byte{4}}}},
     ForgetSplit{"files/a", Epoch(7), true},
     SeekGroup{"orders", Offset(5)},
+    BeginAssignment{"orders", Offset(5), Epoch(9)},
+    BeginSource{"in/a", Epoch(9)},
+    ForgetConnector{"orders"},
 };
 
 // The worked example of docs/reference/partition-format.md.
@@ -51,12 +54,12 @@ TEST(PartitionOp, RefusesEveryTruncationAndAnExtraByte) {
 
 TEST(PartitionOp, RefusesANewerVersionNamingBoth) {
   ByteVector bytes = encode(kEveryOp.front());
-  store_le<std::uint16_t>(bytes.data(), 5);
+  store_le<std::uint16_t>(bytes.data(), 6);
   const auto refused = decode_op(bytes);
   ASSERT_FALSE(refused.has_value());
   EXPECT_TRUE(refused.error().is(Errc::kTooNew));
-  EXPECT_NE(refused.error().message().find("version 5"), std::string::npos);
-  EXPECT_NE(refused.error().message().find("up to 4"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("version 6"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("up to 5"), std::string::npos);
 }
 
 // The worked example of docs/reference/partition-format.md.

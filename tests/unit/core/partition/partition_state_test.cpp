@@ -60,6 +60,19 @@ TEST(PartitionState, BeginAssignmentRaisesTheEpochAndKeepsThePosition) {
   EXPECT_EQ(*history.state.consumer("g"), (GroupPosition{Epoch(2), Offset(4), Offset(6), {.delivered = 2}}));
 }
 
+TEST(PartitionState, GapsAreCheckpointedUntilTheyAreTrimmed) {
+  PartitionHistory history;
+  ASSERT_TRUE(history.messages(10));
+  ASSERT_TRUE(history.apply(entry::EntryDraft::gap(Offset(100))));
+  ASSERT_TRUE(history.op(Trim{Offset(99)}));
+  EXPECT_EQ(history.state.gaps(), (std::vector<OffsetRange>{{Offset(10), Offset(100)}}));
+  const ByteVector bytes = history.state.encode_checkpoint();
+  EXPECT_EQ(PartitionState::decode_checkpoint(bytes).value(), history.state);
+  for (std::size_t size = 0; size < bytes.size(); ++size) EXPECT_FALSE(PartitionState::decode_checkpoint(Bytes(bytes).first(size))) << size;
+  ASSERT_TRUE(history.op(Trim{Offset(100)}));
+  EXPECT_TRUE(history.state.gaps().empty());
+}
+
 TEST(PartitionState, ASeekBeginsAnewAndFencesWhoeverServedTheGroup) {
   PartitionHistory history;
   ASSERT_TRUE(history.messages(10));
@@ -427,11 +440,11 @@ TEST(PartitionCheckpoint, EveryTruncationIsRefused) {
 
 TEST(PartitionCheckpoint, RefusesANewerVersionNamingBoth) {
   ByteVector bytes = PartitionState{}.encode_checkpoint();
-  store_le<std::uint16_t>(bytes.data(), 6);
+  store_le<std::uint16_t>(bytes.data(), 7);
   const auto refused = PartitionState::decode_checkpoint(bytes);
   ASSERT_FALSE(refused.has_value());
   EXPECT_TRUE(refused.error().is(Errc::kTooNew));
-  EXPECT_NE(refused.error().message().find("version 6"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("version 7"), std::string::npos);
 }
 
 PartitionOp random_op(SeededRandom& random, const PartitionState& state) {
