@@ -8,6 +8,9 @@ class RealBackEnd final : public BackEnd {
  public:
   RealBackEnd(const Settings& settings, sluice::Context& context) : settings_(settings), context_(context) {}
 
+  // TODO(connector-author): make one cheap, authenticated request; throw sluice::ConnectorError if it fails.
+  void connect() override { context_.throw_if_cancelled(); }
+
   // TODO(connector-author): send the records and wait until they are safe; back_end.hpp says what to throw when they are not.
   void push(const sluice::Batch& /*batch*/, std::span<const sluice::Record> records) override {
     context_.throw_if_cancelled();

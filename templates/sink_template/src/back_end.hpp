@@ -20,14 +20,15 @@ class BackEnd {
   BackEnd& operator=(const BackEnd&) = delete;
   virtual ~BackEnd() = default;
 
-  // Asks whether the back end is there and lets us in, with the credentials of the real requests. Throws ConnectorError if not.
+  // Checks once that the back end is reachable and accepts the configured credentials. Throws ConnectorError if not.
+  // open() retries it according to [plugin_config.connect].
   virtual void connect() {}
-  // Stores the records, all of them or none, and returns when they are safe. They are of one partition, in order, at least one and at most
-  // max_records. sluice::dedup_key(batch, record) is the same for every attempt at a record: store under it, and a repeat does no harm.
-  //   RecordError     these records will never be taken. If there are several, they are halved until the one to blame is alone.
-  //   TransientError  the same records may be taken later.
-  //   AmbiguousError  no answer, and a repeat would store the records twice.
-  //   ConnectorError  no record is to blame: unreachable, refused, not allowed, no such target.
+  // Stores all the records or none, and returns when they are durable. There are 1 to max_records, in order, from one partition.
+  // sluice::dedup_key(batch, record) is the same on every attempt: store under it to make redelivery harmless. Throws:
+  //   RecordError     the records will always be rejected. The caller bisects them to find the bad one.
+  //   TransientError  the same records may succeed later.
+  //   AmbiguousError  there was no response, and a retry could store duplicates.
+  //   ConnectorError  no record is at fault: the back end is unreachable, denies access or lacks the target.
   virtual void push(const sluice::Batch& batch, std::span<const sluice::Record> records) = 0;
 };
 

@@ -10,16 +10,17 @@ void Settings::bind(sluice::Binding<Settings>& b) {
   using std::chrono::hours;
   using std::chrono::milliseconds;
   using std::chrono::seconds;
-  b.required("connection_string", &Settings::connection_string, {.min = 1, .max = 4096}, "Where the back end is, and who we are to it.");
-  b.required("target", &Settings::target, {.min = 1, .max = 128}, "Where records go in it: letters, digits and underscores.");
-  b.optional("auth_token", &Settings::auth_token, sluice::Secret(), {.min = 0, .max = 4096}, "Sent with every request; empty = none.");
-  b.optional("max_records", &Settings::max_records, 100, {1, 10'000}, "Records of one push.");
-  b.optional("timeout", &Settings::timeout, seconds(30), {milliseconds(10), hours(1)}, "Longest wait for an answer.");
+  b.required("connection_string", &Settings::connection_string, {.min = 1, .max = 4096}, "Address and credentials of the back end.");
+  b.required("target", &Settings::target, {.min = 1, .max = 128}, "Destination table or collection: letters, digits and underscores.");
+  b.optional("auth_token", &Settings::auth_token, sluice::Secret(), {.min = 0, .max = 4096}, "Token sent with every request, if set.");
+  b.optional("max_records", &Settings::max_records, 100, {1, 10'000}, "Maximum records per request.");
+  b.optional("timeout", &Settings::timeout, seconds(30), {milliseconds(10), hours(1)}, "Timeout of one request.");
+  sluice::bind_connect(b, &Settings::connect);
 }
 
 void Settings::validate() const {
   if (!is_identifier(target)) {
-    throw sluice::ConfigError("/target", "\"" + target + "\" is no name of a target", "use letters, digits and underscores only");
+    throw sluice::ConfigError("/target", "\"" + target + "\" is not a valid target name", "use letters, digits and underscores only");
   }
 }
 

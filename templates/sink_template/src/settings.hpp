@@ -6,16 +6,18 @@
 #include <string_view>
 
 #include <sluice/binding.hpp>
+#include <sluice/retry_call.hpp>
 
 namespace sink_template {
 
-// What [plugin_config] may say. Wrong types, values out of range and unknown keys are refused before a Settings exists.
+// The keys of [plugin_config]. Wrong types, values out of range and unknown keys are refused before a Settings exists.
 struct Settings {
   sluice::Secret connection_string;
   std::string target;
   sluice::Secret auth_token;
   std::uint32_t max_records = 0;
   sluice::Duration timeout{0};
+  sluice::RetryKeys connect;
 
   static void bind(sluice::Binding<Settings>& b);
   void validate() const;

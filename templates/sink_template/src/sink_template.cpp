@@ -16,11 +16,11 @@ bool blames_records(const sluice::Outcome& outcome) {
 SinkTemplate::SinkTemplate(Config config, sluice::Context& context)
     : settings_(std::move(config)),
       context_(context),
-      delivered_(context.counter("delivered_records_total", "Records that the back end has")),
+      delivered_(context.counter("delivered_records_total", "Records delivered to the back end")),
       back_end_(make_back_end(settings_, context)) {}
 
 void SinkTemplate::open() {
-  back_end_->connect();
+  sluice::check_connectivity(context_, settings_.connect.policy(), [this] { back_end_->connect(); });
 }
 
 void SinkTemplate::write(const sluice::Batch& batch, sluice::WriteResult& result) {

@@ -19,7 +19,7 @@ namespace sink_template {
 class SinkTemplate : public sluice::Sink {
  public:
   using Config = Settings;
-  static constexpr sluice::Descriptor kDescriptor{.id = "sink_template", .summary = "Records to a back end that is still to be written"};
+  static constexpr sluice::Descriptor kDescriptor{.id = "sink_template", .summary = "Describe this sink here"};
 
   SinkTemplate(Config config, sluice::Context& context);
 

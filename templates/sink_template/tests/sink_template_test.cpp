@@ -176,6 +176,14 @@ TEST_F(SinkTemplateDelivery, DoesNotOpenOnABackEndThatIsAway) {
   EXPECT_EQ(failure->outcome_class, OutcomeClass::kTransient);
 }
 
+TEST_F(SinkTemplateDelivery, RetriesTheConnectivityCheckByItsPolicy) {
+  script_.on_connect = [failures = 4]() mutable {
+    if (failures-- > 0) throw sluice::ConnectorError("test.away", "refused");
+  };
+  EXPECT_FALSE(sink_->open(R"({"connection_string": "hush", "target": "events", "connect": {"max_attempts": 5, "base_delay": "1ms"}})"));
+  EXPECT_EQ(sink_.host().retries().size(), 4U);
+}
+
 TEST_F(SinkTemplateDelivery, PushesNothingAfterCancel) {
   start();
   sink_->cancel();

@@ -8,6 +8,9 @@ class RealBackEnd final : public BackEnd {
  public:
   RealBackEnd(const Settings& settings, sluice::Context& context) : settings_(settings), context_(context) {}
 
+  // TODO(connector-author): make one cheap, authenticated request; throw sluice::ConnectorError if it fails.
+  void connect() override { context_.throw_if_cancelled(); }
+
   // TODO(connector-author): ask for the next items; back_end.hpp says in which order.
   std::vector<Item> fetch(const std::optional<Cursor>& after, std::uint32_t limit) override {
     context_.throw_if_cancelled();

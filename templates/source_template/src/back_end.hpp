@@ -30,7 +30,8 @@ class BackEnd {
   BackEnd& operator=(const BackEnd&) = delete;
   virtual ~BackEnd() = default;
 
-  // Asks whether the back end is there and lets us in, with the credentials of the real requests. Throws ConnectorError if not.
+  // Checks once that the back end is reachable and accepts the configured credentials. Throws ConnectorError if not.
+  // open() retries it according to [plugin_config.connect].
   virtual void connect() {}
   // The first items behind `after` (none = from the beginning), at most `limit`, in ascending order of (position, id); empty = there is
   // nothing new now. In SQL: WHERE (position, id) > (…, …) ORDER BY position, id LIMIT …. It changes nothing in the back end.

@@ -10,7 +10,7 @@ namespace source_template {
 SourceTemplate::SourceTemplate(Config config, sluice::Context& context)
     : settings_(std::move(config)),
       context_(context),
-      unreadable_(context.counter("unreadable_items_total", "Items passed over because no record can be made of them")),
+      unreadable_(context.counter("unreadable_items_total", "Items skipped because they cannot be converted to records")),
       back_end_(make_back_end(settings_, context)) {}
 
 void SourceTemplate::open(std::optional<std::string_view> state) {
@@ -20,16 +20,16 @@ void SourceTemplate::open(std::optional<std::string_view> state) {
     } catch (const CorruptCursor& e) {
       // Beginning again in silence would bring every record a second time.
       throw sluice::FatalError("source_template.corrupt_state", e.what(),
-                               {.hint = "give the source another key to read everything again from the beginning"});
+                               {.hint = "change the connector's key to read everything again from the beginning"});
     }
   }
-  back_end_->connect();
+  sluice::check_connectivity(context_, settings_.connect.policy(), [this] { back_end_->connect(); });
 }
 
 bool SourceTemplate::hand_out(const Item& item, sluice::SourceWriter& writer) {
   if (!item.problem.empty()) {
     unreadable_.add();
-    context_.log(sluice::LogLevel::kWarn, "passed over the item at " + encode(item.at) + ": " + item.problem);
+    context_.log(sluice::LogLevel::kWarn, "skipped the item at " + encode(item.at) + ": " + item.problem);
     return true;
   }
   sluice::SourceRecord record;
@@ -45,8 +45,8 @@ void SourceTemplate::poll(const sluice::PollRequest& request, sluice::SourceWrit
   for (const Item& item : page) {
     if (item.at.id.empty() || (next && item.at <= *next)) {
       throw sluice::FatalError("source_template.order",
-                               "the back end gave " + encode(item.at) + " after " + (next ? encode(*next) : "nothing"),
-                               {.hint = "BackEnd::fetch must give items in ascending order, each with an id"});
+                               "the back end returned " + encode(item.at) + " after " + (next ? encode(*next) : "nothing"),
+                               {.hint = "BackEnd::fetch must return items in ascending order, each with an id"});
     }
     if (!hand_out(item, writer)) break;
     next = item.at;

@@ -21,7 +21,7 @@ namespace source_template {
 class SourceTemplate : public sluice::Source {
  public:
   using Config = Settings;
-  static constexpr sluice::Descriptor kDescriptor{.id = "source_template", .summary = "Records of a back end that is still to be written"};
+  static constexpr sluice::Descriptor kDescriptor{.id = "source_template", .summary = "Describe this source here"};
 
   SourceTemplate(Config config, sluice::Context& context);
 

@@ -27,8 +27,13 @@ constexpr const char* kSettings = R"({"connection_string": "hush", "page_size": 
 
 // What the fake back end has, in its order.
 std::vector<Item> items;
+// How many more calls of connect() fail.
+int connect_failures = 0;
 
 struct FakeBackEnd final : BackEnd {
+  void connect() override {
+    if (connect_failures-- > 0) throw sluice::ConnectorError("test.away", "refused");
+  }
   std::vector<Item> fetch(const std::optional<Cursor>& after, std::uint32_t limit) override {
     std::vector<Item> page;
     for (const Item& item : items) {
@@ -109,6 +114,12 @@ TEST(SourceTemplateCursor, RefusesWhatIsNone) {
   for (const char* state : {"", ":", "1", "1:", "x:a", "1 :a", "99999999999999999999:a"}) {
     EXPECT_THROW(static_cast<void>(decode(state)), CorruptCursor) << state;
   }
+}
+
+TEST_F(SourceTemplateReading, RetriesTheConnectivityCheckByItsPolicy) {
+  connect_failures = 4;
+  EXPECT_FALSE(source_->open(R"({"connection_string": "hush", "connect": {"max_attempts": 5, "base_delay": "1ms"}})"));
+  EXPECT_EQ(source_.host().retries().size(), 4U);
 }
 
 TEST_F(SourceTemplateReading, BeginsAtTheBeginningWithoutState) {
