@@ -17,7 +17,8 @@ std::optional<std::string> Breach::text() const {
     case Rule::kKeptWriter:
       return fmt::format("{} it reported to `{}`, which had returned, or ran on another thread", where, function_);
     case Rule::kWorkerOnly:
-      return fmt::format("{} it called the host's `{}`, which is allowed only in a call of the host and on its thread", where, function_);
+      return fmt::format("{} it called the host's `{}`, which is allowed only during a call from the host, on that call's thread", where,
+                         function_);
     case Rule::kAfterClose:
       return fmt::format("{} it called the host's `{}` after `close` had returned: `close` must end the plugin's threads", where,
                          function_);

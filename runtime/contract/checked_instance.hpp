@@ -130,7 +130,7 @@ class CheckedInstance {
 template <typename Fail>
 void CheckedInstance::blame(const std::string& breach, const Fail& fail) {
   constexpr std::string_view kCode = "plugin.contract";
-  constexpr std::string_view kHint = "The plugin breaks the rules of its interface and needs to be mended; --check-plugins has found it.";
+  constexpr std::string_view kHint = "--check-plugins found an ABI violation. Report this message to the plugin's author.";
   sluice_outcome outcome{};
   outcome.struct_size = sizeof outcome;
   outcome.outcome_class = SLUICE_CLASS_FATAL;

@@ -41,7 +41,7 @@ class IsolatedPlugin final : public plugin::LoadedPlugin {
     outcome.outcome_class = plugin::OutcomeClass::kInvalidConfig;
     outcome.code = plugin::error_info(plugin::Errc::kUnsupportedExtension).name;
     outcome.text =
-        fmt::format("the connector {} needs the extension '{}', which a process of its own does not have", connector.id, *lacking);
+        fmt::format("the connector {} needs the extension '{}', which is not available with process isolation", connector.id, *lacking);
     outcome.hint = "Set isolation = \"in_process\", or use another connector.";
     const sluice_outcome abi = abi_outcome(outcome);
     failure->fail(failure->host_data, &abi);

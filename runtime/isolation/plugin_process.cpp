@@ -38,7 +38,7 @@ struct Sockets {
 Result<Sockets> make_sockets() {
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
-    return fail(errno_error(errno, "making a socket for the plugin's process"));
+    return fail(errno_error(errno, "creating a socket for the plugin's process"));
   return Sockets{plugin::Fd(ends[0]), plugin::Fd(ends[1])};
 }
 
@@ -57,7 +57,7 @@ plugin::Outcome lost(std::string_view code, std::string text) {
   out.outcome_class = plugin::OutcomeClass::kTransient;
   out.code = code;
   out.text = std::move(text);
-  out.hint = "It is started again by [restart]; what it had taken and not made durable is delivered again.";
+  out.hint = "The connector restarts according to [restart]. Records that were not yet durable are delivered again.";
   return out;
 }
 
@@ -92,7 +92,7 @@ Result<void> PluginProcess::launch() {
   cancelled_ = plugin::Fd(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   finish_ = plugin::Fd(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
   if (!nothing.is_open() || !cancelled_.is_open() || !finish_.is_open() || ::fcntl(err.read.get(), F_SETFL, O_NONBLOCK) != 0)
-    return fail(errno_error(errno, "making the descriptors of a plugin's process"));
+    return fail(errno_error(errno, "creating the file descriptors of a plugin's process"));
   const std::array fds{nothing.get(), err.write.get(), err.write.get(), calls.childs.get(), events.childs.get(), area_.fd()};
   SLUICE_TRY(child_, plugin::start_child(
                          {options_.program.string(), "--serve", options_.file.string(), std::to_string(options_.memory_bytes_max)}, fds));
@@ -199,7 +199,7 @@ plugin::Outcome PluginProcess::hung_in(CallKind kind, std::chrono::milliseconds 
 
 plugin::Outcome PluginProcess::distrust(CallKind kind) {
   end();
-  ended_ = plugin::contract_violation(fmt::format("the process of the plugin gave an answer to {} that cannot be read, and was ended; {}",
+  ended_ = plugin::contract_violation(fmt::format("the process of the plugin sent an invalid response to {} and was killed; {}",
                                                   name_of(kind), plugin::last_words(stderr_tail_)));
   return *ended_;
 }

@@ -85,7 +85,7 @@ struct RemoteSource {
     plugin::Outcome outcome;
     outcome.outcome_class = plugin::OutcomeClass::kTransient;
     outcome.code = "plugin.poll_turned_away";
-    outcome.text = "the poll of the plugin's process held more than the log takes at once; it is asked again";
+    outcome.text = "the isolated source returned more data than fits in one append; the poll will be retried";
     fail(abi_outcome(outcome));
     return SLUICE_FAILED;
   }

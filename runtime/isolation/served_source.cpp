@@ -153,8 +153,8 @@ class ServedSource final : public Served {
     const std::int32_t status = source_.migrate_state(source_.self, &call, &from, &writer, outcome.writer());
     out.put_sized(Bytes(state.bytes));
     if (!state.refused || status != SLUICE_OK) return status;
-    outcome.outcome() =
-        plugin::contract_violation(fmt::format("migrate_state wrote null, or more than {} bytes, and went on", limits_.state_bytes_max));
+    outcome.outcome() = plugin::contract_violation(
+        fmt::format("migrate_state wrote null, or more than {} bytes, and ignored the error", limits_.state_bytes_max));
     return SLUICE_FAILED;
   }
 
@@ -232,8 +232,8 @@ class ServedSource final : public Served {
     outcome.outcome() = std::move(judge.outcome());
     plugin::PollReport report = judge.finish(std::nullopt);
     if (poll.too_long > 0) {
-      report.failure = plugin::contract_violation(fmt::format("poll appended a record of {} bytes; at most {} can leave a plugin's process",
-                                                              poll.too_long, kRefusedRecordBytesMax));
+      report.failure = plugin::contract_violation(
+          fmt::format("poll appended a record of {} bytes; the limit with process isolation is {}", poll.too_long, kRefusedRecordBytesMax));
     }
     if (report.failure) {
       outcome.outcome() = std::move(report.failure);

@@ -13,7 +13,7 @@ namespace sluice::isolation {
 
 Result<SharedArea> SharedArea::create() {
   plugin::Fd fd(::memfd_create("sluice-plugin-area", MFD_CLOEXEC | MFD_ALLOW_SEALING));
-  if (!fd.is_open()) return fail(errno_error(errno, "making the shared memory of a plugin's process"));
+  if (!fd.is_open()) return fail(errno_error(errno, "creating the shared memory of a plugin's process"));
   if (::ftruncate(fd.get(), 2 * kAreaBytes) != 0 || ::fcntl(fd.get(), F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL) != 0) {
     return fail(errno_error(errno, "sizing the shared memory of a plugin's process"));
   }

@@ -166,7 +166,7 @@ const std::vector<fs::path>& PluginCatalog::places() const {
 }
 
 Result<fs::path> PluginCatalog::resolve(std::string_view plugin) const {
-  if (plugin.empty()) return fail(Errc::kNotFound, "no plugin is named");
+  if (plugin.empty()) return fail(Errc::kNotFound, "the plugin name is empty");
   const bool has_folder = plugin.find('/') != std::string_view::npos;
   std::vector<fs::path> searched;
   if (has_folder || plugin.ends_with(kSuffix)) searched.push_back(fs::absolute(fs::path(plugin)));

@@ -61,7 +61,7 @@ void Fd::reset() {
 
 Result<Pipe> make_pipe() {
   std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return fail(errno_error(errno, "making a pipe for the plugin's process"));
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return fail(errno_error(errno, "creating a pipe for the plugin process"));
   return Pipe{Fd(ends[0]), Fd(ends[1])};
 }
 
@@ -71,7 +71,7 @@ Result<pid_t> start_child(std::vector<std::string> words, std::span<const int> f
   std::vector<Fd> copies;
   for (const int fd : fds) {
     copies.emplace_back(::fcntl(fd, F_DUPFD_CLOEXEC, kAboveTargets));
-    if (!copies.back().is_open()) return fail(errno_error(errno, "handing a descriptor to the plugin's process"));
+    if (!copies.back().is_open()) return fail(errno_error(errno, "passing a file descriptor to the plugin process"));
   }
   const SpawnSettings settings(copies);
   std::vector<char*> arguments;

@@ -102,7 +102,7 @@ Result<PluginDescription> description_from_json(std::string_view text, std::stri
     return description_of(object.at("plugin").as_object());
   } catch (const std::exception& malformed) {
     return fail(Errc::kBadDescriptor,
-                fmt::format("{}: the process that inspected it gave no usable answer: {}", name, clean_text(malformed.what(), 256)));
+                fmt::format("{}: the process that inspected it returned an invalid response: {}", name, clean_text(malformed.what(), 256)));
   }
 }
 

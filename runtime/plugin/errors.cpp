@@ -20,27 +20,27 @@ const ErrorInfo& error_info(Errc code) {
       {"plugin.too_new", kInvalidInput,
        "The plugin needs a newer plugin interface than this Sluice has. Update Sluice, or build the plugin with the older SDK."},
       {"plugin.too_old", kInvalidInput,
-       "The plugin was built with an interface that this Sluice supports no more. Build it again with the current SDK."},
-      {"plugin.build_mismatch", kInvalidInput,
-       "The plugin was built with a draft of the plugin interface, which promised nothing. Build it again with the current SDK."},
-      {"plugin.refused", kInvalidInput, "The plugin's own start-up refused this host; the message is the plugin's."},
+       "The plugin was built with an ABI version that Sluice no longer supports. Rebuild it with the current SDK."},
+      {"plugin.build_mismatch", kInvalidInput, "The plugin was built with a draft of the plugin ABI. Rebuild it with the current SDK."},
+      {"plugin.refused", kInvalidInput, "The plugin's init function failed. The message gives the plugin's reason."},
       {"plugin.crashed", kInvalidInput,
-       "The plugin killed the process that inspected or tried it, so it is not loaded. The message has the signal and its last output: "
+       "The plugin crashed in the child process that probes it, so it is not loaded. The message has the signal and its last output: "
        "report it to its author."},
       {"plugin.timeout", kInvalidInput,
-       "The plugin did not come back within the time limit in the process that inspected or tried it. Report it to its author: loading "
-       "must not wait, and what waits while it opens must heed its deadline."},
+       "The plugin timed out in the child process that probes it. Report it to its author: loading "
+       "must not block, and open must respect its deadline."},
       {"plugin.sanitizer_mismatch", kInvalidInput,
        "The plugin was built with another sanitizer than this Sluice. Build both with the same preset."},
       {"plugin.no_such_connector", kInvalidInput,
-       "The plugin holds no connector of that name and kind. `sluice plugin inspect` lists what it holds."},
+       "The plugin has no connector of that name and type. `sluice plugin inspect` lists its connectors."},
       {"plugin.unsupported_extension", kInvalidInput, "The connector cannot work without an extension that this Sluice does not have."},
       {"plugin.writable_by_others", kInvalidInput,
-       "Another user of this machine may change the file, and a plugin has all rights of the daemon. Remove write permission for group and "
+       "Another user of this machine can modify the file, and plugins run with the daemon's privileges. Remove write permission for group "
+       "and "
        "others."},
-      {"plugin.load_failed", kGiveUp, "The system's loader refused the library; the message is the loader's."},
+      {"plugin.load_failed", kGiveUp, "The dynamic loader could not load the library. The message gives the reason."},
       {"plugin.bad_descriptor", kInvalidInput,
-       "What the plugin says of itself is malformed. Report it to the plugin's author with the message."},
+       "The plugin's descriptor or configuration schema is malformed. Report it to the plugin's author with the message."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

@@ -66,12 +66,12 @@ std::optional<Outcome> InstanceCore::verdict(const char* name, std::int32_t stat
   }
   if (status != SLUICE_FAILED) return contract_violation(fmt::format("{} returned the unknown status {}", name, status));
   if (!outcome) {
-    Outcome unexplained = contract_violation(fmt::format("{} failed without saying why", name));
+    Outcome unexplained = contract_violation(fmt::format("{} failed without reporting an error", name));
     unexplained.code = kNoReasonCode;
     return unexplained;
   }
   if (outcome->outcome_class == OutcomeClass::kCancelled && !cancelled()) {
-    return contract_violation(fmt::format("{} reported that it was cancelled, but nobody had cancelled it: {}", name, outcome->text));
+    return contract_violation(fmt::format("{} reported that it was cancelled, but the host did not cancel it: {}", name, outcome->text));
   }
   return std::move(outcome);
 }

@@ -42,7 +42,7 @@ CallResult<std::uint32_t> LoadedPlugin::find(bool is_sink, std::string_view conn
     outcome.hint = fmt::format("use it as a {}, or name another plugin", is_sink ? "source" : "sink");
   } else if (connector.empty()) {
     outcome.text = fmt::format("plugin '{}' has several {}s: {}", description().id, kind, offered);
-    outcome.hint = "name one of them with the key `connector`";
+    outcome.hint = "set `connector` to one of them";
   } else {
     outcome.text = fmt::format("plugin '{}' has no {} named '{}'; it has {}", description().id, kind, connector, offered);
     outcome.hint = "correct the key `connector`";

@@ -89,7 +89,7 @@ Result<std::string> read_schema(const sluice_connector_factory& factory, std::ui
     return fail(Errc::kBadDescriptor,
                 fmt::format("{}: its configuration schema is null or longer than {} bytes", what, SLUICE_CONFIG_SCHEMA_MAX_BYTES));
   }
-  if (status != SLUICE_OK) return fail(Errc::kBadDescriptor, fmt::format("{}: it did not give its configuration schema", what));
+  if (status != SLUICE_OK) return fail(Errc::kBadDescriptor, fmt::format("{}: it returned no configuration schema", what));
   boost::json::error_code error;
   boost::json::parse_options options;
   options.max_depth = kSchemaDepthMax;
@@ -131,11 +131,11 @@ Result<ConnectorDescriptor> read_connector(const sluice_connector_factory& facto
   }
   out.is_sink = descriptor->kind == SLUICE_KIND_SINK;
   if (descriptor->max_batches_in_flight < 1 || descriptor->max_batches_in_flight > kBatchesInFlightMax) {
-    return fail(Errc::kBadDescriptor,
-                fmt::format("{}: {} batches in flight are not 1..{}", what, descriptor->max_batches_in_flight, kBatchesInFlightMax));
+    return fail(Errc::kBadDescriptor, fmt::format("{}: max_batches_in_flight is {}, but must be from 1 to {}", what,
+                                                  descriptor->max_batches_in_flight, kBatchesInFlightMax));
   }
   if (!out.is_sink && descriptor->state_version == 0)
-    return fail(Errc::kBadDescriptor, fmt::format("{}: a source's state version is at least 1", what));
+    return fail(Errc::kBadDescriptor, fmt::format("{}: a source's state version must be at least 1", what));
   out.summary = static_text(descriptor->summary);
   out.version = static_text(descriptor->version);
   out.replay_idempotent = (descriptor->capabilities & SLUICE_CAPABILITY_REPLAY_IDEMPOTENT) != 0;
@@ -161,7 +161,7 @@ Result<const sluice_connector_factory*> read_factory(const sluice_entry& entry, 
   }
   if (factory->count == 0 || factory->count > kPluginConnectorsMax) {
     return fail(Errc::kBadDescriptor,
-                fmt::format("{} holds {} connectors; 1..{} are possible", name, factory->count, kPluginConnectorsMax));
+                fmt::format("{} contains {} connectors, but must contain from 1 to {}", name, factory->count, kPluginConnectorsMax));
   }
   return factory;
 }
@@ -223,7 +223,7 @@ Result<OpenedPlugin> open_entry(const sluice_entry& entry, std::string_view name
       SLUICE_TRY(ConnectorDescriptor connector, read_connector(*opened.factory, i, name));
       for (const ConnectorDescriptor& other : opened.description.connectors) {
         if (other.id == connector.id)
-          return fail(Errc::kBadDescriptor, fmt::format("{} holds two connectors named '{}'", name, connector.id));
+          return fail(Errc::kBadDescriptor, fmt::format("{} contains two connectors named '{}'", name, connector.id));
       }
       opened.description.connectors.push_back(std::move(connector));
     }
@@ -232,7 +232,7 @@ Result<OpenedPlugin> open_entry(const sluice_entry& entry, std::string_view name
     return fail(Errc::kBadDescriptor,
                 fmt::format("{} threw an exception across the plugin interface: {}", name, clean_text(thrown.what(), 1024)));
   } catch (...) {
-    return fail(Errc::kBadDescriptor, fmt::format("{} threw something across the plugin interface", name));
+    return fail(Errc::kBadDescriptor, fmt::format("{} threw an unknown exception across the plugin interface", name));
   }
 }
 
@@ -256,7 +256,7 @@ Result<OpenedPlugin> open_plugin(const std::filesystem::path& file, std::string_
   } catch (const std::exception& thrown) {
     return fail(Errc::kLoadFailed, fmt::format("{} threw an exception while it was loaded: {}", name, clean_text(thrown.what(), 1024)));
   } catch (...) {
-    return fail(Errc::kLoadFailed, fmt::format("{} threw something while it was loaded", name));
+    return fail(Errc::kLoadFailed, fmt::format("{} threw an unknown exception while it was loaded", name));
   }
   return open_entry(*entry, name);
 }

@@ -38,7 +38,7 @@ Outcome contract_violation(std::string text) {
   Outcome outcome;
   outcome.code = kContractCode;
   outcome.text = std::move(text);
-  outcome.hint = "the plugin is broken: report it to its author, with this text";
+  outcome.hint = "this is a bug in the plugin: report this message to its author";
   return outcome;
 }
 

@@ -45,7 +45,7 @@ using CallResult = std::expected<T, Outcome>;
 // Codes of the outcomes that the host itself makes: class fatal, scope connector.
 inline constexpr std::string_view kContractCode = "plugin.contract";    // it returned what the ABI forbids
 inline constexpr std::string_view kThrewCode = "plugin.threw";          // an exception crossed the ABI
-inline constexpr std::string_view kNoReasonCode = "plugin.no_reason";   // it failed without saying why
+inline constexpr std::string_view kNoReasonCode = "plugin.no_reason";   // it failed without reporting an error
 inline constexpr std::string_view kCancelledCode = "plugin.cancelled";  // the host had cancelled the instance
 
 // Codes of the outcomes that tell of the end of a plugin's own process: class transient, scope connector. The instance is of no more use.

@@ -60,7 +60,7 @@ sluice_status PollWriter::begin_split(sluice_text raw) noexcept {
     report_.split = *name;
     return SLUICE_OK;
   }
-  (void)blame(fmt::format("poll began the split '{}', which this instance does not have or which is not the first of the poll",
+  (void)blame(fmt::format("poll began the split '{}', but it is not assigned to this instance or the poll already has a split",
                           clean_text(name.value_or("(null)"), 2 * SLUICE_SPLIT_NAME_MAX_BYTES)));
   return SLUICE_FAILED;
 }
@@ -101,7 +101,7 @@ std::string PollWriter::malformed(const sluice_record& record) {
 std::int32_t PollWriter::on_append(void* self, const sluice_record* record, std::uint32_t output, std::int32_t partition) noexcept {
   auto& writer = *static_cast<PollWriter*>(self);
   if (record == nullptr) return writer.blame("poll appended a null record");
-  if (!writer.report_.split) return writer.blame("poll appended a record before it had said of which split it is");
+  if (!writer.report_.split) return writer.blame("poll appended a record before calling begin_split");
   if (const std::string fault = malformed(*record); !fault.empty()) {
     return writer.blame(fmt::format("record {} of the poll {}", writer.report_.records, fault));
   }
@@ -186,7 +186,7 @@ std::int32_t PollWriter::answer(AppendAnswer answer, std::int32_t if_taken, std:
 sluice_status PollWriter::on_set_state(void* self, sluice_bytes state) noexcept {
   auto& writer = *static_cast<PollWriter*>(self);
   if (!writer.report_.split) {
-    (void)writer.blame("poll set a state before it had said of which split it is");
+    (void)writer.blame("poll set a state before calling begin_split");
     return SLUICE_FAILED;
   }
   if (has_length_without_bytes(state)) {
@@ -210,7 +210,7 @@ void PollWriter::on_fail(void* self, const sluice_outcome* raw) noexcept {
 
 PollReport PollWriter::finish(std::optional<Outcome> failure) {
   if (!violation_ && !failure && state_refused_) {
-    (void)blame(fmt::format("poll set a state of more than {} bytes and went on", options_.state_bytes_max));
+    (void)blame(fmt::format("poll set a state of more than {} bytes and ignored the error", options_.state_bytes_max));
   }
   report_.failure = violation_ ? std::move(violation_) : std::move(failure);
   if (report_.failure) report_.state.reset();

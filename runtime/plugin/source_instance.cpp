@@ -133,8 +133,8 @@ CallResult<ByteVector> SourceInstance::migrate_state(const SavedState& from, con
   });
   if (!done) return std::unexpected(done.error());
   if (migrated.refused()) {
-    return std::unexpected(
-        contract_violation(fmt::format("migrate_state wrote null, or more than {} bytes, and went on", core.options().state_bytes_max)));
+    return std::unexpected(contract_violation(
+        fmt::format("migrate_state wrote null, or more than {} bytes, and ignored the error", core.options().state_bytes_max)));
   }
   return migrated.take();
 }
@@ -162,14 +162,14 @@ CallResult<std::set<std::string, std::less<>>> SourceInstance::list_splits(const
     return core.splits->list(core.source.self, &abi_call, found.writer(), failure);
   });
   if (!listed) return std::unexpected(listed.error());
-  if (!found.fault().empty()) return std::unexpected(contract_violation(fmt::format("list went on, but {}", found.fault())));
+  if (!found.fault().empty()) return std::unexpected(contract_violation(fmt::format("list ignored an error: {}", found.fault())));
   const HostSplits::Names& names = found.names();
   const bool is_whole = names.contains(kWholeOrigin);
-  if (is_whole && names.size() > 1) return std::unexpected(contract_violation("list named the whole of an origin beside parts of it"));
+  if (is_whole && names.size() > 1)
+    return std::unexpected(contract_violation("list returned the unnamed split together with named splits"));
   if (core.is_whole.value_or(is_whole) != is_whole) {
-    return std::unexpected(contract_violation(is_whole
-                                                  ? "list named the whole of an origin that had parts, or none yet, since it was opened"
-                                                  : "list named parts of an origin, or none, that was a whole since it was opened"));
+    return std::unexpected(contract_violation(is_whole ? "list returned the unnamed split, which its first call after open did not"
+                                                       : "list omitted the unnamed split, which its first call after open returned"));
   }
   core.is_whole = is_whole;
   core.host_splits.keep(names);

@@ -83,7 +83,7 @@ std::optional<std::string> Submissions::misuse(std::uint64_t token, std::uint32_
   if (token == 0 || token > last_token_) return fmt::format("the sink completed records of batch {}, which it was never given", token);
   const auto found = batches_.find(token);
   if (found == batches_.end()) {
-    return fmt::format("the sink completed records of batch {}, which was done, refused or given back before", token);
+    return fmt::format("the sink completed records of batch {}, which was already completed, rejected or revoked", token);
   }
   const Batch& batch = found->second;
   if (count == 0 || first >= batch.done.size() || count > batch.done.size() - first) {

@@ -101,8 +101,8 @@ Result<TrialReport> trial_from_json(std::string_view text, std::string_view name
       return report;
     }
   } catch (const std::exception& malformed) {
-    return fail(Errc::kBadDescriptor,
-                fmt::format("{}: the process that opened it gave no usable answer: {}", name, clean_text(malformed.what(), 256, secrets)));
+    return fail(Errc::kBadDescriptor, fmt::format("{}: the process that opened it returned an invalid response: {}", name,
+                                                  clean_text(malformed.what(), 256, secrets)));
   }
   auto refused = description_from_json(text, name);
   return std::unexpected(std::move(refused).error());

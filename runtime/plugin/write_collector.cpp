@@ -77,7 +77,7 @@ const std::optional<Outcome>& DurableReports::check() {
   for (const auto& [ref, durable_next] : advances_) {
     const OwnedPartition& owned = owned_.at(ref);
     if (durable_next > owned.accepted_next()) {
-      blame(fmt::format("the sink called {} durable up to {}, but had accepted only up to {}", owned.name(), durable_next,
+      blame(fmt::format("the sink reported {} durable up to {}, but had accepted only up to {}", owned.name(), durable_next,
                         owned.accepted_next()));
     }
   }
@@ -159,7 +159,8 @@ std::optional<std::string> WriteCollector::offsets_wrong() const {
     return fmt::format("the sink's durable offset of {} went back from {} to {}", partition_.name(), partition_.durable_next(), durable);
   }
   if (durable > accepted_in_all) {
-    return fmt::format("the sink called {} durable up to {}, but had accepted only up to {}", partition_.name(), durable, accepted_in_all);
+    return fmt::format("the sink reported {} durable up to {}, but had accepted only up to {}", partition_.name(), durable,
+                       accepted_in_all);
   }
   return std::nullopt;
 }

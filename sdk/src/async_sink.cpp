@@ -90,9 +90,9 @@ void InFlight::wait_until_left(std::span<const Assignment> parts, const Context&
     const auto is_left = [&] { return (*found)->held == 0; };
     if (left_.wait_for(lock, stop_, kHeldPatience, is_left)) continue;
     if (!stop_.stop_requested()) {
-      context.log(LogLevel::kWarn, "everything waits for the sink to let go of " + std::to_string((*found)->held) + " batch(es) of " +
+      context.log(LogLevel::kWarn, "waiting for the sink to release " + std::to_string((*found)->held) + " batch(es) of " +
                                        std::string(part.stream()) + "/" + std::string(part.topic()) + " partition " +
-                                       std::to_string(part.partition()) + ", which was taken back: it keeps their Completions");
+                                       std::to_string(part.partition()) + ", which was revoked: the sink still holds their Completions");
     }
     if (!left_.wait(lock, stop_, is_left)) throw CancelledError();
   }
@@ -171,7 +171,7 @@ void InFlight::let_go(FlyingBatch& batch) {
   for (std::uint32_t i = 0; i < batch.done.size(); ++i) {
     if (batch.done[i] || !wanted_locked(batch, i)) continue;
     const sluice_outcome lost =
-        plain_outcome(OutcomeClass::kFatal, "plugin.contract", "the sink let go of a batch without saying what became of all its records");
+        plain_outcome(OutcomeClass::kFatal, "plugin.contract", "the sink released a batch without completing all its records");
     host_->complete(host_->host_data, batch.token, i, 1, &lost);
     break;
   }

@@ -188,7 +188,7 @@ Value read_value(const Field& field, const std::string& pointer, const json::val
     case FieldType::kSection:
       break;
   }
-  throw FatalError("sdk.binding", "a section is no value: " + pointer);
+  throw FatalError("sdk.binding", "a section cannot be read as a value: " + pointer);
 }
 
 void refuse_unknown_keys(const Schema& schema, const json::object& object, const std::string& pointer) {

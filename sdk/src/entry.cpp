@@ -81,7 +81,7 @@ sluice_status entry_init(const sluice_host* /*host*/, const sluice_outcome_write
     report_thrown(false, report_to(failure));
     return SLUICE_FAILED;
   }
-  const sluice_outcome none = plain_outcome(OutcomeClass::kFatal, "plugin.empty", "the plugin holds no connector");
+  const sluice_outcome none = plain_outcome(OutcomeClass::kFatal, "plugin.empty", "the plugin contains no connector");
   failure->fail(failure->host_data, &none);
   return SLUICE_FAILED;
 }

@@ -47,8 +47,8 @@ PushResult PushSource::push_and_wait(std::span<const SourceRecord> records, Dura
 
 void PushSource::open(std::optional<std::string_view> state) {
   if (state) {
-    throw FatalError("push_source.state", "the log has a state of this connector, but it keeps none",
-                     {.hint = "the key was another connector's before: give this one a key of its own"});
+    throw FatalError("push_source.state", "the log has a stored state for this connector key, but this source is stateless",
+                     {.hint = "another source used this key before: choose a new key"});
   }
   queue_->open();
   try {

@@ -131,7 +131,7 @@ sluice_status source_migrate_state(void* self, const sluice_call* call, const sl
 // Under a host that knows no splits.
 void read_as_a_whole(SplitSource& source, std::optional<std::string_view> state) {
   if (source.list() != std::vector<std::string>{SplitSource::kWhole}) {
-    throw FatalError("source.needs_splits", "the origin has several parts, and this host can only read an origin as a whole",
+    throw FatalError("source.needs_splits", "the source has several splits, but this host does not support splits",
                      {.hint = "use a newer version of Sluice"});
   }
   source.assign({.name = SplitSource::kWhole, .state = state});
@@ -217,7 +217,7 @@ sluice_status source_list_splits(void* self, const sluice_call* call, const slui
   const auto body = [&] {
     for (const std::string& name : opened_splits(self).list()) {
       if (out->add(out->host_data, abi_text(name)) == SLUICE_OK) continue;
-      throw FatalError("source.split", "the host does not take the split \"" + name + "\": its name is too long, or there are too many");
+      throw FatalError("source.split", "the host rejected the split \"" + name + "\": its name is too long, or there are too many");
     }
   };
   return guarded(source_instance(self).context, *call, body, report_to(failure));

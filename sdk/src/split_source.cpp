@@ -24,7 +24,7 @@ void SplitSource::poll(const PollRequest& request, SourceWriter& writer) {
 
 void SplitSource::on_result(std::uint64_t batch_id, BatchResult result) {
   const auto batch = std::find_if(in_flight_.begin(), in_flight_.end(), [&](const InFlight& each) { return each.batch_id == batch_id; });
-  if (batch == in_flight_.end()) throw FatalError("host.contract", "the host gave a result for a batch that was never handed out");
+  if (batch == in_flight_.end()) throw FatalError("host.contract", "the host gave a result for a batch that the source never emitted");
   SplitReader* const reader = batch->reader;
   in_flight_.erase(batch);
   reader->on_result(batch_id, result);

@@ -152,7 +152,7 @@ class Delivery {
     const std::vector<std::string> stored = subject_.stored();
     const std::uint64_t durable = sink_->durable_next(part_);
     for (; durable_ < durable && !again_.contains(durable_); ++durable_) {
-      if (!is_settled(durable_, stored)) report(payload_of(durable_) + " is called durable, and the back end does not have it");
+      if (!is_settled(durable_, stored)) report(payload_of(durable_) + " was reported durable, and the back end does not have it");
     }
     std::map<std::string, std::uint64_t> offsets;
     for (std::uint64_t offset = 0; offset < std::max(next_, durable) + kLargestBatch; ++offset) offsets.emplace(payload_of(offset), offset);
@@ -161,12 +161,12 @@ class Delivery {
     for (const std::string& payload : stored) {
       const auto found = offsets.find(payload);
       if (found == offsets.end()) {
-        report("the back end has what was never a record; does the sink keep a pointer into a batch?");
+        report("the back end has data that matches no record; does the sink keep a pointer into a batch?");
         return;
       }
       if (!seen.insert(found->second).second) continue;
       if (newest && found->second < *newest) {
-        report(payload + " came after " + payload_of(*newest) + ": the sink went on past what failed");
+        report(payload + " came after " + payload_of(*newest) + ": the sink continued past a failed record");
         return;
       }
       newest = found->second;
@@ -225,9 +225,10 @@ Findings takes_the_largest_record_or_refuses_it(SinkSubject& subject) {
     const std::string largest(kLargestRecordBytes, 'x');
     const auto failure = delivery.write_next(largest);
     if (!failure && subject.stored() != std::vector<std::string>{largest}) {
-      findings.push_back("a record of " + std::to_string(kLargestRecordBytes) + " bytes is called delivered, and the back end has another");
+      findings.push_back("a record of " + std::to_string(kLargestRecordBytes) +
+                         " bytes was reported delivered, but the back end has different content");
     } else if (failure && failure->outcome_class != OutcomeClass::kPermanent) {
-      findings.push_back("a record of " + std::to_string(kLargestRecordBytes) + " bytes would be tried for ever: " + shown(*failure));
+      findings.push_back("a record of " + std::to_string(kLargestRecordBytes) + " bytes would be retried forever: " + shown(*failure));
     }
   });
 }
@@ -255,9 +256,9 @@ Findings reports_the_record_that_is_refused(SinkSubject& subject) {
     delivery.flush();
     delivery.expect_all(8);
     for (const auto& [offset, outcome] : delivery.refused()) {
-      if (offset != 3) findings.push_back(payload_of(offset) + " was refused for another's fault: " + shown(outcome));
+      if (offset != 3) findings.push_back(payload_of(offset) + " was rejected because of another record: " + shown(outcome));
     }
-    if (!delivery.refused().contains(3)) findings.push_back(payload_of(3) + " was refused for good, and the host was not told");
+    if (!delivery.refused().contains(3)) findings.push_back(payload_of(3) + " was rejected permanently, but the sink did not report it");
   });
 }
 
@@ -279,7 +280,7 @@ Findings loses_nothing_where_no_answer_comes(SinkSubject& subject) {
     delivery.sink().set_call(1, static_cast<std::uint64_t>(std::chrono::nanoseconds(deadline).count()));
     const auto hung = run_hanging(
         subject, [&] { return delivery.write_next(payload_of(5)); }, [&] { delivery.sink().cancel(); }, kAfterItsDeadline, findings);
-    if (hung && !hung->outcome) findings.push_back(payload_of(5) + " is called delivered, although the back end did not answer");
+    if (hung && !hung->outcome) findings.push_back(payload_of(5) + " was reported delivered, although the back end did not answer");
     if (!delivery.start()) return;
     delivery.deliver(10, 5);
     delivery.flush();
@@ -345,8 +346,8 @@ Findings stores_nothing_of_an_epoch_that_is_over(SinkSubject& subject) {
     stored.erase(stored.begin(), stored.begin() + static_cast<std::ptrdiff_t>(had));
     if (stored != expected)
       findings.emplace_back(
-          "after the partition had come back the back end got other records than those from there on: what another "
-          "owner had delivered in between came again, or some are missing");
+          "after the partition was reassigned, the sink did not resume at the committed offset: records that another "
+          "owner had delivered were repeated, or some are missing");
   });
 }
 

@@ -115,7 +115,7 @@ Findings repeats_what_was_not_taken(SourceSubject& subject) {
       auto again = collection.poll();
       for (; again && again->split != lost->split; again = collection.poll()) collection.take(*again);
       if (!again || payloads_of(*again) != payloads_of(*lost)) {
-        findings.emplace_back("after a nack the next poll handed out other records: the source had moved on in poll");
+        findings.emplace_back("after a nack the next poll emitted different records: the source advanced its cursor in poll");
         return;
       }
       collection.take(*again);
@@ -247,7 +247,7 @@ Findings keeps_a_state_per_split(SourceSubject& subject) {
     }
     if (!collection.start(state)) return;
     if (collection.source().splits().size() < 2)
-      findings.emplace_back("the origin has fewer than two splits: there is nothing to judge by");
+      findings.emplace_back("the source has fewer than two splits, and this test needs at least two");
     collection.take_all();
     collection.expect_rows();
   });
@@ -262,7 +262,7 @@ Findings goes_on_while_splits_are_asked_for(SourceSubject& subject) {
       collection.take(*polled);
       if (const auto failure = collection.source().update_splits()) findings.push_back("list or assign failed: " + shown(*failure));
     }
-    if (collection.source().splits() != splits) findings.emplace_back("it lists other splits from one time to the next");
+    if (collection.source().splits() != splits) findings.emplace_back("two consecutive calls listed different splits");
     collection.expect_rows();
   });
 }

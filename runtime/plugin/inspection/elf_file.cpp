@@ -91,7 +91,7 @@ void read_symbols(std::string_view contents, const Elf64_Ehdr& header, const Elf
 Result<ElfSymbols> read_elf(std::string_view contents, std::string_view name) {
   const auto identity = elf_at<std::array<unsigned char, EI_NIDENT>>(contents, 0);
   if (!identity || std::memcmp(identity->data(), ELFMAG, SELFMAG) != 0) {
-    return fail(Errc::kNotALibrary, fmt::format("{} is not a shared library: it does not begin like one", name));
+    return fail(Errc::kNotALibrary, fmt::format("{} is not a shared library: it has no ELF header", name));
   }
   const std::uint8_t elf_class = (*identity)[EI_CLASS];
   const auto machine = elf_at<std::uint16_t>(contents, offsetof(Elf64_Ehdr, e_machine));
@@ -109,7 +109,7 @@ Result<ElfSymbols> read_elf(std::string_view contents, std::string_view name) {
   if (header->e_shoff == 0 || header->e_shentsize != sizeof(Elf64_Shdr)) return symbols;
   for (std::uint16_t i = 0; i < header->e_shnum; ++i) {
     const auto section = elf_at<Elf64_Shdr>(contents, header->e_shoff + std::uint64_t{i} * sizeof(Elf64_Shdr));
-    if (!section) return fail(Errc::kNotALibrary, fmt::format("{} is cut short: its section table is not there", name));
+    if (!section) return fail(Errc::kNotALibrary, fmt::format("{} is truncated: its section table is missing", name));
     if (section->sh_type == SHT_DYNSYM) read_symbols(contents, *header, *section, symbols);
   }
   return symbols;

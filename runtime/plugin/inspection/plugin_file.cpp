@@ -39,7 +39,7 @@ std::string writers(const struct stat& status) {
 
 Result<void> make_private_folder(const std::filesystem::path& folder) {
   if (::mkdir(folder.c_str(), 0700) == 0 || errno == EEXIST) return {};
-  return fail(errno_error(errno, fmt::format("making the folder {}", folder.string())));
+  return fail(errno_error(errno, fmt::format("creating the directory {}", folder.string())));
 }
 
 }  // namespace
@@ -48,22 +48,22 @@ Result<FileStamp> stamp_of(const std::filesystem::path& file) {
   struct stat status{};
   if (::stat(file.c_str(), &status) != 0) {
     if (errno == ENOENT || errno == ENOTDIR) return fail(Errc::kNotFound, fmt::format("plugin file {} does not exist", file.string()));
-    return fail(errno_error(errno, fmt::format("looking at plugin file {}", file.string())));
+    return fail(errno_error(errno, fmt::format("reading the status of plugin file {}", file.string())));
   }
   if (!S_ISREG(status.st_mode))
-    return fail(Errc::kNotALibrary, fmt::format("{} is not a shared library: it is not even a regular file", file.string()));
+    return fail(Errc::kNotALibrary, fmt::format("{} is not a shared library: it is not a regular file", file.string()));
   if (const std::string who = writers(status); !who.empty()) {
     return fail(
         Errc::kWritableByOthers,
-        fmt::format("plugin file {} is refused: {} can change it, and a plugin has all rights of this process", file.string(), who));
+        fmt::format("plugin file {} is refused: {} can change it, and plugins run with the daemon's privileges", file.string(), who));
   }
   const std::filesystem::path folder = file.has_parent_path() ? file.parent_path() : std::filesystem::path(".");
   struct stat folder_status{};
   // In a folder like /tmp (sticky) others cannot replace a file that is not theirs.
   if (::stat(folder.c_str(), &folder_status) == 0 && (folder_status.st_mode & S_IWOTH) != 0 && (folder_status.st_mode & S_ISVTX) == 0) {
     return fail(Errc::kWritableByOthers,
-                fmt::format("plugin file {} is refused: every user can replace it, because the folder {} is open to all", file.string(),
-                            folder.string()));
+                fmt::format("plugin file {} is refused: every user can replace it, because the directory {} is world-writable",
+                            file.string(), folder.string()));
   }
   return FileStamp{.device = status.st_dev,
                    .inode = status.st_ino,

@@ -67,7 +67,7 @@ void watch(HostRun& run, Pipe& out, Pipe& err, const Fd& child, std::chrono::ste
 // A file in memory, at its beginning: unlike a pipe it takes everything before anybody reads.
 Result<Fd> make_input(std::string_view text) {
   Fd file(::memfd_create("sluice-plugin-input", MFD_CLOEXEC));
-  if (file.get() < 0) return fail(errno_error(errno, "making the input of the plugin's process"));
+  if (file.get() < 0) return fail(errno_error(errno, "creating the input of the plugin's process"));
   while (!text.empty()) {
     const ssize_t written = ::write(file.get(), text.data(), text.size());
     if (written < 0 && errno == EINTR) continue;
@@ -107,7 +107,7 @@ Result<std::string> ask_plugin_host(const HostCall& call) {
                                                  call.timeout.count(), call.done, last_words(ran->err)));
   }
   if (ran->too_much) {
-    return fail(Errc::kBadDescriptor, fmt::format("{} describes itself with more than {} bytes", call.name, kHostOutputBytesMax));
+    return fail(Errc::kBadDescriptor, fmt::format("{} returned a description larger than {} bytes", call.name, kHostOutputBytesMax));
   }
   if (ran->exit.si_code != CLD_EXITED || ran->exit.si_status != 0 || ran->out.empty()) {
     return fail(Errc::kProbeCrashed,

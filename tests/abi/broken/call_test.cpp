@@ -97,7 +97,7 @@ TEST_F(MisbehavingPlugin, GarbageFromAWriteIsFatalAndNamed) {
   const std::vector<std::pair<std::string, std::string>> faults{
       {"accepted beyond", "write accepted up to 14 of a batch of offsets 10..12 of orders/events partition 0"},
       {"accepted before", "write accepted up to 0 of a batch of offsets 10..12"},
-      {"durable beyond", "called orders/events partition 0 durable up to 18446744073709551615, but had accepted only up to 10"},
+      {"durable beyond", "reported orders/events partition 0 durable up to 18446744073709551615, but had accepted only up to 10"},
       {"durable back", "durable offset of orders/events partition 0 went back from 10 to 0"},
       {"record index", "write reported record 3 as failed in a batch of 3"},
       {"record order", "write reported record 0 as failed after record 1"},
@@ -108,9 +108,9 @@ TEST_F(MisbehavingPlugin, GarbageFromAWriteIsFatalAndNamed) {
       {"wrong scope", "failure of record 0 with scope connector"},
       {"foreign partition", "a partition that it does not own"},
       {"status", "write returned the unknown status -77"},
-      {"no reason", "write failed without saying why"},
+      {"no reason", "write failed without reporting an error"},
       {"success after failure", "write returned success after it had reported a failure: back end is away"},
-      {"cancelled by nobody", "write reported that it was cancelled, but nobody had cancelled it"},
+      {"cancelled by nobody", "write reported that it was cancelled, but the host did not cancel it"},
   };
   for (const auto& [mode, sentence] : faults) {
     const Outcome outcome = write_fault(mode);
@@ -132,7 +132,7 @@ TEST_F(MisbehavingPlugin, GarbageFromAPollIsFatalAndNamed) {
       {"key length", "record 0 of the poll has a key of 9223372036854775807 bytes"},
       {"short record", "is shorter than the record of this ABI"},
       {"partition", "poll appended to partition -5"},
-      {"huge state", "poll set a state of more than 1048576 bytes and went on"},
+      {"huge state", "poll set a state of more than 1048576 bytes and ignored the error"},
       {"null state", "poll set a state with a length but no bytes"},
   };
   for (const auto& [mode, sentence] : faults) {

@@ -124,7 +124,7 @@ TEST_F(IsolatedPlugin, ConnectorThatNeedsAnExtensionIsRefusedByName) {
   ASSERT_FALSE(sink.has_value());
   EXPECT_EQ(sink.error().outcome_class, OutcomeClass::kInvalidConfig);
   EXPECT_EQ(sink.error().text,
-            "the connector minimal_sink needs the extension 'sluice.async-complete/1', which a process of its own does not have");
+            "the connector minimal_sink needs the extension 'sluice.async-complete/1', which is not available with process isolation");
   EXPECT_TRUE(SourceInstance::create(isolated("completes_later"), "", options()).has_value());
 }
 

@@ -120,7 +120,7 @@ TEST_F(AsyncSinkContract, ABatchThatNobodyCompletesIsAFatalError) {
   ASSERT_FALSE(returned.empty());
   ASSERT_TRUE(returned[0].failure);
   EXPECT_EQ(returned[0].failure->outcome_class, OutcomeClass::kFatal);
-  EXPECT_NE(returned[0].failure->text.find("let go of a batch"), std::string::npos);
+  EXPECT_NE(returned[0].failure->text.find("released a batch"), std::string::npos);
 }
 
 TEST_F(AsyncSinkContract, WhatWasGivenBackIsNotCompleted) {

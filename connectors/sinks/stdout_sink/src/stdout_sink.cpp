@@ -11,7 +11,7 @@ namespace sluice::stdout_sink {
 
 void StdoutSinkConfig::bind(Binding<StdoutSinkConfig>& b) {
   b.optional("format", &StdoutSinkConfig::format, LineFormat::kNdjson,
-             "ndjson: the whole record as one JSON object; raw: the payload alone.");
+             "Output format: `ndjson` prints the whole record as JSON, `raw` only the payload.");
 }
 
 StdoutSink::StdoutSink(Config config, Context& context) : config_(config), context_(context), out_(STDOUT_FILENO, context.stop()) {}
@@ -24,7 +24,7 @@ void StdoutSink::write_line(const std::string& line) {
     if (out_.write(line) < line.size()) throw CancelledError();
     line_is_torn_ = false;
   } catch (const std::system_error& e) {
-    throw ConnectorError("stdout.io", e.what(), {.hint = "see where the daemon's standard output goes"});
+    throw ConnectorError("stdout.io", e.what(), {.hint = "check the file or pipe that receives the daemon's standard output"});
   }
 }
 

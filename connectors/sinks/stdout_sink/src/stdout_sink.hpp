@@ -30,7 +30,7 @@ struct StdoutSinkConfig {
 class StdoutSink final : public Sink {
  public:
   using Config = StdoutSinkConfig;
-  static constexpr Descriptor kDescriptor{.id = "stdout_sink", .summary = "Records as lines on the standard output"};
+  static constexpr Descriptor kDescriptor{.id = "stdout_sink", .summary = "Prints records as lines on standard output"};
 
   StdoutSink(Config config, Context& context);
 

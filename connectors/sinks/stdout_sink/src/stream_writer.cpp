@@ -17,7 +17,7 @@ namespace {
 
 int make_stop_event() {
   const int fd = ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-  if (fd < 0) throw std::system_error(errno, std::generic_category(), "cannot make an eventfd");
+  if (fd < 0) throw std::system_error(errno, std::generic_category(), "cannot create an eventfd");
   return fd;
 }
 

@@ -25,10 +25,11 @@ std::uint64_t mixed(std::uint64_t value) {
 
 void RandomSourceConfig::bind(Binding<RandomSourceConfig>& binding) {
   constexpr std::uint64_t kAny = std::numeric_limits<std::int64_t>::max();
-  binding.optional("count", &RandomSourceConfig::count, 0, {0, kAny}, "Records to make in all, over all runs; 0 = without end.");
-  binding.optional("rate", &RandomSourceConfig::rate, 1000, {0, kRateMax}, "Records per second; 0 = as fast as they are taken.");
-  binding.optional("payload_min", &RandomSourceConfig::payload_min, Size{100}, {Size{0}, 8 * kMiB}, "Smallest payload.");
-  binding.optional("payload_max", &RandomSourceConfig::payload_max, Size{100}, {Size{0}, 8 * kMiB}, "Largest payload.");
+  binding.optional("count", &RandomSourceConfig::count, 0, {0, kAny},
+                   "Total number of records, counted across restarts. 0 means unlimited.");
+  binding.optional("rate", &RandomSourceConfig::rate, 1000, {0, kRateMax}, "Records per second. 0 means unlimited.");
+  binding.optional("payload_min", &RandomSourceConfig::payload_min, Size{100}, {Size{0}, 8 * kMiB}, "Minimum payload size.");
+  binding.optional("payload_max", &RandomSourceConfig::payload_max, Size{100}, {Size{0}, 8 * kMiB}, "Maximum payload size.");
   binding.optional("seed", &RandomSourceConfig::seed, 1, {0, kAny}, "The same seed gives the same records.");
 }
 
@@ -50,7 +51,7 @@ void RandomSource::open(std::optional<std::string_view> state) {
     const auto [end, error] = std::from_chars(state->data(), state->data() + state->size(), next_);
     if (error != std::errc{} || end != state->data() + state->size()) {
       throw FatalError("random_source.state", "the stored state is not a record number",
-                       {.hint = "give the source another key to start again from record 0"});
+                       {.hint = "change the connector's key to start again from record 0"});
     }
   }
   restart_rate();

@@ -30,7 +30,7 @@ class RandomSource final : public Source {
  public:
   using Config = RandomSourceConfig;
   static constexpr Descriptor kDescriptor{
-      .id = "random_source", .summary = "Makes random records at a given rate", .ordered = true, .max_batches_in_flight = 16};
+      .id = "random_source", .summary = "Generates random records at a given rate", .ordered = true, .max_batches_in_flight = 16};
 
   RandomSource(const Config& config, Context& context);
 

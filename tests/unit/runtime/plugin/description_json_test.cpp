@@ -49,7 +49,7 @@ TEST(DescriptionJson, GarbageIsABadDescriptor) {
     const auto back = description_from_json(text, "x.so");
     ASSERT_FALSE(back.has_value()) << text;
     EXPECT_TRUE(back.error().is(Errc::kBadDescriptor)) << text;
-    EXPECT_THAT(back.error().message(), HasSubstr("gave no usable answer"));
+    EXPECT_THAT(back.error().message(), HasSubstr("returned an invalid response"));
   }
 }
 

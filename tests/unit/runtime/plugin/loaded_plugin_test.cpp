@@ -109,10 +109,10 @@ TEST(OpenEntry, RefusesDescriptorsThatCannotBe) {
   descriptor.kind = 7;
   EXPECT_THAT(library.fault(), HasSubstr("connector 'static_sink' is of the unknown kind 7"));
   descriptor.kind = SLUICE_KIND_SOURCE;
-  EXPECT_THAT(library.fault(), HasSubstr("state version is at least 1"));
+  EXPECT_THAT(library.fault(), HasSubstr("state version must be at least 1"));
   descriptor.kind = SLUICE_KIND_SINK;
   descriptor.max_batches_in_flight = 0;
-  EXPECT_THAT(library.fault(), HasSubstr("0 batches in flight"));
+  EXPECT_THAT(library.fault(), HasSubstr("max_batches_in_flight is 0"));
   descriptor.max_batches_in_flight = 1;
   descriptor.required_extension_count = 1;
   EXPECT_THAT(library.fault(), HasSubstr("1 required extensions (at most 32, and not null)"));
@@ -123,7 +123,7 @@ TEST(OpenEntry, RefusesDescriptorsThatCannotBe) {
   StaticLibrary::factory.count = 2;
   EXPECT_THAT(library.fault(), HasSubstr("two connectors named 'static_sink'"));
   StaticLibrary::factory.count = 65;
-  EXPECT_THAT(library.fault(), HasSubstr("65 connectors; 1..64 are possible"));
+  EXPECT_THAT(library.fault(), HasSubstr("65 connectors, but must contain from 1 to 64"));
   StaticLibrary::factory.count = 1;
   StaticLibrary::factory.config_schema = [](std::uint32_t, const sluice_bytes_writer* out) {
     return out->write(out->host_data, nullptr, 5);

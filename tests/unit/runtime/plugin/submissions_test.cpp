@@ -171,14 +171,14 @@ TEST_F(SubmissionsTest, ABatchThatWasGivenBackIsNotCompleted) {
   const std::uint64_t token = submit();
   ASSERT_TRUE(sink_->revoke(std::span(&kPartition, 1), {}));
   complete(token, 0);
-  EXPECT_THAT(violation(), HasSubstr("was done, refused or given back before"));
+  EXPECT_THAT(violation(), HasSubstr("was already completed, rejected or revoked"));
 }
 
 TEST_F(SubmissionsTest, NothingIsCompletedAfterClose) {
   const std::uint64_t token = submit();
   ASSERT_TRUE(sink_->close({}));
   complete(token, 0);
-  EXPECT_THAT(violation(), HasSubstr("was done, refused or given back before"));
+  EXPECT_THAT(violation(), HasSubstr("was already completed, rejected or revoked"));
 }
 
 TEST_F(SubmissionsTest, ARefusedBatchHasNoCompletedRecords) {
