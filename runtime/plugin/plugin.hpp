@@ -45,7 +45,8 @@ struct ConnectorDescriptor {
   bool replay_idempotent = false;
   bool ordered = false;
   bool own_positions = false;
-  bool parallel = false;  // several instances may share the partitions
+  bool parallel = false;    // several instances may share the partitions
+  bool node_local = false;  // uses files or ports of one machine, so a cluster must not move it
   std::uint32_t batches_in_flight_max = 1;
   std::uint32_t state_version = 0;  // sources: of the state they write
   std::string config_schema_json;

@@ -119,6 +119,12 @@ TEST_P(Extensions, ACheckpointNeedsAResultWithoutRecords) {
   EXPECT_EQ(as_text(report.state.value_or(ByteVector{})), "partitions=7");
 }
 
+TEST_F(ExtensionCatalog, InspectionReportsWhetherAConnectorIsNodeLocal) {
+  install("frozen_1_1");
+  EXPECT_TRUE(catalog_->inspect("table_source").value().connectors.at(0).node_local);
+  EXPECT_FALSE(catalog_->inspect("frozen_1_1").value().connectors.at(0).node_local);
+}
+
 TEST_F(ExtensionCatalog, ValidateRunsThePluginsOwnChecks) {
   EXPECT_FALSE(catalog_->validate(request("{}")).value());
   const Outcome fault = catalog_->validate(request(R"({"slot": "a hunter2"})")).value().value_or(Outcome{});

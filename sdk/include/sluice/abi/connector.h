@@ -25,8 +25,11 @@ enum {
 // Sinks: several instances with the same configuration may be open at a time, in one process or in several, each with partitions of its
 // own.
 #define SLUICE_CAPABILITY_PARALLEL (UINT64_C(1) << 3)
-#define SLUICE_CAPABILITY_KNOWN \
-  (SLUICE_CAPABILITY_REPLAY_IDEMPOTENT | SLUICE_CAPABILITY_ORDERED | SLUICE_CAPABILITY_OWN_POSITIONS | SLUICE_CAPABILITY_PARALLEL)
+// The connector uses resources of one machine, such as files or a listening port. A cluster never moves it to another node.
+#define SLUICE_CAPABILITY_NODE_LOCAL (UINT64_C(1) << 4)
+#define SLUICE_CAPABILITY_KNOWN                                                                                                     \
+  (SLUICE_CAPABILITY_REPLAY_IDEMPOTENT | SLUICE_CAPABILITY_ORDERED | SLUICE_CAPABILITY_OWN_POSITIONS | SLUICE_CAPABILITY_PARALLEL | \
+   SLUICE_CAPABILITY_NODE_LOCAL)
 
 // All of it is static data.
 typedef struct sluice_descriptor {

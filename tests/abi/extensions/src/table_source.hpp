@@ -22,7 +22,7 @@ class TableSource : public sluice::Source {
       if (slot.find(' ') != std::string::npos) throw sluice::ConfigError("/slot", slot + " contains a space");
     }
   };
-  static constexpr sluice::Descriptor kDescriptor{.id = "table_source", .summary = "Uses the optional extensions"};
+  static constexpr sluice::Descriptor kDescriptor{.id = "table_source", .summary = "Uses the optional extensions", .node_local = true};
 
   TableSource(Config config, sluice::Context& context) : config_(std::move(config)), context_(context) {}
 
