@@ -22,7 +22,7 @@ def json_fields(value, path=""):
     """Yields `path:type` for each value; a null, or a time that can be null at any moment, yields only its path."""
     if path:
         yield path if value is None or path.endswith("_at") else f"{path}:{JSON_TYPES[type(value)]}"
-    if isinstance(value, dict):
+    if isinstance(value, dict) and not path.endswith(".config_schema"):  # schema_keys() covers schemas
         for name, child in value.items():
             yield from json_fields(child, f"{path}.{name}")
     elif isinstance(value, list):
