@@ -15,6 +15,7 @@ ROOT = os.path.abspath(sys.argv[1] if len(sys.argv) > 1 else os.path.join(os.pat
 # Who may include whom inside the tree: folder -> prefixes of what its files may include (its own folder is always allowed).
 CORE = {
     "core/base": [],
+    "core/backup": ["core/base", "core/entry", "core/storage", "core/log", "core/metadata", "core/node"],
     "core/entry": ["core/base", "sluice/utf8.hpp"],
     "core/storage": ["core/base"],
     "core/log": ["core/base", "core/entry", "core/storage"],
@@ -37,7 +38,7 @@ INCLUDES.update({
     "connectors": ["sluice/"],
     "templates": ["sluice/"],
     # The error catalog lists the codes of every library.
-    "runtime/app": RUNTIME + ["core/log", "core/storage", "core/node", "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp",
+    "runtime/app": RUNTIME + ["core/backup", "core/log", "core/storage", "core/node", "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp",
                               "core/bus/errc.hpp"],
     "runtime/bench": RUNTIME + ["core/log", "core/storage", "core/node", "core/entry"],
     "runtime/store": RUNTIME,
