@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 
 #include "runtime/app/error_catalog.hpp"
+#include "runtime/base/printable.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/http/errc.hpp"
@@ -88,7 +89,7 @@ void Console::print_json(const json::value& value) const {
 }
 
 void Console::warn(std::string_view text) const {
-  fmt::print(stderr, "{}\n", text);
+  fmt::print(stderr, "{}\n", printable(text));
 }
 
 ExitCode Console::report(const Error& error) const {
@@ -103,12 +104,14 @@ ExitCode Console::report(const Error& error) const {
     document["error"] = std::move(body);
     fmt::print(stderr, "{}\n", json::serialize(document));
   } else {
-    fmt::print(stderr, "error: {} [{}]\n", error.message(), shown.code);
+    // A configuration error lists its findings one per line, each already escaped.
+    const bool is_list = error.is(config::Errc::kInvalid) || error.is(config::Errc::kUnreadable);
+    fmt::print(stderr, "error: {} [{}]\n", is_list ? error.message() : printable(error.message()), printable(shown.code));
     for (const auto& field : shown.context) {
       fmt::print(stderr, "  {}: {}\n", std::string_view(field.key()),
                  clean_text(std::string_view(field.value().as_string()), kShownBytesMax));
     }
-    if (!shown.hint.empty()) fmt::print(stderr, "  {}\n", shown.hint);
+    if (!shown.hint.empty()) fmt::print(stderr, "  {}\n", printable(shown.hint));
   }
   return exit_code_of(error);
 }

@@ -70,7 +70,7 @@ Result<std::uint64_t> open_to_read(const std::filesystem::path& file, FileDescri
   if (!out.valid()) return fail(file_error("open", file));
   struct stat status{};
   if (::fstat(out.get(), &status) != 0) return fail(file_error("inspect", file));
-  if (S_ISDIR(status.st_mode)) return fail(Errc::kInvalidArgument, fmt::format("{} is a folder, a file is needed", file.string()));
+  if (S_ISDIR(status.st_mode)) return fail(Errc::kInvalidArgument, fmt::format("{} is a directory, not a file", file.string()));
   return static_cast<std::uint64_t>(status.st_size);
 }
 

@@ -101,7 +101,7 @@ class VariableOverlay {
     add_flat_names(schema, spelled_until(variable_.segments.size()), names);
     const std::string_view what = schema.kind == Kind::kArray ? "an array: set its items, as in" : "a table: set its keys, as in";
     const std::string example = schema.kind == Kind::kMap ? names.at(0) + "__NAME" : names.at(0);
-    if (path_.empty()) return report(fmt::format("names a connector and no key of it; a variable is, for example, {}", example));
+    if (path_.empty()) return report(fmt::format("names a connector but no setting; for example, use {}", example));
     report(fmt::format("`{}` is {} {}", path_, what, example));
   }
 
@@ -113,7 +113,7 @@ class VariableOverlay {
     }
     if (found.empty()) return report(unknown(schema, at));
     if (found.size() > 1) {
-      return report(fmt::format("ambiguous: `{}` and `{}` differ only in letter case, which variables do not have; set it in the file",
+      return report(fmt::format("ambiguous: `{}` and `{}` differ only in letter case, which variable names ignore; set it in the file",
                                 member_path(path_, found[0]->name), member_path(path_, found[1]->name)));
     }
     path_ = member_path(path_, found[0]->name);
@@ -143,7 +143,7 @@ class VariableOverlay {
     const auto index = parse_number<std::size_t>(segment);
     if (!index)
       return report(
-          fmt::format("`{}` is an array, and `{}` is no number; its first item is {}", path_, segment, spelled_until(at) + "__0"));
+          fmt::format("`{}` is an array, and `{}` is not an index; its first item is {}", path_, segment, spelled_until(at) + "__0"));
     auto* items = tree.get<Tree::Array>();
     if (items == nullptr) {
       if (const auto* table = tree.get<Tree::Table>(); table == nullptr || !table->empty()) return report(not_that(tree, "an array"));
@@ -171,7 +171,7 @@ class VariableOverlay {
     return &table->back().value;
   }
   static std::string not_that(const Tree& tree, std::string_view wanted) {
-    return fmt::format("cannot be laid over {}, where {} is instead of {}", to_string(tree.origin), type_name(tree), wanted);
+    return fmt::format("cannot override {}: found {} instead of {}", to_string(tree.origin), type_name(tree), wanted);
   }
 
   [[nodiscard]] std::string unknown(const Schema& schema, std::size_t at) const {

@@ -60,14 +60,14 @@ bool is_connector_key(std::string_view text) {
 
 std::optional<std::string> judge_not_empty(const Tree& value) {
   if (text_of(value).empty()) return "is empty";
-  if (text_of(value).find('\0') != std::string::npos) return "holds a zero byte";
+  if (text_of(value).find('\0') != std::string::npos) return "contains a NUL byte";
   return std::nullopt;
 }
 
 std::optional<std::string> judge_socket_path(const Tree& value) {
   if (auto problem = judge_not_empty(value)) return problem;
   if (text_of(value).size() <= kSocketPathBytesMax) return std::nullopt;
-  return fmt::format("has {} bytes; the path of a Unix socket can have {}: choose a shorter one", text_of(value).size(),
+  return fmt::format("has {} bytes; the limit for a Unix socket path is {}: choose a shorter one", text_of(value).size(),
                      kSocketPathBytesMax);
 }
 

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/base/printable.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/validate.hpp"
 
@@ -30,8 +31,8 @@ const ErrorInfo& error_info(Errc code) {
        "column. Check the path given with --config and the file's permissions."},
       {"config.invalid", ErrorKind::kInvalidInput,
        "The configuration has a key that does not exist, a value of the wrong type or out of its range, or a reference that cannot be "
-       "resolved. "
-       "Each line of the message names the place; docs/reference/config.md lists every key. `sluice check` finds all of them at once."},
+       "resolved. Each line of the message gives the file and position; docs/reference/config.md lists every key. `sluice check` finds all "
+       "of them at once."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }
@@ -43,7 +44,8 @@ std::string to_string(const Origin& origin) {
 }
 
 std::string to_string(const Finding& finding) {
-  return fmt::format("{}: {}: {}", to_string(finding.origin), finding.severity == Severity::kError ? "error" : "warning", finding.message);
+  return printable(
+      fmt::format("{}: {}: {}", to_string(finding.origin), finding.severity == Severity::kError ? "error" : "warning", finding.message));
 }
 
 void agree_on_topics(std::vector<ConnectorConfig>& connectors) {
@@ -92,7 +94,7 @@ bool CheckReport::ok() const {
 }
 
 CheckReport check(const std::filesystem::path& file, const Environment& environment,
-                  const std::function<SchemaSource(const DaemonConfig&)>& make_schemas) {
+                  const std::function<SchemaSource(const DaemonConfig&)>& make_schemas, const ConnectorCheck& check_connector) {
   CheckReport out;
   DaemonReading daemon = read_daemon(file, environment);
   out.findings = std::move(daemon.findings);
@@ -100,7 +102,10 @@ CheckReport check(const std::filesystem::path& file, const Environment& environm
   const std::vector<ConnectorReading> readings = read_connectors(daemon.config, environment, make_schemas(daemon.config), out.findings);
   for (const ConnectorReading& reading : readings) {
     out.findings.insert(out.findings.end(), reading.findings.begin(), reading.findings.end());
-    if (reading.config) out.connectors.push_back(reading.key);
+    if (!reading.config) continue;
+    const std::vector<Finding> further = check_connector ? check_connector(*reading.config) : std::vector<Finding>();
+    out.findings.insert(out.findings.end(), further.begin(), further.end());
+    if (!has_errors(further)) out.connectors.push_back(reading.key);
   }
   return out;
 }

@@ -75,9 +75,13 @@ struct CheckReport {
   [[nodiscard]] bool ok() const;        // no error among the findings; warnings are fine
 };
 
+// Further errors of a connector whose file matches the schema.
+using ConnectorCheck = std::function<std::vector<Finding>(const ConnectorConfig&)>;
+
 // `sluice check`: everything that is wrong or doubtful, without starting anything. An invalid sluice.toml does not keep the connector
 // files from being checked. `make_schemas` gets what could be read of the daemon's configuration (its plugin search path).
 [[nodiscard]] CheckReport check(const std::filesystem::path& file, const Environment& environment,
-                                const std::function<SchemaSource(const DaemonConfig&)>& make_schemas);
+                                const std::function<SchemaSource(const DaemonConfig&)>& make_schemas,
+                                const ConnectorCheck& check_connector = {});
 
 }  // namespace sluice::config

@@ -10,18 +10,19 @@
 #include "runtime/base/files.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/bind.hpp"
-#include "runtime/config/cluster_schema.hpp"
 #include "runtime/config/environment.hpp"
 #include "runtime/config/json_schema.hpp"
 #include "runtime/config/judges.hpp"
+#include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/known_plugins.hpp"
 #include "runtime/config/plugin_config.hpp"
+#include "runtime/config/plugin_paths.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/references.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/secrets.hpp"
 #include "runtime/config/suggest.hpp"
-#include "runtime/config/toml_reader.hpp"
+#include "runtime/config/toml/toml_reader.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {
@@ -45,7 +46,7 @@ std::vector<std::filesystem::path> connector_files(const std::filesystem::path& 
   if (!std::filesystem::exists(folder, error) && !error) {
     findings.push_back({.severity = Severity::kWarning,
                         .origin = origin_of_file(folder.string()),
-                        .message = "there is no such folder, so there are no connectors"});
+                        .message = "the directory does not exist, so no connectors are defined"});
     return out;
   }
   for (std::filesystem::directory_iterator entry(folder, error), end; !error && entry != end; entry.increment(error)) {
@@ -200,7 +201,7 @@ class ConnectorReader {
     const Tree* key = tree.find("key");
     const std::string* text = key == nullptr ? nullptr : key->get<std::string>();
     if (text == nullptr || text->find("${") == std::string::npos) return;
-    reading_.findings.push_back(error_at(key->origin, "`key` must stand in the file as it is; it cannot be a reference"));
+    reading_.findings.push_back(error_at(key->origin, "`key` must be a literal; it cannot be a reference"));
   }
 
   // A relative path of a plugin is relative to the connector file, wherever the daemon was started.
@@ -267,7 +268,7 @@ class ConnectorReader {
     if (id.empty() && ids.size() > 1) {
       reading_.findings.push_back(error_at(
           tree.find("plugin")->origin,
-          fmt::format("the plugin `{}` has the {}s {}: say which with `connector = \"{}\"`", plugin, type, fmt::join(ids, ", "), ids[0])));
+          fmt::format("the plugin `{}` has the {}s {}: select one with `connector = \"{}\"`", plugin, type, fmt::join(ids, ", "), ids[0])));
       return std::nullopt;
     }
     if (id.empty()) id = ids[0];
@@ -303,6 +304,8 @@ class ConnectorReader {
     const Tree* valid = document.find(kPluginConfigKey);
     plugin_config_ = to_plugin_config(valid == nullptr ? empty : *valid, findings);
     if (!has_errors(findings)) judge_by_json_schema(plugin_config_, plugin.config_schema_json, findings);
+    plugin_config_.json =
+        resolve_plugin_paths(plugin_config_.json, plugin.config_schema_json, std::filesystem::path(reading_.file).parent_path());
     reading_.findings.insert(reading_.findings.end(), findings.begin(), findings.end());
   }
 

@@ -5,14 +5,14 @@
 
 #include "runtime/base/files.hpp"
 #include "runtime/config/bind.hpp"
-#include "runtime/config/cluster_schema.hpp"
 #include "runtime/config/environment.hpp"
 #include "runtime/config/judges.hpp"
+#include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/references.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/secrets.hpp"
-#include "runtime/config/toml_reader.hpp"
+#include "runtime/config/toml/toml_reader.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {
@@ -34,11 +34,11 @@ void check_socket(const DaemonConfig& config, const Tree& tree, std::vector<Find
   if (data_dir == nullptr || size <= kSocketPathBytesMax) return;
   const Tree* http = tree.find("http");
   const Tree* socket = http == nullptr ? nullptr : http->find("socket");
-  findings.push_back(
-      {.severity = socket != nullptr ? Severity::kError : Severity::kWarning,
-       .origin = socket != nullptr ? socket->origin : data_dir->origin,
-       .message = fmt::format("the Unix socket {} has {} bytes; the path of one can have {}{}: set `http.socket` to a shorter path",
-                              config.http.socket.string(), size, kSocketPathBytesMax, socket != nullptr ? "" : ", so there will be none")});
+  findings.push_back({.severity = socket != nullptr ? Severity::kError : Severity::kWarning,
+                      .origin = socket != nullptr ? socket->origin : data_dir->origin,
+                      .message = fmt::format(
+                          "the Unix socket {} has {} bytes; the limit for a socket path is {}{}: set `http.socket` to a shorter path",
+                          config.http.socket.string(), size, kSocketPathBytesMax, socket != nullptr ? "" : ", so the socket is disabled")});
 }
 
 }  // namespace

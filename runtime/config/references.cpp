@@ -4,6 +4,7 @@
 #include <array>
 
 #include <fmt/format.h>
+#include <sluice/line_decoder.hpp>
 #include <sluice/utf8.hpp>
 
 #include "runtime/base/files.hpp"
@@ -28,6 +29,11 @@ std::expected<std::string, std::string> referenced_file(std::string_view path) {
   if (!path.starts_with('/')) return std::unexpected(fmt::format("the path `{}` must be absolute", path));
   auto contents = files::read(std::filesystem::path(path), kReferencedFileBytesMax);
   if (!contents) return std::unexpected(contents.error().message());
+  try {
+    *contents = decode_text(*contents);
+  } catch (const TextError& error) {
+    return std::unexpected(fmt::format("{}: {}", path, error.what()));
+  }
   if (contents->ends_with('\n')) contents->pop_back();
   if (contents->ends_with('\r')) contents->pop_back();
   if (!is_utf8(*contents)) return std::unexpected(fmt::format("{} is not UTF-8", path));
@@ -84,11 +90,11 @@ class ReferenceText {
     const std::string_view name = rest_.substr(colon + 1, end - colon - 1);
     const std::string shown = clean_text(rest_.substr(0, end + 1), kShownReferenceBytesMax);
     rest_.remove_prefix(end + 1);
-    if (name.empty()) return std::unexpected(fmt::format("`{}` names nothing", shown));
+    if (name.empty()) return std::unexpected(fmt::format("`{}` has an empty name", shown));
     if (scheme != "env" && scheme != "file") {
       const std::array<std::string, 2> schemes{"env", "file"};
-      return std::unexpected(fmt::format("`{}` is no reference that is known{} (write $${{ for a text that begins with ${{)", shown,
-                                         did_you_mean(scheme, schemes)));
+      return std::unexpected(
+          fmt::format("`{}` is an unknown kind of reference{} (write $${{ for a literal ${{)", shown, did_you_mean(scheme, schemes)));
     }
     auto value = scheme == "env" ? referenced_variable(name, environment_) : referenced_file(name);
     if (!value) return std::unexpected(fmt::format("`{}` cannot be resolved: {}", shown, value.error()));

@@ -62,11 +62,12 @@ void warn_of_literals(const std::string& file, const std::vector<LiteralSecret>&
   const auto mode = std::filesystem::status(file, error).permissions();
   if (error || (mode & std::filesystem::perms::others_read) == std::filesystem::perms::none) return;
   for (const LiteralSecret& literal : literals) {
-    findings.push_back({.severity = Severity::kWarning,
-                        .origin = literal.origin,
-                        .message = fmt::format("the secret `{}` is written out in a file that every user of this machine can read: use "
-                                               "${{env:NAME}} or ${{file:/path}}, or run chmod o-r {}",
-                                               literal.path, file)});
+    findings.push_back(
+        {.severity = Severity::kWarning,
+         .origin = literal.origin,
+         .message = fmt::format(
+             "the secret `{}` is in plain text in a world-readable file: use ${{env:NAME}} or ${{file:/path}}, or run chmod o-r {}",
+             literal.path, file)});
   }
 }
 

@@ -7,10 +7,11 @@
 #include <string_view>
 #include <vector>
 
+#include <sluice/edit_distance.hpp>
+
 namespace sluice::config {
 
-// Insertions, deletions, changes and swaps of neighbours that turn one word into the other, letter case ignored.
-[[nodiscard]] std::size_t edit_distance(std::string_view a, std::string_view b);
+using sluice::edit_distance;
 
 // The candidates nearest to the word, at most three, none if even they are too different to have been meant.
 [[nodiscard]] std::vector<std::string> nearest(std::string_view word, std::span<const std::string> candidates);

@@ -12,7 +12,7 @@
 #include "runtime/base/parse_number.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/suggest.hpp"
-#include "runtime/config/toml_reader.hpp"
+#include "runtime/config/toml/toml_reader.hpp"
 
 namespace sluice::config {
 namespace {
@@ -86,7 +86,7 @@ class Validation {
     std::string hint = did_you_mean(member.key, names);
     if (hint.empty()) {
       for (const Schema& sibling : schema.members) {
-        if (sibling.find(member.key) != nullptr) hint = fmt::format("; it belongs into `[{}]`", member_path(path, sibling.name));
+        if (sibling.find(member.key) != nullptr) hint = fmt::format("; it belongs in `[{}]`", member_path(path, sibling.name));
       }
     }
     if (hint.empty()) hint = names.empty() ? "; no keys are known here" : fmt::format("; known here: {}", fmt::join(names, ", "));
@@ -218,11 +218,11 @@ class Validation {
   }
 
   static std::optional<std::string> wrong_pattern(const std::string& text, const Schema& schema) {
-    if (text.size() > kPatternTextBytesMax) return fmt::format("has {} bytes; it can have {}", text.size(), kPatternTextBytesMax);
+    if (text.size() > kPatternTextBytesMax) return fmt::format("has {} bytes; the limit is {}", text.size(), kPatternTextBytesMax);
     try {
       if (std::regex_search(text, std::regex(schema.pattern, std::regex::ECMAScript))) return std::nullopt;
     } catch (const std::regex_error&) {
-      return fmt::format("cannot be judged: the plugin's pattern `{}` is not a regular expression", schema.pattern);
+      return fmt::format("cannot be validated: the plugin's pattern `{}` is not a regular expression", schema.pattern);
     }
     const std::string shown = schema.is_secret ? "" : fmt::format("is `{}`; it ", clean_text(text, kShownValueBytesMax));
     return fmt::format("{}must match {}", shown, schema.pattern);

@@ -5,14 +5,16 @@
 #include <CLI/CLI.hpp>
 
 #include "runtime/app/commands/cli_commands.hpp"
+#include "runtime/base/printable.hpp"
+#include "runtime/config/suggest.hpp"
 
 namespace sluice::app {
 
 namespace {
 
 constexpr const char* kExitCodes =
-    "Exit codes: 0 ok, 1 failed, 2 wrong usage, 3 drained with an abandoned connector, 4 no daemon, 5 configuration invalid,\n"
-    "6 acknowledged data could not be kept, 7 data directory in use. docs/reference/cli.md has the rest.";
+    "Exit codes: 0 success, 1 failure, 2 usage error, 3 a connector hung at shutdown, 4 daemon unreachable,\n5 invalid configuration, 6 "
+    "storage failure, 7 data directory in use.";
 
 ExitCode run_chosen(const CommandLine& line) {
   const Console console(line.json);
@@ -20,13 +22,35 @@ ExitCode run_chosen(const CommandLine& line) {
     Result<ExitCode> outcome = line.run(console);
     ExitCode code = outcome ? *outcome : console.report(outcome.error());
     if (!flush_output()) {
-      console.warn("error: what was printed did not get out; is the disk full?");
+      console.warn("error: cannot write to standard output");
       if (code == ExitCode::kOk) code = ExitCode::kFailure;
     }
     return code;
   } catch (const std::exception& e) {
     return console.report(Error(Errc::kInternal, fmt::format("unexpected: {}", e.what())));
   }
+}
+
+std::string usage_error(const CLI::App* app, const CLI::Error& error) {
+  std::string command = app->get_name();
+  while (!app->get_subcommands().empty()) {
+    app = app->get_subcommands().front();
+    command += " " + app->get_name();
+  }
+  std::vector<std::string> names;
+  for (const CLI::App* child : app->get_subcommands({})) {
+    if (!child->get_group().empty()) names.push_back(child->get_name());
+  }
+  std::string message = error.what();
+  if (const std::vector<std::string> unknown = app->remaining(); !unknown.empty() && unknown.front().starts_with('-')) {
+    names.clear();
+    for (const CLI::Option* option : app->get_options()) names.push_back(option->get_name());
+    message = fmt::format("unknown option `{}`{}", unknown.front(), config::did_you_mean(unknown.front(), names));
+  } else if (!names.empty()) {
+    message = unknown.empty() ? fmt::format("`{}` needs a command: {}", command, fmt::join(names, ", "))
+                              : fmt::format("unknown command `{}`{}", unknown.front(), config::did_you_mean(unknown.front(), names));
+  }
+  return fmt::format("error: {}\nRun `{} --help` for usage.\n", printable(message), command);
 }
 
 }  // namespace
@@ -37,8 +61,9 @@ void add_json_option(CLI::App& command, CommandLine& line) {
 
 int run_command_line(int argc, char** argv) {
   CommandLine line;
-  CLI::App app("Moves records between systems through a durable log of its own.", "sluice");
+  CLI::App app("Runs source and sink connectors and moves their records through a durable log.", "sluice");
   app.require_subcommand(1);
+  app.failure_message(usage_error);
   app.footer(kExitCodes);
   add_offline_commands(app, line);
   add_online_commands(app, line);

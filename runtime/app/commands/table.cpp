@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "core/base/assert.hpp"
+#include "runtime/base/printable.hpp"
 
 namespace sluice::app {
 
@@ -41,6 +42,7 @@ Table::Table(std::vector<std::string> headings) : headings_(std::move(headings))
 
 void Table::add(std::vector<std::string> cells) {
   SLUICE_ASSERT(cells.size() == headings_.size(), "{} cells for {} columns", cells.size(), headings_.size());
+  for (std::string& cell : cells) cell = printable(cell);
   rows_.push_back(std::move(cells));
 }
 
@@ -70,7 +72,7 @@ std::string describe(const std::vector<std::pair<std::string, std::string>>& fie
   std::size_t width = 0;
   for (const auto& [name, value] : fields) width = std::max(width, columns(name));
   std::string out;
-  for (const auto& [name, value] : fields) append_line(out, name + std::string(width - columns(name) + 2, ' ') + value);
+  for (const auto& [name, value] : fields) append_line(out, name + std::string(width - columns(name) + 2, ' ') + printable(value));
   return out;
 }
 

@@ -21,7 +21,7 @@ class OnlineTest(DaemonTest):
         self.assertIn("demo/random", self.ok("connector", "status", "drain"))
 
     def test_why_is_an_alias(self):
-        self.assertIn("nothing waits", self.ok("why", "drain"))
+        self.assertIn("no records are waiting", self.ok("why", "drain"))
         self.assertEqual(self.daemon.run_json("why", "drain")["waiting"], self.daemon.run_json("connector", "why", "drain")["waiting"])
 
     def test_audit_and_state(self):
@@ -52,7 +52,7 @@ class OnlineTest(DaemonTest):
                                     "--retention-age-ms", "604800000")
         self.assertEqual((len(made["partitions"]), made["options"]["segment_bytes"], made["options"]["retention"]["bytes"]), (3, 1 << 20, 5_000_000))
         self.assertEqual(made["options"]["retention"]["age_ms"], 604_800_000)
-        self.assertRegex(self.ok("topic", "describe", "t/made"), r"(?m)^for +7d")
+        self.assertRegex(self.ok("topic", "describe", "t/made"), r"(?m)^retention time +7d")
         self.assertIn("t/made", [topic["name"] for topic in self.daemon.run_json("topic", "list")["topics"]])
         self.assertRegex(self.ok("topic", "list"), r"(?m)^demo/random +2 +500 ")
         self.assertIn("PARTITION", self.ok("topic", "describe", "demo/random"))
@@ -69,7 +69,7 @@ class OnlineTest(DaemonTest):
         self.assertEqual(self.ok("consume", "t/full"), "")
         self.ok("produce", "t/full", "--lines", "--partition", "1", stdin=b"4\n")
         self.assertEqual([json.loads(line)["offset"] for line in self.ok("consume", "t/full").splitlines()], [2])
-        self.assertIn("purged t/full: 1 record(s)", self.ok("topic", "purge", "t/full", "--yes"))
+        self.assertIn("purged t/full: deleted 1 record(s)", self.ok("topic", "purge", "t/full", "--yes"))
         code, _, err = self.daemon.run("topic", "purge", "t/nowhere", "--yes")
         self.assertEqual(code, 1)
         self.assertIn("topic_not_found", err)

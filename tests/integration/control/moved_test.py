@@ -13,7 +13,7 @@ class MovedTest(DaemonTest):
         return out
 
     def test_seek_lets_a_sink_have_records_again(self):
-        self.assertIn("goes on there", self.ok("connector", "seek", "drain", "--offset", "earliest"))
+        self.assertIn("offsets reset", self.ok("connector", "seek", "drain", "--offset", "earliest"))
         wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["state"] == "running", 20, "running sink")
         wait_for(lambda: self.delivered() >= 500, 20, "500 records again")
         self.assertTrue(self.daemon.run_json("connector", "audit", "drain")["consistent"])
@@ -27,7 +27,7 @@ class MovedTest(DaemonTest):
         self.assertEqual(shown["state"]["bytes"], "500")
         shown["state"]["bytes"] = "490"
         self.daemon.write("state.json", json.dumps(shown))
-        self.assertIn("goes on from there", self.ok("state", "import", "numbers", os.path.join(self.daemon.root, "state.json")))
+        self.assertIn("resumes from the imported state", self.ok("state", "import", "numbers", os.path.join(self.daemon.root, "state.json")))
         wait_for(lambda: self.daemon.run_json("state", "show", "numbers")["state"]["in"] == 510, 20, "the last ten numbers again")
         self.assertTrue(self.daemon.run_json("connector", "audit", "numbers")["consistent"])
         restarts = self.daemon.get("/api/v1/connectors/numbers")["restarts"]

@@ -141,7 +141,7 @@ class OfflineTest(unittest.TestCase):
             file.write(bytes([byte[0] ^ 1]))
         code, out, _ = run("log", "verify", damaged)
         self.assertEqual(code, 1)
-        self.assertRegex(out, r"a start refuses it: .*\[log\.")
+        self.assertRegex(out, r"recovery rejects this log: .*\[log\.")
         self.assertFalse(os.path.exists(os.path.join(damaged, "refused")))
         code, _, err = run("log", "verify", daemon.root)
         self.assertEqual(code, 1)
@@ -175,7 +175,7 @@ class OfflineTest(unittest.TestCase):
         # What is whole behind the damage is for whoever wants to send it again.
         code, behind, err = run("log", "dump", log, "--records", "--offset", str(broken["base_offset"]))
         self.assertEqual(code, 1)
-        self.assertRegex(err, r"then: .*; \d+ whole entries behind it")
+        self.assertRegex(err, r"then: .*; \d+ valid entries follow")
         payloads = [f"old {i} {k}" for i in range(10) for k in range(20)][broken["next_offset"]:]
         self.assertEqual([json.loads(line)["payload"] for line in behind.splitlines()], payloads)
         self.assertTrue(payloads)
@@ -236,7 +236,7 @@ class OfflineTest(unittest.TestCase):
         without = verdict("--runtime-dir", place + "/elsewhere")
         self.assertFalse(without["trusted"])
         self.assertTrue(any("become a gap" in change for change in without["changes"]), without)
-        self.assertIn("there is none in", run("log", "verify", daemon.data, "--runtime-dir", place + "/elsewhere")[1])
+        self.assertIn("no watermark file in", run("log", "verify", daemon.data, "--runtime-dir", place + "/elsewhere")[1])
         self.assertEqual(os.listdir(place), before)
 
 

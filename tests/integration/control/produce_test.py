@@ -94,7 +94,7 @@ class ProduceTest(unittest.TestCase):
         self.assertEqual(daemon.run("topic", "create", "demo/lines")[0], 0)
         code, out, err = daemon.run("produce", "demo/lines", daemon.root)
         self.assertEqual(code, 1, out)
-        self.assertIn("to its end", err)
+        self.assertIn("Is a directory", err)
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
 
     def test_records_whose_answer_is_lost_are_stored_once(self):

@@ -44,10 +44,10 @@ class ScrubTest(unittest.TestCase):
         code, out = log("verify", directory)
         self.assertEqual(code, 1)
         self.assertIn("damaged: " + damaged, out)
-        self.assertIn('a start with recovery.verify = "tail", the default, serves it all the same', out)
+        self.assertIn('with recovery.verify = "tail" (the default) the partition is served', out)
         code, out = log("verify", directory, "--tail")
         self.assertEqual(code, 0, out)
-        self.assertIn("were believed by their seals", out)
+        self.assertIn("were not verified", out)
 
         daemon.start()
         name = f'{{topic="{TOPIC}",partition="0"}}'

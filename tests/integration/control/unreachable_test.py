@@ -140,7 +140,7 @@ class Unreachable(unittest.TestCase):
             self.assertEqual(findings[f"connector {key}"]["hint"], problem["hint"])
         status = self.daemon.run("connector", "status", "self_signed")[1]
         self.assert_told("self_signed", status, status.split("what to do: ")[1], "status, as text")
-        self.assertIn("the running daemon has them", self.daemon.run("doctor")[1])
+        self.assertRegex(self.daemon.run("doctor")[1], r"connector self_signed +FAILED +the running daemon reports")
         self.assertEqual({self.delivered(key) for key in CASES}, {0})
 
         # What was wrong is mended at the other end: nothing has been lost meanwhile.

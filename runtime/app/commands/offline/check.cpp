@@ -5,8 +5,10 @@
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
+#include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/plugin_schemas.hpp"
+#include "runtime/base/printable.hpp"
 #include "runtime/config/loader.hpp"
 
 namespace sluice::app {
@@ -29,8 +31,13 @@ json::object finding_json(const config::Finding& finding) {
 }  // namespace
 
 Result<ExitCode> check(const Console& console, const std::filesystem::path& config) {
-  const auto report = config::check(config, config::process_environment(),
-                                    [](const config::DaemonConfig& daemon) { return schemas_of(make_plugin_catalog(daemon, {})); });
+  std::shared_ptr<plugin::PluginCatalog> plugins;
+  const auto make_schemas = [&](const config::DaemonConfig& daemon) {
+    plugins = make_plugin_catalog(daemon, {});
+    return schemas_of(plugins);
+  };
+  const auto report = config::check(config, config::process_environment(), make_schemas,
+                                    [&](const config::ConnectorConfig& connector) { return check_connector(connector, *plugins); });
   const ExitCode code = report.ok() ? ExitCode::kOk : ExitCode::kConfigInvalid;
   if (console.json()) {
     json::object out;
@@ -44,7 +51,7 @@ Result<ExitCode> check(const Console& console, const std::filesystem::path& conf
   }
   for (const auto& finding : report.findings) console.print(config::to_string(finding) + "\n");
   const auto errors = std::ranges::count(report.findings, config::Severity::kError, &config::Finding::severity);
-  console.print(fmt::format("{}: {} error(s), {} warning(s), {} valid connector(s)\n", config.string(), errors,
+  console.print(fmt::format("{}: {} error(s), {} warning(s), {} valid connector(s)\n", printable(config.string()), errors,
                             static_cast<std::ptrdiff_t>(report.findings.size()) - errors, report.connectors.size()));
   return code;
 }

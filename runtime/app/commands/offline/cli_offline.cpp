@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include "runtime/app/commands/cli_commands.hpp"
+#include "runtime/app/commands/offline/backup.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/daemon/daemon.hpp"
 
@@ -28,95 +29,107 @@ void add_daemon_commands(CLI::App& app, CommandLine& line) {
   CLI::App* command = add_command(app, line, "run", "Run the daemon in the foreground until SIGTERM",
                                   [&run](const Console& console) -> Result<ExitCode> { run_daemon(console, run); });
   command->add_option("--config", run.config, kConfigHelp)->capture_default_str();
-  command->add_option("--pid-file", run.pid_file, "Write the process id here; removed at the end");
-  command->add_flag("--check-plugins", run.check_plugins, "Hold plugins to every rule of their interface, at the cost of speed");
+  command->add_option("--pid-file", run.pid_file, "Write the process id to this file; removed at exit");
+  command->add_flag("--check-plugins", run.check_plugins, "Detect plugin API violations at run time (slower)");
 
   auto& config = line.make<std::filesystem::path>();
   config = "sluice.toml";
-  add_command(app, line, "check", "Check all configuration; starts nothing",
+  add_command(app, line, "check", "Validate the daemon and connector configuration without starting anything",
               [&config](const Console& console) { return check(console, config); })
       ->add_option("--config", config, kConfigHelp)
       ->capture_default_str();
-  add_command(app, line, "doctor", "Check the machine and every connector's way to its back end",
+  add_command(app, line, "doctor", "Check the host, the data directory and each connector's back end",
               [&config](const Console& console) { return doctor(console, config); })
       ->add_option("--config", config, kConfigHelp)
       ->capture_default_str();
 }
 
+void add_backup_commands(CLI::App& app, CommandLine& line) {
+  auto& options = line.make<BackupOptions>();
+  CLI::App* create = add_command(app, line, "backup", "Write a consistent copy of the data directory; the daemon may be running",
+                                 [&options](const Console& console) { return create_backup(console, options); });
+  create->add_option("DIR", options.directory, "New or empty directory for the backup")->required();
+  CLI::App* restore = add_command(app, line, "restore", "Restore a backup into an empty data directory, with new dedup keys",
+                                  [&options](const Console& console) { return restore_backup(console, options); });
+  CLI::Option* from = restore->add_option("DIR", options.directory, "A backup, or a copy of a data directory");
+  restore->add_flag("--in-place", options.in_place, "data_dir already holds an older copy: only renew its dedup keys")->excludes(from);
+  for (CLI::App* command : {create, restore}) command->add_option("--config", options.config, kConfigHelp)->capture_default_str();
+}
+
 void add_plugin_commands(CLI::App& app, CommandLine& line) {
-  CLI::App* group = app.add_subcommand("plugin", "Look at plugins");
+  CLI::App* group = app.add_subcommand("plugin", "List and inspect plugins");
   group->require_subcommand(1);
   auto& places = line.make<PluginPlaces>();
   auto& name = line.make<std::string>();
   const auto add_places = [&places](CLI::App* command) {
-    command->add_option("--plugin-path", places.search, "Search this folder first; may be repeated");
+    command->add_option("--plugin-path", places.search, "Search this directory for plugins first; may be repeated");
     command->add_option("--config", places.config, kConfigHelp)->capture_default_str()->each([&places](const std::string&) {
       places.config_given = true;
     });
   };
-  add_places(add_command(*group, line, "list", "Every plugin that is found, and what is wrong with it",
+  add_places(add_command(*group, line, "list", "List installed plugins and any load errors",
                          [&places](const Console& console) { return plugin_list(console, places); }));
-  CLI::App* inspect = add_command(*group, line, "inspect", "Connectors and configuration keys of a plugin",
+  CLI::App* inspect = add_command(*group, line, "inspect", "Show a plugin's connectors and configuration keys",
                                   [&places, &name](const Console& console) { return plugin_inspect(console, places, name); });
-  inspect->add_option("PLUGIN", name, "An id, or the path of a file")->required();
+  inspect->add_option("PLUGIN", name, "Plugin id or path")->required();
   add_places(inspect);
 }
 
 void add_new_commands(CLI::App& app, CommandLine& line) {
-  CLI::App* group = app.add_subcommand("new", "Begin a connector of your own: a folder that builds, with tests, without a back end");
+  CLI::App* group = app.add_subcommand("new", "Create a connector project from a template");
   group->require_subcommand(1);
   for (const char* kind : {"sink", "source"}) {
     auto& wanted = line.make<NewConnector>();
     wanted.kind = kind;
-    CLI::App* command = add_command(*group, line, kind, fmt::format("A folder NAME with a {}", kind),
+    CLI::App* command = add_command(*group, line, kind, fmt::format("Create a {} project in directory NAME", kind),
                                     [&wanted](const Console& console) { return new_connector(console, wanted); });
     command->add_option("NAME", wanted.name, "Lower-case words with underscores, for example acme_events")->required();
-    command->add_option("--dir", wanted.dir, "Where the folder is made")->capture_default_str();
+    command->add_option("--dir", wanted.dir, "Parent directory of the project")->capture_default_str();
   }
 }
 
 void add_other_commands(CLI::App& app, CommandLine& line) {
   auto& dumping = line.make<LogDump>();
   auto& judging = line.make<LogJudging>();
-  CLI::App* log = app.add_subcommand("log", "Look at log files; the daemon must not run on them");
+  CLI::App* log = app.add_subcommand("log", "Inspect and repair partition files; stop the daemon first");
   log->require_subcommand(1);
-  CLI::App* dump = add_command(*log, line, "dump", "Every entry of a segment, a group or a data directory",
+  CLI::App* dump = add_command(*log, line, "dump", "Print the entries of a segment, a partition or a data directory",
                                [&dumping](const Console& console) { return log_dump(console, dumping); });
-  dump->add_option("PATH", dumping.path, "A data directory, a group's directory or a segment file")->required();
-  CLI::Option* records = dump->add_flag("--records", dumping.records, "The records in them, one a line, as `produce` takes them");
-  dump->add_option("--offset", dumping.from_offset, "From this offset on")->needs(records);
-  CLI::App* verify = add_command(*log, line, "verify", "What a start would do with each log, and why; changes nothing",
+  dump->add_option("PATH", dumping.path, "A data directory, a partition directory or a segment file")->required();
+  CLI::Option* records = dump->add_flag("--records", dumping.records, "Print records, one per line, in the format that `produce` reads");
+  dump->add_option("--offset", dumping.from_offset, "First offset to print")->needs(records);
+  CLI::App* verify = add_command(*log, line, "verify", "Verify checksums and report what recovery would do; changes nothing",
                                  [&judging](const Console& console) { return log_verify(console, judging); });
-  verify->add_option("PATH", judging.path, "A data directory, or a group's directory in one")->required();
-  verify->add_flag("--tail", judging.by_seals, "As a start with recovery.verify = \"tail\": believe the seals of complete segments");
-  CLI::App* repair =
-      add_command(*log, line, "repair", "Make a refused log one that is served; shows what it would do unless --yes is given",
-                  [&judging](const Console& console) { return log_repair(console, judging); });
-  repair->add_option("PATH", judging.path, "The group's directory, as `log verify` prints it")->required();
-  repair->add_flag("--yes", judging.carry_out, "Do it");
+  verify->add_option("PATH", judging.path, "A data directory, or a partition directory in one")->required();
+  verify->add_flag("--tail", judging.by_seals, "Skip sealed segments, as recovery.verify = \"tail\" does");
+  CLI::App* repair = add_command(*log, line, "repair", "Truncate a corrupt partition so that it can be served; a dry run without --yes",
+                                 [&judging](const Console& console) { return log_repair(console, judging); });
+  repair->add_option("PATH", judging.path, "Partition directory, as printed by `log verify`")->required();
+  repair->add_flag("--yes", judging.carry_out, "Apply the repair");
   for (CLI::App* command : {verify, repair}) {
     command->add_option("--runtime-dir", judging.runtime_dir, "The daemon's runtime_dir, if it is not in the default place");
   }
 
   auto& code = line.make<std::string>();
-  add_command(app, line, "explain", "What an error code means and what to do", [&code](const Console& console) {
+  add_command(app, line, "explain", "Explain an error code and how to resolve it", [&code](const Console& console) {
     return explain(console, code);
-  })->add_option("CODE", code, "For example log.fenced; without it, all of them");
+  })->add_option("CODE", code, "Error code, such as log.fenced; omit it to list all codes");
 
   auto& options = line.make<BenchOptions>();
-  CLI::App* bench = app.add_subcommand("bench", "Measure this build on this machine");
+  CLI::App* bench = app.add_subcommand("bench", "Run benchmarks on this machine");
   bench->require_subcommand(1);
-  CLI::App* pipe = add_command(*bench, line, "pipe", "A record's whole way beside its floors: pipelines, ABI, HTTP, start, memory",
-                               [&options](const Console& console) { return bench_pipe(console, options); });
-  pipe->add_option("--plugin-path", options.places.search, "Search this folder first; may be repeated");
-  CLI::App* log_alone = add_command(*bench, line, "log", "The partition log alone beside its floors: appends, flushes, polls, recovery",
+  CLI::App* pipe =
+      add_command(*bench, line, "pipe", "Benchmark pipelines, plugin calls, HTTP delivery, startup and memory against baselines",
+                  [&options](const Console& console) { return bench_pipe(console, options); });
+  pipe->add_option("--plugin-path", options.places.search, "Search this directory for plugins first; may be repeated");
+  CLI::App* log_alone = add_command(*bench, line, "log", "Benchmark log appends, fsyncs, reads and recovery against baselines",
                                     [&options](const Console& console) { return bench_log(console, options); });
-  log_alone->add_option("--seed", options.seed, "The order of the cases; random unless given");
-  log_alone->add_option("--only", options.only, "The cases with this text in their names");
-  CLI::App* scale = add_command(*bench, line, "scale", "Memory and reads of ten thousand idle partitions, and of one of 100 GiB",
+  log_alone->add_option("--seed", options.seed, "Seed for the order of the cases; default random");
+  log_alone->add_option("--only", options.only, "Run only cases whose name contains this text");
+  CLI::App* scale = add_command(*bench, line, "scale", "Measure 10,000 idle partitions and the opening of a 100 GiB partition",
                                 [&options](const Console& console) { return bench_scale(console, options); });
   for (CLI::App* command : {pipe, log_alone, scale}) {
-    command->add_option("--scratch", options.scratch, "Where logs are written and removed again")->capture_default_str();
+    command->add_option("--scratch", options.scratch, "Directory for temporary benchmark data")->capture_default_str();
   }
   for (CLI::App* command : {pipe, log_alone}) {
     command->add_option("--scale", options.scale, "Multiplies the number of records")
@@ -124,13 +137,14 @@ void add_other_commands(CLI::App& app, CommandLine& line) {
         ->capture_default_str();
   }
 
-  add_command(app, line, "version", "The version", [](const Console& console) { return show_version(console); });
+  add_command(app, line, "version", "Print the version", [](const Console& console) { return show_version(console); });
 }
 
 }  // namespace
 
 void add_offline_commands(CLI::App& app, CommandLine& line) {
   add_daemon_commands(app, line);
+  add_backup_commands(app, line);
   add_plugin_commands(app, line);
   add_new_commands(app, line);
   add_other_commands(app, line);

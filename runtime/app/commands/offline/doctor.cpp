@@ -21,6 +21,7 @@
 #include "runtime/app/commands/offline/sync_probe.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/app/plugin_schemas.hpp"
+#include "runtime/base/printable.hpp"
 #include "runtime/http/client.hpp"
 #include "runtime/http/errc.hpp"
 #include "runtime/http/server.hpp"
@@ -73,6 +74,11 @@ bool check_permissions(Findings& out, const fs::path& data_dir, const fs::path& 
     return false;
   }
   if (access(place.c_str(), R_OK | W_OK | X_OK) != 0) {
+    if (errno == EROFS) {
+      out.push_back({"data_dir", Verdict::kFailed, place.string() + " is on a read-only file system",
+                     "Under systemd, add it to ReadWritePaths= in the unit."});
+      return false;
+    }
     out.push_back(
         {"data_dir", Verdict::kFailed,
          fmt::format("user {} may not write to {} (owner {}, mode {:o})", geteuid(), place.string(), info.st_uid, info.st_mode & 07777U)});
@@ -80,8 +86,8 @@ bool check_permissions(Findings& out, const fs::path& data_dir, const fs::path& 
   }
   const bool open_to_all = place == data_dir && (info.st_mode & S_IWOTH) != 0;
   out.push_back({"data_dir", open_to_all ? Verdict::kWarning : Verdict::kOk,
-                 fmt::format("{} {}, mode {:o}{}", data_dir.string(), place == data_dir ? "is writable" : "will be made",
-                             info.st_mode & 07777U, open_to_all ? "; anybody may write to it: chmod o-w" : "")});
+                 fmt::format("{} {}, mode {:o}{}", data_dir.string(), place == data_dir ? "is writable" : "will be created",
+                             info.st_mode & 07777U, open_to_all ? "; it is world-writable: run chmod o-w" : "")});
   return true;
 }
 
@@ -96,7 +102,7 @@ void check_space(Findings& out, const fs::path& place) {
   const bool tight = free < kSpaceWanted || free < total / 20;
   out.push_back({"space", tight ? Verdict::kWarning : Verdict::kOk,
                  fmt::format("{} free of {}{}", format_bytes(free), format_bytes(total),
-                             tight ? "; records are refused when less than 64 MiB, or a sixteenth of it, is left" : "")});
+                             tight ? "; writes are rejected below 64 MiB of free space (1/16 of a smaller file system)" : "")});
 }
 
 void check_sync(Findings& out, const fs::path& place) {
@@ -109,7 +115,7 @@ void check_sync(Findings& out, const fs::path& place) {
   const bool slow = measured->p50 > kSlowSync;
   out.push_back({"sync latency", slow ? Verdict::kWarning : Verdict::kOk,
                  fmt::format("fdatasync of 4 KiB: p50 {:.2f} ms, p99 {:.2f} ms, max {:.2f} ms over {} writes{}", ms(measured->p50),
-                             ms(measured->p99), ms(measured->max), measured->writes, slow ? "; every acknowledgement waits for one" : "")});
+                             ms(measured->p99), ms(measured->max), measured->writes, slow ? "; this delays every acknowledgement" : "")});
 }
 
 // The process that holds the data directory, if one does.
@@ -117,8 +123,9 @@ bool check_lock(Findings& out, const fs::path& data_dir) {
   std::error_code ignored;
   if (!fs::exists(data_dir / "LOCK", ignored)) return false;
   const auto lock = storage::FileLock::acquire((data_dir / "LOCK").string());
-  out.push_back({"lock", Verdict::kOk, lock ? "free" : lock.error().message()});
-  return !lock;
+  const bool held = !lock && lock.error().code() == "storage.locked";
+  out.push_back({"lock", lock || held ? Verdict::kOk : Verdict::kFailed, lock ? "free" : lock.error().message()});
+  return held;
 }
 
 void check_port(Findings& out, const config::DaemonConfig& daemon, bool running) {
@@ -132,7 +139,7 @@ void check_port(Findings& out, const config::DaemonConfig& daemon, bool running)
     const auto health =
         endpoint ? http::call(*endpoint, {.target = "/health", .timeout = kHealthTimeout}) : Result<http::Response>(fail(endpoint.error()));
     if (health && health->status == 200) {
-      out.push_back({"port", Verdict::kOk, fmt::format("{} is answered by the running daemon", daemon.http.address)});
+      out.push_back({"port", Verdict::kOk, fmt::format("{} is in use by the running daemon", daemon.http.address)});
       return;
     }
   }
@@ -148,9 +155,9 @@ void check_plugins(Findings& out, plugin::PluginCatalog& plugins) {
       out.push_back({"plugin", Verdict::kFailed, fmt::format("{}: {}", file.string(), error_line(outcome.error()))});
     }
   }
-  out.push_back(
-      {"plugins", usable.empty() ? Verdict::kWarning : Verdict::kOk,
-       usable.empty() ? "none found; name their folder in [plugins] path" : fmt::format("{}: {}", usable.size(), fmt::join(usable, ", "))});
+  out.push_back({"plugins", usable.empty() ? Verdict::kWarning : Verdict::kOk,
+                 usable.empty() ? "none found; add their directory to [plugins] path"
+                                : fmt::format("{}: {}", usable.size(), fmt::join(usable, ", "))});
 }
 
 void print_findings(const Console& console, const Findings& findings) {
@@ -159,7 +166,7 @@ void print_findings(const Console& console, const Findings& findings) {
     for (const Finding& finding : findings) table.add({finding.check, std::string(to_string(finding.verdict)), finding.detail});
     console.print(table.text());
     for (const Finding& finding : findings) {
-      if (!finding.hint.empty()) console.print(fmt::format("\n{}: what to do: {}\n", finding.check, finding.hint));
+      if (!finding.hint.empty()) console.print(fmt::format("\n{}: what to do: {}\n", printable(finding.check), printable(finding.hint)));
     }
     return;
   }

@@ -8,10 +8,14 @@
 
 #include <fmt/format.h>
 
+#include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/offline/doctor_findings.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/app/commands/online/remote.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/plugin/outcome.hpp"
+#include "runtime/plugin/trial.hpp"
 
 namespace sluice::app {
 
@@ -22,24 +26,57 @@ constexpr std::chrono::milliseconds kOpenDeadline{15'000};
 // They mostly wait.
 constexpr std::size_t kOpensAtOnceMax = 16;
 
-Finding tried(const config::ConnectorConfig& connector, plugin::PluginCatalog& plugins) {
-  Finding out{.check = "connector " + connector.key, .detail = "opened, and closed again"};
-  const auto answer = plugins.try_open({.plugin = connector.plugin,
-                                        .connector = connector.connector,
-                                        .is_sink = connector.type == config::ConnectorType::kSink,
-                                        .config_json = connector.plugin_config_json,
-                                        .secrets = connector.secrets,
-                                        .deadline = kOpenDeadline});
-  if (!answer) {
-    out.verdict = Verdict::kFailed;
-    out.detail = answer.error().to_string();
-    out.hint = answer.error().explanation();
-  } else if (*answer) {
-    out.verdict = Verdict::kFailed;
-    out.detail = fmt::format("{} [{}]", (*answer)->text, (*answer)->code);
-    out.hint = (*answer)->hint;
+Verdict verdict_of_severity(std::string_view severity) {
+  if (severity == "error") return Verdict::kFailed;
+  return severity == "warning" ? Verdict::kWarning : Verdict::kOk;
+}
+
+Findings tried(const config::ConnectorConfig& connector, plugin::PluginCatalog& plugins) {
+  const std::string name = "connector " + connector.key;
+  Findings out;
+  for (const auto& invalid : check_connector(connector, plugins)) out.push_back({name, Verdict::kFailed, config::to_string(invalid)});
+  if (!out.empty()) return out;
+  plugin::TrialRequest request = trial_request(connector);
+  request.deadline = kOpenDeadline;
+  const auto report = plugins.trial(request);
+  if (!report) return {{name, Verdict::kFailed, report.error().to_string(), std::string(report.error().explanation())}};
+  if (const auto& failure = report->failure)
+    out.push_back({name, Verdict::kFailed, fmt::format("{} [{}]", failure->text, failure->code), failure->hint});
+  for (const plugin::Condition& condition : report->conditions) {
+    out.push_back({name, verdict_of_severity(plugin::to_string(condition.severity)), fmt::format("{} [{}]", condition.text, condition.code),
+                   condition.hint});
   }
+  if (out.empty()) out.push_back({name, Verdict::kOk, "opened successfully"});
   return out;
+}
+
+void add_live_findings(Findings& out, const boost::json::value& why) {
+  const std::string name = "connector " + text_field(why, "key");
+  const std::string state = text_field(why, "state");
+  Finding finding{name, Verdict::kOk, "the running daemon reports: " + state};
+  if (state != "running" && state != "paused" && state != "disabled") {
+    const boost::json::value& error = value_field(why, "last_error");
+    finding.verdict = error.is_object() || state == "stalled" ? Verdict::kFailed : Verdict::kWarning;
+    finding.detail += " since " + text_field(why, "since");
+    if (error.is_object()) finding.detail += fmt::format(": {} [{}]", text_field(error, "text"), text_field(error, "code"));
+    finding.hint = text_field(why, "hint");
+  }
+  out.push_back(std::move(finding));
+  for (const boost::json::value& condition : array_field(why, "conditions")) {
+    out.push_back({name, verdict_of_severity(text_field(condition, "severity")),
+                   fmt::format("{} [{}]", text_field(condition, "text"), text_field(condition, "code")), text_field(condition, "hint")});
+  }
+}
+
+// Opening a running connector a second time could disturb it, so the daemon is asked instead.
+Result<void> ask_daemon(Findings& out, const config::DaemonConfig& daemon) {
+  SLUICE_TRY(const Remote remote, Remote::find({.server = {}, .config = daemon.file}));
+  SLUICE_TRY(const auto list, remote.get("/api/v1/connectors"));
+  for (const boost::json::value& row : array_field(list, "connectors")) {
+    SLUICE_TRY(const auto why, remote.get(connector_target(text_field(row, "key")) + "/why"));
+    add_live_findings(out, why);
+  }
+  return {};
 }
 
 }  // namespace
@@ -49,17 +86,14 @@ void check_connectors(Findings& out, const config::DaemonConfig& daemon, const s
   config::ConnectorSet set = config::load_connectors(daemon, config::process_environment(), schemas_of(plugins));
   for (const auto& rejected : set.rejected) {
     out.push_back(
-        {"connector " + rejected.key, Verdict::kFailed, rejected.message, "`sluice check` shows all that is wrong with the files."});
+        {"connector " + rejected.key, Verdict::kFailed, rejected.message, "Run `sluice check` to list all configuration errors."});
   }
   std::erase_if(set.connectors, [](const config::ConnectorConfig& connector) { return !connector.enabled; });
   if (running) {
-    if (!set.connectors.empty()) {
-      out.push_back(
-          {"connectors", Verdict::kOk, "the running daemon has them: ask `sluice connector list` and `sluice connector why KEY`"});
-    }
+    if (const auto asked = ask_daemon(out, daemon); !asked) out.push_back({"connectors", Verdict::kFailed, error_line(asked.error())});
     return;
   }
-  Findings found(set.connectors.size());
+  std::vector<Findings> found(set.connectors.size());
   std::atomic<std::size_t> next{0};
   const auto work = [&] {
     for (std::size_t i = next++; i < found.size(); i = next++) found[i] = tried(set.connectors[i], *plugins);
@@ -68,7 +102,7 @@ void check_connectors(Findings& out, const config::DaemonConfig& daemon, const s
   for (std::size_t i = 1; i < std::min(found.size(), kOpensAtOnceMax); ++i) workers.emplace_back(work);
   work();
   workers.clear();
-  out.insert(out.end(), std::make_move_iterator(found.begin()), std::make_move_iterator(found.end()));
+  for (Findings& some : found) std::ranges::move(some, std::back_inserter(out));
 }
 
 }  // namespace sluice::app

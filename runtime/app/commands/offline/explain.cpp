@@ -46,8 +46,8 @@ Result<ExitCode> explain(const Console& console, const std::string& code) {
   }
   const ErrorInfo* info = find_error(code);
   if (info == nullptr) {
-    return fail(Errc::kNotFound, fmt::format("there is no error code '{}' here; did you mean '{}'? `sluice explain` lists all. What a "
-                                             "connector of your own says is explained in its README, and by `sluice connector why`",
+    return fail(Errc::kNotFound, fmt::format("unknown error code '{}'; did you mean '{}'? `sluice explain` lists all codes. For a "
+                                             "third-party connector's codes, see its README",
                                              code, nearest_error(code)));
   }
   if (console.json()) {

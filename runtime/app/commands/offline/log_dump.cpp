@@ -41,7 +41,7 @@ Result<std::vector<fs::path>> segments_under(const fs::path& path) {
 
 std::string damage_of(const log::DumpResult& result) {
   if (result.damage.empty()) return "";
-  return fmt::format(", then: {}; {} whole entries behind it", result.damage, result.entries_behind);
+  return fmt::format(", then: {}; {} valid entries follow", result.damage, result.entries_behind);
 }
 
 std::string flag_names(const entry::EntryHeader& header) {

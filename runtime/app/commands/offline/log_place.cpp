@@ -30,9 +30,8 @@ Result<std::vector<fs::path>> groups_under(const fs::path& path) {
     if (node::parse_group_directory(it->path().filename().string())) out.push_back(it->path());
   }
   if (error || out.empty())
-    return fail(
-        Errc::kNotFound,
-        fmt::format("{} is neither a data directory nor the directory of a group in one (groups/<group>-<incarnation>)", path.string()));
+    return fail(Errc::kNotFound,
+                fmt::format("{} is neither a data directory nor a partition directory (groups/<group>-<incarnation>)", path.string()));
   std::ranges::sort(out);
   return out;
 }

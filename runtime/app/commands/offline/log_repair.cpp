@@ -15,11 +15,11 @@ namespace {
 
 std::string to_text(const std::string& directory, const log::RepairPlan& plan, bool done) {
   std::string out = fmt::format("{}\n", directory);
-  if (!plan.refusal) return out + "  a start accepts it: there is nothing to repair\n";
+  if (!plan.refusal) return out + "  the log is valid: there is nothing to repair\n";
   out += fmt::format("  refused: {} [{}]\n", plan.refusal->message(), plan.refusal->code());
   for (const std::string& step : plan.steps) out += fmt::format("  {}: {}\n", done ? "done" : "would do", step);
-  return out + (done ? "  the next start serves what is left; the file `repairs` has this list\n"
-                     : "  nothing was changed; --yes does it. What is taken out stays in the directory as *.cut-<n>\n");
+  return out + (done ? "  the remaining records are served after the next start; these steps are recorded in the file `repairs`\n"
+                     : "  nothing was changed; add --yes to proceed. Removed bytes are kept in the directory as *.cut-<n>\n");
 }
 
 json::object to_json(const std::string& directory, const log::RepairPlan& plan, bool done) {

@@ -40,19 +40,20 @@ json::object to_json(const log::LogOptions& log, const log::Verdict& verdict) {
 
 // How much a start believes of what it finds.
 std::string trust_text(const LogsAt& place, const log::LogOptions& log, const log::Verdict& verdict) {
-  if (verdict.clean) return "  closed cleanly: nothing is in doubt\n";
+  if (verdict.clean) return "  closed cleanly: no acknowledged writes are missing\n";
   if (verdict.trusted)
-    return fmt::format("  not closed, but only the process had died: the witness at op {} is reached\n", log.witness->op);
-  std::string why = "it lies in no data directory";
+    return fmt::format("  unclean shutdown without data loss: the log reaches the acknowledged watermark at op {}\n", log.witness->op);
+  std::string why = "the log is not in a data directory";
   if (place.witness_ignored) {
     why = place.witness_ignored->message();
   } else if (log.witness) {
-    why = fmt::format("the log does not reach the witness at op {}", log.witness->op);
+    why = fmt::format("the log ends before the watermark at op {}", log.witness->op);
   } else if (!place.witness_place.empty()) {
-    why = fmt::format("there is none in {}", place.witness_place);
+    why = fmt::format("no watermark file in {}", place.witness_place);
   }
-  return fmt::format("  not closed, and no witness speaks for it ({}): what was acknowledged up to op {} may be gone\n", why,
-                     verdict.doubtful_to);
+  return fmt::format(
+      "  unclean shutdown, and the acknowledged watermark cannot be confirmed ({}): unsynced writes up to op {} may be lost\n", why,
+      verdict.doubtful_to);
 }
 
 std::string to_text(const LogsAt& place, const log::LogOptions& log, const log::Verdict& verdict) {
@@ -62,21 +63,21 @@ std::string to_text(const LogsAt& place, const log::LogOptions& log, const log::
   }
   if (verdict.refusal && verdict.served_by_seals) {
     return out + fmt::format(
-                     "  damaged: {} [{}]\n  a start with recovery.verify = \"tail\", the default, serves it all the same, and reads of the "
-                     "damage fail; one with \"full\" refuses it\n",
+                     "  damaged: {} [{}]\n  with recovery.verify = \"tail\" (the default) the partition is served and only reads of the "
+                     "corrupt part fail; with \"full\" it stays offline\n",
                      verdict.refusal->message(), verdict.refusal->code());
   }
   if (verdict.refusal) {
-    return out + fmt::format("  a start refuses it: {} [{}]\n  {}\n", verdict.refusal->message(), verdict.refusal->code(),
+    return out + fmt::format("  recovery rejects this log: {} [{}]\n  {}\n", verdict.refusal->message(), verdict.refusal->code(),
                              verdict.refusal->explanation());
   }
-  if (verdict.standing) out += "  the files as they are would be accepted; `sluice log repair` sets the refusal aside\n";
+  if (verdict.standing) out += "  the files are valid now; run `sluice log repair` to bring the partition back online\n";
   out += fmt::format("  {} entries in {} segments verify, {} bytes; the newest is op {}, the next offset {}\n", verdict.entries,
                      verdict.segments, verdict.bytes_verified, verdict.head.op, verdict.head.next_offset);
-  if (verdict.segments_by_seal != 0) out += fmt::format("  {} of the segments were believed by their seals\n", verdict.segments_by_seal);
+  if (verdict.segments_by_seal != 0) out += fmt::format("  {} sealed segment(s) were not verified\n", verdict.segments_by_seal);
   out += trust_text(place, log, verdict);
-  if (verdict.changes.empty()) out += "  a start changes nothing\n";
-  for (const std::string& change : verdict.changes) out += fmt::format("  a start changes: {}\n", change);
+  if (verdict.changes.empty()) out += "  recovery changes nothing\n";
+  for (const std::string& change : verdict.changes) out += fmt::format("  recovery changes: {}\n", change);
   return out;
 }
 

@@ -63,8 +63,7 @@ Result<ExitCode> new_connector(const Console& console, const NewConnector& wante
                   quoted((shown / "example" / "sluice.toml").string()))};
   if (!sdk_is_here) {
     console.warn(
-        fmt::format("the SDK is not installed in {}: do `cmake --install BUILD --component sdk --prefix PREFIX`, then name that "
-                    "PREFIX below",
+        fmt::format("the SDK is not installed in {}: run `cmake --install BUILD --component sdk --prefix PREFIX` and use that PREFIX below",
                     prefix.string()));
   }
   if (console.json()) {
@@ -76,7 +75,7 @@ Result<ExitCode> new_connector(const Console& console, const NewConnector& wante
     console.print_json(out);
     return ExitCode::kOk;
   }
-  console.print(fmt::format("{} is a {} that lacks its back end alone: see TODO(connector-author) in {}\n\nnext:\n", shown.string(),
+  console.print(fmt::format("Created {}, a {} project. Implement the parts marked TODO(connector-author) in {}\n\nnext:\n", shown.string(),
                             wanted.kind, (shown / "src" / "back_end.cpp").string()));
   for (const std::string& command : commands) console.print(fmt::format("  {}\n", command));
   return ExitCode::kOk;

@@ -102,7 +102,7 @@ void print_plugin(const Console& console, const plugin::PluginDescription& plugi
   for (const auto& connector : plugin.connectors) {
     console.print(
         fmt::format("\n{} {} {}: {}\n", connector.is_sink ? "sink" : "source", connector.id, connector.version, connector.summary));
-    console.print(fmt::format("  replay is idempotent: {}, keeps order: {}, keeps its own positions: {}, can have several workers: {}\n\n",
+    console.print(fmt::format("  idempotent replay: {}, preserves order: {}, stores its own offsets: {}, supports multiple workers: {}\n\n",
                               connector.replay_idempotent, connector.ordered, connector.own_positions, connector.parallel));
     boost::system::error_code error;
     const json::value schema = json::parse(connector.config_schema_json, error);
@@ -155,7 +155,7 @@ Result<ExitCode> plugin_list(const Console& console, const PluginPlaces& places)
     out["plugins"] = std::move(rows);
     console.print_json(out);
   } else {
-    console.print(table.empty() ? "no plugins found; name a folder with --plugin-path or [plugins] path\n" : table.text());
+    console.print(table.empty() ? "no plugins found; add a directory with --plugin-path or [plugins] path\n" : table.text());
   }
   return all_usable ? ExitCode::kOk : ExitCode::kFailure;
 }

@@ -60,7 +60,7 @@ Result<void> copy_folder(const fs::path& from, const fs::path& to, const Scaffol
     return fail(Errc::kLimit, fmt::format("the template has folders more than {} deep at {}", kTemplateDepthMax, from.string()));
   }
   std::error_code error;
-  if (!fs::create_directory(to, error)) return fail(path_error("cannot make the folder", to, error));
+  if (!fs::create_directory(to, error)) return fail(path_error("cannot create the directory", to, error));
   fs::directory_iterator entries(from, error);
   for (; !error && entries != fs::directory_iterator(); entries.increment(error)) {
     const fs::path target = to / renamed(entries->path().filename().string(), scaffold);
@@ -89,7 +89,7 @@ Result<void> judge_connector_name(std::string_view name) {
     return refuse("use lower-case words of letters and digits with single underscores between them, such as acme_events");
   }
   if (std::find(kReserved.begin(), kReserved.end(), name) != kReserved.end()) {
-    return refuse(fmt::format("C++, CMake or the template uses it; how about {}_io", name));
+    return refuse(fmt::format("it is reserved by C++, CMake or the template; try {}_io", name));
   }
   return {};
 }
@@ -110,7 +110,8 @@ Result<fs::path> write_scaffold(const Scaffold& scaffold) {
                                              scaffold.from.string()));
   }
   if (!fs::is_directory(scaffold.into, error)) {
-    return fail(Errc::kNotFound, fmt::format("{} is no folder; make it first, or name another with --dir", scaffold.into.string()));
+    return fail(Errc::kNotFound,
+                fmt::format("{} is not a directory; create it first, or choose another with --dir", scaffold.into.string()));
   }
   fs::path folder = scaffold.into / scaffold.name;
   fs::path half = folder;
@@ -118,7 +119,7 @@ Result<fs::path> write_scaffold(const Scaffold& scaffold) {
   for (const fs::path& path : {folder, half}) {
     if (fs::symlink_status(path, error).type() != fs::file_type::not_found) {
       return fail(Errc::kInvalidArgument,
-                  fmt::format("{} is there already; remove it, or choose another name or another --dir", path.string()));
+                  fmt::format("{} already exists; remove it, or choose another name or another --dir", path.string()));
     }
   }
   auto copied = copy_folder(scaffold.from, half, scaffold, 0);

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <cmath>
 
+#include <fmt/format.h>
+
 #include "runtime/base/text.hpp"
 #include "runtime/base/time_format.hpp"
 
@@ -28,6 +30,7 @@ std::string text_field(const json::value& from, std::string_view name) {
   const json::value& value = value_field(from, name);
   if (value.is_null()) return "-";
   if (value.is_string()) return clean_text(std::string_view(value.get_string()), kCellBytesMax);
+  if (value.is_double()) return fmt::format("{}", value.get_double());
   return json::serialize(value);
 }
 

@@ -16,6 +16,7 @@ struct TopicCreate {
   std::string name;
   std::optional<std::uint64_t> partitions;
   bool no_fsync = false;
+  bool index_sync = false;
   std::optional<std::uint64_t> flush_interval_ms;
   std::optional<std::uint64_t> segment_bytes;
   std::optional<std::uint64_t> retention_bytes;
@@ -40,6 +41,7 @@ struct Produce {
   bool lines = false;      // each line is a payload, not a JSON object
   std::optional<std::uint32_t> partition;
   std::string key;  // with --lines
+  std::string encoding = "auto";
 };
 [[nodiscard]] Result<ExitCode> produce(const Console& console, const ServerOptions& server, const Produce& options);
 

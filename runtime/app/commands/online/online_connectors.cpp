@@ -2,9 +2,6 @@
 #include <cerrno>
 #include <charconv>
 #include <chrono>
-#include <fstream>
-#include <iostream>
-#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -12,6 +9,7 @@
 
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
+#include "runtime/app/commands/online/text_input.hpp"
 #include "runtime/app/commands/table.hpp"
 
 namespace sluice::app {
@@ -31,6 +29,20 @@ std::string problem_line(const json::value& problem) {
   return out + ")";
 }
 
+// Prints the problems that persist while a connector runs. Returns whether there are any.
+bool print_conditions(const Console& console, const json::value& status) {
+  const bool rejected = value_field(status, "config_rejected").is_string();
+  if (rejected)
+    console.print(
+        "\nwarning: the last edit was rejected, so the previous configuration still runs: " + text_field(status, "config_rejected") + "\n");
+  for (const json::value& condition : array_field(status, "conditions")) {
+    console.print(fmt::format("\n{}: {} [{}], since {}\n", text_field(condition, "severity"), text_field(condition, "text"),
+                              text_field(condition, "code"), text_field(condition, "since")));
+    if (const std::string hint = text_field(condition, "hint"); !hint.empty()) console.print("  " + hint + "\n");
+  }
+  return rejected || !array_field(status, "conditions").empty();
+}
+
 void print_why(const Console& console, const json::value& why) {
   console.print(fmt::format("{} ({}) is {} for {}, since {}\n", text_field(why, "key"), text_field(why, "type"), text_field(why, "state"),
                             span_field(why, "state_seconds"), text_field(why, "since")));
@@ -38,6 +50,8 @@ void print_why(const Console& console, const json::value& why) {
   const json::value& problem = value_field(why, "last_error");
   fields.emplace_back("last error", problem_line(problem));
   if (problem.is_object()) fields.emplace_back("at", text_field(problem, "at"));
+  if (number_or_zero(why, "connect_attempts") > 0) fields.emplace_back("connect attempts", text_field(why, "connect_attempts"));
+  if (number_or_zero(why, "retries") > 0) fields.emplace_back("retries", text_field(why, "retries"));
   if (!value_field(why, "next_retry_at").is_null()) fields.emplace_back("next retry", text_field(why, "next_retry_at"));
   fields.emplace_back("last success", text_field(why, "last_success_at"));
   console.print(describe(fields));
@@ -47,7 +61,8 @@ void print_why(const Console& console, const json::value& why) {
                span_field(row, "waiting_seconds"), text_field(row, "attempts"), text_field(row, "next_retry_at"),
                problem_line(value_field(row, "problem"))});
   }
-  console.print(table.empty() ? "nothing waits\n" : "\n" + table.text());
+  if (!table.empty()) console.print("\n" + table.text());
+  if (!print_conditions(console, why) && table.empty() && text_field(why, "state") == "running") console.print("no records are waiting\n");
   const std::string hint = text_field(why, "hint");
   if (!hint.empty() && hint != "-") console.print("\nwhat to do: " + hint + "\n");
 }
@@ -94,11 +109,12 @@ void print_status(const Console& console, const json::value& status) {
   }
   for (const auto& metric :
        value_field(status, "plugin_metrics").is_object() ? value_field(status, "plugin_metrics").get_object() : json::object()) {
-    fields.emplace_back("plugin: " + std::string(metric.key()), json::serialize(metric.value()));
+    fields.emplace_back("plugin: " + std::string(metric.key()), text_field(value_field(status, "plugin_metrics"), metric.key()));
   }
   console.print(describe(fields));
   print_partitions(console, status);
   if (source.is_object()) print_splits(console, source);
+  print_conditions(console, status);
   // An error that is over needs nothing done.
   const json::value& error = value_field(status, "last_error");
   const std::string hint = error.is_object() && text_field(status, "state") != "running" ? text_field(error, "hint") : "";
@@ -182,22 +198,18 @@ Result<ExitCode> state_show(const Console& console, const ServerOptions& server,
 }
 
 Result<ExitCode> state_import(const Console& console, const ServerOptions& server, const std::string& key, const std::string& file) {
-  std::ifstream named;
-  if (file != "-") {
-    named.open(file);
-    if (!named) return fail(errno_error(errno, "open " + file));
-  }
-  const std::string text(std::istreambuf_iterator<char>(file == "-" ? std::cin : named), {});
+  SLUICE_TRY(const std::string text, read_document(file));
   boost::system::error_code error;
   const json::value states = json::parse(text, error);
   if (error || !states.is_object())
-    return fail(Errc::kInvalidArgument, fmt::format("{} is not what `sluice state show KEY --json` prints", file));
+    return fail(Errc::kInvalidArgument,
+                fmt::format("{} is not a JSON object; expected the output of `sluice state show KEY --json`", file));
   SLUICE_TRY(const Remote remote, Remote::find(server));
   SLUICE_TRY(const auto answer, remote.post(connector_target(key) + "/state", states.get_object()));
   if (console.json()) {
     console.print_json(answer);
   } else {
-    console.print(fmt::format("{} goes on from there\n", key));
+    console.print(fmt::format("{} resumes from the imported state\n", key));
   }
   return ExitCode::kOk;
 }
@@ -221,7 +233,7 @@ Result<ExitCode> connector_seek(const Console& console, const ServerOptions& ser
     std::uint64_t offset = 0;
     const auto [end, error] = std::from_chars(seek.offset.data(), seek.offset.data() + seek.offset.size(), offset);
     if (error != std::errc{} || end != seek.offset.data() + seek.offset.size())
-      return fail(Errc::kInvalidArgument, fmt::format("--offset is a number, earliest or latest, not '{}'", seek.offset));
+      return fail(Errc::kInvalidArgument, fmt::format("--offset must be a number, earliest or latest, not '{}'", seek.offset));
     body["offset"] = offset;
   }
   if (!seek.time.empty()) body["time"] = seek.time;
@@ -232,7 +244,7 @@ Result<ExitCode> connector_seek(const Console& console, const ServerOptions& ser
   if (console.json()) {
     console.print_json(answer);
   } else {
-    console.print(fmt::format("{} goes on there, state now: {}\n", seek.connector, text_field(answer, "state")));
+    console.print(fmt::format("{}: offsets reset, state now: {}\n", seek.connector, text_field(answer, "state")));
   }
   return ExitCode::kOk;
 }

@@ -59,7 +59,7 @@ Result<ExitCode> dead_letter_retry(const Console& console, const ServerOptions& 
   if (console.json()) {
     console.print_json(answer);
   } else {
-    console.print(fmt::format("{} dead letter(s) handed to {} again\n", text_field(answer, "taken"), connector));
+    console.print(fmt::format("{} dead letter(s) queued for redelivery to {}\n", text_field(answer, "taken"), connector));
   }
   return ExitCode::kOk;
 }

@@ -5,8 +5,6 @@
 #include <condition_variable>
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
-#include <iostream>
 #include <limits>
 #include <map>
 #include <mutex>
@@ -21,11 +19,14 @@
 #include "core/base/clock.hpp"
 #include "core/base/random.hpp"
 #include "core/client/topic.hpp"
+#include "core/entry/limits.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
+#include "runtime/app/commands/online/text_input.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/http/errc.hpp"
 #include "runtime/http/record_json.hpp"
+#include "runtime/http/server.hpp"
 
 namespace sluice::app {
 
@@ -48,7 +49,8 @@ bool is_blank(std::string_view line) {
 std::string as_record(std::string_view line, const Produce& options) {
   json::object record;
   if (!options.key.empty()) record["key"] = options.key;
-  if (is_utf8(line)) {
+  // JSON escapes take up to six bytes each, which could push a large record past the request limit.
+  if (line.size() < http::kBodyBytesMax / 8 && is_utf8(line)) {
     record["payload"] = line;
   } else {
     record["payload_base64"] = base64_encode(line);
@@ -81,6 +83,7 @@ class Upload {
     return {};
   }
   Result<void> send() {
+    if (records_ == 0) return {};
     for (auto& [partition, part] : parts_) {
       if (part.records == 0) continue;
       SLUICE_CHECK(send_part(partition, part));
@@ -114,8 +117,7 @@ class Upload {
       Error error = std::move(answer).error();
       // Nobody has said what came of it, or it may go well later. Its number makes that safe.
       const bool may_come_again = error.kind() == ErrorKind::kRetry || error.is(http::Errc::kProtocol);
-      if (!may_come_again || std::chrono::steady_clock::now() >= give_up_at)
-        return fail(std::move(error).with("appended before this request", std::to_string(sent_)));
+      if (!may_come_again || std::chrono::steady_clock::now() >= give_up_at) return fail(std::move(error));
       pause_for(kProduceRetryPause);
     }
   }
@@ -177,12 +179,6 @@ Result<ExitCode> produce(const Console& console, const ServerOptions& server, co
   SLUICE_TRY(std::string target, topic_target(options.topic));
   SLUICE_TRY(const Remote remote, Remote::find(server));
   SLUICE_TRY(const auto topic, remote.get(target));
-  std::ifstream file;
-  if (options.file != "-") {
-    file.open(options.file, std::ios::binary);
-    if (!file) return fail(errno_error(errno, "cannot read " + options.file));
-  }
-  std::istream& input = options.file == "-" ? std::cin : file;
   const std::size_t partitions = array_field(topic, "partitions").size();
   if (partitions == 0 || partitions > client::kPartitionsMax)
     return fail(http::Errc::kProtocol, fmt::format("the daemon says that {} has {} partitions", options.topic, partitions));
@@ -190,23 +186,19 @@ Result<ExitCode> produce(const Console& console, const ServerOptions& server, co
   http::ProducedRecord produced;
   if (!options.key.empty()) produced.record.key.emplace(as_bytes(options.key).begin(), as_bytes(options.key).end());
   std::uint64_t number = 0;
-  for (std::string line; std::getline(input, line);) {
+  const auto add_line = [&](std::string_view line) -> Result<void> {
     ++number;
-    if (options.lines) {
-      SLUICE_CHECK(upload.add(as_record(line, options), produced));
-    } else if (!is_blank(line)) {
-      // Where there is a choice, the record says where it goes.
-      auto parsed = partitions > 1 ? http::record_from_json(line) : Result<http::ProducedRecord>();
-      if (!parsed) return fail(std::move(parsed).error().with("line", std::to_string(number)));
-      SLUICE_CHECK(upload.add(line, *parsed));
-    }
-  }
-  SLUICE_CHECK(upload.send());
-  // A read error ends the lines as the end of the file does.
-  if (input.bad()) {
-    return fail(sluice::Errc::kIo, fmt::format("cannot read {} to its end; {} record(s) were appended to {}",
-                                               options.file == "-" ? "standard input" : options.file, upload.sent(), options.topic));
-  }
+    if (options.lines) return upload.add(as_record(line, options), produced);
+    if (is_blank(line)) return {};
+    auto parsed = http::record_from_json(line);
+    if (parsed) return upload.add(line, *parsed);
+    return fail(std::move(parsed).error().with("line", std::to_string(number)).with("note", "use --lines to send each line as a payload"));
+  };
+  const LineOptions decoding{.max_line_bytes = options.lines ? entry::kRecordBytesMax : http::kBodyBytesMax - 1,
+                             .encoding = options.encoding};
+  auto sent = read_lines(options.file, decoding, add_line, [&] { return upload.send(); });
+  if (sent) sent = upload.send();
+  if (!sent) return fail(std::move(sent).error().with("appended before this request", std::to_string(upload.sent())));
   if (console.json()) {
     json::object out;
     out["appended"] = upload.sent();

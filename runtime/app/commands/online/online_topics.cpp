@@ -18,6 +18,11 @@ namespace {
 std::uint64_t records_in(const json::value& topic) {
   std::uint64_t sum = 0;
   for (const json::value& partition : array_field(topic, "partitions")) {
+    if (!value_field(partition, "records").is_null()) {
+      sum += number_or_zero(partition, "records");
+      continue;
+    }
+    // An older daemon reports only the offset range, which includes gaps.
     sum += number_or_zero(partition, "next_offset") -
            std::min(number_or_zero(partition, "first_offset"), number_or_zero(partition, "next_offset"));
   }
@@ -59,15 +64,16 @@ void print_topic(const Console& console, const json::value& topic) {
   const json::value& options = value_field(topic, "options");
   const json::value& retention = value_field(options, "retention");
   const std::string keep =
-      value_field(retention, "bytes").is_null() ? "everything" : format_bytes(number_or_zero(retention, "bytes")) + " per partition";
+      value_field(retention, "bytes").is_null() ? "unlimited" : format_bytes(number_or_zero(retention, "bytes")) + " per partition";
   const bool ages = !value_field(retention, "age_ms").is_null();
-  const std::string keep_for = ages ? format_span(std::chrono::milliseconds(number_or_zero(retention, "age_ms"))) : "ever";
+  const std::string keep_for = ages ? format_span(std::chrono::milliseconds(number_or_zero(retention, "age_ms"))) : "unlimited";
   console.print(describe({{"topic", text_field(topic, "name")},
                           {"incarnation", text_field(topic, "incarnation")},
                           {"fsync before acknowledgement", text_field(options, "enforce_fsync")},
+                          {"index sync", text_field(options, "index_sync")},
                           {"segment size", format_bytes(number_or_zero(options, "segment_bytes"))},
-                          {"keeps", keep},
-                          {"for", keep_for},
+                          {"retention size", keep},
+                          {"retention time", keep_for},
                           {"waits for consumers", text_field(retention, "wait_for_consumers")}}));
   Table table({"PARTITION", "GROUP", "FIRST", "NEXT", "SIZE", "DAMAGED", "REFUSED"});
   for (const json::value& partition : array_field(topic, "partitions")) {
@@ -77,7 +83,7 @@ void print_topic(const Console& console, const json::value& topic) {
   }
   console.print("\n" + table.text());
   if (const std::string damage = damage_in(topic); !damage.empty()) {
-    console.print("\ndamaged complete segments; `sluice explain log.scrub_damage` says what to do\n" + damage);
+    console.print("\ncorrupt segments; `sluice explain log.scrub_damage` says what to do\n" + damage);
   }
 }
 
@@ -89,6 +95,7 @@ Result<ExitCode> topic_create(const Console& console, const ServerOptions& serve
   body["name"] = topic.name;
   if (topic.partitions) body["partitions"] = *topic.partitions;
   if (topic.no_fsync) body["enforce_fsync"] = false;
+  if (topic.index_sync) body["index_sync"] = true;
   if (topic.flush_interval_ms) body["flush_interval_ms"] = *topic.flush_interval_ms;
   if (topic.segment_bytes) body["segment_bytes"] = *topic.segment_bytes;
   if (topic.retention_bytes) body["retention_bytes"] = *topic.retention_bytes;
@@ -144,12 +151,11 @@ Result<ExitCode> topic_purge(const Console& console, const ServerOptions& server
     out["done"] = purge.carry_out;
     console.print_json(out);
   } else if (purge.carry_out) {
-    console.print(fmt::format("purged {}: {} record(s) are gone, offsets go on\n", purge.name, records));
+    console.print(fmt::format("purged {}: deleted {} record(s); offsets are not reset\n", purge.name, records));
   } else {
-    console.print(
-        fmt::format("{} has {} record(s), {}; consumers that have not read them never will\n"
-                    "  nothing was changed; --yes does it\n",
-                    purge.name, records, format_bytes(bytes_in(topic))));
+    console.print(fmt::format(
+        "{} has {} record(s), {}; purging deletes them even if a sink has not read them\n  nothing was changed; add --yes to proceed\n",
+        purge.name, records, format_bytes(bytes_in(topic))));
   }
   return ExitCode::kOk;
 }
@@ -168,8 +174,8 @@ Result<ExitCode> topic_delete(const Console& console, const ServerOptions& serve
     console.print(fmt::format("deleted {} with {} record(s)\n", removal.name, records_in(topic)));
   } else {
     console.print(
-        fmt::format("{} has {} partition(s) with {} record(s), {}; all of it would go, and where its consumers were\n"
-                    "  nothing was changed; --yes does it\n",
+        fmt::format("{} has {} partition(s) with {} record(s), {}; deleting it also deletes its committed offsets\n  nothing was changed; "
+                    "add --yes to proceed\n",
                     removal.name, array_field(topic, "partitions").size(), records_in(topic), format_bytes(bytes_in(topic))));
   }
   return ExitCode::kOk;

@@ -30,7 +30,7 @@ Error refusal(const http::Response& response) {
   const json::object* document = parsed.if_object();
   if (document == nullptr || text_of(*document, "detail").empty()) {
     return Error(http::Errc::kProtocol,
-                 fmt::format("answered with status {} and no explanation; is this a sluice daemon?", response.status));
+                 fmt::format("the server returned status {} without an error document; is it a Sluice daemon?", response.status));
   }
   const bool may_be_later = response.status == 503 || response.status == 504;
   Error error(may_be_later ? http::Errc::kRemoteUnavailable : http::Errc::kRemote, text_of(*document, "detail"));
@@ -48,6 +48,7 @@ Result<std::uint16_t> bound_port(const config::DaemonConfig& daemon) {
     return fail(
         Error(http::Errc::kNoDaemon, fmt::format("no daemon runs on {}: there is no port in {}", daemon.data_dir.string(), file.string())));
   };
+  if (!text && !text.error().is(Errc::kNotFound)) return fail(std::move(text).error());
   if (!text) return unbound();
   const int port = std::atoi(text->c_str());
   if (port <= 0 || port > 65'535) return unbound();
@@ -86,7 +87,7 @@ Result<json::value> Remote::fetch_json(const http::Call& call) const {
   SLUICE_TRY(const auto response, fetch(call));
   boost::system::error_code error;
   json::value value = json::parse(response.body, error);
-  if (error) return fail(http::Errc::kProtocol, fmt::format("the answer is not JSON: {}", error.message()));
+  if (error) return fail(http::Errc::kProtocol, fmt::format("the response is not JSON: {}", error.message()));
   return value;
 }
 

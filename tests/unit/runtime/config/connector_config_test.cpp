@@ -161,7 +161,7 @@ TEST_F(ConnectorFiles, AskForThePluginAndItsConnector) {
             "connectors.d/out.toml:3:8: error: the plugin `amce` cannot be used: no file `amce.so`; searched /nowhere\n");
   world_.write("connectors.d/out.toml", "key=\"x\"\ntype=\"sink\"\nplugin=\"twins\"\n[[streams]]\nstream=\"a\"\ntopic=\"b\"\n");
   EXPECT_EQ(world_.findings(),
-            "connectors.d/out.toml:3:8: error: the plugin `twins` has the sinks left, right: say which with `connector = \"left\"`\n");
+            "connectors.d/out.toml:3:8: error: the plugin `twins` has the sinks left, right: select one with `connector = \"left\"`\n");
   world_.write("connectors.d/out.toml",
                "key=\"x\"\ntype=\"sink\"\nplugin=\"twins\"\nconnector=\"rigth\"\n[[streams]]\nstream=\"a\"\ntopic=\"b\"\n");
   EXPECT_EQ(world_.findings(), "connectors.d/out.toml:4:11: error: the plugin `twins` has no sink `rigth`; did you mean `right`?\n");
@@ -211,9 +211,8 @@ TEST_F(ConnectorFiles, CollectSecretsAndWarnAboutLiteralOnes) {
   ASSERT_EQ(::chmod(file.c_str(), 0644), 0);
   EXPECT_THAT(only({{"TOKEN", "t0k"}}).secrets, ElementsAre("hunter2", "t0k"));
   EXPECT_EQ(world_.findings({{"TOKEN", "t0k"}}),
-            "connectors.d/out.toml:10:12: warning: the secret `plugin_config.password` is written out in a file that every user of this "
-            "machine can read: "
-            "use ${env:NAME} or ${file:/path}, or run chmod o-r " +
+            "connectors.d/out.toml:10:12: warning: the secret `plugin_config.password` is in plain text in a world-readable file: use "
+            "${env:NAME} or ${file:/path}, or run chmod o-r " +
                 file.substr(file.find("connectors.d")) + "\n");
   ASSERT_EQ(::chmod(file.c_str(), 0640), 0);
   EXPECT_EQ(world_.findings({{"TOKEN", "t0k"}}), "");

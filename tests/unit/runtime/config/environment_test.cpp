@@ -87,10 +87,10 @@ TEST_F(EnvironmentOverlay, SaysWhichVariableIsWrong) {
 TEST_F(EnvironmentOverlay, CannotRenameAConnector) {
   EXPECT_EQ(world_.findings({{"SLUICE__CONNECTORS__OUT__KEY", "other"}}),
             "environment variable SLUICE__CONNECTORS__OUT__KEY: error: the key of a connector can be changed only in its file\n");
-  EXPECT_THAT(world_.findings({{"SLUICE__CONNECTORS__OUT", "x"}}), HasSubstr("names a connector and no key of it"));
+  EXPECT_THAT(world_.findings({{"SLUICE__CONNECTORS__OUT", "x"}}), HasSubstr("names a connector but no setting"));
   EXPECT_THAT(world_.findings({{"SLUICE__DATA_DIR", "\xFF"}}), HasSubstr("the value for `data_dir` is not UTF-8"));
   world_.write("connectors.d/out.toml", "key = \"${env:KEY}\"\n");
-  EXPECT_THAT(world_.findings({{"KEY", "out"}}), HasSubstr("out.toml:1:7: error: `key` must stand in the file as it is"));
+  EXPECT_THAT(world_.findings({{"KEY", "out"}}), HasSubstr("out.toml:1:7: error: `key` must be a literal"));
 }
 
 TEST_F(EnvironmentOverlay, RefusesToChooseBetweenTwo) {

@@ -50,7 +50,7 @@ TEST(References, SayWhatIsMissingAndWhere) {
   EXPECT_THAT(refused("${file:relative}"), HasSubstr("must be absolute"));
   EXPECT_THAT(refused("${evn:NAME}"), HasSubstr("did you mean `env`?"));
   EXPECT_THAT(refused("${env:NAME"), HasSubstr("no closing brace"));
-  EXPECT_THAT(refused("${env:}"), HasSubstr("names nothing"));
+  EXPECT_THAT(refused("${env:}"), HasSubstr("has an empty name"));
   EXPECT_THAT(refused("${env:BAD}"), HasSubstr("not UTF-8"));
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/config/toml_reader.hpp"
+#include "runtime/config/toml/toml_reader.hpp"
 
 #include <algorithm>
 #include <sstream>
@@ -8,8 +8,10 @@
 
 #include <fmt/format.h>
 #include <toml++/toml.h>
+#include <sluice/line_decoder.hpp>
 
 #include "runtime/base/text.hpp"
+#include "runtime/config/toml/toml_nesting.hpp"
 
 namespace sluice::config {
 namespace {
@@ -61,13 +63,27 @@ Tree convert(const toml::node& node, const std::string& file) {
   return out;
 }
 
+std::unexpected<Finding> error_after(std::string_view before, const std::string& file, std::string message) {
+  const auto line = static_cast<std::uint32_t>(std::ranges::count(before, '\n') + 1);
+  const auto column = static_cast<std::uint32_t>(before.substr(before.rfind('\n') + 1).size() + 1);
+  return std::unexpected(Finding{.origin = {.file = file, .line = line, .column = column, .variable = {}}, .message = std::move(message)});
+}
+
 }  // namespace
 
 std::expected<Tree, Finding> parse_toml(std::string_view text, const std::string& file) {
   try {
-    const toml::table table = toml::parse(text, file);
+    const std::string decoded = decode_text(text);
+    if (const std::size_t at = decoded.find('\0'); at != std::string::npos)
+      return error_after(decoded.substr(0, at), file, "the file contains NUL bytes; save it as UTF-8 text");
+    if (const auto at = find_excess_nesting(decoded))
+      return error_after(decoded.substr(0, *at), file,
+                         fmt::format("this key or value exceeds the nesting limit of {} levels", kNestingMax));
+    const toml::table table = toml::parse(decoded, file);
     Tree out(convert_table(table, file), Origin{.file = file, .line = 1, .column = 1, .variable = {}});
     return out;
+  } catch (const TextError& error) {
+    return error_after({}, file, error.what());
   } catch (const toml::parse_error& error) {
     return std::unexpected(Finding{.severity = Severity::kError,
                                    .origin = origin_of(error.source(), file),

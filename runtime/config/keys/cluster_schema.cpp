@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/config/cluster_schema.hpp"
+#include "runtime/config/keys/cluster_schema.hpp"
 
 #include <algorithm>
 #include <set>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/config/cluster_schema.hpp"
 #include "runtime/config/judges.hpp"
+#include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/schemas.hpp"
 
 namespace sluice::config {

@@ -1,0 +1,150 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`sluice backup` and `sluice restore` with a real daemon and file_sink."""
+import json
+import shutil
+import signal
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from daemon_fixture import Daemon, main, wait_for
+
+SINK = """key = "out"
+type = "sink"
+plugin = "file_sink"
+streams = [{{stream = "s", topic = "t"}}]
+plugin_config = {{path = "{path}", flush_interval = "10ms"}}
+"""
+
+
+class BackupCase(unittest.TestCase):
+    def setUp(self):
+        self.daemon = Daemon({})
+        self.addCleanup(self.daemon.remove)
+        self.root = Path(self.daemon.root)
+        self.backup = self.root / "backup"
+
+    def produce(self, *payloads, topic="s/t"):
+        self.daemon.run_json("produce", topic, "--lines", stdin="\n".join(payloads).encode())
+
+    def consume(self, topic="s/t"):
+        code, out, err = self.daemon.run("consume", topic)
+        self.assertEqual(code, 0, err)
+        return [json.loads(line)["payload"] for line in out.splitlines()]
+
+    def restore(self, backup):
+        self.daemon.stop()
+        shutil.rmtree(self.daemon.data)
+        self.daemon.run_json("restore", str(backup))
+        self.daemon.start()
+
+    def refused(self, text, *arguments, code=1):
+        result = self.daemon.run(*map(str, arguments))
+        self.assertEqual(result[0], code, result)
+        self.assertIn(text, result[2])
+
+
+class Copies(BackupCase):
+    def setUp(self):
+        super().setUp()
+        self.daemon.start()
+        self.daemon.run_json("topic", "create", "s/t", "--segment-bytes", str(1 << 20))
+
+    def test_a_backup_under_load_cuts_all_partitions_at_one_instant(self):
+        self.daemon.run_json("topic", "create", "s/wide", "--partitions", "8", "--no-fsync")
+        size = str(1 << 20)
+        self.daemon.run_json("topic", "create", "s/trimmed", "--segment-bytes", size, "--retention-bytes", size)
+        done, acknowledged = threading.Event(), []
+
+        def append(topic, record):
+            status, _, text = self.daemon.post(f"/api/v1/topics/s/{topic}/records", json.dumps(record), "application/x-ndjson")
+            self.assertEqual(status, 200, text)
+
+        def write():
+            while not done.is_set():
+                number = len(acknowledged)
+                append("wide", {"payload": str(number), "partition": number * 3 % 8})
+                acknowledged.append(number)
+                if number % 8 == 0:
+                    append("trimmed", {"payload": "x" * 300_000})
+
+        at_least = {}
+        with ThreadPoolExecutor() as pool:
+            writer = pool.submit(write)
+            try:
+                wait_for(lambda: len(acknowledged) > 100 or writer.done(), 60, "load")
+                for name in "abc":
+                    at_least[name] = len(acknowledged)
+                    self.daemon.run_json("backup", str(self.backup / name))
+            finally:
+                done.set()
+            writer.result()
+        for name, count in at_least.items():
+            self.restore(self.backup / name)
+            numbers = sorted(map(int, self.consume("s/wide")))
+            self.assertEqual(numbers, list(range(max(count, len(numbers)))))
+            self.produce("writable", topic="s/trimmed")
+
+    def test_a_killed_daemon_is_backed_up_whole_without_purged_or_deleted_records(self):
+        payloads = [letter * 600_000 for letter in "abcde"]
+        for payload in payloads:
+            self.produce(payload)
+            if payload[0] == "b":
+                self.daemon.run_json("topic", "purge", "s/t", "--yes")
+        self.daemon.run_json("topic", "create", "s/gone")
+        self.daemon.run_json("topic", "delete", "s/gone", "--yes")
+        self.daemon.stop(signal.SIGKILL)
+        summary = self.daemon.run_json("backup", str(self.backup))
+        self.assertEqual((summary["online"], summary["topics"]), (False, 1))
+        self.restore(self.backup)
+        self.assertEqual(self.consume(), payloads[2:])
+
+    def test_nothing_is_overwritten(self):
+        self.produce("kept")
+        self.daemon.run_json("backup", str(self.backup))
+        self.assertEqual(self.backup.stat().st_mode & 0o007, 0)
+        self.refused("is not empty", "backup", self.backup)
+        self.refused("is inside", "backup", self.root / "data/copy")
+        self.refused("storage.locked", "restore", self.backup, code=7)
+        self.refused("storage.locked", "restore", "--in-place", code=7)
+        self.refused("name the backup", "restore", code=2)
+        self.daemon.stop()
+        self.refused("is not empty", "restore", self.backup)
+        self.assertIn("not a data directory", self.daemon.run("run", environment={"SLUICE__DATA_DIR": str(self.backup)})[2])
+        self.daemon.start()
+        self.assertEqual(self.consume(), ["kept"])
+
+    def test_corruption_fails_a_backup_of_a_running_daemon(self):
+        self.produce("precious")
+        self.produce("later")
+        segment = next(self.root.glob("data/groups/1-*/*.log"))
+        with segment.open("r+b") as file:
+            file.seek(file.read().index(b"precious"))
+            file.write(b"X")
+        self.refused(f"{segment} is corrupt", "backup", self.backup)
+
+    def test_a_damaged_backup_is_refused_and_leaves_the_target_usable(self):
+        self.produce("precious")
+        self.daemon.run_json("backup", str(self.backup))
+        self.daemon.stop()
+        shutil.rmtree(self.daemon.data)
+        damages = {
+            "flipped": lambda log: log.write_bytes(log.read_bytes().replace(b"precious", b"Precious")),
+            "truncated": lambda log: log.write_bytes(log.read_bytes()[:4096]),
+            "no-segment": Path.unlink,
+            "no-partition": lambda log: shutil.rmtree(log.parent),
+            "unfinished": lambda log: shutil.rmtree(log.parents[2] / "origin"),
+        }
+        for name, damage in damages.items():
+            with self.subTest(name):
+                copy = shutil.copytree(self.backup, self.root / name)
+                damage(next(copy.glob("groups/1-*/*.log")))
+                self.refused(str(copy), "restore", copy)
+        self.daemon.run_json("restore", str(self.backup))
+        self.daemon.start()
+        self.assertEqual(self.consume(), ["precious"])
+
+
+if __name__ == "__main__":
+    main()
