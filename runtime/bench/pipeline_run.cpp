@@ -10,6 +10,7 @@
 #include "core/client/client.hpp"
 #include "core/node/node.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
+#include "runtime/store/native/native_store.hpp"
 
 namespace sluice::bench {
 namespace {
@@ -82,7 +83,8 @@ Result<double> measure_pipeline(plugin::PluginCatalog& plugins, const std::files
   Result<double> measured = fail(Errc::kInternal, "not run");
   {
     client::Client client(*node);
-    pipeline::Supervisor supervisor({.client = &client, .plugins = &plugins, .cluster_id = node->cluster_id()});
+    const auto store = store::make_native_store(client);
+    pipeline::Supervisor supervisor({.store = store.get(), .plugins = &plugins, .cluster_id = node->cluster_id()});
     config::ConnectorConfig source = connector("bench_in", config::ConnectorType::kSource, run);
     source.plugin = "random_source";
     source.plugin_config_json =

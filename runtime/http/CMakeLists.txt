@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_library(runtime_http DEPS sluice::core_client sluice::runtime_pipeline sluice::runtime_metrics PRIVATE_DEPS Boost::headers Boost::json Boost::url)
+sluice_library(runtime_http DEPS sluice::runtime_store sluice::runtime_pipeline sluice::runtime_metrics PRIVATE_DEPS Boost::headers Boost::json Boost::url)

@@ -9,10 +9,9 @@
 
 #include "core/base/clock.hpp"
 #include "core/base/random.hpp"
-#include "core/client/client.hpp"
-#include "runtime/http/producers.hpp"
 #include "runtime/http/router.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
+#include "runtime/store/store.hpp"
 
 namespace sluice::http {
 
@@ -24,14 +23,13 @@ inline constexpr std::uint64_t kDeadLettersMax = 1000;
 
 // What handlers work on. Owned by the daemon, which stops the server before any of it goes; thread-safe.
 struct Api {
-  client::Client& client;
+  const store::Store& store;
   pipeline::Supervisor& supervisor;
   std::string version;
   const Clock& clock;
   Random& random;
   std::atomic<bool> started = false;              // the connectors have been handed to the supervisor
   std::atomic<std::uint32_t> next_partition = 0;  // of produced records that name none and have no key
-  Producers producers{client};
 };
 
 // http.not_ready before: a connector that is about to start would be said not to exist.

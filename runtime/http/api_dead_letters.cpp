@@ -77,7 +77,7 @@ json::object dead_letter_json(const client::LogRecord& stored, bool whole) {
 
 // The one partition of the connector's dead letter topic; nothing if it has none yet.
 Result<std::optional<client::PartitionInfo>> dead_letter_partition(Api& api, const std::string& connector) {
-  auto topic = api.client.describe_topic(pipeline::dead_letter_topic(connector));
+  auto topic = api.store.topics.describe_topic(pipeline::dead_letter_topic(connector));
   if (!topic) {
     if (topic.error().kind() != ErrorKind::kNotFound) return fail(std::move(topic).error());
     SLUICE_TRY(const auto status, api.supervisor.status(connector));
@@ -100,7 +100,7 @@ Result<Response> list_dead_letters(Api& api, const Request& request) {
     const Offset from = std::max(offset ? Offset(*offset) : partition->first_offset, partition->first_offset);
     const client::ReadRequest wanted{
         .from = from, .records_max = static_cast<std::uint32_t>(std::max<std::uint64_t>(limit.value_or(kDeadLettersDefault), 1))};
-    SLUICE_TRY(const auto result, api.client.read(partition->ref, wanted));
+    SLUICE_TRY(const auto result, api.store.reader.read(partition->ref, wanted));
     for (const client::LogRecord& record : result.records) rows.push_back(dead_letter_json(record, false));
     out["next_offset"] = result.next.value();
     out["high_watermark"] = result.high_watermark.value();
@@ -116,7 +116,7 @@ Result<Response> show_dead_letter(Api& api, const Request& request) {
   SLUICE_TRY(const auto offset, query_number(numbered, "offset", kOffsetMax));
   SLUICE_TRY(const auto partition, dead_letter_partition(api, connector));
   if (partition && Offset(*offset) >= partition->first_offset) {
-    SLUICE_TRY(const auto result, api.client.read(partition->ref, {.from = Offset(*offset), .records_max = 1}));
+    SLUICE_TRY(const auto result, api.store.reader.read(partition->ref, {.from = Offset(*offset), .records_max = 1}));
     if (!result.records.empty() && result.records.front().offset == Offset(*offset))
       return json_response(dead_letter_json(result.records.front(), true));
   }

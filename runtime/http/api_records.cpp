@@ -122,12 +122,12 @@ std::future<Result<client::AppendResult>> send(Api& api, client::PartitionRef pa
         return answer->get_future();
       }
     }
-    api.client.append(partition, std::move(batch), std::move(done));
+    api.store.writer.append_async(partition, std::move(batch), std::move(done));
   } else {
     std::vector<RecordView> views;
     views.reserve(records.size());
     for (const Record& record : records) views.push_back(record.view());
-    api.producers.of(partition)->send(views, std::move(done));
+    api.store.writer.send(partition, views, std::move(done));
   }
   return answer->get_future();
 }
@@ -144,7 +144,7 @@ Result<client::AppendResult> await(std::future<Result<client::AppendResult>>& an
 }
 
 Result<Response> produce_records(Api& api, const Request& request) {
-  SLUICE_TRY(const auto topic, api.client.describe_topic(topic_parameter(request)));
+  SLUICE_TRY(const auto topic, api.store.topics.describe_topic(topic_parameter(request)));
   SLUICE_TRY(const auto id, request_id(request));
   SLUICE_TRY(const auto asked, query_number(request, "partition", client::kPartitionsMax));
   SeededRandom same_ids(id ? seed_of(*id, asked.value_or(0)) : 0);
@@ -188,7 +188,7 @@ Result<Offset> start_offset(Api& api, const client::PartitionInfo& partition, co
   if (time != request.query.end()) {
     const auto at = parse_rfc3339(time->second);
     if (!at) return fail(Errc::kBadRequest, fmt::format("'time' must be an RFC 3339 time: {}", at.error().message()));
-    return api.client.offset_for_time(partition.ref, *at);
+    return api.store.reader.offset_for_time(partition.ref, *at);
   }
   if (offset == request.query.end() || offset->second == "earliest") return partition.first_offset;
   if (offset->second == "latest") return partition.next_offset;
@@ -204,7 +204,7 @@ Result<client::ReadResult> read_within(Api& api, client::PartitionRef partition,
   for (;;) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
     wanted.wait_max = std::clamp(left, std::chrono::milliseconds(0), kWaitSlice);
-    SLUICE_TRY(auto result, api.client.read(partition, wanted));
+    SLUICE_TRY(auto result, api.store.reader.read(partition, wanted));
     gap_offsets = result.gap_offsets += gap_offsets;
     if (!result.records.empty() || wanted.wait_max.count() == 0 || stop.stop_requested()) return result;
     wanted.from = result.next;
@@ -212,7 +212,7 @@ Result<client::ReadResult> read_within(Api& api, client::PartitionRef partition,
 }
 
 Result<Response> consume_records(Api& api, const Request& request) {
-  SLUICE_TRY(const auto topic, api.client.describe_topic(topic_parameter(request)));
+  SLUICE_TRY(const auto topic, api.store.topics.describe_topic(topic_parameter(request)));
   SLUICE_TRY(const auto index, query_number(request, "partition", client::kPartitionsMax));
   if (!index && topic.partitions.size() > 1)
     return fail(Errc::kBadRequest, fmt::format("'partition' is missing: the topic has {}", topic.partitions.size()));

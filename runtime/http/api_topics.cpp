@@ -19,7 +19,7 @@ namespace {
 constexpr std::uint64_t kAnyBytes = std::numeric_limits<std::int64_t>::max();
 
 Result<Response> list_topics(Api& api) {
-  SLUICE_TRY(const auto topics, api.client.list_topics());
+  SLUICE_TRY(const auto topics, api.store.topics.list_topics());
   json::object out;
   json::array rows;
   for (const client::TopicInfo& topic : topics) rows.push_back(topic_json(topic));
@@ -55,19 +55,19 @@ Result<Response> create_topic(Api& api, const Request& request) {
   if (!name_text) return fail(Errc::kBadRequest, "'name' is missing: the topic as \"stream/topic\"");
   SLUICE_TRY(const auto name, client::parse_topic_name(*name_text));
   SLUICE_TRY(const auto options, topic_options(body));
-  SLUICE_TRY(const auto topic, api.client.create_topic(name, options));
+  SLUICE_TRY(const auto topic, api.store.topics.create_topic(name, options));
   return json_response(topic_json(topic), 201);
 }
 
 Result<Response> describe_topic(Api& api, const Request& request) {
-  SLUICE_TRY(const auto topic, api.client.describe_topic(topic_parameter(request)));
+  SLUICE_TRY(const auto topic, api.store.topics.describe_topic(topic_parameter(request)));
   return json_response(topic_json(topic));
 }
 
 Result<Response> purge_topic(Api& api, const Request& request) {
   SLUICE_TRY(const auto body, body_object(request, {}));
-  SLUICE_TRY(const auto before, api.client.describe_topic(topic_parameter(request)));
-  SLUICE_TRY(const auto after, api.client.purge_topic(before.name));
+  SLUICE_TRY(const auto before, api.store.topics.describe_topic(topic_parameter(request)));
+  SLUICE_TRY(const auto after, api.store.topics.purge_topic(before.name));
   std::uint64_t purged = 0;
   for (std::size_t i = 0; i < std::min(before.partitions.size(), after.partitions.size()); ++i) {
     const Offset first = before.partitions[i].first_offset;
@@ -81,9 +81,9 @@ Result<Response> purge_topic(Api& api, const Request& request) {
 Result<Response> delete_topic(Api& api, const Request& request) {
   SLUICE_TRY(const auto body, body_object(request, {}));
   SLUICE_CHECK(check_started(api));
-  SLUICE_TRY(const auto topic, api.client.describe_topic(topic_parameter(request)));
+  SLUICE_TRY(const auto topic, api.store.topics.describe_topic(topic_parameter(request)));
   SLUICE_CHECK(api.supervisor.check_unused(topic.name));
-  SLUICE_CHECK(api.client.delete_topic(topic.name));
+  SLUICE_CHECK(api.store.topics.delete_topic(topic.name));
   return json_response(topic_json(topic));
 }
 

@@ -9,7 +9,7 @@
 #include <boost/json/fwd.hpp>
 
 #include "core/base/result.hpp"
-#include "core/client/client.hpp"
+#include "core/client/types.hpp"
 #include "core/entry/record.hpp"
 
 namespace sluice::http {

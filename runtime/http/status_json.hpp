@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "core/client/client.hpp"
 #include "core/client/topic.hpp"
+#include "core/client/types.hpp"
 #include "runtime/pipeline/status.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 

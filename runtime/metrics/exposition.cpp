@@ -7,7 +7,7 @@
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
-#include "core/client/client.hpp"
+#include "core/client/types.hpp"
 
 namespace sluice::metrics {
 

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "core/client/client.hpp"
 #include "core/client/topic.hpp"
+#include "core/client/types.hpp"
 #include "runtime/pipeline/status.hpp"
 
 namespace sluice::metrics {

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "core/client/client.hpp"
+#include "core/client/types.hpp"
 #include "runtime/config/plugin_config.hpp"
 
 namespace sluice::pipeline {

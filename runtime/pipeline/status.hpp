@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "core/base/ids.hpp"
-#include "core/client/client.hpp"
+#include "core/client/types.hpp"
 #include "runtime/config/connector_config.hpp"
 #include "runtime/plugin/host_table.hpp"
 

@@ -203,9 +203,9 @@ plugin::InstanceOptions Worker::instance_options() {
 }
 
 Result<client::TopicInfo> Worker::ensure_topic(const client::TopicName& name, const client::TopicOptions& options) {
-  auto made = context_.client->create_topic(name, options);
+  auto made = context_.store->topics.create_topic(name, options);
   if (made || !made.error().is(client::Errc::kTopicExists)) return made;
-  return context_.client->describe_topic(name);
+  return context_.store->topics.describe_topic(name);
 }
 
 Result<client::TopicInfo> Worker::prepare_dead_letters() {

@@ -12,7 +12,6 @@
 
 #include "core/base/clock.hpp"
 #include "core/base/random.hpp"
-#include "core/client/client.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/config/connector_config.hpp"
 #include "runtime/pipeline/call_gate.hpp"
@@ -21,6 +20,7 @@
 #include "runtime/pipeline/status_board.hpp"
 #include "runtime/plugin/instance.hpp"
 #include "runtime/plugin/plugin.hpp"
+#include "runtime/store/store.hpp"
 
 namespace sluice::pipeline {
 
@@ -45,7 +45,7 @@ class SplitRoster;
 
 // What a worker is given. Everything pointed to outlives it.
 struct WorkerContext {
-  client::Client* client = nullptr;
+  const store::Store* store = nullptr;
   LoadPlugin load;
   std::shared_ptr<const config::ConnectorConfig> config;
   std::shared_ptr<StatusBoard> board;  // of this instance
@@ -56,6 +56,7 @@ struct WorkerContext {
   std::chrono::milliseconds list_splits_every{kListSplitsEvery};      // sources
   std::chrono::milliseconds forget_splits_after{kForgetSplitsAfter};  // that have ended so long ago, once the log is short of room
   U128 cluster_id;
+  Epoch placement{};  // see DesiredConnector
   RetryPolicies retries;
   std::chrono::milliseconds shutdown_deadline{30'000};  // for winding down after a failure
   Clock* clock = &system_clock();

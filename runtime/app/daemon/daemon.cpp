@@ -39,6 +39,7 @@
 #include "runtime/http/starting.hpp"
 #include "runtime/pipeline/supervisor/crash_journal.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
+#include "runtime/store/native/native_store.hpp"
 
 namespace sluice::app {
 
@@ -110,15 +111,16 @@ class Daemon {
     auto crashes = pipeline::CrashJournal::open(config_.data_dir, system_clock());
     if (!crashes) daemon_log().warn("no connector is held back for its crashes: {}", crashes.error().to_string());
     client_ = std::make_unique<client::Client>(*node_);
+    store_ = store::make_native_store(*client_);
     plugins_ = make_plugin_catalog(config_, config_.data_dir / "plugins");
     const auto connector_deadline = std::chrono::duration_cast<std::chrono::milliseconds>(config_.shutdown_deadline * kConnectorShare);
-    supervisor_ = std::make_unique<pipeline::Supervisor>(pipeline::Supervisor::Options{.client = client_.get(),
+    supervisor_ = std::make_unique<pipeline::Supervisor>(pipeline::Supervisor::Options{.store = store_.get(),
                                                                                        .plugins = plugins_.get(),
                                                                                        .cluster_id = node_->cluster_id(),
                                                                                        .shutdown_deadline = connector_deadline,
                                                                                        .crashes = crashes ? *crashes : nullptr,
                                                                                        .check_plugins = options_.check_plugins});
-    api_.reset(new http::Api{.client = *client_,
+    api_.reset(new http::Api{.store = *store_,
                              .supervisor = *supervisor_,
                              .version = std::string(version()),
                              .clock = system_clock(),
@@ -163,6 +165,7 @@ class Daemon {
     supervisor_.reset();
     plugins_.reset();
     api_.reset();
+    store_.reset();
     client_.reset();
     node_.reset();
   }
@@ -233,6 +236,7 @@ class Daemon {
   std::shared_ptr<node::RecoveryProgress> progress_ = std::make_shared<node::RecoveryProgress>();
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<client::Client> client_;
+  std::shared_ptr<const store::Store> store_;
   std::shared_ptr<plugin::PluginCatalog> plugins_;
   std::unique_ptr<pipeline::Supervisor> supervisor_;
   std::unique_ptr<http::Api> api_;

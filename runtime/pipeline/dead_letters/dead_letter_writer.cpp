@@ -19,7 +19,7 @@ Result<void> DeadLetterWriter::begin(client::PartitionRef partition) {
     const std::lock_guard lock(mutex_);
     if (partition_ == partition) return {};
   }
-  const auto begun = client_->begin_source(partition, connector_);
+  const auto begun = store_->states.begin_source(partition, {connector_, placement_});
   if (!begun && !is_out_of_use(begun.error())) return fail(begun.error());
   const std::lock_guard lock(mutex_);
   partition_ = partition;
@@ -40,13 +40,13 @@ void DeadLetterWriter::append(client::AppendBatch letters, client::Completion<cl
     if (waiting_.size() > 1) return;
     const client::PartitionRef partition = partition_;
     lock.unlock();
-    return client_->begin_source(partition, connector_, [self = shared_from_this(), partition](const Result<client::BegunSource>& begun) {
-      self->on_begun(partition, begun);
-    });
+    return store_->states.begin_source_async(
+        partition, {connector_, placement_},
+        [self = shared_from_this(), partition](const Result<client::BegunSource>& begun) { self->on_begun(partition, begun); });
   }
   if (auto set = letters.set_state({.connector = connector_, .sequence = ++sequence_}, epoch_); !set)
     return done(fail(std::move(set).error()));
-  client_->append(partition_, std::move(letters), std::move(done));
+  store_->writer.append_async(partition_, std::move(letters), std::move(done));
 }
 
 void DeadLetterWriter::on_begun(client::PartitionRef partition, const Result<client::BegunSource>& begun) {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/client/client.hpp"
+#include "runtime/store/store.hpp"
 
 namespace sluice::pipeline {
 
@@ -16,7 +16,8 @@ namespace sluice::pipeline {
 // refused from then on. docs/reference/dead-letters.md, "Who may write". Thread-safe; outlived by the client.
 class DeadLetterWriter : public std::enable_shared_from_this<DeadLetterWriter> {
  public:
-  DeadLetterWriter(client::Client* client, std::string connector) : client_(client), connector_(std::move(connector)) {}
+  DeadLetterWriter(const store::Store* store, std::string connector, Epoch placement)
+      : store_(store), connector_(std::move(connector)), placement_(placement) {}
 
   // Every instance calls it when it starts. The first one begins the tenure, or leaves that to the first letter if the partition is out of
   // use.
@@ -33,8 +34,9 @@ class DeadLetterWriter : public std::enable_shared_from_this<DeadLetterWriter> {
   void hold(const client::BegunSource& begun);
   void on_begun(client::PartitionRef partition, const Result<client::BegunSource>& begun);
 
-  client::Client* const client_;
+  const store::Store* const store_;
   const std::string connector_;
+  const Epoch placement_;
   std::mutex begin_mutex_;  // held while a tenure begins; taken before:
   std::mutex mutex_;
   client::PartitionRef partition_{};

@@ -11,7 +11,7 @@
 
 #include "core/base/random.hpp"
 #include "core/base/result.hpp"
-#include "core/client/client.hpp"
+#include "core/client/types.hpp"
 #include "runtime/config/connector_config.hpp"
 #include "runtime/pipeline/retry_schedule.hpp"
 #include "runtime/pipeline/sink/outcome_window.hpp"

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "core/base/ids.hpp"
-#include "core/client/client.hpp"
+#include "core/client/types.hpp"
 
 namespace sluice::pipeline {
 

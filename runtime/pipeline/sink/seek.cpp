@@ -11,11 +11,11 @@
 namespace sluice::pipeline {
 namespace {
 
-Result<Offset> offset_of(client::Client& client, const client::TopicName& topic, const client::PartitionInfo& partition,
+Result<Offset> offset_of(const store::Store& store, const client::TopicName& topic, const client::PartitionInfo& partition,
                          const SeekTarget& target) {
   return std::visit(Overload{[&](const config::StartEarliest&) -> Result<Offset> { return partition.first_offset; },
                              [&](const config::StartLatest&) -> Result<Offset> { return partition.next_offset; },
-                             [&](const TimestampUs& at) { return client.offset_for_time(partition.ref, at); },
+                             [&](const TimestampUs& at) { return store.reader.offset_for_time(partition.ref, at); },
                              [&](const Offset& offset) -> Result<Offset> {
                                if (offset >= partition.first_offset && offset <= partition.next_offset) return offset;
                                return fail(sluice::Errc::kInvalidArgument,
@@ -27,7 +27,7 @@ Result<Offset> offset_of(client::Client& client, const client::TopicName& topic,
 
 }  // namespace
 
-Result<void> seek(client::Client& client, const config::ConnectorConfig& config, const SeekTarget& target, bool& begun) {
+Result<void> seek(const store::Store& store, const config::ConnectorConfig& config, const SeekTarget& target, bool& begun) {
   if (config.type != config::ConnectorType::kSink) {
     return fail(sluice::Errc::kInvalidArgument,
                 fmt::format("{} is a source: where it goes on is in its own state, not in an offset", config.key));
@@ -35,17 +35,17 @@ Result<void> seek(client::Client& client, const config::ConnectorConfig& config,
   std::vector<std::pair<client::PartitionRef, Offset>> places;
   for (const config::StreamConfig& stream : config.streams) {
     if (target.topic && *target.topic != stream.name) continue;
-    SLUICE_TRY(const client::TopicInfo topic, client.describe_topic(stream.name));
+    SLUICE_TRY(const client::TopicInfo topic, store.topics.describe_topic(stream.name));
     for (const client::PartitionInfo& partition : topic.partitions) {
       if (target.partition && *target.partition != partition.index) continue;
       if (partition.refused) return fail(*partition.refused);
-      SLUICE_TRY(const Offset offset, offset_of(client, topic.name, partition, target));
+      SLUICE_TRY(const Offset offset, offset_of(store, topic.name, partition, target));
       places.emplace_back(partition.ref, offset);
     }
   }
   if (places.empty()) return fail(sluice::Errc::kNotFound, fmt::format("{} reads no such partition", config.key));
   begun = true;
-  for (const auto& [partition, offset] : places) SLUICE_CHECK(client.seek(partition, config.key, offset));
+  for (const auto& [partition, offset] : places) SLUICE_CHECK(store.offsets.seek(partition, config.key, offset));
   return {};
 }
 

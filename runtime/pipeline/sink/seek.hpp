@@ -6,8 +6,8 @@
 
 #include "core/base/ids.hpp"
 #include "core/base/result.hpp"
-#include "core/client/client.hpp"
 #include "runtime/config/connector_config.hpp"
+#include "runtime/store/store.hpp"
 
 namespace sluice::pipeline {
 
@@ -21,6 +21,6 @@ struct SeekTarget {
 // // Moves the positions of a sink, whose accounting begins anew there. Whoever serves it is fenced with that, and has to be started again:
 // `begun` is set before the first one moves. Either every target is there, or nothing moves; if the log fails half-way, some may have
 // moved: call it again. Errors: base.invalid_argument, base.not_found, those of the core. Blocks for short calls of the core.
-[[nodiscard]] Result<void> seek(client::Client& client, const config::ConnectorConfig& config, const SeekTarget& target, bool& begun);
+[[nodiscard]] Result<void> seek(const store::Store& store, const config::ConnectorConfig& config, const SeekTarget& target, bool& begun);
 
 }  // namespace sluice::pipeline

@@ -30,9 +30,10 @@ void SinkWorker::read_ahead(SinkSlot& slot, Instant now) {
                                                       std::min(kReadBytesMin, read_bytes_max_), read_bytes_max_),
                               .wait_max = kReadWaitMax};
   if (slot.limit) request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(request.records_max, *slot.limit - request.from));
-  context_.client->read(slot.assignment.ref, request, [this, inbox = inbox_, &slot](Result<client::UndecodedRead> found) mutable {
-    inbox->post([this, &slot, found = std::move(found)]() mutable { on_read(slot, std::move(found)); });
-  });
+  context_.store->reader.read_async(slot.assignment.ref, request,
+                                    [this, inbox = inbox_, &slot](Result<client::UndecodedRead> found) mutable {
+                                      inbox->post([this, &slot, found = std::move(found)]() mutable { on_read(slot, std::move(found)); });
+                                    });
 }
 
 void SinkWorker::on_read(SinkSlot& slot, Result<client::UndecodedRead> found) {
@@ -85,10 +86,11 @@ void SinkWorker::commit(SinkSlot& slot, Instant now) {
   if (!slot.positioned || slot.commit_retry.waiting(now)) return;
   const auto commit = slot.lane.begin_commit();
   if (!commit) return;
-  context_.client->commit(slot.assignment.ref, config().key, slot.assignment.epoch, commit->next, commit->accounting,
-                          [this, inbox = inbox_, &slot](Result<void> result) mutable {
-                            inbox->post([this, &slot, result = std::move(result)]() mutable { on_commit(slot, std::move(result)); });
-                          });
+  context_.store->offsets.commit_async(
+      slot.assignment.ref, {config().key, slot.assignment.epoch, commit->next, commit->accounting},
+      [this, inbox = inbox_, &slot](Result<void> result) mutable {
+        inbox->post([this, &slot, result = std::move(result)]() mutable { on_commit(slot, std::move(result)); });
+      });
 }
 
 void SinkWorker::on_commit(SinkSlot& slot, Result<void> result) {

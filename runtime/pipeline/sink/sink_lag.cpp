@@ -7,19 +7,19 @@ namespace sluice::pipeline {
 namespace {
 
 // When the log took the first record from there on.
-std::optional<TimestampUs> taken_at(client::Client& client, const client::PartitionInfo& partition, Offset from) {
-  const auto found =
-      client.read(partition.ref, client::ReadRequest{.from = std::max(from, partition.first_offset), .records_max = 1, .bytes_max = 1});
+std::optional<TimestampUs> taken_at(const store::Store& store, const client::PartitionInfo& partition, Offset from) {
+  const auto found = store.reader.read(
+      partition.ref, client::ReadRequest{.from = std::max(from, partition.first_offset), .records_max = 1, .bytes_max = 1});
   if (!found || found->records.empty()) return std::nullopt;
   return found->records.front().timestamp;
 }
 
 // Of that partition; null if the sink never had it. A worker that has not begun since somebody moved the sink shows where it was before.
-PartitionStatus* find_or_add(client::Client& client, const std::string& key, const client::TopicName& topic,
+PartitionStatus* find_or_add(const store::Store& store, const std::string& key, const client::TopicName& topic,
                              const client::PartitionInfo& partition, ConnectorStatus& status) {
   const auto is_that = [&](const PartitionStatus& shown) { return shown.topic == topic && shown.partition == partition.index; };
   const auto known = std::ranges::find_if(status.partitions, is_that);
-  const auto position = client.position(partition.ref, key);
+  const auto position = store.offsets.position(partition.ref, key);
   const bool is_here = known != status.partitions.end();
   if (!position || !*position || (is_here && known->epoch >= (*position)->epoch)) return is_here ? &*known : nullptr;
   PartitionStatus& shown = is_here ? *known : status.partitions.emplace_back();
@@ -35,18 +35,18 @@ PartitionStatus* find_or_add(client::Client& client, const std::string& key, con
 
 }  // namespace
 
-void show_lag(client::Client& client, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status) {
+void show_lag(const store::Store& store, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status) {
   for (const config::StreamConfig& stream : config.streams) {
-    const auto topic = client.describe_topic(stream.name);
+    const auto topic = store.topics.describe_topic(stream.name);
     if (!topic) continue;
     for (const client::PartitionInfo& partition : topic->partitions) {
       if (partition.refused) continue;
-      PartitionStatus* const shown = find_or_add(client, config.key, topic->name, partition, status);
+      PartitionStatus* const shown = find_or_add(store, config.key, topic->name, partition, status);
       if (shown == nullptr) continue;
       shown->high_watermark = std::max({shown->high_watermark, partition.next_offset, shown->committed_next});
       shown->lag_records = shown->high_watermark - shown->committed_next;
       if (shown->lag_records == 0) shown->oldest_at.reset();
-      if (shown->lag_records != 0 && !shown->oldest_at) shown->oldest_at = taken_at(client, partition, shown->committed_next);
+      if (shown->lag_records != 0 && !shown->oldest_at) shown->oldest_at = taken_at(store, partition, shown->committed_next);
       shown->lag_seconds = shown->oldest_at ? std::max(0.0, static_cast<double>(now - *shown->oldest_at) / 1e6) : 0.0;
     }
   }

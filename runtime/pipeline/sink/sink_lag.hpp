@@ -2,15 +2,15 @@
 #pragma once
 
 #include "core/base/ids.hpp"
-#include "core/client/client.hpp"
 #include "runtime/config/connector_config.hpp"
 #include "runtime/pipeline/status.hpp"
+#include "runtime/store/store.hpp"
 
 namespace sluice::pipeline {
 
 // Completes the status of a sink with what waits for it in the log. Its workers see only what they read, and that is nothing more while a
 // call hangs, while they are paused or while the back end does not answer. So the end of each partition comes from the log, and so does the
 // position in partitions that no worker has got yet. What the log does not answer stays as it is. Blocks for short calls of the core.
-void show_lag(client::Client& client, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status);
+void show_lag(const store::Store& store, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status);
 
 }  // namespace sluice::pipeline

@@ -12,7 +12,7 @@ namespace sluice::pipeline {
 
 Result<std::set<Offset>> SinkWorker::buried_before(const plugin::Assignment& part, Offset resume_next) const {
   if (resume_next <= part.committed_next) return std::set<Offset>{};
-  SLUICE_TRY(auto letters, find_dead_letters(*context_.client, config().key));
+  SLUICE_TRY(auto letters, find_dead_letters(*context_.store, config().key));
   return std::move(letters.by_partition[{part.topic, part.partition, part.incarnation}]);
 }
 
@@ -20,14 +20,14 @@ Result<std::set<Offset>> SinkWorker::buried_before(const plugin::Assignment& par
 // became dead letters, and a sink that was not written since does not know of them. Nor was it promised what is below the start offset.
 Result<bool> SinkWorker::never_had_any(const plugin::Assignment& part, Offset resume_next, const client::GroupPosition& position) const {
   if (resume_next == part.committed_next) return true;
-  SLUICE_TRY(auto letters, find_dead_letters(*context_.client, config().key));
+  SLUICE_TRY(auto letters, find_dead_letters(*context_.store, config().key));
   const std::set<Offset> buried = std::move(letters.by_partition[{part.topic, part.partition, part.incarnation}]);
   // Of records that came again after a seek there may be older letters.
   std::uint64_t letters_left = position.accounting.dead_lettered;
   for (Offset at = std::max(resume_next, position.start_offset); at < part.committed_next;) {
-    const auto read = context_.client->read(part.ref, {.from = at});
+    const auto read = context_.store->reader.read(part.ref, {.from = at});
     if (!read && read.error().is(client::Errc::kOutOfRange)) {
-      SLUICE_TRY(const auto topic, context_.client->describe_topic(part.topic));
+      SLUICE_TRY(const auto topic, context_.store->topics.describe_topic(part.topic));
       const Offset first = topic.partitions.at(part.partition.value()).first_offset;
       if (first <= at) return fail(read.error());
       // Nobody can tell any more which of these the sink had: no more may have been removed than expired unseen or are dead letters.

@@ -18,7 +18,7 @@ std::future<Result<std::uint64_t>> SinkWorker::redrive(std::optional<Offset> onl
 }
 
 Result<void> SinkWorker::check_redrivable(client::PartitionRef partition, Offset offset) {
-  SLUICE_TRY(const auto found, context_.client->read(partition, {.from = offset, .records_max = 1}));
+  SLUICE_TRY(const auto found, context_.store->reader.read(partition, {.from = offset, .records_max = 1}));
   if (found.records.empty() || found.records.front().offset != offset) {
     return fail(sluice::Errc::kNotFound, fmt::format("{} has no record at offset {}", client::to_string(dead_letters_.name), offset));
   }
@@ -32,12 +32,13 @@ Result<void> SinkWorker::check_redrivable(client::PartitionRef partition, Offset
 Result<std::uint64_t> SinkWorker::begin_redrive(std::optional<Offset> only) {
   if (slots_.empty() || stopping() || ending_ || paused()) return fail(Errc::kBusy, fmt::format("{} does not run", config().key));
   if (slots_.back()->limit) return fail(Errc::kBusy, fmt::format("dead letters of {} are being redriven already", config().key));
-  SLUICE_TRY(const auto topic, context_.client->describe_topic(dead_letters_.name));
+  SLUICE_TRY(const auto topic, context_.store->topics.describe_topic(dead_letters_.name));
   const client::PartitionInfo& partition = topic.partitions.front();
   if (partition.refused) return fail(*partition.refused);
   if (only) SLUICE_CHECK(check_redrivable(partition.ref, *only));
 
-  SLUICE_TRY(const auto position, context_.client->begin_assignment(partition.ref, config().key, partition.first_offset));
+  SLUICE_TRY(const auto position,
+             context_.store->offsets.begin_assignment(partition.ref, {config().key, partition.first_offset, context_.placement}));
   const bool positioned = !only || *only == position.committed_next;
   if (!positioned && descriptor_.own_positions) {
     return fail(Errc::kNotRedrivable,

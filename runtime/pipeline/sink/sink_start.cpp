@@ -100,7 +100,7 @@ std::optional<Ending> SinkWorker::begin_assignments() {
     });
     has_share = false;
     for (std::size_t i = 0; i < topics_.size(); ++i) {
-      const auto topic = context_.client->describe_topic(topics_[i]);
+      const auto topic = context_.store->topics.describe_topic(topics_[i]);
       if (!topic) return to_outcome(topic.error());
       for (const client::PartitionInfo& partition : topic->partitions) {
         if (!context_.share.has(i, partition.index)) continue;
@@ -152,11 +152,11 @@ std::optional<plugin::Outcome> SinkWorker::begin_assignment(const client::TopicI
   Offset start = partition.first_offset;
   if (std::holds_alternative<config::StartLatest>(config().start_from)) start = partition.next_offset;
   if (const auto* at = std::get_if<TimestampUs>(&config().start_from)) {
-    const auto found = context_.client->offset_for_time(partition.ref, *at);
+    const auto found = context_.store->reader.offset_for_time(partition.ref, *at);
     if (!found) return to_outcome(found.error());
     start = *found;
   }
-  const auto position = context_.client->begin_assignment(partition.ref, config().key, start);
+  const auto position = context_.store->offsets.begin_assignment(partition.ref, {config().key, start, context_.placement});
   if (!position && position.error().is(client::Errc::kPartitionRefused)) {
     refuse(position.error());
     return std::nullopt;

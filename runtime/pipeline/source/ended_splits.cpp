@@ -15,11 +15,11 @@ namespace {
 
 constexpr std::size_t kForgottenAtOnce = 32;  // as of those that are begun
 
-Result<std::vector<KnownSplit>> known_splits(client::Client& client, std::span<const client::PartitionRef> partitions,
+Result<std::vector<KnownSplit>> known_splits(const store::Store& store, std::span<const client::PartitionRef> partitions,
                                              const std::string& connector) {
   std::map<std::string, KnownSplit> known;
   for (const client::PartitionRef partition : partitions) {
-    SLUICE_TRY(const auto sources, client.sources(partition, connector));
+    SLUICE_TRY(const auto sources, store.states.sources(partition, connector));
     for (const client::SourceSummary& source : sources) {
       if (source.name == connector) continue;
       const std::string name(partition::split_of(source.name));
@@ -47,12 +47,12 @@ std::vector<KnownSplit> choose_forgotten(std::vector<KnownSplit> ended) {
 void SourceWorker::make_room() {
   const bool is_refused = context_.roster->take_no_room();
   const auto is_short = [&](client::PartitionRef partition) {
-    const auto load = context_.client->source_load(partition);
+    const auto load = context_.store->states.source_load(partition);
     return load && (load->sources > kSourcesHigh || load->state_bytes > kSourceStatesBytesHigh);
   };
   if (!is_refused && std::ranges::none_of(partitions_, is_short)) return;
   // Epochs first: whoever begins one of them from now on keeps it.
-  const auto known = known_splits(*context_.client, partitions_, config().key);
+  const auto known = known_splits(*context_.store, partitions_, config().key);
   if (!known) return log_.warn("it cannot be told which splits have ended: {}", known.error().to_string());
   // What is away for a moment, as a folder whose disk is not mounted, comes back and is to go on where it was. Only if something else has
   // no room at all it may go sooner, but never with the first list that misses it.
@@ -78,7 +78,7 @@ std::size_t SourceWorker::forget(std::span<const KnownSplit> splits) {
     }
     const auto answers = ask_all<void>(asked.size(), [&](std::size_t i, client::Completion<void> done) {
       const auto& [split, place] = asked[i];
-      context_.client->forget_split(place->partition, {source_name(splits[split].name), place->epoch, newest}, std::move(done));
+      context_.store->states.forget_split_async(place->partition, {source_name(splits[split].name), place->epoch, newest}, std::move(done));
     });
     for (std::size_t i = 0; i < asked.size(); ++i) {
       if (answers[i] && *answers[i]) continue;

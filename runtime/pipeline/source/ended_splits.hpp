@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "core/client/client.hpp"
+#include "core/client/types.hpp"
 
 namespace sluice::pipeline {
 

@@ -24,8 +24,8 @@ client::SourceState SourceWorker::next_state(Polled& polled, const SourceSplit& 
 bool SourceWorker::has_room(const Polled& polled) const {
   const client::PartitionRef partition = polled.records.parts.back().to;
   const client::SourceState& state = splits_.at(*polled.report.split).state;
-  const auto load = context_.client->source_load(partition);
-  const auto stored = context_.client->source_state(partition, state.connector);
+  const auto load = context_.store->states.source_load(partition);
+  const auto stored = context_.store->states.source_state(partition, state.connector);
   if (!load || !stored) return true;  // the append says why
   const ByteVector& bytes = polled.report.state ? *polled.report.state : state.bytes;
   return load->state_bytes + bytes.size() <= partition::kSourceStatesBytesMax + (*stored ? (*stored)->bytes.size() : 0);
@@ -66,7 +66,7 @@ Result<void> SourceWorker::append_dead_letters(const std::vector<Record>& letter
 }
 
 void SourceWorker::start_append(client::PartitionRef to, client::AppendBatch batch) {
-  context_.client->append(to, std::move(batch), counted());
+  context_.store->writer.append_async(to, std::move(batch), counted());
 }
 
 client::Completion<client::AppendResult> SourceWorker::counted() {

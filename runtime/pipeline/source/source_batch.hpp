@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/base/random.hpp"
-#include "core/client/client.hpp"
+#include "core/client/types.hpp"
 #include "runtime/config/connector_config.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/plugin/source_instance.hpp"

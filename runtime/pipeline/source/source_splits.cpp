@@ -59,7 +59,8 @@ std::string SourceWorker::source_name(const std::string& split) const {
 std::vector<plugin::CallResult<SourceSplit>> SourceWorker::begin_splits(std::span<const std::string> names) {
   const std::size_t partitions = partitions_.size();
   auto answers = ask_all<client::BegunSource>(names.size() * partitions, [&](std::size_t i, client::Completion<client::BegunSource> done) {
-    context_.client->begin_source(partitions_[i % partitions], source_name(names[i / partitions]), std::move(done));
+    context_.store->states.begin_source_async(partitions_[i % partitions], {source_name(names[i / partitions]), context_.placement},
+                                              std::move(done));
   });
   std::vector<plugin::CallResult<SourceSplit>> splits;
   splits.reserve(names.size());
@@ -131,7 +132,7 @@ std::optional<plugin::Outcome> SourceWorker::update_splits() {
   if (listed->contains(plugin::kWholeOrigin)) return read_whole();
 
   if (!context_.roster->begun()) {
-    if (const auto states = newest_source_states(*context_.client, config())) context_.roster->begin(*states);
+    if (const auto states = newest_source_states(*context_.store, config())) context_.roster->begin(*states);
   }
   const SplitNames mine = context_.roster->deal(context_.share.index, *listed, listed_at_);
   for (auto split = splits_.begin(); split != splits_.end();) {
@@ -157,7 +158,7 @@ std::optional<plugin::Outcome> SourceWorker::update_splits() {
 
 std::optional<plugin::Outcome> SourceWorker::read_whole() {
   if (config().workers > 1) return one_worker_only(config(), descriptor_.id);
-  const auto states = newest_source_states(*context_.client, config());
+  const auto states = newest_source_states(*context_.store, config());
   if (!states) return to_outcome(states.error());
   const std::string whole(plugin::kWholeOrigin);
   const auto of_split = std::ranges::find_if(states->newest, [](const auto& state) { return !state.first.empty(); });

@@ -29,38 +29,39 @@ Result<void> check_states(const std::string& key, const ImportedStates& states, 
 }
 
 // An older session could still store a state in any partition: it is fenced in all of them first.
-Result<void> import_state(client::Client& client, const std::vector<client::PartitionRef>& partitions, const std::string& source,
+Result<void> import_state(const store::Store& store, const std::vector<client::PartitionRef>& partitions, const store::BeginSource& owner,
                           const ImportedState& imported) {
   client::SourceState next;
   std::uint64_t taken = 0;     // sequences that count no more
   std::optional<Epoch> epoch;  // in the partition that gets the state
   for (const client::PartitionRef partition : partitions) {
-    SLUICE_TRY(const client::BegunSource begun, client.begin_source(partition, source));
+    SLUICE_TRY(const client::BegunSource begun, store.states.begin_source(partition, owner));
     if (!epoch) epoch = begun.epoch;
     if (begun.state && begun.state->sequence > next.sequence) next = *begun.state;
     taken = std::max(taken, begun.forgotten_sequence);
   }
-  next.connector = source;
+  next.connector = owner.source;
   next.sequence = std::max(next.sequence, taken) + 1;
   next.state_version = imported.state_version;
   next.writer_version = imported.writer_version;
   next.bytes = imported.bytes;
   client::AppendBatch batch;
   SLUICE_CHECK(batch.set_state(std::move(next), *epoch));
-  SLUICE_TRY([[maybe_unused]] const client::AppendResult stored, client.append(partitions.front(), std::move(batch)));
+  SLUICE_TRY([[maybe_unused]] const client::AppendResult stored, store.writer.append(partitions.front(), std::move(batch)));
   return {};
 }
 
 }  // namespace
 
-Result<void> import_states(client::Client& client, const config::ConnectorConfig& config, const ImportedStates& states, bool& begun) {
+Result<void> import_states(const store::Store& store, const config::ConnectorConfig& config, Epoch placement, const ImportedStates& states,
+                           bool& begun) {
   if (config.type != config::ConnectorType::kSource)
     return fail(sluice::Errc::kInvalidArgument, fmt::format("{} is a sink; only sources have a state", config.key));
-  SLUICE_TRY(const SourceStates known, newest_source_states(client, config));
+  SLUICE_TRY(const SourceStates known, newest_source_states(store, config));
   SLUICE_CHECK(check_states(config.key, states, known));
   std::vector<client::PartitionRef> partitions;
   for (const config::StreamConfig& stream : config.streams) {
-    SLUICE_TRY(const client::TopicInfo topic, client.describe_topic(stream.name));
+    SLUICE_TRY(const client::TopicInfo topic, store.topics.describe_topic(stream.name));
     for (const client::PartitionInfo& partition : topic.partitions) {
       if (partition.refused) return fail(*partition.refused);
       partitions.push_back(partition.ref);
@@ -68,7 +69,7 @@ Result<void> import_states(client::Client& client, const config::ConnectorConfig
   }
   begun = true;
   for (const auto& [split, state] : states)
-    SLUICE_CHECK(import_state(client, partitions, partition::source_name(config.key, split), state));
+    SLUICE_CHECK(import_state(store, partitions, {partition::source_name(config.key, split), placement}, state));
   return {};
 }
 

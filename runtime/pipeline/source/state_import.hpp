@@ -7,8 +7,8 @@
 
 #include "core/base/bytes.hpp"
 #include "core/base/result.hpp"
-#include "core/client/client.hpp"
 #include "runtime/config/connector_config.hpp"
+#include "runtime/store/store.hpp"
 
 namespace sluice::pipeline {
 
@@ -24,7 +24,7 @@ using ImportedStates = std::map<std::string, ImportedState>;
 // // Makes them the newest states in the log. What came of the source so far is counted on. Whoever runs it is fenced with that, and has to
 // be started again: `begun` is set before the first one. If the log fails half-way, some splits may have got theirs: call it again. Errors:
 // base.invalid_argument, those of the core. Blocks for a few calls of the core per split and partition.
-[[nodiscard]] Result<void> import_states(client::Client& client, const config::ConnectorConfig& config, const ImportedStates& states,
-                                         bool& begun);
+[[nodiscard]] Result<void> import_states(const store::Store& store, const config::ConnectorConfig& config, Epoch placement,
+                                         const ImportedStates& states, bool& begun);
 
 }  // namespace sluice::pipeline

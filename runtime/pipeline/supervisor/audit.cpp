@@ -22,12 +22,12 @@ struct Scanned {
 
 // Calls `visit(LogRecord)` for every record of [from, to).
 template <typename Visit>
-Result<Scanned> scan(client::Client& client, client::PartitionRef partition, Offset from, Offset to, const std::stop_token& stop,
+Result<Scanned> scan(const store::Store& store, client::PartitionRef partition, Offset from, Offset to, const std::stop_token& stop,
                      Visit&& visit) {
   Scanned out;
   while (from < to) {
     if (stop.stop_requested()) return fail(sluice::Errc::kCancelled, "the audit was told to end");
-    const auto read = client.read(partition, {.from = from, .records_max = kAuditRecordsMax});
+    const auto read = store.reader.read(partition, {.from = from, .records_max = kAuditRecordsMax});
     if (!read) {
       const auto earliest = read.error().is(client::Errc::kOutOfRange) ? earliest_of(read.error()) : std::nullopt;
       if (!earliest || *earliest <= from) return fail(read.error());
@@ -72,7 +72,7 @@ std::string judge(const AuditRow& row, bool dead_letters_complete) {
   return {};
 }
 
-Result<AuditRow> audit_partition(client::Client& client, const config::ConnectorConfig& config, const client::TopicInfo& topic,
+Result<AuditRow> audit_partition(const store::Store& store, const config::ConnectorConfig& config, const client::TopicInfo& topic,
                                  const client::PartitionInfo& partition, const DeadLetterOffsets& buried, const std::stop_token& stop) {
   AuditRow row;
   row.topic = topic.name;
@@ -82,7 +82,7 @@ Result<AuditRow> audit_partition(client::Client& client, const config::Connector
     row.finding = partition.refused->to_string();
     return row;
   }
-  SLUICE_TRY(const auto position, client.position(partition.ref, config.key));
+  SLUICE_TRY(const auto position, store.offsets.position(partition.ref, config.key));
   if (!position) {
     row.start_offset = row.committed_next = partition.first_offset;
     return row;
@@ -92,7 +92,7 @@ Result<AuditRow> audit_partition(client::Client& client, const config::Connector
   row.committed = position->accounting;
   const Offset from = std::clamp(partition.first_offset, row.start_offset, row.committed_next);
   row.log_trimmed = from - row.start_offset;
-  SLUICE_TRY(const auto counts, scan(client, partition.ref, from, row.committed_next, stop, [](const client::LogRecord&) {}));
+  SLUICE_TRY(const auto counts, scan(store, partition.ref, from, row.committed_next, stop, [](const client::LogRecord&) {}));
   row.log_records = counts.records;
   row.log_gaps = counts.gaps;
   row.log_trimmed += counts.trimmed;
@@ -108,9 +108,9 @@ Result<AuditRow> audit_partition(client::Client& client, const config::Connector
 
 }  // namespace
 
-Result<DeadLetterOffsets> find_dead_letters(client::Client& client, const std::string& connector, const std::stop_token& stop) {
+Result<DeadLetterOffsets> find_dead_letters(const store::Store& store, const std::string& connector, const std::stop_token& stop) {
   DeadLetterOffsets found;
-  const auto topic = client.describe_topic(dead_letter_topic(connector));
+  const auto topic = store.topics.describe_topic(dead_letter_topic(connector));
   if (!topic && topic.error().is(client::Errc::kTopicNotFound)) return found;
   if (!topic) return fail(topic.error());
   const client::PartitionInfo& partition = topic->partitions.front();
@@ -122,27 +122,27 @@ Result<DeadLetterOffsets> find_dead_letters(client::Client& client, const std::s
     const Coordinates& at = letter->reason.source;
     found.by_partition[{at.topic, at.partition, at.incarnation}].insert(at.offset);
   };
-  SLUICE_TRY(const auto scanned, scan(client, partition.ref, partition.first_offset, partition.next_offset, stop, keep));
+  SLUICE_TRY(const auto scanned, scan(store, partition.ref, partition.first_offset, partition.next_offset, stop, keep));
   found.complete = found.complete && scanned.trimmed == 0;
   return found;
 }
 
-Result<std::vector<AuditRow>> audit_sink(client::Client& client, const config::ConnectorConfig& config, const std::stop_token& stop) {
+Result<std::vector<AuditRow>> audit_sink(const store::Store& store, const config::ConnectorConfig& config, const std::stop_token& stop) {
   // Positions are read before the dead letters are: a letter is in the log before its offset is committed.
   std::vector<client::TopicInfo> topics;
   for (const config::StreamConfig& stream : config.streams) {
-    SLUICE_TRY(auto topic, client.describe_topic(stream.name));
+    SLUICE_TRY(auto topic, store.topics.describe_topic(stream.name));
     topics.push_back(std::move(topic));
   }
-  SLUICE_TRY(auto buried, find_dead_letters(client, config.key, stop));
+  SLUICE_TRY(auto buried, find_dead_letters(store, config.key, stop));
   std::vector<AuditRow> rows;
   for (const client::TopicInfo& topic : topics) {
     for (const client::PartitionInfo& partition : topic.partitions) {
-      SLUICE_TRY(auto row, audit_partition(client, config, topic, partition, buried, stop));
+      SLUICE_TRY(auto row, audit_partition(store, config, topic, partition, buried, stop));
       if (!row.consistent && buried.complete && row.dead_letters_found < row.committed.dead_lettered) {
         // Committed meanwhile; the letter is there by now, or it is missing indeed.
-        SLUICE_TRY(buried, find_dead_letters(client, config.key, stop));
-        SLUICE_TRY(row, audit_partition(client, config, topic, partition, buried, stop));
+        SLUICE_TRY(buried, find_dead_letters(store, config.key, stop));
+        SLUICE_TRY(row, audit_partition(store, config, topic, partition, buried, stop));
       }
       rows.push_back(std::move(row));
     }
@@ -150,22 +150,22 @@ Result<std::vector<AuditRow>> audit_sink(client::Client& client, const config::C
   return rows;
 }
 
-Result<SourceStates> newest_source_states(client::Client& client, const config::ConnectorConfig& config) {
+Result<SourceStates> newest_source_states(const store::Store& store, const config::ConnectorConfig& config) {
   SourceStates states;
   for (const config::StreamConfig& stream : config.streams) {
-    const auto topic = client.describe_topic(stream.name);
+    const auto topic = store.topics.describe_topic(stream.name);
     if (!topic && topic.error().is(client::Errc::kTopicNotFound)) continue;
     if (!topic) return fail(topic.error());
     for (const client::PartitionInfo& partition : topic->partitions) {
       if (partition.refused) continue;
-      SLUICE_TRY(const auto sources, client.sources(partition.ref, config.key));
+      SLUICE_TRY(const auto sources, store.states.sources(partition.ref, config.key));
       for (const client::SourceSummary& source : sources) {
         states.forgotten.in += source.forgotten.in;
         states.forgotten.accounting += source.forgotten.accounting;
         const std::string split(partition::split_of(source.name));
         const auto known = states.newest.find(split);
         if (source.sequence <= (known == states.newest.end() ? 0 : known->second.sequence)) continue;
-        SLUICE_TRY(auto state, client.source_state(partition.ref, source.name));
+        SLUICE_TRY(auto state, store.states.source_state(partition.ref, source.name));
         if (state) states.newest.insert_or_assign(split, *std::move(state));
       }
     }
@@ -173,11 +173,11 @@ Result<SourceStates> newest_source_states(client::Client& client, const config::
   return states;
 }
 
-Result<std::vector<AuditRow>> audit_source(client::Client& client, const config::ConnectorConfig& config, const std::stop_token& stop) {
-  SLUICE_TRY(const SourceStates states, newest_source_states(client, config));
+Result<std::vector<AuditRow>> audit_source(const store::Store& store, const config::ConnectorConfig& config, const std::stop_token& stop) {
+  SLUICE_TRY(const SourceStates states, newest_source_states(store, config));
   std::vector<AuditRow> rows;
   for (const config::StreamConfig& stream : config.streams) {
-    SLUICE_TRY(const auto topic, client.describe_topic(stream.name));
+    SLUICE_TRY(const auto topic, store.topics.describe_topic(stream.name));
     for (const client::PartitionInfo& partition : topic.partitions) {
       AuditRow row;
       row.topic = topic.name;
@@ -189,7 +189,7 @@ Result<std::vector<AuditRow>> audit_source(client::Client& client, const config:
         row.committed_next = partition.next_offset;
         row.log_trimmed = partition.first_offset - Offset(0);
         SLUICE_TRY(const auto counts,
-                   scan(client, partition.ref, partition.first_offset, partition.next_offset, stop, [](const client::LogRecord&) {}));
+                   scan(store, partition.ref, partition.first_offset, partition.next_offset, stop, [](const client::LogRecord&) {}));
         row.log_records = counts.records;
         row.log_gaps = counts.gaps;
         row.log_trimmed += counts.trimmed;

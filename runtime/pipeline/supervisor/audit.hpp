@@ -12,16 +12,16 @@
 #include <vector>
 
 #include "core/base/result.hpp"
-#include "core/client/client.hpp"
 #include "runtime/config/connector_config.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
+#include "runtime/store/store.hpp"
 
 namespace sluice::pipeline {
 
-[[nodiscard]] Result<std::vector<AuditRow>> audit_sink(client::Client& client, const config::ConnectorConfig& config,
+[[nodiscard]] Result<std::vector<AuditRow>> audit_sink(const store::Store& store, const config::ConnectorConfig& config,
                                                        const std::stop_token& stop);
 // One row per output partition, and what the source's states say together in the first.
-[[nodiscard]] Result<std::vector<AuditRow>> audit_source(client::Client& client, const config::ConnectorConfig& config,
+[[nodiscard]] Result<std::vector<AuditRow>> audit_source(const store::Store& store, const config::ConnectorConfig& config,
                                                          const std::stop_token& stop);
 
 // The offsets of one connector's sink that became dead letters, by partition. Twice the same after a crash counts once.
@@ -30,10 +30,10 @@ struct DeadLetterOffsets {
   std::map<Key, std::set<Offset>> by_partition;
   bool complete = true;  // false: retention has removed some
 };
-[[nodiscard]] Result<DeadLetterOffsets> find_dead_letters(client::Client& client, const std::string& connector,
+[[nodiscard]] Result<DeadLetterOffsets> find_dead_letters(const store::Store& store, const std::string& connector,
                                                           const std::stop_token& stop = {});
 
 // Of each split the state with the highest sequence of all partitions of the source's outputs, and what came of those that are forgotten.
-[[nodiscard]] Result<SourceStates> newest_source_states(client::Client& client, const config::ConnectorConfig& config);
+[[nodiscard]] Result<SourceStates> newest_source_states(const store::Store& store, const config::ConnectorConfig& config);
 
 }  // namespace sluice::pipeline

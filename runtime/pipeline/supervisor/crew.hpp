@@ -21,6 +21,7 @@ class Crew {
   [[nodiscard]] Runner& first() const { return *runners_.front(); }
   [[nodiscard]] const config::ConnectorConfig& config() const { return first().config(); }
 
+  [[nodiscard]] Epoch placement() const { return first().placement(); }
   [[nodiscard]] ConnectorStatus snapshot() const;
   [[nodiscard]] bool paused() const { return first().paused(); }
   void set_paused(bool paused) const;

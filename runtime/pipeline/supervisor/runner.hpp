@@ -25,6 +25,7 @@ class Runner : public std::enable_shared_from_this<Runner> {
   [[nodiscard]] ConnectorStatus snapshot() const { return context_.board->snapshot(); }
   [[nodiscard]] const config::ConnectorConfig& config() const { return *context_.config; }
 
+  [[nodiscard]] Epoch placement() const { return context_.placement; }
   [[nodiscard]] bool paused() const;
   void set_paused(bool paused);
   // Ends the session by `deadline` and begins another, which is judged by `outcomes` and buries with `dead_letters`. Answers the session

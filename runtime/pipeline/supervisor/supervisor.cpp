@@ -60,7 +60,7 @@ struct Supervisor::Impl {
   [[nodiscard]] ConnectorStatus look_at(const Crew& crew) const;
   template <typename Look>
   [[nodiscard]] std::vector<ConnectorStatus> list(const Look& look) const;
-  using Move = std::function<Result<void>(const config::ConnectorConfig& config, bool& begun)>;
+  using Move = std::function<Result<void>(const Crew& crew, bool& begun)>;
   [[nodiscard]] Result<void> move(const std::string& key, const Move& to);
   [[nodiscard]] Result<void> restart(const std::string& key);
   [[nodiscard]] Result<config::ConnectorConfig> config_of(const std::string& key) const;
@@ -120,7 +120,7 @@ std::optional<plugin::Outcome> Supervisor::Impl::held_back(const config::Connect
 }
 
 Supervisor::Supervisor(Options options) : impl_(std::make_unique<Impl>(std::move(options))) {
-  SLUICE_ASSERT(impl_->options.client != nullptr, "a client is needed");
+  SLUICE_ASSERT(impl_->options.store != nullptr, "a store is needed");
   SLUICE_ASSERT(impl_->options.load || impl_->options.plugins != nullptr, "a plugin catalog is needed");
 }
 
@@ -130,7 +130,7 @@ Supervisor::~Supervisor() {
 
 void Supervisor::start(std::vector<config::ConnectorConfig> connectors, std::vector<config::RejectedConnector> rejected) {
   Impl& impl = *impl_;
-  const auto paused = impl.options.client->paused_connectors();
+  const auto paused = impl.options.store->connectors.paused_connectors();
   // Who was paused must not run because the catalog did not answer.
   if (!paused) impl.log.error("the paused connectors cannot be told, so all start paused: {}", paused.error().to_string());
   const std::lock_guard lock(impl.mutex);
@@ -150,7 +150,7 @@ void Supervisor::start(std::vector<config::ConnectorConfig> connectors, std::vec
   }
   for (config::ConnectorConfig& config : connectors) {
     WorkerContext context;
-    context.client = impl.options.client;
+    context.store = impl.options.store;
     context.load = impl.load_for(config);
     context.cluster_id = impl.options.cluster_id;
     context.retries = impl.options.retries;
@@ -206,7 +206,7 @@ std::vector<ConnectorStatus> Supervisor::list() const {
 
 ConnectorStatus Supervisor::Impl::look_at(const Crew& crew) const {
   ConnectorStatus status = crew.snapshot();
-  if (status.type == config::ConnectorType::kSink) show_lag(*options.client, crew.config(), options.clock->wall(), status);
+  if (status.type == config::ConnectorType::kSink) show_lag(*options.store, crew.config(), options.clock->wall(), status);
   return status;
 }
 
@@ -239,7 +239,7 @@ Result<void> Supervisor::pause(const std::string& key) {
   SLUICE_TRY(const auto crew, impl_->find(key));
   if (crew.paused()) return fail(Errc::kAlreadyPaused, fmt::format("{} is paused already", key));
   // Durable first: a paused connector that runs again after a crash would surprise whoever paused it.
-  SLUICE_CHECK(impl_->options.client->set_paused(key, true));
+  SLUICE_CHECK(impl_->options.store->connectors.set_paused(key, true));
   crew.set_paused(true);
   return {};
 }
@@ -247,7 +247,7 @@ Result<void> Supervisor::pause(const std::string& key) {
 Result<void> Supervisor::resume(const std::string& key) {
   SLUICE_TRY(const auto crew, impl_->find(key));
   if (!crew.paused()) return fail(Errc::kNotPaused, fmt::format("{} is not paused", key));
-  SLUICE_CHECK(impl_->options.client->set_paused(key, false));
+  SLUICE_CHECK(impl_->options.store->connectors.set_paused(key, false));
   crew.set_paused(false);
   return {};
 }
@@ -267,7 +267,7 @@ Result<void> Supervisor::Impl::restart(const std::string& key) {
   // What led to the restart is no judgement of what comes, and neither is what the old sessions still write.
   const auto outcomes = std::make_shared<OutcomeWindow>(crew.config().failure.dead_letter_ratio_max);
   // Whoever was replaced may have learned it anywhere, so a new tenure begins.
-  const auto dead_letters = std::make_shared<DeadLetterWriter>(options.client, key);
+  const auto dead_letters = std::make_shared<DeadLetterWriter>(options.store, key, crew.placement());
   const Instant deadline = now() + options.shutdown_deadline;
   for (const auto& runner : crew.runners()) {
     watched.push_back(
@@ -278,14 +278,13 @@ Result<void> Supervisor::Impl::restart(const std::string& key) {
 }
 
 Result<void> Supervisor::seek(const std::string& key, const SeekTarget& target) {
-  return impl_->move(key, [&](const config::ConnectorConfig& config, bool& begun) {
-    return pipeline::seek(*impl_->options.client, config, target, begun);
-  });
+  return impl_->move(key,
+                     [&](const Crew& crew, bool& begun) { return pipeline::seek(*impl_->options.store, crew.config(), target, begun); });
 }
 
 Result<void> Supervisor::import_states(const std::string& key, const ImportedStates& states) {
-  return impl_->move(key, [&](const config::ConnectorConfig& config, bool& begun) {
-    return pipeline::import_states(*impl_->options.client, config, states, begun);
+  return impl_->move(key, [&](const Crew& crew, bool& begun) {
+    return pipeline::import_states(*impl_->options.store, crew.config(), crew.placement(), states, begun);
   });
 }
 
@@ -297,7 +296,7 @@ Result<void> Supervisor::Impl::move(const std::string& key, const Move& to) {
   if (crew.abandoned()) return fail(Errc::kAbandoned, fmt::format("a call of {} never returned", key));
   if (crew.is_restarting()) return fail(Errc::kBusy, fmt::format("a restart of {} is under way", key));
   bool begun = false;
-  Result<void> moved = to(crew.config(), begun);
+  Result<void> moved = to(crew, begun);
   Result<void> restarted = begun ? restart(key) : Result<void>();
   return moved ? std::move(restarted) : std::move(moved);
 }
@@ -350,15 +349,15 @@ Result<std::vector<AuditRow>> Supervisor::audit(const std::string& key, const st
   SLUICE_TRY(const auto config, impl_->config_of(key));
   const std::unique_lock only(impl_->audit_mutex, std::try_to_lock);
   if (!only) return fail(Errc::kBusy, "another audit is under way; the log is read by one at a time");
-  return config.type == config::ConnectorType::kSink ? audit_sink(*impl_->options.client, config, stop)
-                                                     : audit_source(*impl_->options.client, config, stop);
+  return config.type == config::ConnectorType::kSink ? audit_sink(*impl_->options.store, config, stop)
+                                                     : audit_source(*impl_->options.store, config, stop);
 }
 
 Result<SourceStates> Supervisor::source_states(const std::string& key) const {
   SLUICE_TRY(const auto config, impl_->config_of(key));
   if (config.type != config::ConnectorType::kSource)
     return fail(sluice::Errc::kInvalidArgument, fmt::format("{} is a sink; only sources have a state", key));
-  return newest_source_states(*impl_->options.client, config);
+  return newest_source_states(*impl_->options.store, config);
 }
 
 Result<std::uint64_t> Supervisor::retry_dead_letters(const std::string& key, std::optional<Offset> only) {

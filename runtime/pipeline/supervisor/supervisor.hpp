@@ -11,13 +11,13 @@
 #include <vector>
 
 #include "core/base/result.hpp"
-#include "core/client/client.hpp"
 #include "runtime/config/connector_config.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/pipeline/sink/seek.hpp"
 #include "runtime/pipeline/source/state_import.hpp"
 #include "runtime/pipeline/status.hpp"
 #include "runtime/pipeline/worker.hpp"
+#include "runtime/store/store.hpp"
 
 namespace sluice::plugin {
 class PluginCatalog;
@@ -66,7 +66,7 @@ struct AuditRow {
 class Supervisor {
  public:
   struct Options {
-    client::Client* client = nullptr;          // outlives the Supervisor
+    const store::Store* store = nullptr;       // outlives the Supervisor
     plugin::PluginCatalog* plugins = nullptr;  // outlives the Supervisor
     U128 cluster_id;
     std::chrono::milliseconds shutdown_deadline{30'000};

@@ -44,11 +44,12 @@ void PipelineTest::open_core() {
   ASSERT_TRUE(opened) << opened.error().to_string();
   node_ = *std::move(opened);
   client_ = std::make_unique<client::Client>(*node_);
+  store_ = store::make_native_store(*client_);
 }
 
 void PipelineTest::start(std::vector<config::ConnectorConfig> connectors) {
   Supervisor::Options options;
-  options.client = client_.get();
+  options.store = store_.get();
   options.cluster_id = node_->cluster_id();
   options.shutdown_deadline = shutdown_deadline_;
   options.load = [plugin = plugin_ ? plugin_ : fake_plugin(backend_)](const std::string&) -> Result<std::shared_ptr<plugin::LoadedPlugin>> {
@@ -69,6 +70,7 @@ StopReport PipelineTest::stop() {
 }
 
 void PipelineTest::close_core() {
+  store_.reset();
   client_.reset();
   if (node_) {
     const auto closed = node_->close(10s);

@@ -16,6 +16,7 @@
 #include "core/client/client.hpp"
 #include "core/node/node.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
+#include "runtime/store/native/native_store.hpp"
 #include "tests/integration/pipeline/fake_plugin.hpp"
 
 namespace sluice::pipeline {
@@ -75,6 +76,7 @@ class PipelineTest : public testing::Test {
   std::chrono::milliseconds forget_splits_after_{kForgetSplitsAfter};
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<client::Client> client_;
+  std::shared_ptr<const store::Store> store_;
   std::unique_ptr<Supervisor> supervisor_;
 };
 

@@ -42,7 +42,7 @@ TEST_F(SupervisorPipeline, ListsRejectedAndDisabledConnectorsToo) {
 TEST_F(SupervisorPipeline, ABrokenDefinitionLeavesTheOthersRunning) {
   produce(0, 3);
   Supervisor::Options options;
-  options.client = client_.get();
+  options.store = store_.get();
   options.load = [plugin = fake_plugin(backend_)](const std::string&) -> Result<std::shared_ptr<plugin::LoadedPlugin>> { return plugin; };
   supervisor_ = std::make_unique<Supervisor>(std::move(options));
   supervisor_->start({sink()}, {{"broken", "connectors.d/broken.toml", "connectors.d/broken.toml:3:1: unknown key \"typ\""}});
@@ -55,7 +55,7 @@ TEST_F(SupervisorPipeline, ABrokenDefinitionLeavesTheOthersRunning) {
 TEST_F(SupervisorPipeline, ARejectedFileIsShownBesideTheConnectorWhoseKeyItsNameIs) {
   produce(0, 3);
   Supervisor::Options options;
-  options.client = client_.get();
+  options.store = store_.get();
   options.load = [plugin = fake_plugin(backend_)](const std::string&) -> Result<std::shared_ptr<plugin::LoadedPlugin>> { return plugin; };
   supervisor_ = std::make_unique<Supervisor>(std::move(options));
   supervisor_->start({sink()}, {{"out", "connectors.d/out.toml", "connectors.d/out.toml:1:1: this is no TOML"}});
@@ -126,7 +126,7 @@ TEST_F(SupervisorPipeline, AnErrorWaitsForARestartByHand) {
 
 TEST_F(SupervisorPipeline, AMissingPluginIsLookedForAgain) {
   Supervisor::Options options;
-  options.client = client_.get();
+  options.store = store_.get();
   failures_left_ = 2;
   options.load = [this, plugin = fake_plugin(backend_)](const std::string&) -> Result<std::shared_ptr<plugin::LoadedPlugin>> {
     if (failures_left_-- > 0) return fail(plugin::Errc::kNotFound, "no plugin fake in /usr/lib/sluice");

@@ -31,6 +31,10 @@ PURE_SDK = ["sluice/abi/", "sluice/base64.hpp", "sluice/duration.hpp", "sluice/o
             "sluice/split_name.hpp", "sluice/utf8.hpp", "sluice/line_decoder.hpp", "sluice/gzip.hpp", "sluice/edit_distance.hpp",
             "sluice/http_request_head.hpp"]
 RUNTIME = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limits.hpp", "runtime"] + PURE_SDK
+# Code behind the store interfaces sees the client's value types, but neither the client nor its adapter.
+STORE_USER = [prefix for prefix in RUNTIME if prefix not in ("core/client", "runtime")] + [
+    "core/client/types.hpp", "core/client/topic.hpp", "core/client/append_batch.hpp", "runtime/store/store.hpp", "runtime/base",
+    "runtime/config", "runtime/plugin", "runtime/isolation", "runtime/contract"]
 INCLUDES = dict(CORE)
 INCLUDES.update({
     "tests/simulation/storage": ["core/base", "core/storage"],
@@ -41,7 +45,11 @@ INCLUDES.update({
     "runtime/app": RUNTIME + ["core/backup", "core/log", "core/storage", "core/node", "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp",
                               "core/bus/errc.hpp"],
     "runtime/bench": RUNTIME + ["core/log", "core/storage", "core/node", "core/entry"],
-    "runtime/store": RUNTIME,
+    "runtime/store": ["core/base", "core/client/types.hpp", "core/client/answer.hpp"],
+    "runtime/store/native": RUNTIME,
+    "runtime/pipeline": STORE_USER,
+    "runtime/metrics": STORE_USER + ["runtime/pipeline"],
+    "runtime/http": STORE_USER + ["runtime/pipeline", "runtime/metrics"],
     "runtime": RUNTIME,
 })
 INCLUDES["runtime/cluster"] = INCLUDES["runtime/app"] + ["core/metadata", "core/bus", "core/cluster"]

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/http/producers.hpp"
+#include "runtime/store/native/producers.hpp"
 
 #include <atomic>
 #include <future>
@@ -9,7 +9,7 @@
 
 #include "tests/unit/core/client/client_fixture.hpp"
 
-namespace sluice::http {
+namespace sluice::store {
 namespace {
 
 class ProducersTest : public client::ClientTest {
@@ -71,4 +71,4 @@ TEST_F(ProducersTest, SendsThatComeTogetherShareAnEntry) {
 }
 
 }  // namespace
-}  // namespace sluice::http
+}  // namespace sluice::store

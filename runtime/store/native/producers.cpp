@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/http/producers.hpp"
+#include "runtime/store/native/producers.hpp"
 
 #include <algorithm>
 
-namespace sluice::http {
+namespace sluice::store {
 
 namespace {
 
@@ -26,4 +26,4 @@ void Producers::forget_deleted() {
   sweep_at_ = std::max(kProducersSweepMin, 2 * producers_.size());
 }
 
-}  // namespace sluice::http
+}  // namespace sluice::store

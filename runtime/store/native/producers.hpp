@@ -9,7 +9,7 @@
 #include "core/client/client.hpp"
 #include "core/client/producer.hpp"
 
-namespace sluice::http {
+namespace sluice::store {
 
 // How long a produce request waits for a partition that is busy or has no disk space left.
 inline constexpr std::chrono::seconds kProduceRetryFor{1};
@@ -35,4 +35,4 @@ class Producers {
   std::size_t sweep_at_ = kProducersSweepMin;
 };
 
-}  // namespace sluice::http
+}  // namespace sluice::store

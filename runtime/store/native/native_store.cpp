@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/store/native/native_store.hpp"
+
+#include <utility>
+
+#include "core/client/client.hpp"
+#include "runtime/store/native/producers.hpp"
+
+namespace sluice::store {
+namespace {
+
+class NativeStore final : public TopicAdmin,
+                          public RecordWriter,
+                          public RecordReader,
+                          public OffsetStore,
+                          public SourceStateStore,
+                          public ConnectorAdmin,
+                          public StorageMonitor {
+ public:
+  explicit NativeStore(client::Client& client) : client_(client), producers_(client) {}
+
+  [[nodiscard]] const Store& roles() const { return roles_; }
+
+  Result<client::TopicInfo> create_topic(const client::TopicName& name, const client::TopicOptions& options) override {
+    return client_.create_topic(name, options);
+  }
+  Result<void> delete_topic(const client::TopicName& name) override { return client_.delete_topic(name); }
+  Result<client::TopicInfo> purge_topic(const client::TopicName& name) override { return client_.purge_topic(name); }
+  Result<client::TopicInfo> describe_topic(const client::TopicName& name) override { return client_.describe_topic(name); }
+  Result<std::vector<client::TopicInfo>> list_topics() override { return client_.list_topics(); }
+
+  void append_async(PartitionRef partition, client::AppendBatch batch, Completion<client::AppendResult> done) override {
+    client_.append(partition, std::move(batch), std::move(done));
+  }
+  void send(PartitionRef partition, std::span<const RecordView> records, Completion<client::AppendResult> done) override {
+    producers_.of(partition)->send(records, std::move(done));
+  }
+
+  void read_async(PartitionRef partition, const client::ReadRequest& request, Completion<client::UndecodedRead> done) override {
+    client_.read(partition, request, std::move(done));
+  }
+  Result<Offset> offset_for_time(PartitionRef partition, TimestampUs at) override { return client_.offset_for_time(partition, at); }
+
+  Result<client::GroupPosition> begin_assignment(PartitionRef partition, const BeginAssignment& request) override {
+    return client_.begin_assignment(partition, request.group, request.start);
+  }
+  Result<std::optional<client::GroupPosition>> position(PartitionRef partition, const std::string& group) override {
+    return client_.position(partition, group);
+  }
+  Result<void> seek(PartitionRef partition, const std::string& group, Offset to) override { return client_.seek(partition, group, to); }
+  void commit_async(PartitionRef partition, const CommitOffset& request, Completion<void> done) override {
+    client_.commit(partition, request.group, request.epoch, request.committed_next, request.accounting, std::move(done));
+  }
+
+  void begin_source_async(PartitionRef partition, const BeginSource& request, Completion<client::BegunSource> done) override {
+    client_.begin_source(partition, request.source, std::move(done));
+  }
+  Result<std::optional<client::SourceState>> source_state(PartitionRef partition, const std::string& source) override {
+    return client_.source_state(partition, source);
+  }
+  Result<std::vector<client::SourceSummary>> sources(PartitionRef partition, const std::string& connector) override {
+    return client_.sources(partition, connector);
+  }
+  Result<client::SourceLoad> source_load(PartitionRef partition) override { return client_.source_load(partition); }
+  void forget_split_async(PartitionRef partition, const client::ForgetSplit& request, Completion<void> done) override {
+    client_.forget_split(partition, request, std::move(done));
+  }
+
+  Result<void> set_paused(const std::string& connector, bool paused) override { return client_.set_paused(connector, paused); }
+  Result<std::set<std::string>> paused_connectors() override { return client_.paused_connectors(); }
+
+  [[nodiscard]] std::uint64_t log_warnings() const override { return client_.log_warnings(); }
+  [[nodiscard]] client::StorageRoom storage_room() const override { return client_.storage_room(); }
+
+ private:
+  client::Client& client_;
+  Producers producers_;
+  Store roles_{*this, *this, *this, *this, *this, *this, *this};
+};
+
+}  // namespace
+
+std::shared_ptr<const Store> make_native_store(client::Client& client) {
+  const auto native = std::make_shared<NativeStore>(client);
+  return {native, &native->roles()};
+}
+
+}  // namespace sluice::store

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/store/store.hpp"
+
+#include <utility>
+
+#include "core/client/answer.hpp"
+
+namespace sluice::store {
+
+Result<client::AppendResult> RecordWriter::append(PartitionRef partition, client::AppendBatch batch) {
+  return client::Answer<client::AppendResult>::wait(client::kOperationDeadline,
+                                                    [&](auto done) { append_async(partition, std::move(batch), std::move(done)); });
+}
+
+Result<client::ReadResult> RecordReader::read(PartitionRef partition, const client::ReadRequest& request) {
+  const auto start = [&](auto done) { read_async(partition, request, std::move(done)); };
+  SLUICE_TRY(auto decode, client::Answer<client::UndecodedRead>::wait(request.wait_max + client::kOperationDeadline, start));
+  return decode();
+}
+
+Result<client::BegunSource> SourceStateStore::begin_source(PartitionRef partition, const BeginSource& request) {
+  return client::Answer<client::BegunSource>::wait(client::kOperationDeadline,
+                                                   [&](auto done) { begin_source_async(partition, request, std::move(done)); });
+}
+
+}  // namespace sluice::store
