@@ -96,7 +96,7 @@ Result<double> measure_pipeline(plugin::PluginCatalog& plugins, const std::files
     std::vector<config::ConnectorConfig> connectors;
     connectors.push_back(std::move(source));
     connectors.push_back(std::move(sink));
-    supervisor.start(std::move(connectors), {});
+    supervisor.reconcile(pipeline::to_desired_state({std::move(connectors), {}, {}}));
     measured = records_per_second(supervisor, run.records);
     const pipeline::StopReport report = supervisor.stop();
     if (!report.drained) return fail(Errc::kTimeout, "the benchmark's connectors did not stop");

@@ -73,6 +73,7 @@ Router make_router(Api& api, const std::vector<std::string>& allowed_hosts) {
   add_topic_routes(router, api);
   add_record_routes(router, api);
   add_connector_routes(router, api);
+  add_reload_routes(router, api);
   add_dead_letter_routes(router, api);
   return router;
 }

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,7 @@ struct Api {
   std::string version;
   const Clock& clock;
   Random& random;
+  std::function<pipeline::ReloadReport(bool dry_run)> reload;
   std::atomic<bool> started = false;              // the connectors have been handed to the supervisor
   std::atomic<std::uint32_t> next_partition = 0;  // of produced records that name none and have no key
 };
@@ -41,6 +43,7 @@ void add_health_routes(Router& router, Api& api);
 void add_topic_routes(Router& router, Api& api);
 void add_record_routes(Router& router, Api& api);
 void add_connector_routes(Router& router, Api& api);
+void add_reload_routes(Router& router, Api& api);
 void add_dead_letter_routes(Router& router, Api& api);
 
 }  // namespace sluice::http

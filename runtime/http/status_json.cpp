@@ -124,6 +124,7 @@ void put_identity(json::object& out, const ConnectorStatus& status) {
   out["enabled"] = status.enabled;
   out["state"] = pipeline::to_string(status.state);
   out["since"] = format_rfc3339(status.since);
+  out["config_rejected"] = status.config_rejected.empty() ? json::value(nullptr) : json::value(status.config_rejected);
 }
 
 std::string_view hint_for(const ConnectorStatus& status) {
@@ -157,6 +158,7 @@ json::object topic_json(const client::TopicInfo& topic) {
   options["partitions"] = topic.options.partitions;
   options["enforce_fsync"] = topic.options.enforce_fsync;
   options["flush_interval_ms"] = topic.options.flush_interval.count();
+  options["index_sync"] = topic.options.index_sync;
   options["segment_bytes"] = topic.options.segment_bytes;
   json::object retention;
   retention["bytes"] = topic.options.retention.bytes ? json::value(*topic.options.retention.bytes) : json::value(nullptr);

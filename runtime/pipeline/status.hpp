@@ -96,6 +96,7 @@ struct ConnectorStatus {
   State state = State::kStarting;
   TimestampUs since;
   std::optional<Problem> last_error;
+  std::string config_rejected{};  // see DesiredConnector
   std::optional<TimestampUs> next_retry_at;
   std::optional<TimestampUs> last_success_at;
   std::uint64_t retries = 0;

@@ -27,6 +27,7 @@
 #include "runtime/app/daemon/notify_socket.hpp"
 #include "runtime/app/daemon/progress_lines.hpp"
 #include "runtime/app/daemon/recovery_log.hpp"
+#include "runtime/app/daemon/reloader.hpp"
 #include "runtime/app/daemon/runtime_dir.hpp"
 #include "runtime/app/daemon/watchdog.hpp"
 #include "runtime/app/plugin_schemas.hpp"
@@ -120,11 +121,14 @@ class Daemon {
                                                                                        .shutdown_deadline = connector_deadline,
                                                                                        .crashes = crashes ? *crashes : nullptr,
                                                                                        .check_plugins = options_.check_plugins});
+    reloader_ = std::make_unique<Reloader>(config_, schemas_of(plugins_),
+                                           [this](const pipeline::DesiredState& desired, bool dry_run) { return apply(desired, dry_run); });
     api_.reset(new http::Api{.store = *store_,
                              .supervisor = *supervisor_,
                              .version = std::string(version()),
                              .clock = system_clock(),
-                             .random = system_random()});
+                             .random = system_random(),
+                             .reload = [this](bool dry_run) { return reloader_->reload(dry_run); }});
     server_->replace_routes(http::make_router(*api_, config_.http.allowed_hosts));
     if (!options_.pid_file.empty()) SLUICE_CHECK(published_.publish(options_.pid_file, getpid()));
     // A plugin that hangs while it is inspected must not keep the daemon from hearing that it is to stop.
@@ -140,11 +144,14 @@ class Daemon {
     pipeline::StopReport report;
     leaving_ = true;
     tell_service("STOPPING=1");
+    // First, so that a load of the connector files that is in progress starts nothing.
+    departure_.set_step("drain");
+    if (supervisor_) report = supervisor_->stop();
     departure_.set_step("start of the connectors");
     if (starter_.joinable()) starter_.join();
     watchdog_.reset();
-    departure_.set_step("drain");
-    if (supervisor_) report = supervisor_->stop();
+    departure_.set_step("reload");
+    if (reloader_) reloader_->stop();
     departure_.set_step("http");
     server_.reset();
     departure_.set_step("log");
@@ -162,12 +169,18 @@ class Daemon {
   // Only if nothing was abandoned and the log is closed: an abandoned call may still come back and touch what it was given, and a log
   // that did not close in time would be waited for here.
   void destroy() {
+    reloader_.reset();
     supervisor_.reset();
     plugins_.reset();
     api_.reset();
     store_.reset();
     client_.reset();
     node_.reset();
+  }
+
+  void request_reload() {
+    daemon_log().info("SIGHUP: reloading the connector files");
+    reloader_->request();
   }
 
   [[nodiscard]] bool closed_cleanly() const { return closed_cleanly_; }
@@ -209,13 +222,13 @@ class Daemon {
     return {};
   }
 
+  std::vector<pipeline::Change> apply(const pipeline::DesiredState& desired, bool dry_run) {
+    return dry_run ? supervisor_->plan(desired) : supervisor_->reconcile(desired);
+  }
+
   void start_connectors() {
-    auto set = config::load_connectors(config_, config::process_environment(), schemas_of(plugins_));
-    for (const auto& warning : set.warnings) daemon_log().warn("{}", config::to_string(warning));
-    for (const auto& connector : set.connectors) logging::add_secrets(connector.secrets);
+    reloader_->reload(/*dry_run=*/false);
     if (leaving_) return;
-    daemon_log().info("starting {} connector(s), {} rejected", set.connectors.size(), set.rejected.size());
-    supervisor_->start(std::move(set.connectors), std::move(set.rejected));
     api_->started = true;
     daemon_log().info("ready");
     tell_service("READY=1");
@@ -239,6 +252,7 @@ class Daemon {
   std::shared_ptr<const store::Store> store_;
   std::shared_ptr<plugin::PluginCatalog> plugins_;
   std::unique_ptr<pipeline::Supervisor> supervisor_;
+  std::unique_ptr<Reloader> reloader_;
   std::unique_ptr<http::Api> api_;
   std::unique_ptr<http::Server> server_;
   std::optional<Watchdog> watchdog_;  // the starter's, until that has ended
@@ -290,7 +304,7 @@ void run_daemon(const Console& console, const RunOptions& options) {
     const ExitCode code = console.report(started.error());
     finish(daemon, departure, allowed, code);
   }
-  const Departure::Reason reason = departure.wait();
+  const Departure::Reason reason = departure.wait([&] { daemon.request_reload(); });
   if (reason.fatal) leave_fatal(*reason.fatal);
   daemon_log().info("{}: draining, at most {} s", reason.signal, std::chrono::duration<double>(allowed).count());
   finish(daemon, departure, allowed, ExitCode::kOk);

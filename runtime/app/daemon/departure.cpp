@@ -100,13 +100,13 @@ std::optional<Error> Departure::take_fatal() {
   return fatal_;
 }
 
-Departure::Reason Departure::wait() {
+Departure::Reason Departure::wait(const std::function<void()>& on_hangup) {
   for (;;) {
     std::array<pollfd, 2> watched{{{.fd = signals_, .events = POLLIN, .revents = 0}, {.fd = wake_, .events = POLLIN, .revents = 0}}};
     poll(watched.data(), watched.size(), -1);
     if (auto error = take_fatal()) return {.signal = {}, .fatal = std::move(error)};
     const int signal = take_signal(signals_);
-    if (signal == SIGHUP) logging::Logger().info("SIGHUP is ignored: configuration is read at the start only");
+    if (signal == SIGHUP && on_hangup) on_hangup();
     if (signal == SIGTERM || signal == SIGINT) return {.signal = signal_name(signal)};
   }
 }

@@ -20,7 +20,7 @@ namespace sluice::app {
 [[noreturn]] void leave(ExitCode code, bool check_leaks);
 
 // Waits for the reason to stop, then stands over the stop. One per daemon, made on the main thread before any other thread, so that the
-// blocked signals are blocked everywhere. SIGHUP, SIGPIPE and SIGXFSZ are ignored.
+// blocked signals are blocked everywhere. SIGPIPE and SIGXFSZ are ignored.
 class Departure {
  public:
   Departure();
@@ -40,8 +40,8 @@ class Departure {
     std::string signal;            // "SIGTERM"
     std::optional<Error> fatal{};  // then the process must not drain
   };
-  // Blocks the main thread.
-  [[nodiscard]] Reason wait();
+  // Blocks the main thread, and calls `on_hangup` on it for each SIGHUP.
+  [[nodiscard]] Reason wait(const std::function<void()>& on_hangup = {});
 
   // From now on: a second SIGTERM or SIGINT leaves at once with kFailure, fatal() with kFatal, and so does the deadline with kFailure,
   // naming the step that did not end. The watching thread ends with the process.

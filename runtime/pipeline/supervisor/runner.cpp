@@ -177,16 +177,15 @@ bool Runner::abandoned() const {
 }
 
 void Runner::join() {
-  if (!thread_.joinable()) return;
-  bool ended = false;
-  {
-    const std::lock_guard lock(mutex_);
-    ended = finished_;
-  }
+  std::unique_lock lock(mutex_);
+  std::thread thread = std::move(thread_);
+  const bool ended = finished_;
+  lock.unlock();
+  if (!thread.joinable()) return;
   if (ended) {
-    thread_.join();
+    thread.join();
   } else {
-    leave_behind(std::move(thread_));
+    leave_behind(std::move(thread));
   }
 }
 

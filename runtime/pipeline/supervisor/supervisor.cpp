@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <set>
 #include <thread>
 
 #include <fmt/format.h>
@@ -22,6 +23,7 @@
 #include "runtime/pipeline/supervisor/audit.hpp"
 #include "runtime/pipeline/supervisor/crash_journal.hpp"
 #include "runtime/pipeline/supervisor/crew.hpp"
+#include "runtime/pipeline/supervisor/drain.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 
 namespace sluice::pipeline {
@@ -29,7 +31,16 @@ namespace sluice::pipeline {
 namespace {
 
 constexpr std::chrono::milliseconds kWatchInterval{20};
-constexpr std::chrono::seconds kLeaveHostMax{2};  // for a thread that is on the host's side when the deadline passes
+
+ConnectorStatus status_of_rejected(const Change& rejected, TimestampUs now) {
+  ConnectorStatus status;
+  status.key = rejected.key;
+  status.state = State::kError;
+  status.since = now;
+  status.last_error =
+      Problem{"invalid_config", "connector", "config.rejected", rejected.error, "Fix the file, then run `sluice reload`.", 0, now};
+  return status;
+}
 
 }  // namespace
 
@@ -66,17 +77,29 @@ struct Supervisor::Impl {
   [[nodiscard]] Result<config::ConnectorConfig> config_of(const std::string& key) const;
   void watch();
   [[nodiscard]] bool step(Watched& watched);
-  void wait_all(const std::vector<std::shared_ptr<Runner>>& runners, Instant until);
+
+  // The steps of reconcile(). The first two turn a change that they cannot apply into kFailed.
+  void stop_outdated(std::vector<Change>& changes);
+  void start_desired(const DesiredState& desired, std::vector<Change>& changes);
+  void show_rejected(const std::vector<Change>& changes);
+  // These need `mutex`.
+  void launch(const DesiredConnector& connector, bool paused);
+  void forget(const std::string& key);
+  [[nodiscard]] Result<void> check_not_retiring(const std::string& key) const;
 
   Options options;
   logging::Logger log;
   mutable std::mutex mutex;
+  std::map<std::string, DesiredConnector> defined;  // each is in `crews` or, if disabled, in `idle`
+  std::set<std::string> retiring;                   // told to stop by reconcile(), and not yet replaced
   std::map<std::string, Crew> crews;
   std::map<std::string, Idle> idle;
   std::vector<Watched> watched;
   std::condition_variable watch_changed;
-  std::mutex audit_mutex;  // held by the audit that runs
-  std::mutex move_mutex;   // by whoever restarts a connector, or moves one; taken before `mutex`
+  std::mutex reconcile_mutex;  // taken before all others
+  std::mutex pause_mutex;      // keeps the stored pause flags and the crews in step; taken before `mutex`
+  std::mutex audit_mutex;      // held by the audit that runs
+  std::mutex move_mutex;       // by whoever restarts a connector, or moves one; taken before `mutex`
   bool stopping = false;
   bool stopped = false;
   std::thread watcher;
@@ -125,56 +148,140 @@ Supervisor::Supervisor(Options options) : impl_(std::make_unique<Impl>(std::move
 }
 
 Supervisor::~Supervisor() {
-  SLUICE_ASSERT(impl_->stopped || impl_->crews.empty(), "stop() was not called");
+  SLUICE_ASSERT(impl_->stopped || !impl_->watcher.joinable(), "stop() was not called");
 }
 
-void Supervisor::start(std::vector<config::ConnectorConfig> connectors, std::vector<config::RejectedConnector> rejected) {
-  Impl& impl = *impl_;
-  const auto paused = impl.options.store->connectors.paused_connectors();
-  // Who was paused must not run because the catalog did not answer.
-  if (!paused) impl.log.error("the paused connectors cannot be told, so all start paused: {}", paused.error().to_string());
-  const std::lock_guard lock(impl.mutex);
-  for (config::RejectedConnector& reject : rejected) {
-    // The key may be a guess from the file's name, and somebody's own: both are to be seen, each under a name of its own.
-    if (std::ranges::any_of(connectors, [&](const config::ConnectorConfig& config) { return config.key == reject.key; }) ||
-        impl.idle.contains(reject.key))
-      reject.key = std::filesystem::path(reject.file).filename().string();
-    ConnectorStatus status;
-    status.key = reject.key;
-    status.state = State::kError;
-    status.since = impl.options.clock->wall();
-    status.last_error = Problem{
-        "invalid_config", "connector", "config.rejected", reject.message, "Correct the file and restart the daemon.", 0, status.since};
-    impl.log.error("connector {} is not started: {}", reject.key, reject.message);
-    impl.idle.insert_or_assign(reject.key, Impl::Idle{std::move(status), {}});
-  }
-  for (config::ConnectorConfig& config : connectors) {
-    WorkerContext context;
-    context.store = impl.options.store;
-    context.load = impl.load_for(config);
-    context.cluster_id = impl.options.cluster_id;
-    context.retries = impl.options.retries;
-    context.list_splits_every = impl.options.list_splits_every;
-    context.forget_splits_after = impl.options.forget_splits_after;
-    context.shutdown_deadline = impl.options.shutdown_deadline;
-    context.clock = impl.options.clock;
-    const std::string key = config.key;
-    if (!config.enabled) {
-      StatusBoard board(config, *impl.options.clock);
-      board.enter(StateTracker::Phase::kStopped);
-      impl.idle.insert_or_assign(key, Impl::Idle{board.snapshot(), std::move(config)});
-      continue;
+std::vector<Change> Supervisor::plan(const DesiredState& desired) const {
+  using enum Change::Action;
+  std::map<std::string, Change> by_key;
+  const std::lock_guard lock(impl_->mutex);
+  for (const auto& [key, current] : impl_->defined) by_key[key] = {.key = key, .action = kRemoved};
+  for (const DesiredConnector& connector : desired.connectors) {
+    const std::string& key = connector.config.key;
+    Change::Action action = kAdded;
+    if (const auto current = impl_->defined.find(key); current != impl_->defined.end()) {
+      action = impl_->retiring.contains(key) || needs_restart(current->second, connector) ? kChanged : kUnchanged;
     }
-    const bool is_paused = !paused || paused->contains(key);
-    auto held = impl.held_back(config);
-    if (held) impl.log.error("connector {} is not started: {}", key, held->text);
-    context.config = std::make_shared<const config::ConnectorConfig>(std::move(config));
-    impl.crews.insert_or_assign(key, Crew(context, is_paused, held));
+    by_key[key] = {key, action, connector.config_rejected};
   }
-  for (const auto& [key, crew] : impl.crews) {
-    for (const auto& runner : crew.runners()) runner->start();
+  for (const config::RejectedConnector& rejected : desired.rejected) {
+    // The key may be a guess from the file's name and belong to another connector. Both must be listed.
+    std::string key = rejected.key;
+    if (by_key.contains(key)) key = std::filesystem::path(rejected.file).filename().string();
+    by_key.try_emplace(key, Change{key, kRejected, rejected.message});
   }
-  impl.watcher = std::thread([&impl] { impl.watch(); });
+  std::vector<Change> changes;
+  changes.reserve(by_key.size());
+  for (auto& [key, change] : by_key) changes.push_back(std::move(change));
+  return changes;
+}
+
+std::vector<Change> Supervisor::reconcile(const DesiredState& desired) {
+  const std::lock_guard reconciling(impl_->reconcile_mutex);
+  std::vector<Change> changes = plan(desired);
+  // In this order, because a new connector may need a port or file that an old one holds.
+  impl_->stop_outdated(changes);
+  impl_->start_desired(desired, changes);
+  impl_->show_rejected(changes);
+  return changes;
+}
+
+void Supervisor::Impl::stop_outdated(std::vector<Change>& changes) {
+  std::vector<Crew> outdated;
+  {
+    const std::lock_guard moving(move_mutex);
+    const std::lock_guard lock(mutex);
+    for (const Change& change : changes) {
+      const auto crew = crews.find(change.key);
+      if (change.action == Change::Action::kUnchanged || crew == crews.end()) continue;
+      retiring.insert(change.key);
+      outdated.push_back(crew->second);
+    }
+  }
+  const std::set<std::string> stuck = drain(outdated, options.shutdown_deadline, *options.clock);
+  const std::lock_guard lock(mutex);
+  for (Change& change : changes) {
+    // A stuck instance may still write to its destination, so no second one may start beside it.
+    if (stuck.contains(change.key)) {
+      change.action = Change::Action::kFailed;
+      change.error = "the running instance did not stop in time; reload again, and restart the daemon if that fails too";
+    }
+    if (change.action == Change::Action::kRemoved) forget(change.key);
+  }
+}
+
+void Supervisor::Impl::start_desired(const DesiredState& desired, std::vector<Change>& changes) {
+  const auto starts = [](const Change& change) {
+    return change.action == Change::Action::kAdded || change.action == Change::Action::kChanged;
+  };
+  const std::lock_guard pausing(pause_mutex);
+  Result<std::set<std::string>> paused;
+  if (std::ranges::any_of(changes, starts)) paused = options.store->connectors.paused_connectors();
+
+  const std::lock_guard lock(mutex);
+  for (const DesiredConnector& connector : desired.connectors) {
+    Change& change = *std::ranges::lower_bound(changes, connector.config.key, {}, &Change::key);
+    if (starts(change) && (stopping || !paused)) {
+      change.action = Change::Action::kFailed;
+      change.error = stopping ? "the daemon is shutting down" : "cannot read which connectors are paused: " + paused.error().to_string();
+    }
+    if (change.action == Change::Action::kFailed) continue;
+    if (starts(change)) launch(connector, paused->contains(change.key));
+    defined.insert_or_assign(change.key, connector);
+    if (const auto disabled = idle.find(change.key); disabled != idle.end()) disabled->second.status.config_rejected = change.error;
+  }
+}
+
+void Supervisor::Impl::show_rejected(const std::vector<Change>& changes) {
+  const std::lock_guard lock(mutex);
+  std::erase_if(idle, [&](const auto& item) {
+    const std::optional<Problem>& shown = item.second.status.last_error;
+    const auto still_rejected = [&](const Change& change) { return change.key == item.first && shown && change.error == shown->text; };
+    return !defined.contains(item.first) && std::ranges::none_of(changes, still_rejected);
+  });
+  for (const Change& change : changes) {
+    if (change.action == Change::Action::kRejected)
+      idle.try_emplace(change.key, Idle{status_of_rejected(change, options.clock->wall()), {}});
+  }
+}
+
+void Supervisor::Impl::launch(const DesiredConnector& connector, bool paused) {
+  const config::ConnectorConfig& config = connector.config;
+  forget(config.key);
+  if (!config.enabled) {
+    StatusBoard board(config, *options.clock);
+    board.enter(StateTracker::Phase::kStopped);
+    idle.emplace(config.key, Idle{board.snapshot(), config});
+    return;
+  }
+  WorkerContext context;
+  context.store = options.store;
+  context.load = load_for(config);
+  context.config = std::make_shared<const config::ConnectorConfig>(config);
+  context.cluster_id = options.cluster_id;
+  context.placement = connector.placement;
+  context.retries = options.retries;
+  context.list_splits_every = options.list_splits_every;
+  context.forget_splits_after = options.forget_splits_after;
+  context.shutdown_deadline = options.shutdown_deadline;
+  context.clock = options.clock;
+  const auto quarantine = held_back(config);
+  if (quarantine) log.error("connector {} is not started: {}", config.key, quarantine->text);
+  const Crew& crew = crews.try_emplace(config.key, context, paused, quarantine).first->second;
+  for (const auto& runner : crew.runners()) runner->start();
+  if (!watcher.joinable()) watcher = std::thread([this] { watch(); });
+}
+
+void Supervisor::Impl::forget(const std::string& key) {
+  defined.erase(key);
+  retiring.erase(key);
+  crews.erase(key);
+  idle.erase(key);
+}
+
+Result<void> Supervisor::Impl::check_not_retiring(const std::string& key) const {
+  if (!retiring.contains(key)) return {};
+  return fail(Errc::kBusy, fmt::format("{} is being replaced or removed by a reload", key));
 }
 
 Result<Crew> Supervisor::Impl::find(const std::string& key) const {
@@ -207,6 +314,8 @@ std::vector<ConnectorStatus> Supervisor::list() const {
 ConnectorStatus Supervisor::Impl::look_at(const Crew& crew) const {
   ConnectorStatus status = crew.snapshot();
   if (status.type == config::ConnectorType::kSink) show_lag(*options.store, crew.config(), options.clock->wall(), status);
+  const std::lock_guard lock(mutex);
+  if (const auto found = defined.find(status.key); found != defined.end()) status.config_rejected = found->second.config_rejected;
   return status;
 }
 
@@ -236,6 +345,7 @@ Result<ConnectorStatus> Supervisor::status(const std::string& key) const {
 }
 
 Result<void> Supervisor::pause(const std::string& key) {
+  const std::lock_guard pausing(impl_->pause_mutex);
   SLUICE_TRY(const auto crew, impl_->find(key));
   if (crew.paused()) return fail(Errc::kAlreadyPaused, fmt::format("{} is paused already", key));
   // Durable first: a paused connector that runs again after a crash would surprise whoever paused it.
@@ -245,6 +355,7 @@ Result<void> Supervisor::pause(const std::string& key) {
 }
 
 Result<void> Supervisor::resume(const std::string& key) {
+  const std::lock_guard pausing(impl_->pause_mutex);
   SLUICE_TRY(const auto crew, impl_->find(key));
   if (!crew.paused()) return fail(Errc::kNotPaused, fmt::format("{} is not paused", key));
   SLUICE_CHECK(impl_->options.store->connectors.set_paused(key, false));
@@ -262,7 +373,8 @@ Result<void> Supervisor::Impl::restart(const std::string& key) {
   if (crew.abandoned()) return fail(Errc::kAbandoned, fmt::format("a call of {} never returned", key));
   if (options.crashes) SLUICE_CHECK(options.crashes->release(key));
   const std::lock_guard lock(mutex);
-  if (stopping) return fail(Errc::kBusy, "the daemon stops");
+  if (stopping) return fail(Errc::kBusy, "the daemon is shutting down");
+  SLUICE_CHECK(check_not_retiring(key));
   if (crew.is_restarting()) return fail(Errc::kBusy, fmt::format("a restart of {} is under way", key));
   // What led to the restart is no judgement of what comes, and neither is what the old sessions still write.
   const auto outcomes = std::make_shared<OutcomeWindow>(crew.config().failure.dead_letter_ratio_max);
@@ -295,6 +407,10 @@ Result<void> Supervisor::Impl::move(const std::string& key, const Move& to) {
   SLUICE_TRY(const auto crew, find(key));
   if (crew.abandoned()) return fail(Errc::kAbandoned, fmt::format("a call of {} never returned", key));
   if (crew.is_restarting()) return fail(Errc::kBusy, fmt::format("a restart of {} is under way", key));
+  {
+    const std::lock_guard lock(mutex);
+    SLUICE_CHECK(check_not_retiring(key));
+  }
   bool begun = false;
   Result<void> moved = to(crew, begun);
   Result<void> restarted = begun ? restart(key) : Result<void>();
@@ -370,53 +486,24 @@ Result<std::uint64_t> Supervisor::retry_dead_letters(const std::string& key, std
   return crew.first().redrive(only);
 }
 
-void Supervisor::Impl::wait_all(const std::vector<std::shared_ptr<Runner>>& all, Instant until) {
-  for (const auto& runner : all) (void)runner->wait_finished(until);
-}
-
 StopReport Supervisor::stop() {
   Impl& impl = *impl_;
-  std::vector<std::shared_ptr<Runner>> sources, sinks, all;
+  std::vector<Crew> crews;
   {
     const std::lock_guard lock(impl.mutex);
     impl.stopping = true;
     impl.watch_changed.notify_all();
-    for (const auto& [key, crew] : impl.crews) {
-      auto& kind = crew.config().type == config::ConnectorType::kSource ? sources : sinks;
-      kind.insert(kind.end(), crew.runners().begin(), crew.runners().end());
-      all.insert(all.end(), crew.runners().begin(), crew.runners().end());
-    }
+    crews.reserve(impl.crews.size());
+    for (const auto& [key, crew] : impl.crews) crews.push_back(crew);
   }
   if (impl.watcher.joinable()) impl.watcher.join();
-
-  const Instant began = impl.now();
-  const std::chrono::milliseconds total = impl.options.shutdown_deadline;
-  // Sources have the first share, so that what they handed out is in the log before the sinks leave.
-  for (const auto& runner : sources) runner->request_stop(began + total * 4 / 10);
-  impl.wait_all(sources, began + total * 32 / 100);
-  for (const auto& runner : sources) runner->cancel();
-  impl.wait_all(sources, began + total * 4 / 10);
-  for (const auto& runner : sinks) runner->request_stop(began + total * 9 / 10);
-  impl.wait_all(sinks, began + total * 8 / 10);
-  for (const auto& runner : sinks) runner->cancel();
-  impl.wait_all(all, began + total);
-
-  StopReport report;
-  for (const auto& runner : all) {
-    const Instant leave_by = began + total + kLeaveHostMax;
-    while (!runner->wait_finished(impl.now()) && !runner->abandoned() && !runner->abandon() && impl.now() < leave_by) {
-      (void)runner->wait_finished(impl.now() + kWatchInterval);
-    }
-    if (!runner->wait_finished(impl.now())) {
-      report.drained = false;
-      const std::string& key = runner->config().key;
-      if (report.abandoned.empty() || report.abandoned.back() != key) report.abandoned.push_back(key);
-      impl.log.error("{} was abandoned: a call into its plugin never returned", runner->config().key);
-    }
-    runner->join();
+  const std::set<std::string> stuck = drain(crews, impl.options.shutdown_deadline, *impl.options.clock);
+  for (const std::string& key : stuck) impl.log.error("{} was abandoned: a call into its plugin never returned", key);
+  for (const Crew& crew : crews) {
+    for (const auto& runner : crew.runners()) runner->join();
   }
   impl.stopped = true;
-  return report;
+  return {.drained = stuck.empty(), .abandoned = {stuck.begin(), stuck.end()}};
 }
 
 }  // namespace sluice::pipeline

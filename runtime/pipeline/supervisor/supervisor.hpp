@@ -16,6 +16,7 @@
 #include "runtime/pipeline/sink/seek.hpp"
 #include "runtime/pipeline/source/state_import.hpp"
 #include "runtime/pipeline/status.hpp"
+#include "runtime/pipeline/supervisor/desired_state.hpp"
 #include "runtime/pipeline/worker.hpp"
 #include "runtime/store/store.hpp"
 
@@ -62,7 +63,7 @@ struct AuditRow {
 };
 
 // Owns every connector instance and its worker thread: starts them in parallel, restarts them by policy, answers for their state.
-// Thread-safe. start() returns at once; nothing here blocks on a back end.
+// Thread-safe. Only reconcile() and stop() wait for connectors.
 class Supervisor {
  public:
   struct Options {
@@ -82,7 +83,12 @@ class Supervisor {
   explicit Supervisor(Options options);
   ~Supervisor();  // stop() must have been called
 
-  void start(std::vector<config::ConnectorConfig> connectors, std::vector<config::RejectedConnector> rejected);
+  // Makes the running connectors match `desired`. Removed and changed ones are drained first, which blocks for up to the shutdown
+  // deadline; then added and changed ones start in the background. The others are not touched. Offsets and states are kept.
+  // Returns one change per connector, sorted by key. Calls are serialised, and stop() may be called during one.
+  std::vector<Change> reconcile(const DesiredState& desired);
+  // Returns what reconcile() would do now.
+  [[nodiscard]] std::vector<Change> plan(const DesiredState& desired) const;
 
   // As the connectors show themselves, without a question to the log: for probes, which must have an answer whatever the core does.
   [[nodiscard]] std::vector<ConnectorStatus> glance() const;

@@ -27,7 +27,7 @@ class LifecycleTest(unittest.TestCase):
     def test_sigint_does_the_same_and_sighup_nothing(self):
         daemon = self.make().start()
         daemon.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: "SIGHUP is ignored" in daemon.read("daemon.log"), 10, "log line about SIGHUP")
+        wait_for(lambda: "SIGHUP: reloading" in daemon.read("daemon.log"), 10, "log line about SIGHUP")
         self.assertTrue(daemon.is_ready())
         self.assertEqual(daemon.stop(signal.SIGINT), 0, daemon.read("daemon.log"))
 

@@ -60,7 +60,7 @@ void PipelineTest::start(std::vector<config::ConnectorConfig> connectors) {
   options.list_splits_every = list_splits_every_;
   options.forget_splits_after = forget_splits_after_;
   supervisor_ = std::make_unique<Supervisor>(std::move(options));
-  supervisor_->start(std::move(connectors), {});
+  supervisor_->reconcile(to_desired_state({std::move(connectors), {}, {}}));
 }
 
 StopReport PipelineTest::stop() {

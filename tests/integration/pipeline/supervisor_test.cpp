@@ -45,7 +45,8 @@ TEST_F(SupervisorPipeline, ABrokenDefinitionLeavesTheOthersRunning) {
   options.store = store_.get();
   options.load = [plugin = fake_plugin(backend_)](const std::string&) -> Result<std::shared_ptr<plugin::LoadedPlugin>> { return plugin; };
   supervisor_ = std::make_unique<Supervisor>(std::move(options));
-  supervisor_->start({sink()}, {{"broken", "connectors.d/broken.toml", "connectors.d/broken.toml:3:1: unknown key \"typ\""}});
+  supervisor_->reconcile(
+      to_desired_state({{sink()}, {{"broken", "connectors.d/broken.toml", "connectors.d/broken.toml:3:1: unknown key \"typ\""}}, {}}));
   ASSERT_TRUE(eventually([&] { return partition().committed_next == Offset(3); }));
   EXPECT_EQ(status("broken").state, State::kError);
   EXPECT_NE(status("broken").last_error->text.find(":3:1"), std::string::npos);
@@ -58,7 +59,8 @@ TEST_F(SupervisorPipeline, ARejectedFileIsShownBesideTheConnectorWhoseKeyItsName
   options.store = store_.get();
   options.load = [plugin = fake_plugin(backend_)](const std::string&) -> Result<std::shared_ptr<plugin::LoadedPlugin>> { return plugin; };
   supervisor_ = std::make_unique<Supervisor>(std::move(options));
-  supervisor_->start({sink()}, {{"out", "connectors.d/out.toml", "connectors.d/out.toml:1:1: this is no TOML"}});
+  supervisor_->reconcile(
+      to_desired_state({{sink()}, {{"out", "connectors.d/out.toml", "connectors.d/out.toml:1:1: this is no TOML"}}, {}}));
   ASSERT_TRUE(eventually([&] { return partition().committed_next == Offset(3); }));
   EXPECT_EQ(state("out"), State::kRunning);
   EXPECT_TRUE(supervisor_->pause("out"));
@@ -133,7 +135,7 @@ TEST_F(SupervisorPipeline, AMissingPluginIsLookedForAgain) {
     return plugin;
   };
   supervisor_ = std::make_unique<Supervisor>(std::move(options));
-  supervisor_->start({sink()}, {});
+  supervisor_->reconcile(to_desired_state({{sink()}, {}, {}}));
   ASSERT_TRUE(eventually([&] { return state() == State::kRunning; }));
   EXPECT_EQ(status().restarts, 2U);
 }

@@ -6,6 +6,7 @@
 
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/online/online.hpp"
+#include "runtime/app/commands/online/online_reload.hpp"
 
 namespace sluice::app {
 
@@ -148,6 +149,20 @@ void add_dead_letter_commands(CLI::App& app, CommandLine& line) {
   command->add_option("--offset", only, "Retry only the dead letter at this offset; default all");
 }
 
+void add_reload_commands(CLI::App& app, CommandLine& line) {
+  auto& dry_run = line.make<bool>();
+  add_remote_command(app, line, "reload", "Apply added, changed and removed connector files to the running daemon", [&](const Console& c) {
+    return reload_connectors(c, line.server, dry_run);
+  })->add_flag("--dry-run", dry_run, "Show what would change without applying it");
+  auto& key = line.make<std::string>();
+  auto& confirmed = line.make<bool>();
+  CLI::App* purge = add_remote_command(*app.get_subcommand("connector"), line, "purge",
+                                       "Delete the offsets and source states of a removed or disabled connector",
+                                       [&](const Console& c) { return connector_purge(c, line.server, key, confirmed); });
+  purge->add_option("KEY", key, "Connector key")->required();
+  purge->add_flag("--yes", confirmed, "Delete them; without this flag they are only listed");
+}
+
 }  // namespace
 
 void add_online_commands(CLI::App& app, CommandLine& line) {
@@ -155,6 +170,7 @@ void add_online_commands(CLI::App& app, CommandLine& line) {
   add_record_commands(app, line);
   add_connector_commands(app, line);
   add_dead_letter_commands(app, line);
+  add_reload_commands(app, line);
 }
 
 }  // namespace sluice::app

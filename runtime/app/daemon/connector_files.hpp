@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "runtime/pipeline/supervisor/desired_state.hpp"
+
+namespace sluice::app {
+
+// Reads the desired connectors from the connector files, their secret files and [defaults] of the daemon's file. Remembers the last valid
+// version of each definition. Not thread-safe.
+class ConnectorFiles {
+ public:
+  struct Loaded {
+    pipeline::DesiredState desired{};
+    std::vector<std::string> warnings{};
+  };
+
+  ConnectorFiles(config::DaemonConfig daemon, config::SchemaSource schemas) : daemon_(std::move(daemon)), schemas_(std::move(schemas)) {}
+
+  // A dry run remembers nothing.
+  [[nodiscard]] Loaded load(bool dry_run);
+
+ private:
+  config::DaemonConfig daemon_;
+  config::SchemaSource schemas_;
+  config::Environment environment_ = config::process_environment();
+  pipeline::DesiredState previous_;
+  bool first_load_ = true;
+};
+
+}  // namespace sluice::app

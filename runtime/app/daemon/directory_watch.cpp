@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/daemon/directory_watch.hpp"
+
+#include <sys/stat.h>
+
+#include <fmt/format.h>
+
+namespace sluice::app {
+
+bool DirectoryWatch::poll() {
+  const Listing previous = std::exchange(latest_, scan());
+  if (latest_ != previous || latest_ == reported_) return false;
+  reported_ = latest_;
+  return true;
+}
+
+DirectoryWatch::Listing DirectoryWatch::scan() const {
+  Listing listing;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(directory_, error), end; !error && entry != end; entry.increment(error)) {
+    const std::string name = entry->path().filename().string();
+    if (name.starts_with('.') || !name.ends_with(".toml")) continue;
+    struct stat file{};
+    const bool exists = ::stat(entry->path().c_str(), &file) == 0;
+    listing[name] = exists ? fmt::format("{} {} {} {}", file.st_ino, file.st_size, file.st_ctim.tv_sec, file.st_ctim.tv_nsec) : "";
+  }
+  if (error) listing["."] = error.message();
+  return listing;
+}
+
+}  // namespace sluice::app
