@@ -42,9 +42,9 @@ void StatusBoard::report(const plugin::Outcome& outcome) {
   update([&](ConnectorStatus& status, StateTracker&, Clock::Monotonic) { status.last_error = to_problem(outcome, clock_.wall()); });
 }
 
-void StatusBoard::succeeded() {
+void StatusBoard::progressed(bool delivered) {
   update([&](ConnectorStatus& status, StateTracker& tracker, Clock::Monotonic now) {
-    status.last_success_at = clock_.wall();
+    if (delivered) status.last_success_at = clock_.wall();
     tracker.progressed(now);
   });
 }

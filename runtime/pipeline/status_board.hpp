@@ -31,8 +31,8 @@ class StatusBoard {
   }
   void enter(StateTracker::Phase phase);
   void report(const plugin::Outcome& outcome);
-  // Something arrived where it should.
-  void succeeded();
+  // Resets the stall timer. Only delivered records count as a success: dead letters, gaps and bare source states do not.
+  void progressed(bool delivered);
 
   // Where the plugin's own metrics come from while an instance lives; empty afterwards.
   using Metrics = std::function<std::vector<plugin::PluginMetric>()>;

@@ -91,6 +91,8 @@ class Worker {
   [[nodiscard]] bool abandon();
 
  protected:
+  friend class SinkSession;
+
   // Everything after the plugin was loaded. Ends with the instance destroyed.
   virtual Ending work(const std::shared_ptr<plugin::LoadedPlugin>& plugin) = 0;
 

@@ -1,247 +1,241 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/pipeline/sink/sink_worker.hpp"
 
+#include <fmt/format.h>
 #include <algorithm>
 
-#include <fmt/format.h>
-
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/sink/position_validator.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
+#include "runtime/plugin/loaded_plugin.hpp"
 
 namespace sluice::pipeline {
 
+namespace {
+
+constexpr std::uint64_t kReadAheadBytesMax = 64ULL << 20;  // of one instance, over all its partitions
+
+}  // namespace
+
+Ending SinkWorker::work(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
+  std::optional<Ending> ending = start(plugin);
+  if (!ending) ending = serve();
+  if (instance_) wind_down();
+  return *std::move(ending);
+}
+
+std::optional<Ending> SinkWorker::start(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
+  const auto index = plugin->find(/*is_sink=*/true, config().connector);
+  if (!index) return failed(index.error());
+  descriptor_ = plugin->description().connectors[*index];
+  context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) { status.plugin_version = descriptor_.version; });
+  if (auto ended = check_promises()) return ended;
+  if (auto ended = prepare_topics()) return ended;
+
+  // Before the back end is asked for: retention waits for consumers that it knows.
+  std::optional<std::vector<PartitionClaim>> claims;
+  const auto claim = [&](std::uint32_t) -> std::optional<plugin::Outcome> {
+    auto claimed = claim_inputs(session_);
+    if (!claimed) return claimed.error();
+    claims = *std::move(claimed);
+    return std::nullopt;
+  };
+  if (auto ended = persist(claim)) return ended;
+  if (!claims) return rest();
+  if (claims->empty()) {
+    return failed(refused(plugin::OutcomeClass::kTransient, "pipeline.all_partitions_refused",
+                          "every input partition of the sink is offline", "`sluice topic describe` shows why."));
+  }
+  if (auto ended = open_instance(plugin)) return ended;
+  return assign(*std::move(claims));
+}
+
+std::optional<Ending> SinkWorker::check_promises() {
+  if (config().workers > 1 && !descriptor_.parallel) {
+    return failed(refused(plugin::OutcomeClass::kInvalidConfig, "pipeline.one_worker_only",
+                          fmt::format("`workers` is {}, but of the sink {} only one instance can run with the same configuration",
+                                      config().workers, descriptor_.id),
+                          "Leave `workers` out. Or give several connectors a part of the topics each, and a place of its own."));
+  }
+  if (config().ordering != config::Ordering::kNone && !descriptor_.ordered) {
+    return failed(refused(plugin::OutcomeClass::kInvalidConfig, "pipeline.unordered_sink",
+                          fmt::format("the sink {} does not keep the order of a partition, which `ordering` asks for", descriptor_.id),
+                          "Set ordering = \"none\", or use another sink."));
+  }
+  if (config().ordering != config::Ordering::kPartition && descriptor_.own_positions) {
+    return failed(
+        refused(plugin::OutcomeClass::kInvalidConfig, "pipeline.positions_need_order",
+                fmt::format("the sink {} keeps a position of its own per partition, so no record may pass another", descriptor_.id),
+                "Set ordering = \"partition\"."));
+  }
+  return std::nullopt;
+}
+
+std::optional<Ending> SinkWorker::prepare_topics() {
+  return persist([&](std::uint32_t) -> std::optional<plugin::Outcome> {
+    for (const config::StreamConfig& stream : config().streams) {
+      auto topic = ensure_topic(stream.name, stream.topic);
+      if (!topic) return to_outcome(topic.error());
+    }
+    auto dead_letters = prepare_dead_letters();
+    if (!dead_letters) return to_outcome(dead_letters.error());
+    return std::nullopt;
+  });
+}
+
+std::optional<Ending> SinkWorker::open_instance(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
+  auto created = plugin::SinkInstance::create(plugin, descriptor_.id, instance_options());
+  if (!created) return failed(std::move(created).error());
+  instance_ = *std::move(created);
+  watch(instance_);
+  writer_ = std::make_unique<SinkWriter>(session_, *instance_, partitions_);
+  if (instance_->completes_later() && descriptor_.own_positions) {
+    return failed(refused(
+        plugin::OutcomeClass::kFatal, "pipeline.positions_complete_later",
+        fmt::format("the sink {} completes its records later and keeps positions of its own, which do not go together", descriptor_.id),
+        "The plugin is broken: report it to its author, with this text."));
+  }
+  return persist([&](std::uint32_t attempt) -> std::optional<plugin::Outcome> {
+    const auto opened = call([&] { return instance_->open(config().plugin_config_json, call_options(attempt)); });
+    return opened ? std::nullopt : std::optional(opened.error());
+  });
+}
+
+std::optional<Ending> SinkWorker::assign(std::vector<PartitionClaim> claims) {
+  std::vector<plugin::Assignment> parts;
+  parts.reserve(claims.size());
+  for (const PartitionClaim& claim : claims) parts.push_back(claim.assignment);
+  std::vector<Offset> resume_next;
+  auto ended = persist([&](std::uint32_t attempt) -> std::optional<plugin::Outcome> {
+    auto assigned = call([&] { return instance_->assign(parts, call_options(attempt)); });
+    if (!assigned) return assigned.error();
+    resume_next = *std::move(assigned);
+    return std::nullopt;
+  });
+  if (ended) return ended;
+  // Apart from the above: what is assigned must not be assigned again because the log could not be read.
+  ended = persist([&](std::uint32_t) {
+    PositionValidator validator(session_);
+    std::optional<plugin::Outcome> first_failure;
+    // Continues after a conflict, so that a rollback is recorded in every partition that shows one.
+    for (std::size_t i = 0; i < claims.size(); ++i) {
+      auto failure = validator.validate(claims[i], resume_next[i]);
+      if (failure && !stops_connector(*failure)) return failure;
+      if (!first_failure) first_failure = std::move(failure);
+    }
+    return first_failure;
+  });
+  if (ended) return ended;
+  for (PartitionClaim& claim : claims) add_partition(std::move(claim));
+  return std::nullopt;
+}
+
+void SinkWorker::add_partition(PartitionClaim claim) {
+  partitions_.push_back(std::make_unique<SinkPartition>(session_, std::move(claim), lane_options(), descriptor_.version));
+  context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {
+    partitions_.back()->shown_at = status.partitions.size();
+    partitions_.back()->show(status.partitions.emplace_back(), *context_.clock);
+  });
+}
+
+LaneOptions SinkWorker::lane_options() const {
+  LaneOptions options;
+  options.ordering = config().ordering;
+  options.failure = config().failure;
+  options.batching = config().batching;
+  options.record_delays = context_.retries.record;
+  options.own_positions = descriptor_.own_positions;
+  options.commit_before_next = !descriptor_.own_positions && !descriptor_.replay_idempotent && !instance_->completes_later();
+  return options;
+}
+
+Ending SinkWorker::rest() {
+  log_.info("there are fewer partitions than workers: this one has none");
+  while (!stopping()) {
+    wait_while_paused();
+    context_.board->enter(StateTracker::Phase::kRunning);
+    while (!stopping() && !paused()) wait(now() + kReadWaitMax);
+  }
+  return {};
+}
+
 Ending SinkWorker::serve() {
   context_.board->enter(StateTracker::Phase::kRunning);
-  log_.info("running, {} partitions", slots_.size());
-  while (!stopping() && !ending_) {
+  log_.info("running, {} partitions", partitions_.size());
+  const std::uint64_t read_bytes_max =
+      std::clamp(kReadAheadBytesMax / (2 * partitions_.size()), kReadBytesMin, std::max(config().batching.bytes_max, kReadBytesMin));
+  while (!stopping() && !session_.ending()) {
     if (paused()) {
       pause();
       continue;
     }
     inbox_->run(Instant{0});
-    const Instant start = now();
-    take_completions(start);
-    if (const auto stop = context_.outcomes->stop()) fail_session(*stop, /*restartable=*/false);
-    advance(start);
-    bool busy = false;
-    if (!ending_ && !retry_.waiting(start) && !flush_retry_.waiting(start)) {
-      // What could not be flushed is flushed before anything is added to it.
-      busy = flush_retry_.attempts() == 0 && write_next(start);
-      if (!ending_ && !busy && flush_due(now())) {
-        flush(now());
-        busy = true;
-      }
+    const Instant turn = now();
+    writer_->take_completions(turn);
+    if (const auto stop = context_.outcomes->stop()) session_.fail(*stop, /*restartable=*/false);
+    for (const auto& partition : partitions_) {
+      partition->reader.read_ahead(turn, read_bytes_max);
+      partition->dead_letters.send(turn);
+      partition->commit(turn);
     }
-    if (!busy || slots_.back()->limit) end_redrive_if_done();
-    show(start);
-    if (!busy && !ending_) wait(wake_at(now()));
+    const bool busy = writer_->step(turn);
+    if (partitions_.back()->redrive_done()) end_redrive();
+    writer_->show(turn);
+    if (!busy && !session_.ending()) wait(writer_->wake_at(now()));
   }
-  return ending_.value_or(Ending{});
-}
-
-void SinkWorker::advance(Instant now) {
-  for (const auto& slot : slots_) {
-    if (!winding_down_) {
-      read_ahead(*slot, now);
-      bury(*slot, now);
-    }
-    commit(*slot, now);
-  }
-}
-
-bool SinkWorker::write_next(Instant now) {
-  const std::uint64_t allowed = rate_.available(now);
-  if (allowed == 0) return false;
-  for (std::size_t i = 0; i < slots_.size(); ++i) {
-    SinkSlot& slot = *slots_[(next_slot_ + i) % slots_.size()];
-    if (slot.lane.order_broken() || !slot.assigned) {
-      renew(slot);
-      return true;
-    }
-    if (!slot.lane.take(now, allowed, batch_)) continue;
-    next_slot_ = (next_slot_ + i + 1) % slots_.size();
-    if (instance_->completes_later()) {
-      submit(slot);
-    } else {
-      write(slot);
-    }
-    return true;
-  }
-  return false;
-}
-
-void SinkWorker::write(SinkSlot& slot) {
-  const sluice_batch& batch = sink_batch_.fill(slot.assignment, batch_, slot.origins);
-  const std::uint32_t attempt = std::max(batch_.attempt, retry_.attempts() + 1);
-  const plugin::WriteReport report = call([&] { return instance_->write(slot.assignment.ref, batch, call_options(attempt)); });
-  const Instant after = now();
-  const LaneVerdict verdict = slot.lane.wrote(batch_, report, window_of(slot), after, random_);
-  after_write(slot, report, verdict, after);
-  bury(slot, after);
-  commit(slot, after);
-}
-
-void SinkWorker::after_write(SinkSlot& slot, const plugin::WriteReport& report, const LaneVerdict& verdict, Instant now) {
-  rate_.take(verdict.taken);
-  for (const plugin::DurableAdvance& advance : report.others) {
-    if (SinkSlot* const other = slot_of(advance.partition)) other->lane.durable(advance.durable_next);
-  }
-  if (!unflushed_since_ && slot.lane.unflushed()) unflushed_since_ = now;
-  heed(slot, verdict, now);
-}
-
-void SinkWorker::heed(SinkSlot& slot, const LaneVerdict& verdict, Instant now) {
-  // What was under way when another failed does not end the wait.
-  if (!verdict.connector_failure && !retry_.waiting(now)) retry_.succeeded();
-  if (verdict.record_failure) slot.problem = to_problem(*verdict.record_failure, context_.clock->wall());
-  // Taken is no success yet: that is told when it is committed.
-  context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {
-    status.retries += verdict.retries;
-    status.possible_duplicates += verdict.ambiguous;
-    if (verdict.record_failure) status.last_error = slot.problem;
-    status.bytes_out += verdict.taken_bytes;
-  });
-  if (verdict.connector_failure) connector_failed(retry_, *verdict.connector_failure, now);
-  if (verdict.stop) {
-    // Broken plugins and bad configuration stay as they are, and so does a sink whose records all fail: somebody has to look.
-    fail_session(*verdict.stop, /*restartable=*/false);
-  }
-}
-
-void SinkWorker::connector_failed(RetrySchedule& retry, const plugin::Outcome& outcome, Instant now) {
-  if (stopping()) return;
-  if (ends_session(outcome)) return fail_session(outcome, /*restartable=*/true);
-  if (retry.waiting(now)) return;  // it was under way when another failed, and says the same
-  retry.failed(now, random_.next(), outcome.retry_after);
-  log_.warn("attempt {} failed, everything waits: {}", retry.attempts(), outcome.text);
-  connector_problem_ = to_problem(outcome, context_.clock->wall());
-  context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {
-    ++status.retries;
-    status.last_error = connector_problem_;
-  });
-}
-
-SinkSlot* SinkWorker::slot_of(client::PartitionRef partition) const {
-  const auto found = std::ranges::find_if(slots_, [&](const auto& slot) { return slot->assignment.ref == partition; });
-  return found != slots_.end() ? found->get() : nullptr;
-}
-
-const RetrySchedule* SinkWorker::holdup() const {
-  if (flush_retry_.attempts() > 0) return &flush_retry_;
-  return retry_.attempts() > 0 ? &retry_ : nullptr;
-}
-
-bool SinkWorker::flush_due(Instant now) const {
-  if (flush_retry_.attempts() > 0) return !flush_retry_.waiting(now);
-  if (!unflushed_since_) return false;
-  if (now >= *unflushed_since_ + kFlushIntervalMax) return true;
-  if (instance_->completes_later()) return flying_since_ && now >= *flying_since_ + kGatherMax;
-  bool idle = true;
-  for (const auto& slot : slots_) {
-    if (slot->lane.must_flush()) return true;
-    idle = idle && (slot->caught_up() || slot->lane.holdup());
-  }
-  return idle;
-}
-
-std::optional<plugin::Outcome> SinkWorker::flush_instance() {
-  plugin::FlushReport report = call([&] { return instance_->flush(call_options(flush_retry_.attempts() + 1)); });
-  for (const auto& slot : slots_) {
-    if (!report.failure) slot->lane.flushed();
-    for (const plugin::DurableAdvance& advance : report.durable) {
-      if (advance.partition == slot->assignment.ref) slot->lane.durable(advance.durable_next);
-    }
-  }
-  return std::move(report.failure);
-}
-
-void SinkWorker::flush(Instant now) {
-  if (const auto failure = flush_instance()) {
-    unflushed_since_ = now;
-    if (stops_connector(*failure)) return fail_session(*failure, /*restartable=*/false);
-    return connector_failed(flush_retry_, *failure, now);
-  }
-  unflushed_since_.reset();
-  flush_retry_.succeeded();
-  flying_since_.reset();
-  if (instance_->completes_later()) return note_flights(now);
-  context_.board->succeeded();
-  for (const auto& slot : slots_) commit(*slot, now);
-}
-
-Instant SinkWorker::wake_at(Instant now) const {
-  Instant at = now + kReadWaitMax;
-  const auto consider = [&](Instant candidate) { at = std::min(at, candidate); };
-  const bool held = retry_.waiting(now) || flush_retry_.waiting(now);
-  if (retry_.waiting(now)) consider(retry_.due_at());
-  if (flush_retry_.waiting(now)) consider(flush_retry_.due_at());
-  if (unflushed_since_ && !held) consider(*unflushed_since_ + kFlushIntervalMax);
-  bool ready = false;
-  for (const auto& slot : slots_) {
-    if (const auto next = slot->lane.next_at(now); next && !held) consider(*next);
-    for (const RetrySchedule* retry : {&slot->read_retry, &slot->commit_retry, &slot->bury_retry}) {
-      if (retry->waiting(now)) consider(retry->due_at());
-    }
-    ready = ready || slot->lane.queued_records() > 0;
-  }
-  if (ready && !held && rate_.next_at() > now) consider(rate_.next_at());
-  // Whatever was due already has been tried just now: a floor keeps a lane that waits for something else from spinning.
-  return std::max(at, now + std::chrono::milliseconds(1));
+  return session_.ending().value_or(Ending{});
 }
 
 void SinkWorker::pause() {
   log_.info("pausing");
-  if (unflushed_since_) flush(now());
+  if (writer_->has_unflushed()) writer_->flush(now());
   context_.board->enter(StateTracker::Phase::kPaused);
-  while (paused() && !stopping() && !ending_) {
-    const Instant start = now();
-    take_completions(start);
-    for (const auto& slot : slots_) commit(*slot, start);
-    show(start);
-    wait(start + kReadWaitMax);
+  while (paused() && !stopping() && !session_.ending()) {
+    const Instant turn = now();
+    writer_->take_completions(turn);
+    for (const auto& partition : partitions_) partition->commit(turn);
+    writer_->show(turn);
+    wait(turn + kReadWaitMax);
   }
-  if (!stopping() && !ending_) context_.board->enter(StateTracker::Phase::kRunning);
+  if (!stopping() && !session_.ending()) context_.board->enter(StateTracker::Phase::kRunning);
 }
 
 void SinkWorker::wind_down() {
-  winding_down_ = true;
+  for (const auto& partition : partitions_) partition->reader.stop();
+  const std::optional<Ending>& ending = session_.ending();
   const Instant end = end_by();
   context_.board->enter(StateTracker::Phase::kStopping);
   // A plugin that broke its contract, or whose process has ended, is not asked for more.
   const bool broken =
-      ending_ && ending_->failure && (ending_->failure->outcome_class == plugin::OutcomeClass::kFatal || ends_session(*ending_->failure));
+      ending && ending->failure && (ending->failure->outcome_class == plugin::OutcomeClass::kFatal || ends_session(*ending->failure));
   bool completes = !broken;  // what is under way may still be done
-  if (unflushed_since_ && !broken) {
-    if (const auto failure = flush_instance()) {
+  if (writer_->has_unflushed() && !broken) {
+    if (const auto failure = writer_->flush_instance()) {
       log_.warn("the last flush failed, what it held is delivered again at the next start: {}", failure->text);
       completes = false;
     }
   }
   // Dead letters that made the connector stop are still to be kept: their offsets move with them.
   if (!stopping()) {
-    for (const auto& slot : slots_) bury(*slot, now());
+    for (const auto& partition : partitions_) partition->dead_letters.send(now());
   }
-  const auto flying = [&] {
-    return completes && !instance_->cancelled() && std::ranges::any_of(slots_, [](const auto& slot) { return slot->lane.flying(); });
-  };
+  const auto flying = [&] { return completes && !instance_->cancelled() && writer_->in_flight(); };
   const auto settled = [&] {
-    return !flying() && std::ranges::all_of(slots_, [](const auto& slot) {
-      return !slot->burying && !slot->lane.commit_in_flight() &&
-             (slot->commit_retry.attempts() > 0 || !slot->lane.progress().committable());
-    });
+    return !flying() && std::ranges::all_of(partitions_, [](const auto& partition) { return partition->settled(); });
   };
   for (;;) {
     inbox_->run(Instant{0});
-    take_completions(now());
-    for (const auto& slot : slots_) commit(*slot, now());
+    writer_->take_completions(now());
+    for (const auto& partition : partitions_) partition->commit(now());
     if (settled() || now() >= end) break;
     wait(end);
   }
   if (flying()) instance_->cancel();  // nothing that it waits for may hold up what follows
-  show(now());
+  writer_->show(now());
   std::vector<client::PartitionRef> owned;
-  owned.reserve(slots_.size());
-  for (const auto& slot : slots_) {
-    if (slot->assigned) owned.push_back(slot->assignment.ref);
+  owned.reserve(partitions_.size());
+  for (const auto& partition : partitions_) {
+    if (partition->assigned) owned.push_back(partition->assignment.ref);
   }
   if (!owned.empty() && !broken) {
     const auto revoked = call([&] { return instance_->revoke(owned, call_options()); });
@@ -249,11 +243,51 @@ void SinkWorker::wind_down() {
   }
   const auto closed = call([&] { return instance_->close(call_options()); });
   if (!closed && !ends_session(closed.error())) log_.warn("close failed: {}", closed.error().text);
+  writer_.reset();
   destroy(std::move(instance_));
 }
 
-void SinkWorker::fail_session(plugin::Outcome outcome, bool restartable) {
-  if (!ending_) ending_ = failed(std::move(outcome), restartable);
+std::future<Result<std::uint64_t>> SinkWorker::redrive(std::optional<Offset> only) {
+  std::promise<Result<std::uint64_t>> promise;
+  auto answer = promise.get_future();
+  inbox_->post([this, only, promise = std::move(promise)]() mutable { promise.set_value(begin_redrive(only)); });
+  return answer;
+}
+
+Result<std::uint64_t> SinkWorker::begin_redrive(std::optional<Offset> only) {
+  if (partitions_.empty() || stopping() || session_.ending() || paused())
+    return fail(Errc::kBusy, fmt::format("{} is not running", config().key));
+  if (partitions_.back()->reader.is_redrive()) return fail(Errc::kBusy, fmt::format("{} is already retrying dead letters", config().key));
+  SLUICE_TRY(RedriveClaim letters, claim_dead_letters(session_, only));
+  PartitionClaim& claim = letters.claim;
+  if (!claim.commits && descriptor_.own_positions) {
+    return fail(
+        Errc::kNotRedrivable,
+        fmt::format("the sink {} tracks its own offsets and accepts dead letters only in order; retry without --offset", descriptor_.id));
+  }
+  if (claim.position.committed_next == claim.redrive_end) return 0;
+
+  const auto resume_next = call([&] { return instance_->assign(std::span(&claim.assignment, 1), call_options()); });
+  if (!resume_next) return fail(Errc::kBusy, resume_next.error().text);
+  if (const auto failure = PositionValidator(session_).validate(claim, resume_next->front())) {
+    revoke_dead_letters(claim.assignment.ref);
+    return fail(Errc::kNotRedrivable, failure->text);
+  }
+  log_.info("retrying {} dead letters from offset {}", letters.records, claim.position.committed_next);
+  add_partition(std::move(claim));
+  return letters.records;
+}
+
+void SinkWorker::revoke_dead_letters(client::PartitionRef ref) {
+  const auto revoked = call([&] { return instance_->revoke(std::span(&ref, 1), call_options()); });
+  if (!revoked) log_.warn("revoke of the dead letter partition failed: {}", revoked.error().text);
+}
+
+void SinkWorker::end_redrive() {
+  if (partitions_.back()->assigned) revoke_dead_letters(partitions_.back()->assignment.ref);
+  log_.info("finished retrying dead letters");
+  context_.board->update([](ConnectorStatus& status, StateTracker&, Instant) { status.partitions.pop_back(); });
+  partitions_.pop_back();
 }
 
 }  // namespace sluice::pipeline

@@ -129,7 +129,7 @@ void SourceWorker::deliver(Polled& polled) {
   if (appended) {
     context_.roster->show(*report.split, splits_.at(*report.split).state);
     retry_.succeeded();
-    context_.board->succeeded();
+    context_.board->progressed(/*delivered=*/polled.records.records > 0);
     return;
   }
   // What came after it can only follow it.

@@ -38,6 +38,36 @@ TEST_F(SinkPosition, ASinkThatIsBehindItsCommitsIsAnErrorNamingBoth) {
   expect_audit();
 }
 
+TEST_F(SinkPosition, ARollbackStaysAnErrorInEveryPartitionUntilItIsResolved) {
+  for (const std::uint32_t index : {0U, 1U}) produce(0, 3, index, 2);
+  backend_.sink_capabilities |= SLUICE_CAPABILITY_OWN_POSITIONS;
+  backend_.resume_at = [](const std::string&, std::uint32_t, std::uint64_t) { return 6ULL; };
+  const auto refuses = [&](const char* partition) {
+    return eventually([&] {
+      const ConnectorStatus now = status();
+      return now.state == State::kError && now.last_error->code == "pipeline.position_beyond_log" &&
+             now.last_error->text.contains(partition);
+    });
+  };
+  start({sink(2)});
+  ASSERT_TRUE(refuses("partition 0"));
+  for (const std::uint32_t index : {0U, 1U}) produce(3, 8, index, 2);
+  restart({sink(2)});
+  ASSERT_TRUE(refuses("partition 0"));
+  ASSERT_TRUE(supervisor_->seek("out", {.to = Offset(6), .partition = PartitionIndex(0)}));
+  ASSERT_TRUE(refuses("partition 1"));
+  EXPECT_TRUE(backend_.delivered().empty());
+  ASSERT_TRUE(supervisor_->seek("out", {.to = Offset(6)}));
+  ASSERT_TRUE(eventually([&] { return partition(0).committed_next == Offset(8) && partition(1).committed_next == Offset(8); }));
+
+  // From now on, being ahead of the commit is the ordinary result of a crash again.
+  stop();
+  for (const std::uint32_t index : {0U, 1U}) produce(8, 10, index, 2);
+  backend_.resume_at = [](const std::string&, std::uint32_t, std::uint64_t) { return 9ULL; };
+  start({sink(2)});
+  EXPECT_TRUE(eventually([&] { return partition().committed_next == Offset(10); }));
+}
+
 TEST_F(SinkPosition, ASinkMayBeBehindByWhatItWasNeverGiven) {
   produce(0, 20);
   backend_.sink_capabilities |= SLUICE_CAPABILITY_OWN_POSITIONS;

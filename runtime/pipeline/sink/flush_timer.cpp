@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/sink/flush_timer.hpp"
+
+#include <algorithm>
+
+namespace sluice::pipeline {
+
+void FlushTimer::accepted(Instant now) {
+  if (!quiet_since_) quiet_since_ = now;
+}
+
+void FlushTimer::progressed(Instant now, bool in_flight) {
+  if (!in_flight) return flushed();
+  quiet_since_ = now;
+  if (!in_flight_since_) in_flight_since_ = now;
+}
+
+std::optional<Instant> FlushTimer::due_at() const {
+  if (!quiet_since_) return std::nullopt;
+  return std::min(*quiet_since_ + kInterval, in_flight_since_.value_or(*quiet_since_) + kBusyInterval);
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <optional>
+
+#include "runtime/pipeline/retry_schedule.hpp"
+
+namespace sluice::pipeline {
+
+// Decides when a sink must be flushed because of the time that has passed. No I/O.
+class FlushTimer {
+ public:
+  static constexpr std::chrono::seconds kInterval{1};       // accepted records are flushed by then, also under load
+  static constexpr std::chrono::seconds kBusyInterval{60};  // for an asynchronous sink that keeps making progress
+
+  // A synchronous sink accepted records that are not durable yet.
+  void accepted(Instant now);
+  // An asynchronous sink took or completed records, and still holds some if `in_flight`.
+  void progressed(Instant now, bool in_flight);
+  void flushed() { *this = {}; }
+  void flush_failed(Instant now) { quiet_since_ = now; }
+
+  // Returns nothing if there is nothing to flush.
+  [[nodiscard]] std::optional<Instant> due_at() const;
+
+ private:
+  std::optional<Instant> quiet_since_;
+  std::optional<Instant> in_flight_since_;
+};
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/sink/offset_committer.hpp"
+
+namespace sluice::pipeline {
+
+void OffsetCommitter::commit(Instant now) {
+  if (retry_.waiting(now)) return;
+  const auto prefix = lane_.begin_commit();
+  if (!prefix) return;
+  session_.store().offsets.commit_async(assignment_.ref, {session_.config().key, assignment_.epoch, prefix->next, prefix->accounting},
+                                        session_.on_worker<void>([this](const Result<void>& result) { on_reply(result); }));
+}
+
+void OffsetCommitter::on_reply(const Result<void>& result) {
+  if (!result) {
+    lane_.commit_failed();
+    return session_.store_failed(retry_, result.error());
+  }
+  retry_.succeeded();
+  const std::uint64_t delivered_before = lane_.progress().accounting().delivered;
+  lane_.commit_succeeded();
+  on_committed_();
+  session_.board().progressed(/*delivered=*/lane_.progress().accounting().delivered > delivered_before);
+}
+
+}  // namespace sluice::pipeline

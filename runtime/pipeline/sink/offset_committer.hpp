@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <utility>
+
+#include "runtime/pipeline/sink/lane.hpp"
+#include "runtime/pipeline/sink/sink_session.hpp"
+
+namespace sluice::pipeline {
+
+// Commits the settled prefix of one partition's lane, with at most one commit in flight. Worker thread only.
+class OffsetCommitter {
+ public:
+  OffsetCommitter(SinkSession& session, const plugin::Assignment& assignment, Lane& lane, std::function<void()> on_committed)
+      : session_(session),
+        assignment_(assignment),
+        lane_(lane),
+        on_committed_(std::move(on_committed)),
+        retry_(session.context().retries.connector) {}
+
+  void commit(Instant now);
+  // True if a shutdown has no commit to wait for: everything is committed, or committing fails.
+  [[nodiscard]] bool settled() const { return !lane_.commit_in_flight() && (retry_.attempts() > 0 || !lane_.progress().committable()); }
+  [[nodiscard]] const RetrySchedule& retry() const { return retry_; }
+
+ private:
+  void on_reply(const Result<void>& result);
+
+  SinkSession& session_;
+  const plugin::Assignment& assignment_;
+  Lane& lane_;
+  std::function<void()> on_committed_;
+  RetrySchedule retry_;
+};
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/sink/partition_claim.hpp"
+
+#include <fmt/format.h>
+#include <algorithm>
+
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
+
+namespace sluice::pipeline {
+
+namespace {
+
+std::uint32_t abi_ordering(config::Ordering ordering) {
+  static_assert(static_cast<int>(config::Ordering::kPartition) == SLUICE_ORDERING_PARTITION &&
+                static_cast<int>(config::Ordering::kKey) == SLUICE_ORDERING_KEY &&
+                static_cast<int>(config::Ordering::kNone) == SLUICE_ORDERING_NONE);
+  return static_cast<std::uint32_t>(ordering);
+}
+
+Result<PartitionClaim> claim_partition(SinkSession& session, const client::TopicInfo& topic, const client::PartitionInfo& partition,
+                                       const config::StartFrom& start_from) {
+  if (partition.refused) return fail(*partition.refused);
+  Offset start = std::holds_alternative<config::StartLatest>(start_from) ? partition.next_offset : partition.first_offset;
+  if (const auto* at = std::get_if<TimestampUs>(&start_from)) {
+    SLUICE_TRY(start, session.store().reader.offset_for_time(partition.ref, *at));
+  }
+  const store::BeginAssignment request{session.config().key, start, session.context().placement};
+  SLUICE_TRY(const auto position, session.store().offsets.begin_assignment(partition.ref, request));
+  return PartitionClaim{.assignment = {partition.ref, topic.name, partition.index, topic.incarnation, position.epoch,
+                                       position.committed_next, abi_ordering(session.config().ordering)},
+                        .position = position,
+                        .log_end = std::max(partition.next_offset, position.committed_next)};
+}
+
+void show_refused(SinkSession& session, const client::TopicName& topic, PartitionIndex partition, const Error& error) {
+  PartitionStatus shown;
+  shown.topic = topic;
+  shown.partition = partition;
+  shown.problem = to_problem(to_outcome(error), session.context().clock->wall());
+  session.log().error("partition {} of {} is offline and is not read: {}", partition, client::to_string(topic), shown.problem->text);
+  session.board().update([&](ConnectorStatus& status, StateTracker& tracker, Instant) {
+    status.last_error = shown.problem;
+    status.partitions.push_back(std::move(shown));
+    tracker.set_blocked(true);
+  });
+}
+
+Result<void> check_redrivable(store::RecordReader& reader, const client::TopicInfo& topic, Offset offset) {
+  SLUICE_TRY(const auto found, reader.read(topic.partitions.front().ref, {.from = offset, .records_max = 1}));
+  if (found.records.empty() || found.records.front().offset != offset) {
+    return fail(sluice::Errc::kNotFound, fmt::format("{} has no record at offset {}", client::to_string(topic.name), offset));
+  }
+  const auto letter = decode_dead_letter(found.records.front().record);
+  if (!letter) return fail(Errc::kNotRedrivable, letter.error().message());
+  if (!letter->cuts.empty())
+    return fail(Errc::kNotRedrivable, fmt::format("the dead letter at offset {} was cut and is not the whole record", offset));
+  return {};
+}
+
+}  // namespace
+
+plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(SinkSession& session) {
+  session.board().update([](ConnectorStatus& status, StateTracker& tracker, Instant) {
+    status.partitions.clear();
+    tracker.set_blocked(false);
+  });
+  std::optional<std::vector<PartitionClaim>> claims;
+  const config::ConnectorConfig& config = session.config();
+  for (std::size_t i = 0; i < config.streams.size(); ++i) {
+    const auto topic = session.store().topics.describe_topic(config.streams[i].name);
+    if (!topic) return std::unexpected(to_outcome(topic.error()));
+    for (const client::PartitionInfo& partition : topic->partitions) {
+      if (!session.context().share.has(i, partition.index)) continue;
+      if (!claims) claims.emplace();
+      auto claim = claim_partition(session, *topic, partition, config.start_from);
+      if (claim) {
+        claims->push_back(*std::move(claim));
+      } else if (partition.refused ? claim.error().kind() != ErrorKind::kRetry : claim.error().is(client::Errc::kPartitionRefused)) {
+        show_refused(session, topic->name, partition.index, claim.error());
+      } else {
+        return std::unexpected(to_outcome(claim.error()));
+      }
+    }
+  }
+  return claims;
+}
+
+Result<RedriveClaim> claim_dead_letters(SinkSession& session, std::optional<Offset> only) {
+  SLUICE_TRY(const auto topic, session.store().topics.describe_topic(dead_letter_topic(session.config().key)));
+  const client::PartitionInfo& partition = topic.partitions.front();
+  if (only) SLUICE_CHECK(check_redrivable(session.store().reader, topic, *only));
+  SLUICE_TRY(PartitionClaim claim, claim_partition(session, topic, partition, config::StartEarliest{}));
+  if (only && *only != claim.position.committed_next) {
+    claim.commits = false;
+    claim.position = {claim.position.epoch, *only, *only, {}};
+    claim.assignment.committed_next = *only;
+  }
+  const Offset end = only ? only->next() : claim.log_end;
+  claim.redrive_end = end;
+  const Offset first = std::clamp(partition.first_offset, claim.position.committed_next, end);
+  return RedriveClaim{std::move(claim), end - first};
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/sink/partition_reader.hpp"
+
+#include <fmt/format.h>
+#include <algorithm>
+
+#include "runtime/pipeline/failure.hpp"
+
+namespace sluice::pipeline {
+
+namespace {
+
+// A read takes several small batches at once, and no more bytes than its records are likely to have: what is read and not returned is read
+// again.
+constexpr std::uint32_t kReadRecordsMin = 4000;
+constexpr std::uint64_t kRecordOverheadBytes = 64;  // a record in the log, beside key, payload and headers
+
+}  // namespace
+
+void PartitionReader::read_ahead(Instant now, std::uint64_t bytes_max) {
+  if (reading_ || retry_.waiting(now)) return;
+  if (lane_.fresh_records() >= session_.config().batching.records_max || lane_.queued_bytes() >= bytes_max) return;
+  if (redrive_end_ && lane_.read_next() >= *redrive_end_) return;
+  reading_ = true;
+  client::ReadRequest request{
+      .from = lane_.read_next(),
+      .records_max = std::max(session_.config().batching.records_max, kReadRecordsMin),
+      .bytes_max = std::clamp(kReadRecordsMin * (record_bytes_mean_ + kRecordOverheadBytes), std::min(kReadBytesMin, bytes_max), bytes_max),
+      .wait_max = kReadWaitMax};
+  if (redrive_end_) request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(request.records_max, *redrive_end_ - request.from));
+  const auto handle = [this](Result<client::UndecodedRead> found) { on_read(std::move(found)); };
+  session_.store().reader.read_async(assignment_.ref, request, session_.on_worker<client::UndecodedRead>(handle));
+}
+
+void PartitionReader::on_read(Result<client::UndecodedRead> found) {
+  reading_ = false;
+  if (stopped_ || session_.ending()) return;
+  if (!found) return on_read_failed(found.error());
+  Result<client::ReadResult> result = (*found)();
+  if (!result) return on_read_failed(result.error());
+  retry_.succeeded();
+  high_watermark_ = std::max(high_watermark_, result->high_watermark);
+  if (result->next == lane_.read_next()) return;
+  const Offset from = lane_.read_next();
+  if (redrive_end_) result = unwrap_dead_letters(*std::move(result), *redrive_end_);
+  std::uint64_t bytes = 0;
+  for (const client::LogRecord& record : result->records) bytes += record_bytes(record.record);
+  if (!result->records.empty()) record_bytes_mean_ = (record_bytes_mean_ + bytes / result->records.size()) / 2;
+  if (!result->records.empty()) arrivals_.emplace_back(from, result->records.front().timestamp);
+  const auto added =
+      lane_.add(std::make_shared<const client::ReadResult>(*std::move(result)), session_.now(), redrive_end_ ? Fate::kSkipped : Fate::kGap);
+  if (!added) return session_.fail(to_outcome(added.error()), /*restartable=*/true);
+  session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) { status.bytes_in += bytes; });
+}
+
+void PartitionReader::on_read_failed(const Error& error) {
+  if (error.is(client::Errc::kOutOfRange)) {
+    const auto earliest = earliest_of(error);
+    const Offset from = lane_.read_next();
+    // A redrive takes what is left of the dead letters: that some are gone is no reason to stop the connector.
+    if (earliest && *earliest > from && (redrive_end_ || session_.config().out_of_range_to_earliest)) {
+      const std::uint64_t gone = lane_.expire(std::min(*earliest, redrive_end_.value_or(*earliest)));
+      session_.log().warn("{} records of partition {} of {} were removed by retention before they were read; going on at offset {}", gone,
+                          assignment_.partition, client::to_string(assignment_.topic), *earliest);
+      return;
+    }
+    plugin::Outcome outcome = to_outcome(error);
+    outcome.outcome_class = plugin::OutcomeClass::kPermanent;
+    if (earliest && *earliest > from) {
+      outcome.text = fmt::format(
+          "{} records of partition {} of {} were removed by retention before they were read: the next offset is {}, the earliest left is "
+          "{}",
+          *earliest - from, assignment_.partition, client::to_string(assignment_.topic), from, *earliest);
+      outcome.hint = "Set on_out_of_range = \"earliest\" to go on and count them as expired.";
+    }
+    return session_.fail(std::move(outcome), /*restartable=*/false);
+  }
+  session_.store_failed(retry_, error);
+}
+
+client::ReadResult PartitionReader::unwrap_dead_letters(client::ReadResult result, Offset end) {
+  // What cannot be redriven stays where it is; here it is a hole, which counts as skipped.
+  std::vector<client::LogRecord> kept;
+  kept.reserve(result.records.size());
+  result.next = std::min(result.next, end);
+  result.gap_offsets = result.next - lane_.read_next();
+  for (client::LogRecord& stored : result.records) {
+    if (stored.offset >= end) break;
+    auto letter = decode_dead_letter(stored.record);
+    if (!letter || !letter->cuts.empty()) {
+      session_.log().warn("the dead letter at offset {} is not redriven: {}", stored.offset,
+                          letter ? "it was cut" : letter.error().message());
+      continue;
+    }
+    origins_.insert_or_assign(stored.offset, std::move(letter->reason));
+    stored.record = letter->record;
+    kept.push_back(stored);
+    --result.gap_offsets;
+  }
+  result.records = std::move(kept);
+  return result;
+}
+
+void PartitionReader::release_committed() {
+  const Offset committed = lane_.progress().committed_next();
+  while (arrivals_.size() > 1 && arrivals_[1].first <= committed) arrivals_.pop_front();
+  if (lane_.progress().drained()) arrivals_.clear();
+  origins_.erase(origins_.begin(), origins_.lower_bound(committed));
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/pipeline/sink/lane.hpp"
+#include "runtime/pipeline/sink/sink_session.hpp"
+
+namespace sluice::pipeline {
+
+inline constexpr std::uint64_t kReadBytesMin = 64ULL << 10;  // of one read, however many partitions share the read-ahead budget
+inline constexpr std::chrono::milliseconds kReadWaitMax{1000};
+
+// Where redriven dead letters came from, by their offset in the dead-letter topic.
+using RedriveOrigins = std::map<Offset, DeadLetterReason>;
+
+// Keeps the lane of one partition filled, with at most one read in flight. Worker thread only.
+class PartitionReader {
+ public:
+  // With `redrive_end`, the partition holds dead letters: the reader unwraps them and stops at that offset.
+  PartitionReader(SinkSession& session, const plugin::Assignment& assignment, Lane& lane, Offset log_end, std::optional<Offset> redrive_end)
+      : session_(session),
+        assignment_(assignment),
+        lane_(lane),
+        retry_(session.context().retries.connector),
+        high_watermark_(log_end),
+        redrive_end_(redrive_end) {}
+
+  // Starts a read, unless the lane holds a full batch or `bytes_max`.
+  void read_ahead(Instant now, std::uint64_t bytes_max);
+  // Discards the read in flight.
+  void stop() { stopped_ = true; }
+  // Drops what is remembered about records that are now committed.
+  void release_committed();
+
+  [[nodiscard]] bool reading() const { return reading_; }
+  [[nodiscard]] bool is_redrive() const { return redrive_end_.has_value(); }
+  [[nodiscard]] bool at_end() const { return lane_.read_next() >= redrive_end_.value_or(high_watermark_); }
+  [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
+  // The timestamp of the first record of the oldest read that is not fully committed.
+  [[nodiscard]] std::optional<TimestampUs> oldest_at() const {
+    return arrivals_.empty() ? std::nullopt : std::optional(arrivals_.front().second);
+  }
+  [[nodiscard]] const RedriveOrigins& origins() const { return origins_; }
+  [[nodiscard]] const RetrySchedule& retry() const { return retry_; }
+
+ private:
+  void on_read(Result<client::UndecodedRead> found);
+  void on_read_failed(const Error& error);
+  [[nodiscard]] client::ReadResult unwrap_dead_letters(client::ReadResult result, Offset end);
+
+  SinkSession& session_;
+  const plugin::Assignment& assignment_;
+  Lane& lane_;
+  RetrySchedule retry_;
+  Offset high_watermark_;
+  std::optional<Offset> redrive_end_;
+  RedriveOrigins origins_;
+  std::deque<std::pair<Offset, TimestampUs>> arrivals_;  // first offset and timestamp of each read that is not fully committed
+  std::uint64_t record_bytes_mean_ = 256;                // of recent reads
+  bool reading_ = false;
+  bool stopped_ = false;
+};
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/sink/sink_session.hpp"
+
+#include "runtime/pipeline/failure.hpp"
+
+namespace sluice::pipeline {
+
+void SinkSession::fail(plugin::Outcome outcome, bool restartable) {
+  if (!ending_) ending_ = worker_.failed(std::move(outcome), restartable);
+}
+
+void SinkSession::store_failed(RetrySchedule& retry, const Error& error) {
+  const plugin::Outcome outcome = to_outcome(error);
+  // A newer assignment owns the partition, or the core is going down: nothing that this session does can count any more.
+  if (stops_connector(outcome)) return fail(outcome, /*restartable=*/false);
+  if (partition_is_gone(error)) return fail(outcome, /*restartable=*/true);
+  retry.failed(now(), random().next());
+  board().update([&](ConnectorStatus& status, StateTracker&, Instant) {
+    ++status.retries;
+    status.last_error = to_problem(outcome, context().clock->wall());
+  });
+  log().warn("{}", outcome.text);
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/sink/sink_writer.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "runtime/pipeline/failure.hpp"
+
+namespace sluice::pipeline {
+
+namespace {
+
+// All that the sink may read until the last record of the batch is done.
+struct Submission {
+  explicit Submission(U128 cluster_id) : abi(cluster_id) {}
+
+  LaneBatch batch;
+  std::map<Offset, DeadLetterReason> origins;
+  SinkBatch abi;
+};
+
+}  // namespace
+
+bool SinkWriter::step(Instant start) {
+  if (session_.ending() || backing_off(start)) return false;
+  // After a failed flush, nothing is added until a flush succeeds.
+  if (flush_retry_.attempts() == 0 && write_next(start)) return true;
+  if (!flush_due(session_.now())) return false;
+  flush(session_.now());
+  return true;
+}
+
+bool SinkWriter::write_next(Instant now) {
+  const std::uint64_t allowed = rate_.available(now);
+  if (allowed == 0) return false;
+  for (std::size_t i = 0; i < partitions_.size(); ++i) {
+    SinkPartition& partition = *partitions_[(next_partition_ + i) % partitions_.size()];
+    if (partition.lane.order_broken() || !partition.assigned) {
+      reassign(partition);
+      return true;
+    }
+    if (!partition.lane.take(now, allowed, batch_)) continue;
+    next_partition_ = (next_partition_ + i + 1) % partitions_.size();
+    if (instance_.completes_later()) {
+      submit(partition);
+    } else {
+      write(partition);
+    }
+    return true;
+  }
+  return false;
+}
+
+void SinkWriter::write(SinkPartition& partition) {
+  const sluice_batch& batch = sink_batch_.fill(partition.assignment, batch_, partition.reader.origins());
+  const std::uint32_t attempt = std::max(batch_.attempt, retry_.attempts() + 1);
+  const plugin::WriteReport report =
+      session_.call([&] { return instance_.write(partition.assignment.ref, batch, session_.call_options(attempt)); });
+  const Instant after = session_.now();
+  const LaneVerdict verdict = partition.lane.wrote(batch_, report, window_of(partition), after, session_.random());
+  after_write(partition, report, verdict, after);
+  partition.dead_letters.send(after);
+  partition.commit(after);
+}
+
+void SinkWriter::after_write(SinkPartition& partition, const plugin::WriteReport& report, const LaneVerdict& verdict, Instant now) {
+  rate_.take(verdict.taken);
+  for (const plugin::DurableAdvance& advance : report.others) {
+    if (SinkPartition* const other = find(advance.partition)) other->lane.durable(advance.durable_next);
+  }
+  if (partition.lane.unflushed()) flush_timer_.accepted(now);
+  apply_result(partition, verdict, now);
+}
+
+void SinkWriter::submit(SinkPartition& partition) {
+  const auto submission = std::make_shared<Submission>(session_.context().cluster_id);
+  submission->batch = std::exchange(batch_, {});
+  for (const LaneBatch::Item& item : submission->batch.items) {
+    const auto origin = partition.reader.origins().find(item.record->offset);
+    if (origin != partition.reader.origins().end()) submission->origins.insert(*origin);
+  }
+  const LaneBatch& batch = submission->batch;
+  const sluice_batch& abi = submission->abi.fill(partition.assignment, batch, submission->origins);
+  const std::uint32_t attempt = std::max(batch.attempt, retry_.attempts() + 1);
+  const auto token =
+      session_.call([&] { return instance_.submit(partition.assignment.ref, abi, submission, session_.call_options(attempt)); });
+  const Instant after = session_.now();
+  if (token) {
+    rate_.take(batch.items.size());
+    partition.lane.submitted(*token, {submission, &batch});
+    return flush_timer_.progressed(after, in_flight());
+  }
+  plugin::WriteReport nothing;
+  nothing.accepted_next = batch.items.front().record->offset;
+  nothing.failure = token.error();
+  apply_result(partition, partition.lane.wrote(batch, nothing, window_of(partition), after, session_.random()), after);
+}
+
+void SinkWriter::take_completions(Instant now) {
+  if (!instance_.completes_later()) return;
+  const plugin::Completions arrived = instance_.completions();
+  for (const plugin::Completion& completion : arrived.list) {
+    SinkPartition* const partition = find(completion.partition);
+    if (partition == nullptr) continue;  // the sink did not give it back when it should have
+    apply_result(*partition, partition->lane.completed(completion, window_of(*partition), now, session_.random()), now);
+  }
+  if (!arrived.list.empty()) flush_timer_.progressed(now, in_flight());
+  if (arrived.violation) session_.fail(*arrived.violation, /*restartable=*/false);
+}
+
+bool SinkWriter::in_flight() const {
+  return std::ranges::any_of(partitions_, [](const auto& partition) { return partition->lane.flying(); });
+}
+
+void SinkWriter::reassign(SinkPartition& partition) {
+  if (partition.assigned) {
+    const auto revoked = session_.call([&] { return instance_.revoke(std::span(&partition.assignment.ref, 1), session_.call_options()); });
+    partition.assigned = false;  // also if it failed
+    if (!revoked) {
+      // It may still hold records: only close makes sure that it does not.
+      if (!session_.stopping()) session_.fail(revoked.error(), /*restartable=*/!stops_connector(revoked.error()));
+      return;
+    }
+    take_completions(session_.now());
+    partition.lane.given_back();
+    flush_timer_.progressed(session_.now(), in_flight());
+  }
+  plugin::Assignment part = partition.assignment;
+  part.committed_next = partition.lane.progress().committed_next();
+  const auto assigned = session_.call([&] { return instance_.assign(std::span(&part, 1), session_.call_options(retry_.attempts() + 1)); });
+  partition.assigned = assigned.has_value();
+  if (assigned) return;
+  if (stops_connector(assigned.error())) return session_.fail(assigned.error(), /*restartable=*/false);
+  connector_failed(retry_, assigned.error(), session_.now());
+}
+
+void SinkWriter::apply_result(SinkPartition& partition, const LaneVerdict& verdict, Instant now) {
+  // What was under way when another failed does not end the wait.
+  if (!verdict.connector_failure && !retry_.waiting(now)) retry_.succeeded();
+  if (verdict.record_failure) partition.problem = to_problem(*verdict.record_failure, session_.context().clock->wall());
+  // Taken is no success yet: that is told when it is committed.
+  session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) {
+    status.retries += verdict.retries;
+    status.possible_duplicates += verdict.ambiguous;
+    if (verdict.record_failure) status.last_error = partition.problem;
+    status.bytes_out += verdict.taken_bytes;
+  });
+  if (verdict.connector_failure) connector_failed(retry_, *verdict.connector_failure, now);
+  if (verdict.stop) {
+    // Broken plugins and bad configuration stay as they are, and so does a sink whose records all fail: somebody has to look.
+    session_.fail(*verdict.stop, /*restartable=*/false);
+  }
+}
+
+void SinkWriter::connector_failed(RetrySchedule& retry, const plugin::Outcome& outcome, Instant now) {
+  if (session_.stopping()) return;
+  if (ends_session(outcome)) return session_.fail(outcome, /*restartable=*/true);
+  if (retry.waiting(now)) return;  // it was under way when another failed, and says the same
+  retry.failed(now, session_.random().next(), outcome.retry_after);
+  session_.log().warn("attempt {} failed, everything waits: {}", retry.attempts(), outcome.text);
+  connector_problem_ = to_problem(outcome, session_.context().clock->wall());
+  session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) {
+    ++status.retries;
+    status.last_error = connector_problem_;
+  });
+}
+
+SinkPartition* SinkWriter::find(client::PartitionRef ref) const {
+  const auto found = std::ranges::find_if(partitions_, [&](const auto& partition) { return partition->assignment.ref == ref; });
+  return found != partitions_.end() ? found->get() : nullptr;
+}
+
+const RetrySchedule* SinkWriter::connector_retry() const {
+  if (flush_retry_.attempts() > 0) return &flush_retry_;
+  return retry_.attempts() > 0 ? &retry_ : nullptr;
+}
+
+bool SinkWriter::flush_due(Instant now) const {
+  if (flush_retry_.attempts() > 0) return !flush_retry_.waiting(now);
+  const auto due_at = flush_timer_.due_at();
+  if (!due_at) return false;
+  if (now >= *due_at) return true;
+  if (instance_.completes_later()) return false;
+  bool idle = true;
+  for (const auto& partition : partitions_) {
+    if (partition->lane.must_flush()) return true;
+    idle = idle && (partition->caught_up() || partition->lane.holdup());
+  }
+  return idle;
+}
+
+std::optional<plugin::Outcome> SinkWriter::flush_instance() {
+  plugin::FlushReport report = session_.call([&] { return instance_.flush(session_.call_options(flush_retry_.attempts() + 1)); });
+  for (const auto& partition : partitions_) {
+    if (!report.failure) partition->lane.flushed();
+    for (const plugin::DurableAdvance& advance : report.durable) {
+      if (advance.partition == partition->assignment.ref) partition->lane.durable(advance.durable_next);
+    }
+  }
+  return std::move(report.failure);
+}
+
+void SinkWriter::flush(Instant now) {
+  if (const auto failure = flush_instance()) {
+    flush_timer_.flush_failed(now);
+    if (stops_connector(*failure)) return session_.fail(*failure, /*restartable=*/false);
+    return connector_failed(flush_retry_, *failure, now);
+  }
+  flush_timer_.flushed();
+  flush_retry_.succeeded();
+  if (instance_.completes_later()) return flush_timer_.progressed(now, in_flight());
+  session_.board().progressed(/*delivered=*/false);
+  for (const auto& partition : partitions_) partition->commit(now);
+}
+
+Instant SinkWriter::wake_at(Instant now) const {
+  Instant at = now + kReadWaitMax;
+  const auto consider = [&](Instant candidate) { at = std::min(at, candidate); };
+  const bool held = backing_off(now);
+  if (retry_.waiting(now)) consider(retry_.due_at());
+  if (flush_retry_.waiting(now)) consider(flush_retry_.due_at());
+  if (const auto due_at = flush_timer_.due_at(); due_at && !held) consider(*due_at);
+  bool ready = false;
+  for (const auto& partition : partitions_) {
+    if (const auto next = partition->lane.next_at(now); next && !held) consider(*next);
+    for (const RetrySchedule* retry : partition->store_retries()) {
+      if (retry->waiting(now)) consider(retry->due_at());
+    }
+    ready = ready || partition->lane.queued_records() > 0;
+  }
+  if (ready && !held && rate_.next_at() > now) consider(rate_.next_at());
+  // Whatever was due already has been tried just now: a floor keeps a lane that waits for something else from spinning.
+  return std::max(at, now + std::chrono::milliseconds(1));
+}
+
+void SinkWriter::show(Instant now) {
+  std::optional<Instant> retry_at;
+  const auto consider = [&](Instant at) { retry_at = retry_at ? std::min(*retry_at, at) : at; };
+  for (const RetrySchedule* retry : {&retry_, &flush_retry_}) {
+    if (retry->attempts() > 0) consider(retry->due_at());
+  }
+  for (const auto& partition : partitions_) {
+    if (const auto record = partition->lane.holdup()) consider(record->due_at);
+    for (const RetrySchedule* retry : partition->store_retries()) {
+      if (retry->attempts() > 0) consider(retry->due_at());
+    }
+  }
+  session_.board().update([&](ConnectorStatus& status, StateTracker& tracker, Instant) {
+    bool lagging = false;
+    status.queue_records = 0;
+    status.queue_bytes = 0;
+    for (const auto& partition : partitions_) {
+      PartitionStatus& shown = status.partitions[partition->shown_at];
+      partition->show(shown, *session_.context().clock);
+      if (const RetrySchedule* all = connector_retry(); all != nullptr && !shown.next_retry_at) {
+        shown.attempts = all->attempts();
+        shown.next_retry_at = wall_at(*session_.context().clock, all->due_at());
+        shown.problem = connector_problem_;
+      }
+      lagging = lagging || shown.lag_records > 0;
+      status.queue_records += partition->lane.queued_records();
+      status.queue_bytes += partition->lane.queued_bytes();
+    }
+    tracker.set_lagging(lagging, now);
+    if (retry_at) {
+      tracker.set_retry(*retry_at);
+    } else {
+      tracker.clear_retry();
+    }
+  });
+}
+
+}  // namespace sluice::pipeline
