@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <sluice/line_decoder.hpp>
 
 #include "runtime/base/text.hpp"
 #include "runtime/http/errc.hpp"
@@ -21,7 +22,12 @@ Response json_response(const json::value& value, unsigned status) {
 Result<json::object> body_object(const Request& request, std::initializer_list<std::string_view> fields) {
   if (request.body.empty()) return json::object();
   boost::system::error_code error;
-  const json::value parsed = json::parse(request.body, error);
+  json::value parsed;
+  try {
+    parsed = json::parse(decode_text(request.body), error);
+  } catch (const TextError& unreadable) {
+    return fail(Errc::kBadRequest, fmt::format("cannot read the request body: {}", unreadable.what()));
+  }
   if (error) return fail(Errc::kBadRequest, fmt::format("the body is not JSON: {}", error.message()));
   if (!parsed.is_object()) return fail(Errc::kBadRequest, "the body must be a JSON object");
   for (const auto& field : parsed.get_object()) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <sluice/line_decoder.hpp>
 
 #include "core/base/bytes.hpp"
 #include "core/base/checksum.hpp"
@@ -77,7 +78,7 @@ Result<void> check_size(const RecordView& record) {
 }
 
 // `ids` names the records that have no name.
-Result<Batches> read_batches(Api& api, const client::TopicInfo& topic, const Request& request, Random& ids) {
+Result<Batches> read_batches(Api& api, const client::TopicInfo& topic, const Request& request, Random& ids) try {
   SLUICE_TRY(const auto asked, query_number(request, "partition", client::kPartitionsMax));
   SLUICE_TRY(const auto time, query_number(request, "origin_timestamp_us", std::numeric_limits<std::int64_t>::max()));
   const TimestampUs origin = time ? TimestampUs(static_cast<std::int64_t>(*time)) : api.clock.wall();
@@ -85,10 +86,11 @@ Result<Batches> read_batches(Api& api, const client::TopicInfo& topic, const Req
   Batches out;
   std::size_t number = 0;
   std::size_t records = 0;
-  for (std::string_view rest = request.body; !rest.empty();) {
-    const std::size_t end = std::min(rest.find('\n'), rest.size());
-    const std::string_view line = rest.substr(0, end);
-    rest.remove_prefix(std::min(end + 1, rest.size()));
+  LineDecoder decoder({.max_line_bytes = kBodyBytesMaxRecords});
+  decoder.feed(request.body);
+  decoder.finish();
+  while (const auto decoded = decoder.next()) {
+    const std::string_view line = decoded->text;
     ++number;
     if (line.find_first_not_of(" \t\r") == std::string_view::npos) continue;
     const auto add = [&]() -> Result<void> {
@@ -106,6 +108,8 @@ Result<Batches> read_batches(Api& api, const client::TopicInfo& topic, const Req
     if (auto added = add(); !added) return fail(std::move(added).error().with("line", std::to_string(number)));
   }
   return out;
+} catch (const TextError& error) {
+  return fail(Errc::kBadRequest, fmt::format("cannot read the request body: {}", error.what()));
 }
 
 std::future<Result<client::AppendResult>> send(Api& api, client::PartitionRef partition, const std::vector<Record>& records,

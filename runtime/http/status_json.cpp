@@ -58,7 +58,7 @@ json::object partition_json(const PartitionStatus& partition) {
   out["start_offset"] = partition.start_offset.value();
   out["committed_next"] = partition.committed_next.value();
   out["high_watermark"] = partition.high_watermark.value();
-  out["in"] = partition.accounting.sum() + partition.pending;
+  out["in"] = partition.committed_records() + partition.pending;
   out["accounting"] = accounting_json(partition.accounting);
   out["pending"] = partition.pending;
   out["lag_records"] = partition.lag_records;
@@ -132,6 +132,7 @@ std::string_view hint_for(const ConnectorStatus& status) {
     case State::kPaused:
       return "It was paused by an operator: `sluice connector resume KEY` goes on where it stopped.";
     case State::kError:
+      if (status.next_retry_at) return "The connector will restart automatically.";
       return "It does not try again by itself. Mend what the error names, then `sluice connector restart KEY`.";
     case State::kStalled:
       return "A call is in flight or records wait, and nothing was acknowledged: look at the other end first.";
@@ -190,6 +191,7 @@ json::object connector_json(const ConnectorStatus& status) {
   out["plugin_version"] = status.plugin_version;
   out["last_error"] = problem_or_null(status.last_error);
   out["next_retry_at"] = time_or_null(status.next_retry_at);
+  out["connect_attempts"] = status.connect_attempts;
   out["last_success_at"] = time_or_null(status.last_success_at);
   out["retries"] = status.retries;
   out["nacks"] = status.nacks;
@@ -226,7 +228,7 @@ json::object connector_summary_json(const ConnectorStatus& status) {
   std::uint64_t lag = 0;
   double lag_seconds = 0;
   for (const PartitionStatus& partition : status.partitions) {
-    in += partition.accounting.sum() + partition.pending;
+    in += partition.committed_records() + partition.pending;
     out_records += partition.accounting.delivered;
     dead_lettered += partition.accounting.dead_lettered;
     lag += partition.lag_records;
@@ -247,7 +249,9 @@ json::object why_json(const ConnectorStatus& status, TimestampUs now) {
   put_identity(out, status);
   out["last_error"] = problem_or_null(status.last_error);
   out["next_retry_at"] = time_or_null(status.next_retry_at);
+  out["connect_attempts"] = status.connect_attempts;
   out["last_success_at"] = time_or_null(status.last_success_at);
+  out["retries"] = status.retries;
   json::array waiting;
   for (const PartitionStatus& partition : status.partitions) {
     if (partition.lag_records == 0 && !partition.problem) continue;
@@ -268,7 +272,7 @@ json::object why_json(const ConnectorStatus& status, TimestampUs now) {
                     status.state == State::kError;
   const bool mends = held && status.last_error && !status.last_error->hint.empty();
   std::string hint = mends ? status.last_error->hint : std::string(hint_for(status));
-  if (const auto place = hint.find("KEY"); place != std::string::npos) hint.replace(place, 3, status.key);
+  if (const auto place = hint.find("KEY"); !mends && place != std::string::npos) hint.replace(place, 3, status.key);
   out["hint"] = hint;
   out["state_seconds"] = static_cast<double>(std::max<std::int64_t>(now.value() - status.since.value(), 0)) / 1e6;
   return out;

@@ -77,6 +77,7 @@ void expose_connectors(Families& out, const std::vector<ConnectorStatus>& connec
   const auto queue_records = out.gauge("sluice_connector_queue_records", "Records between the log and the back end.");
   const auto queue_bytes = out.gauge("sluice_connector_queue_bytes", "Bytes between the log and the back end.");
   const auto success = out.gauge("sluice_connector_last_success_timestamp_seconds", "When records last became durable at the other end.");
+  const auto plugin_events = out.counter("sluice_plugin_events_total", "Counters reported by the plugin, by name.");
   const auto plugin_value = out.gauge("sluice_plugin_value", "What the plugin reports of itself, by name.");
   for (const ConnectorStatus& connector : connectors) {
     Labels labels{{"connector", connector.key}};
@@ -95,7 +96,8 @@ void expose_connectors(Families& out, const std::vector<ConnectorStatus>& connec
     for (const plugin::PluginMetric& metric : connector.plugin_metrics) {
       Labels of_metric = with(labels, "name", metric.name);
       if (metric.worker) of_metric.emplace_back("worker", std::to_string(*metric.worker));
-      out.add(plugin_value, of_metric, metric.value);
+      if (metric.is_counter) out.add(plugin_events, of_metric, metric.value);
+      out.add(plugin_value, of_metric, metric.value);  // counters too: existing dashboards query them here
     }
   }
 }
@@ -138,7 +140,7 @@ void expose_sinks(Families& out, const std::vector<ConnectorStatus>& connectors)
                           {"partition", std::to_string(partition.partition.value())}};
       const client::Accounting& sums = partition.accounting;
       // Without what is pending: it is read again after a restart, and a counter may not go back.
-      out.add(in, labels, sums.sum());
+      out.add(in, labels, partition.committed_records());
       add_buckets(out, records, labels,
                   {{"delivered", sums.delivered},
                    {"filtered", sums.filtered},

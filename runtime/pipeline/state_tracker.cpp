@@ -61,7 +61,7 @@ StateTracker::View StateTracker::view(Clock::Monotonic now) {
   const State state = derive(now, since);
   if (state != shown_) {
     shown_ = state;
-    shown_since_ = state == State::kRunning || state == State::kRetrying ? now : since;
+    shown_since_ = phase_ == Phase::kRunning && since == phase_since_ ? now : since;
   }
   return {state, shown_since_, retry_at_};
 }

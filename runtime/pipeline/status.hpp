@@ -34,7 +34,7 @@ struct Problem {
   TimestampUs at;
 };
 
-// Per partition of a sink's input. in = delivered + filtered + skipped + dead_lettered + expired + gap + pending, pending counted from the
+// Per partition of a sink's input. in = delivered + filtered + skipped + dead_lettered + expired + pending, pending counted from the
 // queues.
 struct PartitionStatus {
   client::TopicName topic;
@@ -45,12 +45,14 @@ struct PartitionStatus {
   Offset high_watermark;
   std::uint64_t pending = 0;  // read from the log, not yet committed
   client::Accounting accounting;
-  std::uint64_t lag_records = 0;         // high_watermark - committed_next; see show_lag()
+  std::uint64_t lag_records = 0;         // in [committed_next, high_watermark); see show_lag()
   std::optional<TimestampUs> oldest_at;  // when the log took the first uncommitted record, or one read just before it
   double lag_seconds = 0;                // age of the first uncommitted record; 0 if there is none
   std::uint32_t attempts = 0;            // of the batch being retried
   std::optional<TimestampUs> next_retry_at;
   std::optional<Problem> problem;  // why this partition waits
+
+  [[nodiscard]] std::uint64_t committed_records() const { return accounting.sum() - accounting.gap; }
 };
 
 // By which they are shown.
@@ -100,6 +102,7 @@ struct ConnectorStatus {
   std::optional<TimestampUs> next_retry_at;
   std::optional<TimestampUs> last_success_at;
   std::uint64_t retries = 0;
+  std::uint32_t connect_attempts = 0;  // that failed so far, the plugin's own included; 0 once connected
   std::uint64_t nacks = 0;
   std::uint64_t possible_duplicates = 0;
   std::uint64_t bytes_in = 0;

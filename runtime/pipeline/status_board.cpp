@@ -25,7 +25,7 @@ ConnectorStatus StatusBoard::snapshot() const {
   const StateTracker::View view = tracker_.view(clock_.monotonic());
   out.state = view.state;
   out.since = wall_at(clock_, view.since);
-  if (view.retry_at) out.next_retry_at = wall_at(clock_, *view.retry_at);
+  if (view.retry_at && view.state != State::kPaused) out.next_retry_at = wall_at(clock_, *view.retry_at);
   const TimestampUs now = clock_.wall();
   for (PartitionStatus& partition : out.partitions) {
     partition.lag_seconds = partition.oldest_at ? std::max(0.0, static_cast<double>(now - *partition.oldest_at) / 1e6) : 0.0;
@@ -40,6 +40,16 @@ void StatusBoard::enter(StateTracker::Phase phase) {
 
 void StatusBoard::report(const plugin::Outcome& outcome) {
   update([&](ConnectorStatus& status, StateTracker&, Clock::Monotonic) { status.last_error = to_problem(outcome, clock_.wall()); });
+}
+
+void StatusBoard::retrying(const plugin::Outcome& outcome, Clock::Monotonic wait) {
+  update([&](ConnectorStatus& status, StateTracker& tracker, Clock::Monotonic now) {
+    ++status.retries;
+    status.last_error = to_problem(outcome, clock_.wall());
+    const bool connecting = tracker.phase() == StateTracker::Phase::kConnecting;
+    if (connecting) ++status.connect_attempts;
+    if (connecting || tracker.phase() == StateTracker::Phase::kRunning) tracker.set_retry(now + wait);
+  });
 }
 
 void StatusBoard::progressed(bool delivered) {

@@ -27,10 +27,14 @@ class StatusBoard {
   template <typename Change>
   void update(Change&& change) {
     const std::lock_guard lock(mutex_);
-    change(status_, tracker_, clock_.monotonic());
+    const Clock::Monotonic now = clock_.monotonic();
+    change(status_, tracker_, now);
+    (void)tracker_.view(now);  // a state dates from when it was entered, not from when it is first read
   }
   void enter(StateTracker::Phase phase);
   void report(const plugin::Outcome& outcome);
+  // An attempt of the host or of the plugin failed, and the next follows after `wait`.
+  void retrying(const plugin::Outcome& outcome, Clock::Monotonic wait);
   // Resets the stall timer. Only delivered records count as a success: dead letters, gaps and bare source states do not.
   void progressed(bool delivered);
 

@@ -30,7 +30,7 @@ class ConnectorServices final : public plugin::HostServices {
     inbox_->ring();
   }
   void retrying(std::uint32_t attempt, std::chrono::milliseconds wait, const plugin::Outcome& error) override {
-    board_->report(error);
+    board_->retrying(error, wait);
     log_.debug("attempt {} failed, the next in {} ms: {}", attempt, wait.count(), error.text);
   }
 
@@ -169,16 +169,16 @@ std::optional<Ending> Worker::persist(const std::function<std::optional<plugin::
     auto failure = attempt(retry_.attempts() + 1);
     if (!failure) {
       retry_.succeeded();
+      context_.board->update([](ConnectorStatus& status, StateTracker& tracker, Instant) {
+        status.connect_attempts = 0;
+        tracker.clear_retry();
+      });
       return std::nullopt;
     }
     if (stopping()) break;
     if (stops_connector(*failure) || ends_session(*failure)) return failed(*std::move(failure));
     retry_.failed(now(), random_.next(), failure->retry_after);
-    context_.board->update([&](ConnectorStatus& status, StateTracker& tracker, Instant) {
-      ++status.retries;
-      status.last_error = to_problem(*failure, context_.clock->wall());
-      tracker.set_retry(retry_.due_at());
-    });
+    context_.board->retrying(*failure, retry_.due_at() - now());
     log_.warn("attempt {} failed: {}", retry_.attempts(), failure->text);
     while (retry_.waiting(now()) && !stopping() && !paused()) wait(retry_.due_at());
     context_.board->update([](ConnectorStatus&, StateTracker& tracker, Instant) { tracker.clear_retry(); });

@@ -51,6 +51,10 @@ void log_recovery(const node::NodeRecovery& recovery, const logging::Logger& log
       log.error("{} is refused, its bytes are untouched: {}", where, partition.refused->to_string());
     }
     log_report(where, partition.report, log);
+    if (partition.report.mint_from) {
+      log.warn("{}: unclean shutdown: offsets continue at {} after a gap, so that none is reused; the gap is not counted as records or lag",
+               where, *partition.report.mint_from);
+    }
   }
 }
 

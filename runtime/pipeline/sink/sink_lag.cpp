@@ -8,10 +8,12 @@ namespace {
 
 // When the log took the first record from there on.
 std::optional<TimestampUs> taken_at(const store::Store& store, const client::PartitionInfo& partition, Offset from) {
-  const auto found = store.reader.read(
-      partition.ref, client::ReadRequest{.from = std::max(from, partition.first_offset), .records_max = 1, .bytes_max = 1});
-  if (!found || found->records.empty()) return std::nullopt;
-  return found->records.front().timestamp;
+  for (from = std::max(from, partition.first_offset);;) {
+    const auto found = store.reader.read(partition.ref, client::ReadRequest{.from = from, .records_max = 1, .bytes_max = 1});
+    if (!found || found->next <= from) return std::nullopt;
+    if (!found->records.empty()) return found->records.front().timestamp;
+    from = found->next;  // past a gap
+  }
 }
 
 // Of that partition; null if the sink never had it. A worker that has not begun since somebody moved the sink shows where it was before.
@@ -46,7 +48,10 @@ void show_lag(const store::Store& store, const config::ConnectorConfig& config, 
       shown->high_watermark = std::max({shown->high_watermark, partition.next_offset, shown->committed_next});
       shown->lag_records = shown->high_watermark - shown->committed_next;
       if (shown->lag_records == 0) shown->oldest_at.reset();
-      if (shown->lag_records != 0 && !shown->oldest_at) shown->oldest_at = taken_at(store, partition, shown->committed_next);
+      // The worker knows only an upper bound of the age, which is good enough while it is small.
+      if (shown->lag_records != 0 && (!shown->oldest_at || shown->lag_seconds > 1)) {
+        if (const auto exact = taken_at(store, partition, shown->committed_next)) shown->oldest_at = exact;
+      }
       shown->lag_seconds = shown->oldest_at ? std::max(0.0, static_cast<double>(now - *shown->oldest_at) / 1e6) : 0.0;
     }
   }

@@ -38,6 +38,7 @@ void add(ConnectorStatus& sum, const ConnectorStatus& more) {
   sum.last_success_at = std::max(sum.last_success_at, more.last_success_at);
   if (sum.plugin_version.empty()) sum.plugin_version = more.plugin_version;
   sum.retries += more.retries;
+  sum.connect_attempts = std::max(sum.connect_attempts, more.connect_attempts);
   sum.nacks += more.nacks;
   sum.possible_duplicates += more.possible_duplicates;
   sum.bytes_in += more.bytes_in;

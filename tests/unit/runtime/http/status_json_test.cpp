@@ -30,7 +30,13 @@ TEST(WhyJson, HasTheHintOfTheErrorWhileItHoldsTheConnectorBack) {
 
 TEST(WhyJson, DoesNotAdviseAgainstAnErrorThatIsOver) {
   EXPECT_EQ(hint_in(pipeline::State::kRunning), "");
-  EXPECT_EQ(hint_in(pipeline::State::kPaused), "It was paused by an operator: `sluice connector resume out` goes on where it stopped.");
+  EXPECT_EQ(hint_in(pipeline::State::kPaused), "The connector was paused by an operator. Run `sluice connector resume out` to continue.");
+}
+
+TEST(WhyJson, LeavesThePluginsHintAlone) {
+  pipeline::ConnectorStatus status = sink_in(pipeline::State::kError);
+  status.last_error->hint = "Set API_KEY.";
+  EXPECT_EQ(why_json(status, TimestampUs(2)).at("hint").as_string(), "Set API_KEY.");
 }
 
 }  // namespace

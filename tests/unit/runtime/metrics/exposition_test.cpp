@@ -76,7 +76,7 @@ TEST(Exposition, DeclaresEachFamilyOnceAndKeepsItsSamplesTogether) {
 TEST(Exposition, CarriesTheAccountingBucketsOfSinksAndSources) {
   const std::string text = expose(two_connectors());
   EXPECT_THAT(text, HasSubstr(R"(sluice_sink_records_total{connector="out",topic="main/t\"1",partition="0",outcome="delivered"} 6)"));
-  EXPECT_THAT(text, HasSubstr(R"(sluice_sink_records_in_total{connector="out",topic="main/t\"1",partition="0"} 8)"));
+  EXPECT_THAT(text, HasSubstr(R"(sluice_sink_records_in_total{connector="out",topic="main/t\"1",partition="0"} 6)"));
   EXPECT_THAT(text, HasSubstr(R"(sluice_source_records_total{connector="random",outcome="appended"} 7)"));
   EXPECT_THAT(text, HasSubstr(R"(sluice_sink_lag_seconds{connector="out",topic="main/t\"1",partition="0"} 1.5)"));
 }
@@ -166,6 +166,15 @@ TEST(Exposition, TellsARefusedPartitionFromOneThatIsTriedAgain) {
   EXPECT_THAT(text, HasSubstr(R"(sluice_partition_refused{topic="main/orders",partition="1"} 0)"));
   EXPECT_THAT(text, HasSubstr(R"(sluice_partition_unavailable{topic="main/orders",partition="1"} 1)"));
   EXPECT_THAT(text, Not(HasSubstr("sluice_partition_next_offset{")));
+}
+
+TEST(PluginMetrics, OnlyCountersAreExportedAsCounters) {
+  Snapshot snapshot = two_connectors();
+  snapshot.connectors[1].plugin_metrics.push_back({.name = "requests", .value = 7, .is_counter = true});
+  const std::string text = expose(snapshot);
+  EXPECT_THAT(text, HasSubstr("# TYPE sluice_plugin_events_total counter"));
+  EXPECT_THAT(text, HasSubstr(R"(sluice_plugin_events_total{connector="out",type="sink",name="requests"} 7)"));
+  EXPECT_THAT(text, Not(HasSubstr(R"(events_total{connector="out",type="sink",name="open_files")")));
 }
 
 }  // namespace
