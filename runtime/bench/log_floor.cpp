@@ -158,7 +158,7 @@ Result<double> floor_pread(const std::filesystem::path& file, std::uint64_t byte
     position += got;
   }
   const double rate = bytes_per_second(position, begin);
-  if (hashed && folded == 0) return fail(Errc::kInternal, "the hashes of a file fold to nothing");
+  if (hashed && folded == 0) return fail(Errc::kInternal, "the combined checksum of the baseline file is zero");
   return rate;
 }
 

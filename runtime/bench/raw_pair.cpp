@@ -56,7 +56,7 @@ Result<std::unique_ptr<RawPair>> RawPair::open(plugin::PluginCatalog& plugins, s
   const sluice_assignment* parts[] = {&part};
   std::uint64_t resume_next = 0;
   if (pair->sink_->assign(pair->sink_->self, &call, parts, 1, &resume_next, slot.writer()) != SLUICE_OK) {
-    return fail(Errc::kInternal, "the bench sink takes no partition");
+    return fail(Errc::kInternal, "the bench sink rejected its partition");
   }
   return pair;
 }
@@ -176,7 +176,8 @@ Result<std::uint64_t> RawPair::log_one_batch(int file, std::uint64_t& position) 
   const U128 written = xxh3_128(Bytes(frames_).subspan(kBatchHeaderBytes));
   store_le(frames_.data(), written.low);
   SLUICE_CHECK(write_and_read_back(file, position));
-  if (xxh3_128(Bytes(read_back_).subspan(kBatchHeaderBytes)) != written) return fail(Errc::kInternal, "the floor read back other bytes");
+  if (xxh3_128(Bytes(read_back_).subspan(kBatchHeaderBytes)) != written)
+    return fail(Errc::kInternal, "the baseline read returned different bytes than were written");
   position += frames_.size();
   SLUICE_CHECK(unframe());
   SLUICE_CHECK(write());

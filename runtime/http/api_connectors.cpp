@@ -69,7 +69,7 @@ Result<pipeline::SeekTarget> seek_target(const json::object& body) {
   SLUICE_TRY(const auto topic, string_field(body, "topic"));
   SLUICE_TRY(const auto partition, number_field(body, "partition", 0, std::numeric_limits<std::uint32_t>::max()));
   if ((to ? 1 : 0) + (offset ? 1 : 0) + (time ? 1 : 0) != 1 || (to && *to != "earliest" && *to != "latest"))
-    return fail(Errc::kBadRequest, "one of 'to' (earliest or latest), 'offset' and 'time' is needed");
+    return fail(Errc::kBadRequest, "exactly one of 'to' (earliest or latest), 'offset' and 'time' is required");
   pipeline::SeekTarget target{.to = config::StartEarliest{}};
   if (to && *to == "latest") target.to = config::StartLatest{};
   if (offset) target.to = Offset(*offset);
@@ -99,7 +99,7 @@ Result<pipeline::ImportedState> imported_state(const json::object& shown) {
   SLUICE_TRY(const auto version, number_field(shown, "state_version", 0, std::numeric_limits<std::uint32_t>::max()));
   SLUICE_TRY(const auto writer, string_field(shown, "writer_version"));
   SLUICE_TRY(auto bytes, take_bytes(shown, "bytes"));
-  if (!version || !bytes) return fail(Errc::kBadRequest, "a state has a 'state_version', and 'bytes' or 'bytes_base64'");
+  if (!version || !bytes) return fail(Errc::kBadRequest, "a state requires 'state_version' and either 'bytes' or 'bytes_base64'");
   return pipeline::ImportedState{
       .state_version = static_cast<std::uint32_t>(*version), .writer_version = writer.value_or(""), .bytes = *std::move(bytes)};
 }
@@ -115,7 +115,7 @@ Result<Response> import_state(Api& api, const Request& request) {
   for (const json::value& split : splits != nullptr && splits->is_array() ? splits->get_array() : json::array()) {
     if (!split.is_object()) return fail(Errc::kBadRequest, "'splits' must be an array of objects");
     SLUICE_TRY(const auto name, string_field(split.get_object(), "split"));
-    if (!name || name->empty()) return fail(Errc::kBadRequest, "each of 'splits' needs the name of its 'split'");
+    if (!name || name->empty()) return fail(Errc::kBadRequest, "each item of 'splits' requires a 'split' name");
     SLUICE_TRY(states[*name], imported_state(split.get_object()));
   }
   SLUICE_CHECK(api.supervisor.import_states(key_of(request), states));

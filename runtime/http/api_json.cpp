@@ -33,7 +33,7 @@ Result<json::object> body_object(const Request& request, std::initializer_list<s
   for (const auto& field : parsed.get_object()) {
     const std::string_view name = field.key();
     if (std::ranges::find(fields, name) == fields.end()) {
-      return fail(Errc::kBadRequest, fmt::format("unknown field '{}'; known are {}", clean_text(name, 64), fmt::join(fields, ", ")));
+      return fail(Errc::kBadRequest, fmt::format("unknown field '{}'; valid fields: {}", clean_text(name, 64), fmt::join(fields, ", ")));
     }
   }
   return parsed.get_object();

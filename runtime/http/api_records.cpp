@@ -39,8 +39,8 @@ constexpr std::chrono::milliseconds kWaitSlice{250};
 
 Result<const client::PartitionInfo*> find_partition(const client::TopicInfo& topic, std::uint64_t index) {
   if (index >= topic.partitions.size()) {
-    return fail(Errc::kBadRequest, fmt::format("{} has {} partition(s), from 0; there is no {}", client::to_string(topic.name),
-                                               topic.partitions.size(), index));
+    return fail(Errc::kBadRequest, fmt::format("{} has {} partition(s), numbered from 0; partition {} does not exist",
+                                               client::to_string(topic.name), topic.partitions.size(), index));
   }
   return &topic.partitions[index];
 }
@@ -56,7 +56,7 @@ Result<std::optional<client::RequestId>> request_id(const Request& request) {
   const auto client = producer == request.query.end() ? std::nullopt : u128_from_hex(producer->second);
   if (!client || *client == ClientId{} || !number || !request.query.contains("partition")) {
     return fail(Errc::kBadRequest,
-                "a numbered request has 'producer', which is 32 hex digits and not 0, 'request', which is a number, and 'partition'");
+                "an idempotent request requires 'producer' (32 hex digits, not 0), 'request' (a number) and 'partition'");
   }
   return client::RequestId{*client, RequestNumber(*number)};
 }
@@ -74,7 +74,7 @@ Result<void> check_size(const RecordView& record) {
   const std::size_t bytes =
       (record.key ? record.key->size() : 0) + (record.payload ? record.payload->size() : 0) + record.headers.encoded().size();
   if (bytes <= entry::kRecordBytesMax) return {};
-  return fail(client::Errc::kRecordTooLarge, fmt::format("a record of {} bytes; at most {} are allowed", bytes, entry::kRecordBytesMax));
+  return fail(client::Errc::kRecordTooLarge, fmt::format("the record has {} bytes; at most {} are allowed", bytes, entry::kRecordBytesMax));
 }
 
 // `ids` names the records that have no name.
@@ -142,7 +142,7 @@ Result<client::AppendResult> await(std::future<Result<client::AppendResult>>& an
   while (answer.wait_for(kWaitSlice) != std::future_status::ready) {
     const auto now = std::chrono::steady_clock::now();
     if (stop.stop_requested()) deadline = std::min(deadline, now + kStopGrace);
-    if (now >= deadline) return fail(sluice::Errc::kTimeout, "the log did not answer in time; the records may still be stored");
+    if (now >= deadline) return fail(sluice::Errc::kTimeout, "the append timed out; the records may still be stored");
   }
   return answer.get();
 }
@@ -153,9 +153,9 @@ Result<Response> produce_records(Api& api, const Request& request) {
   SLUICE_TRY(const auto asked, query_number(request, "partition", client::kPartitionsMax));
   SeededRandom same_ids(id ? seed_of(*id, asked.value_or(0)) : 0);
   SLUICE_TRY(const auto batches, read_batches(api, topic, request, id ? same_ids : api.random));
-  if (id && batches.empty()) return fail(Errc::kBadRequest, "a numbered request without a record");
+  if (id && batches.empty()) return fail(Errc::kBadRequest, "an idempotent request must contain at least one record");
   if (id && (batches.size() > 1 || batches.begin()->first != asked))
-    return fail(Errc::kBadRequest, "a record of a numbered request names another partition than the request");
+    return fail(Errc::kBadRequest, "all records of an idempotent request must go to the request's partition");
   // All at once: partitions do not wait for each other.
   std::map<std::uint32_t, std::future<Result<client::AppendResult>>> answers;
   for (const auto& [index, records] : batches) answers[index] = send(api, topic.partitions[index].ref, records, id);
@@ -188,7 +188,7 @@ Result<Offset> start_offset(Api& api, const client::PartitionInfo& partition, co
   const auto offset = request.query.find("offset");
   const auto time = request.query.find("time");
   if (offset != request.query.end() && time != request.query.end())
-    return fail(Errc::kBadRequest, "'offset' and 'time' exclude each other");
+    return fail(Errc::kBadRequest, "'offset' and 'time' cannot be used together");
   if (time != request.query.end()) {
     const auto at = parse_rfc3339(time->second);
     if (!at) return fail(Errc::kBadRequest, fmt::format("'time' must be an RFC 3339 time: {}", at.error().message()));

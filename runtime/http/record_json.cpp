@@ -59,7 +59,7 @@ Result<void> refuse_unknown_fields(const json::object& from) {
     const std::string_view name = field.key();
     if (std::ranges::find(kProduceFields, name) == kProduceFields.end()) {
       return fail(Errc::kBadRequest,
-                  fmt::format("a record has no field '{}'; known are {}", clean_text(name, 64), fmt::join(kProduceFields, ", ")));
+                  fmt::format("a record has no field '{}'; valid fields: {}", clean_text(name, 64), fmt::join(kProduceFields, ", ")));
     }
   }
   return {};
@@ -72,7 +72,7 @@ Result<std::optional<ByteVector>> take_bytes(const json::object& from, std::stri
   const json::value* text = from.if_contains(name);
   const json::value* encoded = from.if_contains(encoded_name);
   if (text != nullptr && encoded != nullptr)
-    return fail(Errc::kBadRequest, fmt::format("'{}' and '{}' exclude each other", name, encoded_name));
+    return fail(Errc::kBadRequest, fmt::format("'{}' and '{}' cannot be used together", name, encoded_name));
   if (encoded != nullptr) {
     const auto decoded = encoded->is_string() ? base64_decode(encoded->get_string()) : std::nullopt;
     if (!decoded) return fail(Errc::kBadRequest, fmt::format("'{}' must be a string of padded base64", encoded_name));
@@ -81,7 +81,7 @@ Result<std::optional<ByteVector>> take_bytes(const json::object& from, std::stri
   }
   if (text == nullptr || text->is_null()) return std::nullopt;
   if (!text->is_string()) {
-    return fail(Errc::kBadRequest, fmt::format("'{}' must be a string or null; a JSON document goes in as a string that holds it", name));
+    return fail(Errc::kBadRequest, fmt::format("'{}' must be a string or null; send a JSON document as a string", name));
   }
   const Bytes bytes = as_bytes(text->get_string());
   return ByteVector(bytes.begin(), bytes.end());
@@ -138,7 +138,7 @@ Result<ProducedRecord> record_from_json(std::string_view line) {
   const json::value parsed = json::parse({line.data(), line.size()}, error);
   if (error) return fail(Errc::kBadRequest, fmt::format("not JSON: {}", error.message()));
   const json::object* from = parsed.if_object();
-  if (from == nullptr) return fail(Errc::kBadRequest, "a record is a JSON object");
+  if (from == nullptr) return fail(Errc::kBadRequest, "a record must be a JSON object");
   SLUICE_CHECK(refuse_unknown_fields(*from));
 
   ProducedRecord out;

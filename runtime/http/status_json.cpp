@@ -130,17 +130,18 @@ void put_identity(json::object& out, const ConnectorStatus& status) {
 std::string_view hint_for(const ConnectorStatus& status) {
   switch (status.state) {
     case State::kPaused:
-      return "It was paused by an operator: `sluice connector resume KEY` goes on where it stopped.";
+      return "The connector was paused by an operator. Run `sluice connector resume KEY` to continue.";
     case State::kError:
       if (status.next_retry_at) return "The connector will restart automatically.";
-      return "It does not try again by itself. Mend what the error names, then `sluice connector restart KEY`.";
+      return "The connector will not retry. Fix the error, then run `sluice connector restart KEY`, or `sluice reload` if you changed its "
+             "file.";
     case State::kStalled:
-      return "A call is in flight or records wait, and nothing was acknowledged: look at the other end first.";
+      return "Work is pending, but nothing has been acknowledged for `stall_after`. Check the external system first.";
     case State::kStopped:
-      return "It is stopped or not enabled.";
+      return "The connector is stopped or disabled.";
     case State::kRetrying:
     case State::kConnecting:
-      return "The host keeps trying; nothing is lost or skipped meanwhile.";
+      return "The connector keeps retrying. No records are lost or skipped in the meantime.";
     case State::kStarting:
     case State::kRunning:
     case State::kStopping:

@@ -66,19 +66,18 @@ void add_buckets(Families& out, std::size_t family, const Labels& labels,
 
 void expose_connectors(Families& out, const std::vector<ConnectorStatus>& connectors) {
   const auto state = out.gauge("sluice_connector_state", "1 for the state the connector is in, 0 for every other.");
-  const auto retries = out.counter("sluice_connector_retries_total", "Attempts after the first, of writes, polls and connection checks.");
-  const auto nacks =
-      out.counter("sluice_connector_nacks_total", "Batches of a source that the log did not take and that were handed back.");
+  const auto retries = out.counter("sluice_connector_retries_total", "Retries of writes, polls and connection checks.");
+  const auto nacks = out.counter("sluice_connector_nacks_total", "Source batches that the log rejected.");
   const auto duplicates =
-      out.counter("sluice_connector_possible_duplicates_total", "Records sent again after an attempt with an unknown end.");
+      out.counter("sluice_connector_possible_duplicates_total", "Records sent again after an attempt whose outcome is unknown.");
   const auto restarts = out.counter("sluice_connector_restarts_total", "Restarts by policy or by an operator.");
   const auto bytes_in = out.counter("sluice_connector_bytes_in_total", "Bytes of records taken from the source, or read from the log.");
   const auto bytes_out = out.counter("sluice_connector_bytes_out_total", "Bytes of records appended to the log, or accepted by the sink.");
   const auto queue_records = out.gauge("sluice_connector_queue_records", "Records between the log and the back end.");
   const auto queue_bytes = out.gauge("sluice_connector_queue_bytes", "Bytes between the log and the back end.");
-  const auto success = out.gauge("sluice_connector_last_success_timestamp_seconds", "When records last became durable at the other end.");
+  const auto success = out.gauge("sluice_connector_last_success_timestamp_seconds", "When records were last delivered durably.");
   const auto plugin_events = out.counter("sluice_plugin_events_total", "Counters reported by the plugin, by name.");
-  const auto plugin_value = out.gauge("sluice_plugin_value", "What the plugin reports of itself, by name.");
+  const auto plugin_value = out.gauge("sluice_plugin_value", "Values reported by the plugin, by name.");
   for (const ConnectorStatus& connector : connectors) {
     Labels labels{{"connector", connector.key}};
     if (connector.type) labels.emplace_back("type", *connector.type == config::ConnectorType::kSource ? "source" : "sink");
@@ -104,7 +103,7 @@ void expose_connectors(Families& out, const std::vector<ConnectorStatus>& connec
 
 void expose_sources(Families& out, const std::vector<ConnectorStatus>& connectors) {
   const auto in = out.counter("sluice_source_records_in_total", "Records taken from the source.");
-  const auto records = out.counter("sluice_source_records_total", "Records of a source by what became of them.");
+  const auto records = out.counter("sluice_source_records_total", "Source records by outcome.");
   const auto split_in = out.counter("sluice_source_split_records_in_total", "Records taken from a split of the source.");
   const auto split_read = out.gauge("sluice_source_split_read", "1 if an instance reads the split, 0 if it has ended or waits for one.");
   for (const ConnectorStatus& connector : connectors) {
@@ -126,8 +125,8 @@ void expose_sources(Families& out, const std::vector<ConnectorStatus>& connector
 }
 
 void expose_sinks(Families& out, const std::vector<ConnectorStatus>& connectors) {
-  const auto in = out.counter("sluice_sink_records_in_total", "Records of a sink that are settled and committed: the sum of its outcomes.");
-  const auto records = out.counter("sluice_sink_records_total", "Records of a sink by what became of them.");
+  const auto in = out.counter("sluice_sink_records_in_total", "Committed records of a sink: the sum of its outcomes, without offset gaps.");
+  const auto records = out.counter("sluice_sink_records_total", "Sink records by outcome.");
   const auto pending = out.gauge("sluice_sink_pending_records", "Records read and not yet committed.");
   const auto committed = out.gauge("sluice_sink_committed_offset", "First offset that is not committed.");
   const auto lag = out.gauge("sluice_sink_lag_records", "Records in the log that are not committed.");
@@ -163,7 +162,7 @@ void expose_topics(Families& out, const std::vector<client::TopicInfo>& topics) 
   const auto size = out.gauge("sluice_partition_size_bytes", "Bytes of the partition's log files.");
   const auto refused = out.gauge("sluice_partition_refused", "1 if the partition is not served until an operator acts.");
   const auto unavailable =
-      out.gauge("sluice_partition_unavailable", "1 if the partition's files could not be opened so far, which is tried again.");
+      out.gauge("sluice_partition_unavailable", "1 if the partition's files could not be opened and the daemon is retrying.");
   const auto scrubbed =
       out.counter("sluice_log_scrub_bytes_total", "Bytes of complete segments that the scrub has checked since the start.");
   const auto due = out.gauge("sluice_log_scrub_due_segments", "Complete segments that the scrub has not checked for its interval.");
@@ -190,14 +189,16 @@ void expose_topics(Families& out, const std::vector<client::TopicInfo>& topics) 
 std::string expose(const Snapshot& snapshot) {
   Families out;
   out.add(out.gauge("sluice_build_info", "1, with the version of the daemon."), {{"version", snapshot.version}}, 1);
-  out.add(out.counter("sluice_log_warnings_total", "What the log could not do without losing a record: checkpoints, removed files."), {},
-          snapshot.log_warnings);
-  out.add(out.gauge("sluice_storage_free_bytes", "What is left of the file system of the data directory."), {},
-          snapshot.storage.free_bytes);
-  out.add(out.gauge("sluice_storage_low", "1 if no records are taken for lack of room, 2 if no offsets and commands either."), {},
-          snapshot.storage.takes_messages     ? 0
-          : snapshot.storage.takes_operations ? 1
-                                              : 2);
+  out.add(out.counter("sluice_log_warnings_total",
+                      "Log maintenance failures that lost no records, such as a failed checkpoint or file removal."),
+          {}, snapshot.log_warnings);
+  out.add(out.gauge("sluice_storage_free_bytes", "Free space on the file system of the data directory."), {}, snapshot.storage.free_bytes);
+  out.add(
+      out.gauge("sluice_storage_low", "1 if records are rejected for lack of disk space, 2 if offset commits and catalog changes are too."),
+      {},
+      snapshot.storage.takes_messages     ? 0
+      : snapshot.storage.takes_operations ? 1
+                                          : 2);
   expose_connectors(out, snapshot.connectors);
   expose_sources(out, snapshot.connectors);
   expose_sinks(out, snapshot.connectors);

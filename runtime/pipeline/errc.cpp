@@ -10,26 +10,24 @@ namespace sluice::pipeline {
 const ErrorInfo& error_info(Errc code) {
   static constexpr std::array kTable{
       ErrorInfo{"pipeline.connector_not_found", ErrorKind::kNotFound,
-                "No connector has this key. `sluice connector list` shows those that exist."},
+                "No connector has this key. Run `sluice connector list` to see the keys."},
       ErrorInfo{"pipeline.already_paused", ErrorKind::kConflict,
-                "The connector is paused already; `sluice connector resume` lets it go on."},
+                "The connector is already paused. Run `sluice connector resume KEY` to continue."},
       ErrorInfo{"pipeline.not_paused", ErrorKind::kConflict, "The connector is not paused, so there is nothing to resume."},
       ErrorInfo{"pipeline.busy", ErrorKind::kRetry,
-                "The connector cannot do this now, because it starts, stops or does not run. Look at its state and try again."},
+                "The connector is starting, stopping or not running. Check `sluice connector status KEY` and try again."},
       ErrorInfo{"pipeline.abandoned", ErrorKind::kGiveUp,
-                "A call into the connector's plugin never returned and was given up. It can start again only in a new process: restart the "
-                "daemon."},
+                "A call into the connector's plugin hung and was abandoned. Restart the daemon to run the connector again."},
       ErrorInfo{"pipeline.disabled", ErrorKind::kConflict, "The connector is defined with enabled = false."},
       ErrorInfo{"pipeline.not_redrivable", ErrorKind::kInvalidInput,
-                "This dead letter cannot be given to the connector by itself: it is no dead letter of it, is not the whole record, or the "
-                "sink keeps "
-                "positions of its own and takes them only in order."},
+                "This dead letter cannot be retried: it came from a source, it was truncated, or the sink tracks its own offsets and "
+                "accepts dead letters only in order."},
       ErrorInfo{"pipeline.quarantined", ErrorKind::kConflict,
-                "The connector has crashed the daemon three times within ten minutes and is held back, so that the others run. "
-                "`sluice connector restart KEY` lets it start again; with isolation = \"process\" a crash ends only its own process."},
+                "The connector crashed the daemon three times within ten minutes and is quarantined. Run `sluice connector restart KEY` to "
+                "release it, or set isolation = \"process\" so that a crash affects only the plugin."},
       ErrorInfo{"pipeline.topic_in_use", ErrorKind::kConflict,
-                "Connectors name this topic, so it is not deleted. Take it out of their files, or the files away, and restart the daemon; "
-                "`sluice topic purge` removes only the records."},
+                "The topic cannot be deleted while connectors use it. Remove it from their files and run `sluice reload`. To delete only "
+                "its records, run `sluice topic purge`."},
   };
   static_assert(kTable.size() == static_cast<std::size_t>(Errc::kTopicInUse) + 1);
   const auto index = static_cast<std::size_t>(code);

@@ -31,7 +31,7 @@ class ConnectorServices final : public plugin::HostServices {
   }
   void retrying(std::uint32_t attempt, std::chrono::milliseconds wait, const plugin::Outcome& error) override {
     board_->retrying(error, wait);
-    log_.debug("attempt {} failed, the next in {} ms: {}", attempt, wait.count(), error.text);
+    log_.debug("attempt {} failed, retrying in {} ms: {}", attempt, wait.count(), error.text);
   }
 
  private:

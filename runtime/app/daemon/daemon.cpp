@@ -110,7 +110,7 @@ class Daemon {
     if (!opened) return opened;
     log_recovery(node_->recovery(), daemon_log());
     auto crashes = pipeline::CrashJournal::open(config_.data_dir, system_clock());
-    if (!crashes) daemon_log().warn("no connector is held back for its crashes: {}", crashes.error().to_string());
+    if (!crashes) daemon_log().warn("crash-loop quarantine is disabled: {}", crashes.error().to_string());
     client_ = std::make_unique<client::Client>(*node_);
     store_ = store::make_native_store(*client_);
     plugins_ = make_plugin_catalog(config_, config_.data_dir / "plugins");
@@ -218,7 +218,7 @@ class Daemon {
                                 std::string(version()), [progress = progress_] { return seen(*progress); }, config_.http.allowed_hosts)));
     if (!socket.empty()) published_.note(socket);
     SLUICE_CHECK(published_.publish(config_.data_dir / "http.port", server_->port()));
-    daemon_log().info("sluice {} answers on port {}{}", version(), server_->port(), socket.empty() ? "" : " and " + socket.string());
+    daemon_log().info("sluice {} is listening on port {}{}", version(), server_->port(), socket.empty() ? "" : " and " + socket.string());
     return {};
   }
 
@@ -239,7 +239,8 @@ class Daemon {
   }
 
   void tell_service(std::string_view state) {
-    if (const auto told = notify_socket_.tell(state); !told) daemon_log().warn("{} is not told: {}", state, told.error().to_string());
+    if (const auto told = notify_socket_.tell(state); !told)
+      daemon_log().warn("cannot send {} to the service manager: {}", state, told.error().to_string());
   }
 
   config::DaemonConfig config_;
@@ -275,7 +276,7 @@ class Daemon {
   const pipeline::StopReport report = daemon.drain(deadline);
   if (!report.abandoned.empty()) {
     const std::string names = fmt::format("{}", fmt::join(report.abandoned, ", "));
-    daemon_log().error("left with abandoned connectors: {}", names);
+    daemon_log().error("exiting with abandoned connectors: {}", names);
     fmt::print(stderr, "sluice: a call into {} never returned; it was abandoned, its undelivered records stay pending\n", names);
     leave(ExitCode::kAbandoned, false);
   }

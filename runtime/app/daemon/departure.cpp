@@ -134,7 +134,7 @@ void Departure::guard_start(const std::function<void()>& tidy) {
     if (watched[1].revents != 0) return;
     const int signal = take_signal(signals_);
     if (signal != SIGTERM && signal != SIGINT) continue;
-    logging::Logger().info("{} while the log opens: leaving; the next start begins again", signal_name(signal));
+    logging::Logger().info("{} during log recovery: exiting; recovery will run again at the next start", signal_name(signal));
     tidy();
     leave(ExitCode::kOk, false);
   }
@@ -161,11 +161,11 @@ void Departure::guard(std::chrono::steady_clock::time_point deadline) {
     }
     const int signal = take_signal(signals_);
     if (signal == SIGTERM || signal == SIGINT) {
-      fmt::print(stderr, "sluice: a second {}: leaving at once, without draining\n", signal_name(signal));
+      fmt::print(stderr, "sluice: a second {}: exiting immediately, without draining\n", signal_name(signal));
       leave(ExitCode::kFailure, false);
     }
     if (std::chrono::steady_clock::now() >= deadline) {
-      fmt::print(stderr, "sluice: the shutdown deadline has passed in step '{}': leaving; what was acknowledged is in the log\n",
+      fmt::print(stderr, "sluice: the shutdown deadline has passed in step '{}': exiting; acknowledged records are in the log\n",
                  step_.load());
       leave(ExitCode::kFailure, false);
     }

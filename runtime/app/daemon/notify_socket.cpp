@@ -45,8 +45,8 @@ Result<void> NotifySocket::tell(std::string_view state) const {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if ((socket_[0] != '/' && socket_[0] != '@') || socket_.size() >= sizeof(address.sun_path))
-    return fail(Errc::kInvalidArgument, fmt::format("NOTIFY_SOCKET = \"{}\" is no path and no abstract name of at most {} bytes", socket_,
-                                                    sizeof(address.sun_path) - 1));
+    return fail(Errc::kInvalidArgument, fmt::format("NOTIFY_SOCKET = \"{}\" must be a path or an abstract socket name of at most {} bytes",
+                                                    socket_, sizeof(address.sun_path) - 1));
   std::memcpy(address.sun_path, socket_.data(), socket_.size());
   if (socket_[0] == '@') address.sun_path[0] = '\0';
   const auto failed = [&](const char* call) { return fail(errno_error(errno, fmt::format("{} {}", call, socket_))); };

@@ -14,15 +14,15 @@ namespace {
 
 void log_report(const std::string& where, const log::RecoveryReport& report, const logging::Logger& log) {
   if (report.cut) {
-    log.warn("{}: {} damaged bytes at the end of {} from {} on were cut and set aside as {}: {}", where, report.cut->bytes,
+    log.warn("{}: {} corrupt bytes at the end of {}, from position {}, were truncated and saved as {}: {}", where, report.cut->bytes,
              report.cut->segment, report.cut->position, report.cut->set_aside, report.cut->reason);
   }
   if (report.truncated_segment) {
-    log.warn("{}: a truncation had been decided and not carried out: {} was removed", where, *report.truncated_segment);
+    log.warn("{}: completed an interrupted truncation by removing {}", where, *report.truncated_segment);
   }
   if (report.slot_lost) {
-    log.warn("{}: a sector that says what was acknowledged does not verify and was written anew: look at the device; {}", where,
-             report.mint_from ? "the partition goes on behind a gap" : "nothing was lost");
+    log.warn("{}: a copy of the durable watermark failed its checksum and was rewritten; check the disk; {}", where,
+             report.mint_from ? "offsets continue after a gap" : "nothing was lost");
   }
   if (report.clock_behind) {
     const auto seconds = std::chrono::duration<double>(*report.clock_behind).count();
@@ -35,20 +35,20 @@ void log_report(const std::string& where, const log::RecoveryReport& report, con
 
 void log_recovery(const node::NodeRecovery& recovery, const logging::Logger& log) {
   if (recovery.witness_ignored) {
-    log.warn("whether the process before was killed or the power failed is not known, and partitions go on behind a gap: {}",
+    log.warn("cannot tell whether the previous run ended in a crash or a power failure, so offsets continue after a gap: {}",
              recovery.witness_ignored->to_string());
   }
   if (recovery.no_witness) {
-    log.warn("if this process is killed, the log will not know it from a power cut, and partitions go on behind a gap: {}",
+    log.warn("runtime_dir is not usable, so a crash will be treated as a power failure and leave a gap in the offsets: {}",
              recovery.no_witness->to_string());
   }
   log_report("catalog", recovery.catalog, log);
   for (const auto& partition : recovery.partitions) {
     const std::string where = fmt::format("{}/{} partition {}", partition.topic.stream, partition.topic.topic, partition.partition);
     if (partition.tried_again) {
-      log.error("{} cannot be opened, and is tried again: {}", where, partition.refused->to_string());
+      log.error("{} cannot be opened and will be retried: {}", where, partition.refused->to_string());
     } else if (partition.refused) {
-      log.error("{} is refused, its bytes are untouched: {}", where, partition.refused->to_string());
+      log.error("{} is refused by recovery and stays offline; its files are unchanged: {}", where, partition.refused->to_string());
     }
     log_report(where, partition.report, log);
     if (partition.report.mint_from) {

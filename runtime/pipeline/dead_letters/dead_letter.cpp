@@ -130,7 +130,7 @@ Result<std::vector<DeadLetterCut>> parse_cuts(const OwnValues& own) {
     if (!own.contains(bytes_name)) continue;
     SLUICE_TRY(const auto bytes, need_number<std::uint64_t>(own, bytes_name));
     const auto hash = u128_from_hex(find_text(own, fmt::format("cut.{}_xxh3_128", part)));
-    if (!hash) return fail(sluice::Errc::kDecode, fmt::format("dead letter without the hash of its cut {}", part));
+    if (!hash) return fail(sluice::Errc::kDecode, fmt::format("the dead letter lacks the hash of its truncated {}", part));
     cuts.push_back({std::string(part), bytes, *hash});
   }
   return cuts;
@@ -202,7 +202,7 @@ Result<DeadLetter> decode_dead_letter(const RecordView& stored) {
   const std::size_t first = all.size() - *count;
   for (std::size_t i = first; i < all.size(); ++i) {
     if (!all[i].name.starts_with(kDeadLetterHeaderPrefix)) {
-      return fail(sluice::Errc::kDecode, fmt::format("header {} among those of a dead letter", all[i].name));
+      return fail(sluice::Errc::kDecode, fmt::format("unexpected header {} among the dead-letter headers", all[i].name));
     }
     own.emplace(all[i].name.substr(kDeadLetterHeaderPrefix.size()), as_text(all[i].value));
   }

@@ -84,9 +84,9 @@ LaneVerdict Lane::wrote(const LaneBatch& batch, const plugin::WriteReport& repor
       if (!failed.empty() && failed[i]) {
         const plugin::RecordFailure& failure = report.failures[next_failure++];
         if (options_.own_positions && batch.items[i].record->offset < report.accepted_next && !verdict.stop) {
-          verdict.stop = plugin::contract_violation(
-              fmt::format("the sink keeps positions of its own and went on to offset {} after record {} had failed", report.accepted_next,
-                          batch.items[i].record->offset));
+          verdict.stop =
+              plugin::contract_violation(fmt::format("the sink tracks its own offsets but advanced to offset {} after record {} had failed",
+                                                     report.accepted_next, batch.items[i].record->offset));
         }
         judge(held(i), failure.outcome, window, verdict, now, random);
       } else if (batch.items[i].record->offset >= report.accepted_next) {

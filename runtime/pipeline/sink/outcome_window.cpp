@@ -17,7 +17,7 @@ plugin::Outcome ratio_exceeded(std::uint64_t dead, std::uint64_t total, const pl
   outcome.text =
       fmt::format("{} of the last {} records became dead letters, more than [failure] dead_letter.max_ratio allows; the last one: {}", dead,
                   total, last.text);
-  outcome.hint = "Find out why, then `sluice connector restart`; `sluice dlq list` shows the records.";
+  outcome.hint = "Inspect the records with `sluice dlq list`, fix the cause, then run `sluice connector restart`.";
   outcome.http_status = last.http_status;
   return outcome;
 }

@@ -55,7 +55,7 @@ Result<void> check_redrivable(store::RecordReader& reader, const client::TopicIn
   const auto letter = decode_dead_letter(found.records.front().record);
   if (!letter) return fail(Errc::kNotRedrivable, letter.error().message());
   if (!letter->cuts.empty())
-    return fail(Errc::kNotRedrivable, fmt::format("the dead letter at offset {} was cut and is not the whole record", offset));
+    return fail(Errc::kNotRedrivable, fmt::format("the dead letter at offset {} was truncated and is not the whole record", offset));
   return {};
 }
 

@@ -60,7 +60,7 @@ void PartitionReader::on_read_failed(const Error& error) {
     // A redrive takes what is left of the dead letters: that some are gone is no reason to stop the connector.
     if (earliest && *earliest > from && (redrive_end_ || session_.config().out_of_range_to_earliest)) {
       const std::uint64_t gone = lane_.expire(std::min(*earliest, redrive_end_.value_or(*earliest)));
-      session_.log().warn("{} records of partition {} of {} were removed by retention before they were read; going on at offset {}", gone,
+      session_.log().warn("{} records of partition {} of {} were removed by retention before they were read; continuing at offset {}", gone,
                           assignment_.partition, client::to_string(assignment_.topic), *earliest);
       return;
     }
@@ -71,7 +71,7 @@ void PartitionReader::on_read_failed(const Error& error) {
           "{} records of partition {} of {} were removed by retention before they were read: the next offset is {}, the earliest left is "
           "{}",
           *earliest - from, assignment_.partition, client::to_string(assignment_.topic), from, *earliest);
-      outcome.hint = "Set on_out_of_range = \"earliest\" to go on and count them as expired.";
+      outcome.hint = "Set on_out_of_range = \"earliest\" to continue and count them as expired.";
     }
     return session_.fail(std::move(outcome), /*restartable=*/false);
   }
@@ -88,8 +88,8 @@ client::ReadResult PartitionReader::unwrap_dead_letters(client::ReadResult resul
     if (stored.offset >= end) break;
     auto letter = decode_dead_letter(stored.record);
     if (!letter || !letter->cuts.empty()) {
-      session_.log().warn("the dead letter at offset {} is not redriven: {}", stored.offset,
-                          letter ? "it was cut" : letter.error().message());
+      session_.log().warn("the dead letter at offset {} is not retried: {}", stored.offset,
+                          letter ? "it was truncated" : letter.error().message());
       continue;
     }
     origins_.insert_or_assign(stored.offset, std::move(letter->reason));

@@ -30,7 +30,7 @@ Result<Offset> offset_of(const store::Store& store, const client::TopicName& top
 Result<void> seek(const store::Store& store, const config::ConnectorConfig& config, const SeekTarget& target, bool& begun) {
   if (config.type != config::ConnectorType::kSink) {
     return fail(sluice::Errc::kInvalidArgument,
-                fmt::format("{} is a source: where it goes on is in its own state, not in an offset", config.key));
+                fmt::format("{} is a source and has no offsets; use `sluice state import` to move it", config.key));
   }
   std::vector<std::pair<client::PartitionRef, Offset>> places;
   for (const config::StreamConfig& stream : config.streams) {

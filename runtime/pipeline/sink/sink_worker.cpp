@@ -53,19 +53,18 @@ std::optional<Ending> SinkWorker::start(const std::shared_ptr<plugin::LoadedPlug
 std::optional<Ending> SinkWorker::check_promises() {
   if (config().workers > 1 && !descriptor_.parallel) {
     return failed(refused(plugin::OutcomeClass::kInvalidConfig, "pipeline.one_worker_only",
-                          fmt::format("`workers` is {}, but of the sink {} only one instance can run with the same configuration",
-                                      config().workers, descriptor_.id),
-                          "Leave `workers` out. Or give several connectors a part of the topics each, and a place of its own."));
+                          fmt::format("`workers` is {}, but the sink {} supports only one worker", config().workers, descriptor_.id),
+                          "Remove `workers`, or divide the topics among several connectors with separate destinations."));
   }
   if (config().ordering != config::Ordering::kNone && !descriptor_.ordered) {
     return failed(refused(plugin::OutcomeClass::kInvalidConfig, "pipeline.unordered_sink",
-                          fmt::format("the sink {} does not keep the order of a partition, which `ordering` asks for", descriptor_.id),
+                          fmt::format("the sink {} does not preserve partition order, which `ordering` requires", descriptor_.id),
                           "Set ordering = \"none\", or use another sink."));
   }
   if (config().ordering != config::Ordering::kPartition && descriptor_.own_positions) {
     return failed(
         refused(plugin::OutcomeClass::kInvalidConfig, "pipeline.positions_need_order",
-                fmt::format("the sink {} keeps a position of its own per partition, so no record may pass another", descriptor_.id),
+                fmt::format("the sink {} tracks its own offsets, so it needs the records of each partition in order", descriptor_.id),
                 "Set ordering = \"partition\"."));
   }
   return std::nullopt;
@@ -92,8 +91,8 @@ std::optional<Ending> SinkWorker::open_instance(const std::shared_ptr<plugin::Lo
   if (instance_->completes_later() && descriptor_.own_positions) {
     return failed(refused(
         plugin::OutcomeClass::kFatal, "pipeline.positions_complete_later",
-        fmt::format("the sink {} completes its records later and keeps positions of its own, which do not go together", descriptor_.id),
-        "The plugin is broken: report it to its author, with this text."));
+        fmt::format("the sink {} declares both asynchronous completion and its own offsets, which cannot be combined", descriptor_.id),
+        "This is a bug in the plugin. Report it to the author with this message."));
   }
   return persist([&](std::uint32_t attempt) -> std::optional<plugin::Outcome> {
     const auto opened = call([&] { return instance_->open(config().plugin_config_json, call_options(attempt)); });
@@ -150,7 +149,7 @@ LaneOptions SinkWorker::lane_options() const {
 }
 
 Ending SinkWorker::rest() {
-  log_.info("there are fewer partitions than workers: this one has none");
+  log_.info("this worker is idle: there are fewer partitions than workers");
   while (!stopping()) {
     wait_while_paused();
     context_.board->enter(StateTracker::Phase::kRunning);
@@ -211,7 +210,7 @@ void SinkWorker::wind_down() {
   bool completes = !broken;  // what is under way may still be done
   if (writer_->has_unflushed() && !broken) {
     if (const auto failure = writer_->flush_instance()) {
-      log_.warn("the last flush failed, what it held is delivered again at the next start: {}", failure->text);
+      log_.warn("the final flush failed; unflushed records will be redelivered at the next start: {}", failure->text);
       completes = false;
     }
   }

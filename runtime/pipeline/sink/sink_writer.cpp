@@ -157,7 +157,7 @@ void SinkWriter::connector_failed(RetrySchedule& retry, const plugin::Outcome& o
   if (ends_session(outcome)) return session_.fail(outcome, /*restartable=*/true);
   if (retry.waiting(now)) return;  // it was under way when another failed, and says the same
   retry.failed(now, session_.random().next(), outcome.retry_after);
-  session_.log().warn("attempt {} failed, everything waits: {}", retry.attempts(), outcome.text);
+  session_.log().warn("attempt {} failed, backing off on all partitions: {}", retry.attempts(), outcome.text);
   connector_problem_ = to_problem(outcome, session_.context().clock->wall());
   session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) {
     ++status.retries;

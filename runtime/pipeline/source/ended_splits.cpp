@@ -53,7 +53,7 @@ void SourceWorker::make_room() {
   if (!is_refused && std::ranges::none_of(partitions_, is_short)) return;
   // Epochs first: whoever begins one of them from now on keeps it.
   const auto known = known_splits(*context_.store, partitions_, config().key);
-  if (!known) return log_.warn("it cannot be told which splits have ended: {}", known.error().to_string());
+  if (!known) return log_.warn("cannot determine which splits have ended: {}", known.error().to_string());
   // What is away for a moment, as a folder whose disk is not mounted, comes back and is to go on where it was. Only if something else has
   // no room at all it may go sooner, but never with the first list that misses it.
   std::vector<KnownSplit> ended = context_.roster->ended(*known, listed_at_ - context_.forget_splits_after);
@@ -63,7 +63,7 @@ void SourceWorker::make_room() {
   for (std::size_t i = 0; i < chosen.size() && !stopping(); i += kForgottenAtOnce) {
     forgotten += forget(std::span(chosen).subspan(i, std::min(kForgottenAtOnce, chosen.size() - i)));
   }
-  if (forgotten > 0) log_.info("the log was short of room and has forgotten {} splits that had ended", forgotten);
+  if (forgotten > 0) log_.info("deleted the states of {} ended splits to stay within the partition's limit", forgotten);
 }
 
 std::size_t SourceWorker::forget(std::span<const KnownSplit> splits) {
@@ -84,7 +84,7 @@ std::size_t SourceWorker::forget(std::span<const KnownSplit> splits) {
       if (answers[i] && *answers[i]) continue;
       kept[asked[i].first] = true;
       if (answers[i] && !answers[i]->error().is(client::Errc::kFenced))
-        log_.warn("the log still knows split {}, which has ended: {}", splits[asked[i].first].name, answers[i]->error().to_string());
+        log_.warn("cannot delete the state of the ended split {}: {}", splits[asked[i].first].name, answers[i]->error().to_string());
     }
   }
   for (std::size_t i = 0; i < splits.size(); ++i) {

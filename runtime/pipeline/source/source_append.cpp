@@ -83,7 +83,7 @@ Result<void> SourceWorker::await_appends() {
   while (under_way_ > 0) {
     if (stopping() && now() >= end_by()) {
       uncertain_ = true;
-      return fail(sluice::Errc::kTimeout, "the log did not answer before the end");
+      return fail(sluice::Errc::kTimeout, "the append was not acknowledged before the shutdown deadline");
     }
     wait(stopping() ? end_by() : now() + kPollWaitMax);
   }

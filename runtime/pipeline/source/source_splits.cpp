@@ -31,7 +31,8 @@ plugin::CallResult<SourceSplit> to_split(std::string name, std::span<Answer> ans
   split.state.connector = std::move(name);
   std::uint64_t taken = 0;
   for (Answer& answer : answers) {
-    if (!answer) return std::unexpected(to_outcome(fail(sluice::Errc::kTimeout, "the log did not answer").error()));
+    if (!answer)
+      return std::unexpected(to_outcome(fail(sluice::Errc::kTimeout, "timed out reading the source state from the log").error()));
     if (!*answer) return std::unexpected(to_outcome(answer->error()));
     client::BegunSource& begun = **answer;
     taken = std::max(taken, begun.forgotten_sequence);
@@ -44,10 +45,9 @@ plugin::CallResult<SourceSplit> to_split(std::string name, std::span<Answer> ans
 }
 
 plugin::Outcome one_worker_only(const config::ConnectorConfig& config, const std::string& source) {
-  return refused(
-      plugin::OutcomeClass::kInvalidConfig, "pipeline.one_worker_only",
-      fmt::format("`workers` is {}, but the source {} reads its origin as a whole, which only one instance can", config.workers, source),
-      "Leave `workers` out. If the connector can read its origin in parts, its README says by which key.");
+  return refused(plugin::OutcomeClass::kInvalidConfig, "pipeline.one_worker_only",
+                 fmt::format("`workers` is {}, but the source {} has no splits and supports only one worker", config.workers, source),
+                 "Remove `workers`, or enable splits if the connector's README describes them.");
 }
 
 }  // namespace
@@ -112,7 +112,7 @@ std::optional<plugin::Outcome> SourceWorker::read_splits(std::span<const std::st
       failure->outcome_class = plugin::OutcomeClass::kTransient;  // also if the partition has no room for another one
     }
     if (!failure) {
-      log_.info("reads split {}", name);
+      log_.info("reading split {}", name);
       continue;
     }
     // The others go on; it is tried again when the list is.
@@ -165,10 +165,9 @@ std::optional<plugin::Outcome> SourceWorker::read_whole() {
   if (of_split != states->newest.end() || states->forgotten != partition::ForgottenSplits{}) {
     return refused(
         plugin::OutcomeClass::kInvalidConfig, "pipeline.had_splits",
-        fmt::format("the log knows that {} of this source was read, but now the source reads its origin as a whole, and would begin where "
-                    "it was before it had splits",
+        fmt::format("{} of this source has a stored state, but the source is now configured without splits and would read old data again",
                     of_split != states->newest.end() ? "the split " + of_split->first : "some split"),
-        "Set the plugin's configuration back. Or give the connector another `key`: then it reads its origin from the beginning.");
+        "Revert the plugin's configuration. To read from the beginning instead, give the connector a new `key`.");
   }
   // As it was begun with the outputs: a source that lists the whole has listed nothing else before.
   context_.roster->begin(*states);
@@ -200,7 +199,7 @@ void SourceWorker::look_for_splits() {
   const auto failure = update_splits();
   if (!failure || stopping()) return;
   if (stops_connector(*failure) || ends_session(*failure)) return fail_session(*failure, ends_session(*failure));
-  log_.warn("the splits cannot be told: {}", failure->text);
+  log_.warn("cannot list the splits: {}", failure->text);
   context_.board->report(*failure);
 }
 

@@ -17,9 +17,9 @@ Result<void> check_states(const std::string& key, const ImportedStates& states, 
   if (states.empty()) return fail(sluice::Errc::kInvalidArgument, "there is no state to import");
   const auto has_splits = [](const auto& by_split) { return !by_split.empty() && !by_split.rbegin()->first.empty(); };
   if (!known.newest.empty() && has_splits(states) != has_splits(known.newest)) {
-    return fail(sluice::Errc::kInvalidArgument, fmt::format("{} {}, and the states are of a source that {}", key,
-                                                            has_splits(states) ? "reads its origin as a whole" : "has splits",
-                                                            has_splits(states) ? "has splits" : "has none"));
+    return fail(sluice::Errc::kInvalidArgument,
+                fmt::format("{} {}, but the imported states come from a source that {}", key,
+                            has_splits(states) ? "has no splits" : "has splits", has_splits(states) ? "has splits" : "has none"));
   }
   for (const auto& [split, state] : states) {
     SLUICE_CHECK(partition::validate(client::SourceState{

@@ -26,7 +26,7 @@ Result<Scanned> scan(const store::Store& store, client::PartitionRef partition, 
                      Visit&& visit) {
   Scanned out;
   while (from < to) {
-    if (stop.stop_requested()) return fail(sluice::Errc::kCancelled, "the audit was told to end");
+    if (stop.stop_requested()) return fail(sluice::Errc::kCancelled, "the audit was cancelled");
     const auto read = store.reader.read(partition, {.from = from, .records_max = kAuditRecordsMax});
     if (!read) {
       const auto earliest = read.error().is(client::Errc::kOutOfRange) ? earliest_of(read.error()) : std::nullopt;
@@ -54,7 +54,7 @@ Result<Scanned> scan(const store::Store& store, client::PartitionRef partition, 
 std::string judge(const AuditRow& row, bool dead_letters_complete) {
   const std::uint64_t covered = row.committed_next - row.start_offset;
   if (row.committed.sum() != covered) {
-    return fmt::format("the buckets sum to {}, but {} offsets are committed", row.committed.sum(), covered);
+    return fmt::format("the outcome counts add up to {}, but {} offsets are committed", row.committed.sum(), covered);
   }
   if (row.log_records + row.log_gaps + row.log_trimmed != covered) {
     return fmt::format("the log has {} records, {} gaps and {} trimmed offsets where {} are committed", row.log_records, row.log_gaps,
@@ -208,9 +208,9 @@ Result<std::vector<AuditRow>> audit_source(const store::Store& store, const conf
   std::uint64_t logged = 0;
   for (const AuditRow& row : rows) logged += row.log_records + row.log_trimmed;
   if (in != first.committed.sum()) {
-    first.finding = fmt::format("the source took in {} records, its buckets sum to {}", in, first.committed.sum());
+    first.finding = fmt::format("the source read {} records, but its outcome counts add up to {}", in, first.committed.sum());
   } else if (first.committed.delivered > logged) {
-    first.finding = fmt::format("the source appended {} records, its topics have seen {}", first.committed.delivered, logged);
+    first.finding = fmt::format("the source appended {} records, but its topics received only {}", first.committed.delivered, logged);
   }
   first.consistent = first.consistent && first.finding.empty();
   return rows;

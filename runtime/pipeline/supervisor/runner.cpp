@@ -161,8 +161,8 @@ bool Runner::abandon(const std::shared_ptr<Worker>& session) {
   if (!session || session != current() || !session->abandon()) return false;
   plugin::Outcome outcome;
   outcome.code = error_info(Errc::kAbandoned).name;
-  outcome.text = "a call into the plugin did not return, not even after it was cancelled, and was given up";
-  outcome.hint = "The connector can start again only in a new process: restart the daemon.";
+  outcome.text = "a call into the plugin did not return after it was cancelled, and was abandoned";
+  outcome.hint = "Restart the daemon to run the connector again.";
   context_.board->report(outcome);
   context_.board->enter(StateTracker::Phase::kError);
   const std::lock_guard lock(mutex_);
@@ -195,17 +195,17 @@ Result<std::uint64_t> Runner::redrive(std::optional<Offset> only) {
     const std::lock_guard lock(mutex_);
     sink = sink_;
   }
-  if (!sink) return fail(Errc::kBusy, fmt::format("{} does not run", config().key));
+  if (!sink) return fail(Errc::kBusy, fmt::format("{} is not running", config().key));
   auto answer = sink->redrive(only);
   sink.reset();
   if (answer.wait_for(kRedriveAnswerMax) != std::future_status::ready) {
-    return fail(Errc::kBusy, fmt::format("{} did not answer within {} s; the dead letters may still be taken on", config().key,
+    return fail(Errc::kBusy, fmt::format("{} did not respond within {} s; it may still retry the dead letters", config().key,
                                          kRedriveAnswerMax.count()));
   }
   try {
     return answer.get();
   } catch (const std::future_error&) {
-    return fail(Errc::kBusy, fmt::format("{} stopped meanwhile", config().key));
+    return fail(Errc::kBusy, fmt::format("{} stopped before it handled the request", config().key));
   }
 }
 

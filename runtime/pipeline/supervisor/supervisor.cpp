@@ -114,12 +114,11 @@ LoadPlugin Supervisor::Impl::load_for(const config::ConnectorConfig& config) con
       SLUICE_TRY(auto loaded, plugins->load(plugin));
       if (!checks) return loaded;
       auto held = contract::hold_to_contract(loaded);
-      if (held == loaded)
-        logging::Logger(key).warn("not held to the rules of its interface: {} needs an extension that cannot be checked", plugin);
+      if (held == loaded) logging::Logger(key).warn("--check-plugins skips {}: it uses an extension that cannot be checked", plugin);
       return held;
     };
   }
-  if (options.check_plugins) log.warn("{} is not held to the rules of its interface: it has a process of its own", config.key);
+  if (options.check_plugins) log.warn("--check-plugins skips {}: it runs in a separate process", config.key);
   const isolation::IsolationOptions isolated{.call_timeout = config.process.call_timeout,
                                              .memory_bytes_max = config.process.memory_bytes_max,
                                              .record_bytes_max = config.record_bytes_max};
@@ -133,13 +132,12 @@ std::optional<plugin::Outcome> Supervisor::Impl::held_back(const config::Connect
     if (const auto released = options.crashes->release(config.key); !released) log.warn("{}", released.error().to_string());
     return std::nullopt;
   }
-  return refused(
-      plugin::OutcomeClass::kFatal, std::string(error_info(Errc::kQuarantined).name),
-      fmt::format("it crashed the daemon {} times within {} minutes and is held back since {} ({} {})", kQuarantineCrashes,
-                  kQuarantineSpan.count(), format_rfc3339(held->last), held->signal, where_crashed(*held)),
-      fmt::format("Mend or replace the plugin, then `sluice connector restart {}`; or set isolation = \"process\", and a crash ends "
-                  "only the plugin's own process.",
-                  config.key));
+  return refused(plugin::OutcomeClass::kFatal, std::string(error_info(Errc::kQuarantined).name),
+                 fmt::format("the connector crashed the daemon {} times within {} minutes and has been quarantined since {} ({} {})",
+                             kQuarantineCrashes, kQuarantineSpan.count(), format_rfc3339(held->last), held->signal, where_crashed(*held)),
+                 fmt::format("Fix or replace the plugin, then run `sluice connector restart {}`. Or set isolation = \"process\" so that a "
+                             "crash affects only the plugin.",
+                             config.key));
 }
 
 Supervisor::Supervisor(Options options) : impl_(std::make_unique<Impl>(std::move(options))) {
@@ -290,7 +288,7 @@ Result<Crew> Supervisor::Impl::find(const std::string& key) const {
   const auto resting = idle.find(key);
   if (resting == idle.end()) return fail(Errc::kConnectorNotFound, fmt::format("no connector has the key \"{}\"", key));
   if (!resting->second.status.enabled) return fail(Errc::kDisabled, fmt::format("{} is disabled", key));
-  return fail(Errc::kBusy, fmt::format("{} does not run: {}", key,
+  return fail(Errc::kBusy, fmt::format("{} is not running: {}", key,
                                        resting->second.status.last_error ? resting->second.status.last_error->text : "it was rejected"));
 }
 
@@ -347,7 +345,7 @@ Result<ConnectorStatus> Supervisor::status(const std::string& key) const {
 Result<void> Supervisor::pause(const std::string& key) {
   const std::lock_guard pausing(impl_->pause_mutex);
   SLUICE_TRY(const auto crew, impl_->find(key));
-  if (crew.paused()) return fail(Errc::kAlreadyPaused, fmt::format("{} is paused already", key));
+  if (crew.paused()) return fail(Errc::kAlreadyPaused, fmt::format("{} is already paused", key));
   // Durable first: a paused connector that runs again after a crash would surprise whoever paused it.
   SLUICE_CHECK(impl_->options.store->connectors.set_paused(key, true));
   crew.set_paused(true);
@@ -370,12 +368,12 @@ Result<void> Supervisor::restart(const std::string& key) {
 
 Result<void> Supervisor::Impl::restart(const std::string& key) {
   SLUICE_TRY(const auto crew, find(key));
-  if (crew.abandoned()) return fail(Errc::kAbandoned, fmt::format("a call of {} never returned", key));
+  if (crew.abandoned()) return fail(Errc::kAbandoned, fmt::format("a plugin call of {} never returned", key));
   if (options.crashes) SLUICE_CHECK(options.crashes->release(key));
   const std::lock_guard lock(mutex);
   if (stopping) return fail(Errc::kBusy, "the daemon is shutting down");
   SLUICE_CHECK(check_not_retiring(key));
-  if (crew.is_restarting()) return fail(Errc::kBusy, fmt::format("a restart of {} is under way", key));
+  if (crew.is_restarting()) return fail(Errc::kBusy, fmt::format("{} is already restarting", key));
   // What led to the restart is no judgement of what comes, and neither is what the old sessions still write.
   const auto outcomes = std::make_shared<OutcomeWindow>(crew.config().failure.dead_letter_ratio_max);
   // Whoever was replaced may have learned it anywhere, so a new tenure begins.
@@ -405,8 +403,8 @@ Result<void> Supervisor::import_states(const std::string& key, const ImportedSta
 Result<void> Supervisor::Impl::move(const std::string& key, const Move& to) {
   const std::lock_guard moving(move_mutex);
   SLUICE_TRY(const auto crew, find(key));
-  if (crew.abandoned()) return fail(Errc::kAbandoned, fmt::format("a call of {} never returned", key));
-  if (crew.is_restarting()) return fail(Errc::kBusy, fmt::format("a restart of {} is under way", key));
+  if (crew.abandoned()) return fail(Errc::kAbandoned, fmt::format("a plugin call of {} never returned", key));
+  if (crew.is_restarting()) return fail(Errc::kBusy, fmt::format("{} is already restarting", key));
   {
     const std::lock_guard lock(mutex);
     SLUICE_CHECK(check_not_retiring(key));
@@ -464,7 +462,7 @@ Result<void> Supervisor::check_unused(const client::TopicName& topic) const {
 Result<std::vector<AuditRow>> Supervisor::audit(const std::string& key, const std::stop_token& stop) const {
   SLUICE_TRY(const auto config, impl_->config_of(key));
   const std::unique_lock only(impl_->audit_mutex, std::try_to_lock);
-  if (!only) return fail(Errc::kBusy, "another audit is under way; the log is read by one at a time");
+  if (!only) return fail(Errc::kBusy, "another audit is running; only one can run at a time");
   return config.type == config::ConnectorType::kSink ? audit_sink(*impl_->options.store, config, stop)
                                                      : audit_source(*impl_->options.store, config, stop);
 }
@@ -479,10 +477,9 @@ Result<SourceStates> Supervisor::source_states(const std::string& key) const {
 Result<std::uint64_t> Supervisor::retry_dead_letters(const std::string& key, std::optional<Offset> only) {
   SLUICE_TRY(const auto crew, impl_->find(key));
   if (crew.config().type != config::ConnectorType::kSink) {
-    return fail(Errc::kNotRedrivable,
-                fmt::format("{} is a source: its dead letters never were in the log, and nothing can take them again", key));
+    return fail(Errc::kNotRedrivable, fmt::format("{} is a source; only the dead letters of a sink can be retried", key));
   }
-  if (crew.abandoned()) return fail(Errc::kAbandoned, fmt::format("a call of {} never returned", key));
+  if (crew.abandoned()) return fail(Errc::kAbandoned, fmt::format("a plugin call of {} never returned", key));
   return crew.first().redrive(only);
 }
 
