@@ -34,7 +34,7 @@ class MovedTest(DaemonTest):
         self.daemon.write("state.json", json.dumps({**shown, "state": {**shown["state"], "writer_version": "9" * 65}}))
         self.assertIn("at most 64", self.daemon.run("state", "import", "numbers", os.path.join(self.daemon.root, "state.json"))[2])
         self.daemon.write("state.json", json.dumps({"splits": [{**shown["state"], "split": "a"}]}))
-        self.assertIn("reads its origin as a whole", self.daemon.run("state", "import", "numbers", os.path.join(self.daemon.root, "state.json"))[2])
+        self.assertIn("has no splits", self.daemon.run("state", "import", "numbers", os.path.join(self.daemon.root, "state.json"))[2])
         self.assertEqual(self.daemon.get("/api/v1/connectors/numbers")["restarts"], restarts, "a refused state must not disturb the source")
         self.daemon.write("state.json", "{}")
         self.assertEqual(self.daemon.run("state", "import", "numbers", os.path.join(self.daemon.root, "state.json"))[0], 1)

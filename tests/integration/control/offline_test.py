@@ -167,7 +167,7 @@ class OfflineTest(unittest.TestCase):
             file.write(bytes([byte[0] ^ 1]))
 
         daemon.start()
-        self.assertIn("is refused, its bytes are untouched", daemon.read("daemon.log"))
+        self.assertIn("is refused by recovery and stays offline", daemon.read("daemon.log"))
         self.assertNotEqual(daemon.run("produce", "demo/t", "--lines", stdin=b"no\n")[0], 0)
         self.assertEqual(run("log", "repair", log, "--yes")[0], 7)  # in use
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))

@@ -49,7 +49,7 @@ class QuarantineTest(unittest.TestCase):
         self.assertEqual(held["state"], "error")
         self.assertEqual(held["last_error"]["code"], "pipeline.quarantined")
         code, out, _ = self.daemon.run("connector", "why", "bad")
-        self.assertIn("it crashed the daemon 3 times within 10 minutes and is held back since ", out)
+        self.assertIn("crashed the daemon 3 times within 10 minutes and has been quarantined since ", out)
         self.assertIn("(SIGABRT in `write`)", out)
         self.assertIn("sluice connector restart bad", out)
         self.assertEqual(self.daemon.stop(), 0, self.daemon.read("daemon.log"))

@@ -88,7 +88,7 @@ class ScrubTest(unittest.TestCase):
         directory = next(os.path.join(daemon.data, "groups", name) for name in os.listdir(os.path.join(daemon.data, "groups")) if name != "0-0")
         flip_a_bit(os.path.join(directory, f"{1:020}.log"), 4096 + 5000)
         daemon.start()
-        self.assertIn("is refused, its bytes are untouched", daemon.read("daemon.log"))
+        self.assertIn("is refused by recovery and stays offline", daemon.read("daemon.log"))
         self.assertIn("log.damaged_segment", daemon.read("daemon.log"))
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
 

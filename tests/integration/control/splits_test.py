@@ -109,7 +109,7 @@ class SplitsTest(unittest.TestCase):
         self.daemon.start()
         status = wait_for(lambda: (c := self.status())["state"] == "error" and c, 30, "refusal")
         self.assertEqual(status["last_error"]["code"], "pipeline.one_worker_only")
-        self.assertIn("Leave `workers` out", self.daemon.run("connector", "why", KEY)[1])
+        self.assertIn("Remove `workers`", self.daemon.run("connector", "why", KEY)[1])
         self.assertEqual(self.daemon.stop(), 0, self.daemon.read("daemon.log"))
 
 
