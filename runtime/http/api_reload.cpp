@@ -37,11 +37,34 @@ Result<Response> reload_connectors(Api& api, const Request& request) {
   return json_response(out);
 }
 
+Result<Response> purge_connector(Api& api, const Request& request) {
+  SLUICE_TRY(const bool dry_run, dry_run_of(request));
+  SLUICE_CHECK(check_started(api));
+  const std::string& key = request.parameters.at("key");
+  SLUICE_TRY(const auto found, api.supervisor.purge(key, dry_run));
+  json::array partitions;
+  for (const pipeline::StoredProgress& stored : found) {
+    json::object row;
+    row["topic"] = client::to_string(stored.topic);
+    row["partition"] = stored.partition.value();
+    row["committed_next"] = stored.committed_next ? json::value(stored.committed_next->value()) : json::value(nullptr);
+    row["source_states"] = stored.source_states;
+    partitions.push_back(std::move(row));
+  }
+  json::object out;
+  out["connector"] = key;
+  out["done"] = !dry_run;
+  out["partitions"] = std::move(partitions);
+  return json_response(out);
+}
+
 }  // namespace
 
 void add_reload_routes(Router& router, Api& api) {
   const Handler reload = answer_with([&api](const Request& request) { return reload_connectors(api, request); });
   router.add({.method = "POST", .pattern = "/api/v1/reload", .handler = reload, .waits = true});
+  const Handler purge = answer_with([&api](const Request& request) { return purge_connector(api, request); });
+  router.add({.method = "POST", .pattern = "/api/v1/connectors/{key}/purge", .handler = purge, .waits = true});
 }
 
 }  // namespace sluice::http

@@ -74,7 +74,7 @@ Result<Response> purge_topic(Api& api, const Request& request) {
   std::uint64_t purged = 0;
   for (std::size_t i = 0; i < std::min(before.partitions.size(), after.partitions.size()); ++i) {
     const Offset first = before.partitions[i].first_offset;
-    purged += std::max(after.partitions[i].first_offset, first) - first;
+    purged += before.partitions[i].records_between(first, after.partitions[i].first_offset);
   }
   json::object out = topic_json(after);
   out["purged"] = purged;

@@ -28,8 +28,10 @@ const ErrorInfo& error_info(Errc code) {
       ErrorInfo{"pipeline.topic_in_use", ErrorKind::kConflict,
                 "The topic cannot be deleted while connectors use it. Remove it from their files and run `sluice reload`. To delete only "
                 "its records, run `sluice topic purge`."},
+      ErrorInfo{"pipeline.still_defined", ErrorKind::kConflict,
+                "Only a removed or disabled connector can be purged. Delete its file or set enabled = false, then run `sluice reload`."},
   };
-  static_assert(kTable.size() == static_cast<std::size_t>(Errc::kTopicInUse) + 1);
+  static_assert(kTable.size() == static_cast<std::size_t>(Errc::kStillDefined) + 1);
   const auto index = static_cast<std::size_t>(code);
   SLUICE_ASSERT(index < kTable.size(), "code {}", index);
   return kTable[index];

@@ -62,7 +62,7 @@ class RecordReader {
 struct BeginAssignment {
   std::string group{};
   Offset start{};     // used only if the group has no position yet
-  Epoch placement{};  // under which the cluster placed the connector on this node; 0 = none
+  Epoch placement{};  // under which the cluster placed the connector on this node; 0 = none. An outdated one gets kFenced
 };
 
 struct CommitOffset {
@@ -113,6 +113,8 @@ class ConnectorAdmin {
 
   [[nodiscard]] virtual Result<void> set_paused(const std::string& connector, bool paused) = 0;
   [[nodiscard]] virtual Result<std::set<std::string>> paused_connectors() = 0;
+  // Deletes the connector's committed offset and source states in the partition, if it has any.
+  [[nodiscard]] virtual Result<void> forget_connector(PartitionRef partition, const std::string& connector) = 0;
 };
 
 // Reports on this node's storage without blocking.

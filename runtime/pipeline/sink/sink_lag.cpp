@@ -46,7 +46,7 @@ void show_lag(const store::Store& store, const config::ConnectorConfig& config, 
       PartitionStatus* const shown = find_or_add(store, config.key, topic->name, partition, status);
       if (shown == nullptr) continue;
       shown->high_watermark = std::max({shown->high_watermark, partition.next_offset, shown->committed_next});
-      shown->lag_records = shown->high_watermark - shown->committed_next;
+      shown->lag_records = partition.records_between(shown->committed_next, shown->high_watermark);
       if (shown->lag_records == 0) shown->oldest_at.reset();
       // The worker knows only an upper bound of the age, which is good enough while it is small.
       if (shown->lag_records != 0 && (!shown->oldest_at || shown->lag_seconds > 1)) {

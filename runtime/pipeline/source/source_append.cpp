@@ -39,7 +39,10 @@ Result<void> SourceWorker::append_all(Polled& polled) {
   // First what does not carry the state, all at once. Only when the log has it may the state say so.
   SLUICE_CHECK(append_dead_letters(polled.records.dead_letters));
   std::vector<PolledRecords::Part>& parts = polled.records.parts;
-  for (std::size_t i = 0; i + 1 < parts.size(); ++i) start_append(parts[i].to, std::move(parts[i].batch));
+  for (std::size_t i = 0; i + 1 < parts.size(); ++i) {
+    parts[i].batch.set_fence(split.state.connector, split.epochs[parts[i].place]);
+    start_append(parts[i].to, std::move(parts[i].batch));
+  }
   SLUICE_CHECK(await_appends());
 
   client::SourceState next = next_state(polled, split);

@@ -282,6 +282,13 @@ Result<void> Supervisor::Impl::check_not_retiring(const std::string& key) const 
   return fail(Errc::kBusy, fmt::format("{} is being replaced or removed by a reload", key));
 }
 
+Result<std::vector<StoredProgress>> Supervisor::purge(const std::string& key, bool dry_run) {
+  const std::lock_guard reconciling(impl_->reconcile_mutex);
+  const auto crew = impl_->find(key);
+  if (crew || crew.error().is(Errc::kBusy)) return fail(Errc::kStillDefined, fmt::format("{} is still defined and enabled", key));
+  return purge_connector(*impl_->options.store, key, dry_run);
+}
+
 Result<Crew> Supervisor::Impl::find(const std::string& key) const {
   const std::lock_guard lock(mutex);
   if (const auto found = crews.find(key); found != crews.end()) return found->second;

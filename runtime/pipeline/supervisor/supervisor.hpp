@@ -17,6 +17,7 @@
 #include "runtime/pipeline/source/state_import.hpp"
 #include "runtime/pipeline/status.hpp"
 #include "runtime/pipeline/supervisor/desired_state.hpp"
+#include "runtime/pipeline/supervisor/purge.hpp"
 #include "runtime/pipeline/worker.hpp"
 #include "runtime/store/store.hpp"
 
@@ -37,7 +38,8 @@ enum class Errc : std::uint8_t {
   kDisabled,
   kNotRedrivable,
   kQuarantined,
-  kTopicInUse
+  kTopicInUse,
+  kStillDefined
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 
@@ -89,6 +91,8 @@ class Supervisor {
   std::vector<Change> reconcile(const DesiredState& desired);
   // Returns what reconcile() would do now.
   [[nodiscard]] std::vector<Change> plan(const DesiredState& desired) const;
+  // See purge_connector(). Errors: kStillDefined unless the connector is removed or disabled.
+  [[nodiscard]] Result<std::vector<StoredProgress>> purge(const std::string& key, bool dry_run);
 
   // As the connectors show themselves, without a question to the log: for probes, which must have an answer whatever the core does.
   [[nodiscard]] std::vector<ConnectorStatus> glance() const;

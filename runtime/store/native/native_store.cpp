@@ -42,7 +42,7 @@ class NativeStore final : public TopicAdmin,
   Result<Offset> offset_for_time(PartitionRef partition, TimestampUs at) override { return client_.offset_for_time(partition, at); }
 
   Result<client::GroupPosition> begin_assignment(PartitionRef partition, const BeginAssignment& request) override {
-    return client_.begin_assignment(partition, request.group, request.start);
+    return client_.begin_assignment(partition, request.group, request.start, request.placement);
   }
   Result<std::optional<client::GroupPosition>> position(PartitionRef partition, const std::string& group) override {
     return client_.position(partition, group);
@@ -53,7 +53,7 @@ class NativeStore final : public TopicAdmin,
   }
 
   void begin_source_async(PartitionRef partition, const BeginSource& request, Completion<client::BegunSource> done) override {
-    client_.begin_source(partition, request.source, std::move(done));
+    client_.begin_source(partition, request.source, std::move(done), request.placement);
   }
   Result<std::optional<client::SourceState>> source_state(PartitionRef partition, const std::string& source) override {
     return client_.source_state(partition, source);
@@ -68,6 +68,9 @@ class NativeStore final : public TopicAdmin,
 
   Result<void> set_paused(const std::string& connector, bool paused) override { return client_.set_paused(connector, paused); }
   Result<std::set<std::string>> paused_connectors() override { return client_.paused_connectors(); }
+  Result<void> forget_connector(PartitionRef partition, const std::string& connector) override {
+    return client_.forget_connector(partition, connector);
+  }
 
   [[nodiscard]] std::uint64_t log_warnings() const override { return client_.log_warnings(); }
   [[nodiscard]] client::StorageRoom storage_room() const override { return client_.storage_room(); }

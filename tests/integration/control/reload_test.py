@@ -150,6 +150,20 @@ class Reload(unittest.TestCase):
         self.assertIsNone(self.status("first")["config_rejected"])
         self.assertEqual(self.keys(), ["first", "reader"])
 
+    def test_only_a_purged_source_reads_its_input_again(self):
+        self.start("reader", "first")
+        self.expect_output("first", self.lines)
+        self.assertIn("pipeline.still_defined", self.daemon.run("connector", "purge", "reader", "--yes")[2])
+        self.file("reader").unlink()
+        self.reload()
+        self.assertIn("Nothing was deleted", self.daemon.run("connector", "purge", "reader")[1])
+        purged = self.daemon.run_json("connector", "purge", "reader", "--yes")
+        self.assertEqual([row["topic"] for row in purged["partitions"]], ["logs/lines"])
+        self.assertIn("no offsets or source states", self.daemon.run("connector", "purge", "reader")[2])
+        self.define("reader")
+        self.reload()
+        self.expect_output("first", self.lines * 2)
+
     def test_a_missing_directory_stops_nothing(self):
         self.start("reader", "first")
         self.directory.rename(self.root / "away")

@@ -49,6 +49,19 @@ TEST_F(Reconcile, OnlyASettingOrThePlacementRestartsAConnector) {
   EXPECT_EQ(offsets_of(backend_.delivered()), range(0, 30));
 }
 
+TEST_F(Reconcile, AConnectorWithAnOutdatedPlacementIsFenced) {
+  produce(0, 1);
+  start({});
+  ASSERT_TRUE(store_->offsets.begin_assignment(topic().partitions[0].ref, {.group = "out", .placement = Epoch(9)}));
+  ASSERT_TRUE(store_->states.begin_source(topic().partitions[0].ref, {"in", Epoch(9)}));
+  for (const config::ConnectorConfig& config : {sink(), source()}) {
+    apply(config, Epoch(8));
+    ASSERT_TRUE(eventually([&] { return state(config.key) == State::kError; }));
+    EXPECT_EQ(status(config.key).last_error.value_or(Problem{}).code, "partition.fenced");
+  }
+  EXPECT_EQ(backend_.opens, 0);
+}
+
 TEST_F(Reconcile, ARemovedConnectorKeepsItsOffsetsAndItsPause) {
   produce(0, 10);
   start({sink()});

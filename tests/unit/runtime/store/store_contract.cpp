@@ -192,6 +192,44 @@ TEST_P(StoreContract, AForgottenSplitNeverReusesAnEpoch) {
   EXPECT_GT(store().states.begin_source(partition_, {.source = "in/a"}).value().epoch, epoch);
 }
 
+TEST_P(StoreContract, AnOlderPlacementCannotTakeOwnershipBack) {
+  const Epoch sink = store().offsets.begin_assignment(partition_, {.group = "out", .placement = Epoch(9)}).value().epoch;
+  const Epoch deposed = store().states.begin_source(partition_, {"in", Epoch(8)}).value().epoch;
+  const Epoch source = store().states.begin_source(partition_, {"in", Epoch(9)}).value().epoch;
+  ASSERT_TRUE(append(batch_with_state({"a"}, source, 1)));
+  back_end_->restart();
+  EXPECT_TRUE(fails_with(client::Errc::kFenced, store().offsets.begin_assignment(partition_, {.group = "out", .placement = Epoch(8)})));
+  for (const char* name : {"in", "in/new"})
+    EXPECT_TRUE(fails_with(client::Errc::kFenced, store().states.begin_source(partition_, {name, Epoch(8)})));
+  for (const Epoch epoch : {deposed, source}) {
+    client::AppendBatch batch = contract_batch({"b"});
+    batch.set_fence("in", epoch);
+    EXPECT_EQ(append(std::move(batch)).has_value(), epoch == source);
+  }
+  EXPECT_EQ(stored_payloads(), (Payloads{"a", "b"}));
+  EXPECT_TRUE(commit(sink, 1, 1));
+  EXPECT_GT(store().states.begin_source(partition_, {"in", Epoch(9)}).value().epoch, source);
+}
+
+TEST_P(StoreContract, AForgottenConnectorStartsAfreshWithNewEpochs) {
+  const Epoch sink = store().offsets.begin_assignment(partition_, {.group = "out"}).value().epoch;
+  const Epoch source = store().states.begin_source(partition_, {"in", Epoch(9)}).value().epoch;
+  for (const char* name : {"in/a", "in2"}) ASSERT_TRUE(store().states.begin_source(partition_, {name, Epoch(9)}));
+  ASSERT_TRUE(append(batch_with_state({"a"}, source, 5)));
+  for (const char* key : {"in", "out", "unknown"}) ASSERT_TRUE(store().connectors.forget_connector(partition_, key));
+  EXPECT_FALSE(append(batch_with_state({"late"}, source, 6)));
+  EXPECT_EQ(store().states.source_load(partition_).value().sources, 1U);
+  const client::BegunSource again = store().states.begin_source(partition_, {"in", Epoch(9)}).value();
+  EXPECT_FALSE(again.state);
+  EXPECT_GT(again.epoch, source);
+  EXPECT_TRUE(append(batch_with_state({"b"}, again.epoch, 1)));
+  back_end_->restart();
+  EXPECT_FALSE(store().offsets.position(partition_, "out").value());
+  EXPECT_GT(store().offsets.begin_assignment(partition_, {.group = "out"}).value().epoch, sink);
+  // The forgotten placement does not fence other connectors.
+  for (int start = 0; start < 2; ++start) EXPECT_TRUE(store().states.begin_source(partition_, {"other", Epoch(3)}));
+}
+
 TEST_P(StoreContract, PausedConnectorsSurviveARestart) {
   for (const char* key : {"a", "b"}) ASSERT_TRUE(store().connectors.set_paused(key, true));
   ASSERT_TRUE(store().connectors.set_paused("a", false));
