@@ -116,6 +116,21 @@ std::string_view type_name(config::ConnectorType type) {
   return type == config::ConnectorType::kSource ? "source" : "sink";
 }
 
+json::array conditions_json(const std::vector<plugin::Condition>& conditions) {
+  json::array out;
+  for (const plugin::Condition& condition : conditions) {
+    json::object row;
+    row["code"] = condition.code;
+    row["subject"] = condition.subject;
+    row["severity"] = plugin::to_string(condition.severity);
+    row["text"] = condition.text;
+    row["hint"] = condition.hint;
+    row["since"] = format_rfc3339(condition.since);
+    out.push_back(std::move(row));
+  }
+  return out;
+}
+
 void put_identity(json::object& out, const ConnectorStatus& status) {
   out["key"] = status.key;
   // A definition that was rejected may not even say what it is.
@@ -124,6 +139,7 @@ void put_identity(json::object& out, const ConnectorStatus& status) {
   out["enabled"] = status.enabled;
   out["state"] = pipeline::to_string(status.state);
   out["since"] = format_rfc3339(status.since);
+  out["conditions"] = conditions_json(status.conditions);
   out["config_rejected"] = status.config_rejected.empty() ? json::value(nullptr) : json::value(status.config_rejected);
 }
 

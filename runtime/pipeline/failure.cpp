@@ -50,6 +50,10 @@ bool partition_is_gone(const Error& error) {
   return error.kind() == ErrorKind::kNotFound || error.is(client::Errc::kStopped);
 }
 
+bool outcome_is_unknown(const Error& error) {
+  return error.code() == "node.undecided" || error.is(sluice::Errc::kTimeout);
+}
+
 std::optional<Offset> earliest_of(const Error& error) {
   for (const auto& [key, value] : error.context()) {
     std::uint64_t offset = 0;

@@ -27,6 +27,9 @@ void locate(plugin::Outcome& outcome, const config::ConnectorConfig& config);
 [[nodiscard]] plugin::Outcome refused(plugin::OutcomeClass outcome_class, std::string code, std::string text, std::string hint);
 // The topic was deleted, or goes just now. If it comes again it has other partitions, which only a new session finds.
 [[nodiscard]] bool partition_is_gone(const Error& error);
+// The write may or may not have been stored.
+[[nodiscard]] bool outcome_is_unknown(const Error& error);
+
 // Where a partition begins whose read failed with client::Errc::kOutOfRange.
 [[nodiscard]] std::optional<Offset> earliest_of(const Error& error);
 // An error of the core as the outcome that it is for a connector, scope connector. Kind retry is transient, and so is a

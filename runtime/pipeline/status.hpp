@@ -15,6 +15,7 @@
 #include "core/base/ids.hpp"
 #include "core/client/types.hpp"
 #include "runtime/config/connector_config.hpp"
+#include "runtime/plugin/conditions.hpp"
 #include "runtime/plugin/host_table.hpp"
 
 namespace sluice::pipeline {
@@ -113,6 +114,7 @@ struct ConnectorStatus {
   std::optional<SourceStatus> source;
   std::vector<PartitionStatus> partitions;  // sinks
   std::vector<plugin::PluginMetric> plugin_metrics;
+  std::vector<plugin::Condition> conditions{};  // that the plugin currently reports
 };
 
 }  // namespace sluice::pipeline

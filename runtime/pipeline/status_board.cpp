@@ -30,7 +30,7 @@ ConnectorStatus StatusBoard::snapshot() const {
   for (PartitionStatus& partition : out.partitions) {
     partition.lag_seconds = partition.oldest_at ? std::max(0.0, static_cast<double>(now - *partition.oldest_at) / 1e6) : 0.0;
   }
-  if (metrics_) out.plugin_metrics = metrics_();
+  if (plugin_status_) plugin_status_(out);
   return out;
 }
 
@@ -59,10 +59,11 @@ void StatusBoard::progressed(bool delivered) {
   });
 }
 
-void StatusBoard::set_metrics(Metrics metrics) {
+void StatusBoard::set_plugin_status(PluginStatus fill) {
   const std::lock_guard lock(mutex_);
-  if (!metrics && metrics_) status_.plugin_metrics = metrics_();
-  metrics_ = std::move(metrics);
+  if (plugin_status_) plugin_status_(status_);
+  status_.conditions.clear();
+  plugin_status_ = std::move(fill);
 }
 
 }  // namespace sluice::pipeline

@@ -38,16 +38,16 @@ class StatusBoard {
   // Resets the stall timer. Only delivered records count as a success: dead letters, gaps and bare source states do not.
   void progressed(bool delivered);
 
-  // Where the plugin's own metrics come from while an instance lives; empty afterwards.
-  using Metrics = std::function<std::vector<plugin::PluginMetric>()>;
-  void set_metrics(Metrics metrics);
+  // Fills in the plugin's metrics and conditions while an instance lives. Set to empty afterwards, which keeps the last metrics.
+  using PluginStatus = std::function<void(ConnectorStatus&)>;
+  void set_plugin_status(PluginStatus fill);
 
  private:
   const Clock& clock_;
   mutable std::mutex mutex_;
   mutable StateTracker tracker_;
   ConnectorStatus status_;
-  Metrics metrics_;
+  PluginStatus plugin_status_;
 };
 
 // The wall clock's reading at a monotonic instant.

@@ -128,14 +128,16 @@ void Worker::watch(const std::shared_ptr<plugin::Instance>& instance) {
     const std::lock_guard lock(watched_mutex_);
     watched_ = instance;
   }
-  context_.board->set_metrics([instance = std::weak_ptr(instance)] {
+  context_.board->set_plugin_status([instance = std::weak_ptr(instance)](ConnectorStatus& status) {
     const auto live = instance.lock();
-    return live ? live->metrics() : std::vector<plugin::PluginMetric>{};
+    if (!live) return;
+    status.plugin_metrics = live->metrics();
+    status.conditions = live->conditions();
   });
 }
 
 void Worker::destroy(std::shared_ptr<plugin::Instance> instance) {
-  context_.board->set_metrics({});
+  context_.board->set_plugin_status({});
   {
     const std::lock_guard lock(watched_mutex_);
     watched_.reset();
@@ -215,6 +217,8 @@ Result<client::TopicInfo> Worker::prepare_dead_letters() {
 }
 
 Ending Worker::failed(plugin::Outcome outcome, bool restartable) {
+  // With a placement epoch, another start cannot fence the rightful owner. Without one it would.
+  if (context_.placement != Epoch{} && outcome.code == client::error_info(client::Errc::kFenced).name) restartable = true;
   locate(outcome, config());
   context_.board->report(outcome);
   log_.error("{} [{}]{}{}", outcome.text, outcome.code, outcome.hint.empty() ? "" : " ", outcome.hint);

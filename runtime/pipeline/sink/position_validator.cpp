@@ -56,6 +56,14 @@ Result<std::optional<plugin::Outcome>> PositionValidator::find_conflict(Partitio
     SLUICE_TRY(const bool harmless, never_had_any(part, sink_next, claim.position));
     if (!harmless) return sink_went_back(session_.config().key, part, sink_next);
   }
+  if (sink_next > claim.log_end && session_.context().placement != Epoch{}) {
+    // The previous owner may have delivered records that were appended after the claim.
+    SLUICE_TRY(const auto topic, session_.store().topics.describe_topic(part.topic));
+    if (topic.incarnation != part.incarnation) return fail(client::Errc::kFenced, "the topic was recreated");
+    const client::PartitionInfo& current = topic.partitions.at(part.partition.value());
+    if (current.refused) return fail(*current.refused);
+    claim.log_end = current.next_offset;
+  }
   SLUICE_TRY(const bool rolled_back, log_was_rolled_back(claim, sink_next));
   if (rolled_back) return log_went_back(part, sink_next);
 

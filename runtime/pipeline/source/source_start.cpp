@@ -54,6 +54,7 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
       if (partition.refused) return to_outcome(*partition.refused);
       partitions_.push_back(partition.ref);
     }
+    if (first == 0) first_output_partitions_ = narrow<std::uint32_t>(partitions_.size());
     batch_->add_output(topic->name, std::span(partitions_).subspan(first));
   }
   // Also if the source has splits: the connector's own state is from before it had them.

@@ -48,6 +48,7 @@ std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
   request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(allowed, config().batching.records_max));
   request.bytes_max = std::min(config().batching.bytes_max, kPollBytesMax);
   request.wait_until = wait_until;
+  request.partitions = first_output_partitions_;
   request.batch_id = ++batch_id_;
   // A poll that waits for input is no stall; one that waits longer than it may, is.
   context_.board->update([&](ConnectorStatus&, StateTracker& tracker, Instant) { tracker.call_begins(request.wait_until); });
@@ -111,6 +112,11 @@ void SourceWorker::deliver(Polled& polled) {
   const plugin::PollReport& report = polled.report;
   context_.board->update([](ConnectorStatus&, StateTracker& tracker, Instant now) { tracker.set_lagging(true, now); });
   const auto appended = append_all(polled);
+  if (!uncertain_ && !appended && outcome_is_unknown(appended.error())) {
+    // A nack would repeat records that may be stored. A new session fences this append and reads the state from the log.
+    uncertain_ = true;
+    fail_session(to_outcome(appended.error()), /*restartable=*/true);
+  }
   if (uncertain_) return;  // the log knows; on_result would be a guess
   if (report.records > 0) {
     const auto told = call([&] { return instance_->on_result(polled.batch_id, appended.has_value(), call_options()); });

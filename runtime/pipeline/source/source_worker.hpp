@@ -138,6 +138,7 @@ class SourceWorker final : public Worker {
   plugin::ConnectorDescriptor descriptor_;
   std::unique_ptr<SourceBatch> batch_;
   std::vector<client::PartitionRef> partitions_;  // of all outputs
+  std::uint32_t first_output_partitions_ = 0;
   std::map<std::string, SourceSplit, std::less<>> splits_;
   SplitNames unread_;  // splits of this instance that could not be assigned so far
   Instant listed_at_{0};
@@ -146,7 +147,7 @@ class SourceWorker final : public Worker {
   std::optional<Polled> ahead_;  // handed out while the log took the one before it
   std::uint32_t under_way_ = 0;
   std::optional<Error> append_error_;
-  bool uncertain_ = false;  // the end came before the core's answer
+  bool uncertain_ = false;  // the outcome of an append is unknown
   RateLimit rate_;
   std::optional<Ending> ending_;
 };

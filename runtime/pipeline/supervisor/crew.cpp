@@ -46,6 +46,10 @@ void add(ConnectorStatus& sum, const ConnectorStatus& more) {
   sum.queue_records += more.queue_records;
   sum.queue_bytes += more.queue_bytes;
   sum.restarts = std::max(sum.restarts, more.restarts);
+  for (const plugin::Condition& condition : more.conditions) {
+    const auto is_same = [&](const plugin::Condition& known) { return known.code == condition.code && known.subject == condition.subject; };
+    if (std::ranges::none_of(sum.conditions, is_same)) sum.conditions.push_back(condition);
+  }
   sum.partitions.insert(sum.partitions.end(), more.partitions.begin(), more.partitions.end());
 }
 
