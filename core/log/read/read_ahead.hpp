@@ -33,8 +33,7 @@ class ReadAheadBudget : public ByteBudget {
   explicit ReadAheadBudget(std::uint64_t bytes = kAheadNodeBytes) : ByteBudget(bytes) {}
 };
 
-// The entries between two places of the index: on their way, then there. Shared with the job that reads them; of the log's thread, but for
-// `entries`, `end` and `ended_early`, which are the job's until it is done.
+// The entries between two places of the index: on their way, then there. Used only on the log's thread.
 class AheadPiece {
  public:
   // `bytes` are taken from the budget already.

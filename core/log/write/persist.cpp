@@ -32,6 +32,11 @@ Persisted outcome_of_sync(Result<void> outcome) {
   return std::unexpected(PersistFailure{std::move(outcome).error(), false});
 }
 
+Persisted write_and_sync(storage::File& file, std::uint64_t position, Bytes bytes) {
+  const Persisted written = outcome_of_write(file.write(position, bytes));
+  return written ? outcome_of_sync(file.sync()) : written;
+}
+
 void persist(storage::IoQueue& queue, std::vector<PersistJob> jobs, std::move_only_function<void(Persisted)> done) {
   const auto join = std::make_shared<Join>();
   join->left = jobs.size();

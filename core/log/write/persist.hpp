@@ -7,6 +7,7 @@
 
 #include "core/base/result.hpp"
 #include "core/storage/io_queue.hpp"
+#include "core/storage/storage.hpp"
 
 namespace sluice::log {
 
@@ -20,6 +21,7 @@ using Persisted = std::expected<void, PersistFailure>;
 
 [[nodiscard]] Persisted outcome_of_write(Result<void> outcome);
 [[nodiscard]] Persisted outcome_of_sync(Result<void> outcome);
+[[nodiscard]] Persisted write_and_sync(storage::File& file, std::uint64_t position, Bytes bytes);
 
 using PersistJob = std::move_only_function<Persisted()>;
 

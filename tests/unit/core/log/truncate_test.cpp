@@ -63,6 +63,18 @@ class Truncate : public LogFixture {
   std::string truncated_;
 };
 
+TEST_F(Truncate, OneThatACommitOvertakesReleasesTheAppendsItHeldBack) {
+  must_open(replicated());
+  send_and_run("a");
+  send("b");
+  log_->truncate(Op{1}, entries_.at(Op{1}).header().identity,
+                 [this](Result<void> outcome) { truncated_ = outcome ? "done" : std::string(outcome.error().code()); });
+  log_->commit(Op{2});
+  queue_.run_all();
+  EXPECT_EQ(truncated_, "log.committed");
+  EXPECT_EQ(outcomes_[Op{2}], "done");
+}
+
 TEST_F(Truncate, TakesBackWhatIsAboveTheEntryAndGivesItsOffsetsAgain) {
   must_open(replicated());
   for (const char* text : {"a", "b", "c"}) send_and_run(text);
