@@ -54,17 +54,16 @@ std::string Error::to_string() const {
 
 const ErrorInfo& error_info(Errc code) {
   static constexpr std::array<ErrorInfo, 10> kTable{{
-      {"base.invalid_argument", ErrorKind::kInvalidInput, "A value is not allowed here; the message names it and what is allowed."},
+      {"base.invalid_argument", ErrorKind::kInvalidInput, "A value is invalid. The message names it and the allowed values."},
       {"base.not_found", ErrorKind::kNotFound, "The named file or object does not exist."},
-      {"base.io", ErrorKind::kGiveUp,
-       "The operating system refused a read, write or sync. See the errno; check the device and the kernel log."},
-      {"base.no_space", ErrorKind::kRetry, "The file system or quota is full. Free space; nothing that was acknowledged is lost."},
-      {"base.timeout", ErrorKind::kRetry, "No answer within the deadline. The operation may or may not have happened."},
+      {"base.io", ErrorKind::kGiveUp, "A read, write or sync failed. Check the errno, the device and the kernel log."},
+      {"base.no_space", ErrorKind::kRetry, "The file system or quota is full. Free some space. No acknowledged data is lost."},
+      {"base.timeout", ErrorKind::kRetry, "The operation timed out. It may or may not have taken effect."},
       {"base.cancelled", ErrorKind::kGiveUp, "The operation was cancelled by its caller."},
-      {"base.shutting_down", ErrorKind::kGiveUp, "The process is stopping and takes no new work."},
-      {"base.limit", ErrorKind::kInvalidInput, "A size or count is beyond its limit; the message names the limit."},
-      {"base.decode", ErrorKind::kCorrupt, "Bytes do not have the shape that their format demands."},
-      {"base.internal", ErrorKind::kGiveUp, "A defect in the program. Report it with the message and the log around it."},
+      {"base.shutting_down", ErrorKind::kGiveUp, "The process is shutting down and accepts no new work."},
+      {"base.limit", ErrorKind::kInvalidInput, "A size or count exceeds its limit. The message names the limit."},
+      {"base.decode", ErrorKind::kCorrupt, "The data is malformed and cannot be decoded."},
+      {"base.internal", ErrorKind::kGiveUp, "This is a bug in Sluice. Report it with the message and the nearby log lines."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

@@ -29,8 +29,8 @@ BatchBuilder::BatchBuilder(std::size_t entry_bytes_max) : bytes_max_(std::min(en
 Result<void> BatchBuilder::add(const RecordView& record) {
   const std::size_t size = frame_bytes(record);
   if (size > bytes_max_ - std::min(bytes_max_, bytes_.size()) && count_ != 0) {
-    return fail(Errc::kBatchFull,
-                fmt::format("a record of {} bytes does not fit into the {} left", size, bytes_max_ - std::min(bytes_max_, bytes_.size())));
+    return fail(Errc::kBatchFull, fmt::format("the record has {} bytes, but the batch has space for only {}", size,
+                                              bytes_max_ - std::min(bytes_max_, bytes_.size())));
   }
   if (count_ == 0) first_origin_ = min_origin_ = record.origin_timestamp;
   SLUICE_CHECK(append_message(bytes_, record, {.offset = count_, .timestamp = origin_delta(first_origin_, record.origin_timestamp)}));
@@ -40,12 +40,12 @@ Result<void> BatchBuilder::add(const RecordView& record) {
 }
 
 Result<EntryDraft> BatchBuilder::finish(std::optional<Bytes> source_state) && {
-  if (count_ == 0 && !SLUICE_MUTATED(kEmptyBatchTaken)) return fail(Errc::kBatchEmpty, "a batch without a record");
+  if (count_ == 0 && !SLUICE_MUTATED(kEmptyBatchTaken)) return fail(Errc::kBatchEmpty, "a batch needs at least one record");
   const std::size_t messages_bytes = bytes_.size() - kEntryHeaderBytes;
   if (source_state) {
     if (source_state->empty() || source_state->size() > kStateSectionBytesMax) {
       return fail(Errc::kStateTooLarge,
-                  fmt::format("a source state of {} bytes; 1 to {} are allowed", source_state->size(), kStateSectionBytesMax));
+                  fmt::format("the source state has {} bytes; 1 to {} are allowed", source_state->size(), kStateSectionBytesMax));
     }
     if (source_state->size() > kEntryBytesMax - bytes_.size())
       return fail(Errc::kBatchFull, "the source state does not fit into the entry");
@@ -70,13 +70,13 @@ Result<EntryDraft> BatchBuilder::finish(std::optional<Bytes> source_state) && {
 Result<BatchView> BatchView::parse(const EntryView& entry) {
   const EntryHeader& header = entry.header();
   if (header.kind != EntryKind::kMessages)
-    return fail(Errc::kBadShape, fmt::format("an entry of kind {} where a batch belongs", to_string(header.kind)));
+    return fail(Errc::kBadShape, fmt::format("expected a record batch, found an entry of kind {}", to_string(header.kind)));
   const Bytes frames = entry.body().first(header.messages_bytes);
   std::size_t at = 0;
   for (std::uint32_t i = 0; i < header.message_count; ++i) {
     SLUICE_TRY(const Message message, decode_message(frames.subspan(at)));
     if (message.deltas.offset != i)
-      return fail(Errc::kBadShape, fmt::format("message {} of the batch says that it is number {}", i, message.deltas.offset));
+      return fail(Errc::kBadShape, fmt::format("record {} of the batch has the wrong offset delta {}", i, message.deltas.offset));
     at += message.frame_bytes;
   }
   if (at != frames.size() && !SLUICE_MUTATED(kBatchTailIgnored))

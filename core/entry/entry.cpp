@@ -112,26 +112,29 @@ void load_header(const std::byte* from, EntryHeader& out) {
 // The fields that belong together, by kind. The offsets of a kind that holds no messages stand still.
 Result<void> check_shape(const EntryHeader& h) {
   const std::size_t body = h.size - kEntryHeaderBytes;
-  if (h.op.value() == 0 || h.commit >= h.op) return fail(Errc::kBadShape, fmt::format("op {} with commit {}", h.op, h.commit));
-  if (h.next_offset < h.base_offset) return fail(Errc::kBadShape, fmt::format("offsets {} to {}", h.base_offset, h.next_offset));
+  if (h.op.value() == 0 || h.commit >= h.op)
+    return fail(Errc::kBadShape, fmt::format("invalid entry header: op {} with commit {}", h.op, h.commit));
+  if (h.next_offset < h.base_offset)
+    return fail(Errc::kBadShape, fmt::format("invalid entry header: offsets {} to {}", h.base_offset, h.next_offset));
   if (!h.has(flag::kHasClient) && (h.client != ClientId{} || h.request.value() != 0))
-    return fail(Errc::kBadShape, "a request without its flag");
+    return fail(Errc::kBadShape, "the entry has a client or request number but no client flag");
   const std::uint64_t offsets = h.next_offset - h.base_offset;
   if (h.kind == EntryKind::kMessages) {
     const bool plausible = h.message_count != 0 && h.messages_bytes <= body && h.messages_bytes / kMessageHeaderBytes >= h.message_count;
     if (!plausible || offsets != h.message_count) {
-      return fail(Errc::kBadShape,
-                  fmt::format("{} messages in {} of {} bytes over {} offsets", h.message_count, h.messages_bytes, body, offsets));
+      return fail(Errc::kBadShape, fmt::format("inconsistent batch header: {} records in {} of {} bytes over {} offsets", h.message_count,
+                                               h.messages_bytes, body, offsets));
     }
     if (body - h.messages_bytes > kStateSectionBytesMax)
-      return fail(Errc::kBadShape, fmt::format("a state section of {} bytes", body - h.messages_bytes));
+      return fail(Errc::kBadShape, fmt::format("the source state is too large: {} bytes", body - h.messages_bytes));
     return {};
   }
   if (h.message_count != 0 || h.messages_bytes != 0 || h.min_origin_timestamp.value() != 0)
-    return fail(Errc::kBadShape, "message fields in an entry without messages");
+    return fail(Errc::kBadShape, "the entry is not a batch but has batch fields set");
   const bool gap = h.kind == EntryKind::kGap;
   if (gap ? body != 0 || offsets == 0 : body == 0 || offsets != 0) {
-    return fail(Errc::kBadShape, fmt::format("a {} of {} bytes over {} offsets", to_string(h.kind), body, offsets));
+    return fail(Errc::kBadShape,
+                fmt::format("inconsistent entry header: a {} of {} bytes over {} offsets", to_string(h.kind), body, offsets));
   }
   return {};
 }
@@ -167,14 +170,15 @@ Result<EntryHeader> decode_entry_header(Bytes bytes) {
 
 Result<void> decode_entry_header(Bytes bytes, EntryHeader& header) {
   if (bytes.size() < kEntryHeaderBytes)
-    return fail(Errc::kTruncated, fmt::format("{} bytes where an entry header of {} belongs", bytes.size(), kEntryHeaderBytes));
+    return fail(Errc::kTruncated, fmt::format("the entry header is truncated: {} of {} bytes", bytes.size(), kEntryHeaderBytes));
   const std::byte* const from = bytes.data();
-  if (load_le<std::uint32_t>(from + at::kMagic) != kEntryMagic) return fail(Errc::kDamaged, "no entry begins here");
+  if (load_le<std::uint32_t>(from + at::kMagic) != kEntryMagic) return fail(Errc::kDamaged, "no entry header found (wrong magic number)");
   load_header(from, header);
   if (header_identity(from) != header.identity && !SLUICE_MUTATED(kHeaderChecksumIgnored))
     return fail(Errc::kDamaged, "the entry header does not match its checksum");
   if (header.release == 0 || header.release > kEntryRelease)
-    return fail(Errc::kNewerRelease, fmt::format("an entry of release {}; this one knows up to {}", header.release, kEntryRelease));
+    return fail(Errc::kNewerRelease,
+                fmt::format("the entry has format version {}; this release supports up to {}", header.release, kEntryRelease));
   if (header.codec != Codec::kNone) return fail(Errc::kNewerRelease, fmt::format("unknown codec {}", static_cast<unsigned>(header.codec)));
   if (header.kind < EntryKind::kMessages || header.kind > EntryKind::kGap)
     return fail(Errc::kNewerRelease, fmt::format("unknown entry kind {}", static_cast<unsigned>(header.kind)));
@@ -183,7 +187,7 @@ Result<void> decode_entry_header(Bytes bytes, EntryHeader& header) {
   if (!SLUICE_MUTATED(kReservedBytesIgnored) && !all_zero({from + at::kReserved, kEntryHeaderBytes - at::kReserved}))
     return fail(Errc::kNewerRelease, "reserved bytes of the entry header are not zero");
   if (header.size < kEntryHeaderBytes || header.size > kEntryBytesMax)
-    return fail(Errc::kBadShape, fmt::format("an entry of {} bytes", header.size));
+    return fail(Errc::kBadShape, fmt::format("invalid entry size: {} bytes", header.size));
   return check_shape(header);
 }
 
@@ -196,7 +200,8 @@ Result<EntryView> EntryView::verify_front(Bytes bytes) {
 
 Result<void> EntryView::take_body(Bytes bytes) {
   const std::size_t stored = header_.stored_bytes();
-  if (stored > bytes.size()) return fail(Errc::kTruncated, fmt::format("an entry of {} bytes where {} are left", stored, bytes.size()));
+  if (stored > bytes.size())
+    return fail(Errc::kTruncated, fmt::format("the entry is truncated: it needs {} bytes and {} remain", stored, bytes.size()));
   const bool intact = xxh3_128(bytes.subspan(kEntryHeaderBytes, header_.size - kEntryHeaderBytes)) == header_.body_checksum;
   if (!intact && !SLUICE_MUTATED(kBodyChecksumIgnored)) return fail(Errc::kDamaged, "the entry's body does not match its checksum");
   if (!SLUICE_MUTATED(kPaddingIgnored) && !all_zero(bytes.subspan(header_.size, stored - header_.size)))
@@ -220,10 +225,10 @@ EntryDraft EntryDraft::complete(EntryHeader header, ByteVector bytes) {
 
 Result<EntryDraft> EntryDraft::operation(EntryKind kind, Bytes body) {
   SLUICE_ASSERT(kind == EntryKind::kPartitionOp || kind == EntryKind::kCatalogCommand, "kind {}", to_string(kind));
-  if (body.empty()) return fail(Errc::kBadShape, "an operation without a body");
+  if (body.empty()) return fail(Errc::kBadShape, "the operation has an empty body");
   if (body.size() > kEntryBytesMax - kEntryHeaderBytes)
     return fail(Errc::kBodyTooLarge,
-                fmt::format("an operation of {} bytes; at most {} are allowed", body.size(), kEntryBytesMax - kEntryHeaderBytes));
+                fmt::format("the operation has {} bytes; at most {} are allowed", body.size(), kEntryBytesMax - kEntryHeaderBytes));
   EntryHeader header;
   header.kind = kind;
   header.size = narrow<std::uint32_t>(kEntryHeaderBytes + body.size());
@@ -265,8 +270,8 @@ SharedEntry EntryDraft::stamp(const EntryStamp& stamp) && {
   header_.base_offset = stamp.base_offset;
   if (header_.kind != EntryKind::kGap) header_.next_offset = stamp.base_offset + header_.message_count;
   const bool gap = header_.kind == EntryKind::kGap;
-  SLUICE_ASSERT(gap ? header_.next_offset > header_.base_offset : header_.next_offset >= header_.base_offset, "offsets {} to {}",
-                header_.base_offset, header_.next_offset);
+  SLUICE_ASSERT(gap ? header_.next_offset > header_.base_offset : header_.next_offset >= header_.base_offset,
+                "invalid entry header: offsets {} to {}", header_.base_offset, header_.next_offset);
   header_.base_timestamp = stamp.timestamp;
   if (stamp.must_sync) header_.flags |= flag::kMustSync;
   if (stamp.first_of_segment) header_.flags |= flag::kFirstOfSegment;

@@ -18,7 +18,7 @@ std::size_t record_bytes(const RecordView& record) {
 Result<void> append_message(ByteVector& out, const RecordView& record, FrameDeltas deltas) {
   const std::size_t size = record_bytes(record);
   if (size > kRecordBytesMax) {
-    return fail(Errc::kRecordTooLarge, fmt::format("a record of {} bytes; at most {} are allowed", size, kRecordBytesMax));
+    return fail(Errc::kRecordTooLarge, fmt::format("the record has {} bytes; at most {} are allowed", size, kRecordBytesMax));
   }
   const Bytes key = record.key.value_or(Bytes{});
   const Bytes payload = record.payload.value_or(Bytes{});
@@ -47,18 +47,19 @@ Result<void> append_message(ByteVector& out, const RecordView& record, FrameDelt
 
 Result<Message> decode_message(Bytes bytes) {
   if (bytes.size() < kMessageHeaderBytes)
-    return fail(Errc::kBadShape, fmt::format("{} bytes where a message header of {} belongs", bytes.size(), kMessageHeaderBytes));
+    return fail(Errc::kBadShape, fmt::format("the record frame header is truncated: {} of {} bytes", bytes.size(), kMessageHeaderBytes));
   const frame::Sizes sizes = frame::load_sizes(bytes.data());
   if (sizes.record() > kRecordBytesMax)
-    return fail(Errc::kBadShape, fmt::format("a message of {} bytes; at most {} are allowed", sizes.record(), kRecordBytesMax));
+    return fail(Errc::kBadShape, fmt::format("the record has {} bytes; at most {} are allowed", sizes.record(), kRecordBytesMax));
   if (sizes.frame() > bytes.size())
-    return fail(Errc::kBadShape, fmt::format("a message of {} bytes where {} are left", sizes.frame(), bytes.size()));
+    return fail(Errc::kBadShape, fmt::format("the record is truncated: it needs {} bytes and {} remain", sizes.frame(), bytes.size()));
   const auto flags = load_le<std::uint8_t>(bytes.data() + frame::kFlags);
   const auto reserved = load_le<std::uint8_t>(bytes.data() + frame::kReserved);
   const bool known = (flags & ~(frame::kHasKey | frame::kHasPayload)) == 0 && reserved == 0;
   if (!known && !SLUICE_MUTATED(kMessageReservedIgnored)) return fail(Errc::kBadShape, "unknown flags in a message header");
-  if ((flags & frame::kHasKey) == 0 && sizes.key != 0) return fail(Errc::kBadShape, "an absent key with a size");
-  if ((flags & frame::kHasPayload) == 0 && sizes.payload != 0) return fail(Errc::kBadShape, "an absent payload with a size");
+  if ((flags & frame::kHasKey) == 0 && sizes.key != 0) return fail(Errc::kBadShape, "the record has a null key with a non-zero size");
+  if ((flags & frame::kHasPayload) == 0 && sizes.payload != 0)
+    return fail(Errc::kBadShape, "the record has a null payload with a non-zero size");
   SLUICE_CHECK(HeadersView::parse(bytes.subspan(kMessageHeaderBytes + std::size_t{sizes.key} + sizes.payload, sizes.headers)));
   return frame::decode_checked(bytes.data());
 }

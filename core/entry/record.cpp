@@ -15,7 +15,7 @@ namespace {
 Result<void> check_header_name(std::string_view name) {
   if (name.empty() || name.size() > entry::kHeaderNameBytesMax) {
     return fail(entry::Errc::kBadRecord,
-                fmt::format("a header name of {} bytes; 1 to {} are allowed", name.size(), entry::kHeaderNameBytesMax));
+                fmt::format("a header name has {} bytes; 1 to {} are allowed", name.size(), entry::kHeaderNameBytesMax));
   }
   if (!is_utf8(name)) return fail(entry::Errc::kBadRecord, "a header name is not valid UTF-8");
   return {};
@@ -27,12 +27,14 @@ Result<HeadersView> HeadersView::parse(Bytes encoded) {
   ByteReader reader(encoded);
   std::size_t count = 0;
   while (reader.remaining() > 0) {
-    if (++count > entry::kHeadersMax) return fail(entry::Errc::kBadRecord, fmt::format("more than {} headers", entry::kHeadersMax));
+    if (++count > entry::kHeadersMax)
+      return fail(entry::Errc::kBadRecord, fmt::format("the record has more than {} headers", entry::kHeadersMax));
     const auto name_size = reader.get<std::uint16_t>();
     const auto value_size = reader.get<std::uint32_t>();
-    if (!name_size || !value_size) return fail(entry::Errc::kBadRecord, "the headers end inside a header");
+    if (!name_size || !value_size) return fail(entry::Errc::kBadRecord, "the record's headers are truncated");
     const auto name = reader.get_bytes(*name_size);
-    if (!name || !reader.get_bytes(*value_size)) return fail(entry::Errc::kBadRecord, "a header is longer than the headers");
+    if (!name || !reader.get_bytes(*value_size))
+      return fail(entry::Errc::kBadRecord, "a header extends beyond the record's header section");
     SLUICE_CHECK(check_header_name(as_text(*name)));
   }
   return HeadersView(encoded);
@@ -47,7 +49,8 @@ std::optional<Bytes> HeadersView::find(std::string_view name) const {
 
 Result<void> Headers::add(std::string_view name, Bytes value) {
   SLUICE_CHECK(check_header_name(name));
-  if (count_ == entry::kHeadersMax) return fail(entry::Errc::kBadRecord, fmt::format("more than {} headers", entry::kHeadersMax));
+  if (count_ == entry::kHeadersMax)
+    return fail(entry::Errc::kBadRecord, fmt::format("the record has more than {} headers", entry::kHeadersMax));
   if (value.size() > entry::kRecordBytesMax - name.size() - HeadersView::kPrefixBytes) {
     return fail(entry::Errc::kBadRecord,
                 fmt::format("header {} has {} bytes; a record has at most {}", name, value.size(), entry::kRecordBytesMax));

@@ -9,59 +9,57 @@ namespace {
 
 constexpr std::array<ErrorInfo, 25> kLogErrors{{
     {"log.refused", ErrorKind::kCorrupt,
-     "An earlier start refused this directory, and the file `refused` in it says why. Its bytes are untouched. Remove that file after the "
-     "cause is repaired."},
+     "Recovery of this log failed at an earlier start; the file `refused` in its directory gives the reason. The data is unchanged. Fix "
+     "the cause and delete that file, or run `sluice log repair`."},
     {"log.survivor_past_damage", ErrorKind::kCorrupt,
-     "Damaged bytes are followed by a whole entry, so this is not the torn end of a crash: acknowledged records may be inside the damage. "
-     "Nothing was cut."},
+     "Corrupt bytes are followed by a valid entry, so this is not a torn write and acknowledged records may be affected. The data is "
+     "unchanged. Restore a backup or run `sluice log repair`."},
     {"log.unverified_residue", ErrorKind::kCorrupt,
-     "Bytes follow the last whole entry, and the search for entries among them reached its limit. Nothing was cut, because they may hold "
-     "records."},
+     "Unreadable bytes follow the last valid entry, and the search for records among them reached its limit. The data is unchanged. "
+     "Restore a backup or run `sluice log repair`."},
     {"log.damaged_segment", ErrorKind::kCorrupt,
-     "A segment that was complete, or the header page of one, does not verify any more. Look at the device; restore the file from a copy."},
-    {"log.hole", ErrorKind::kCorrupt, "Entries or segments are missing between those that are there. Restore the missing file."},
-    {"log.empty_non_tail_segment", ErrorKind::kCorrupt,
-     "A segment without entries lies before the newest one. Restore the file from a copy."},
+     "A completed segment or a segment header is corrupt. Check the device and restore the file from a backup."},
+    {"log.hole", ErrorKind::kCorrupt, "Entries or segments are missing from the log. Restore the missing files from a backup."},
+    {"log.empty_non_tail_segment", ErrorKind::kCorrupt, "A segment other than the newest one is empty. Restore the file from a backup."},
     {"log.foreign_segment", ErrorKind::kCorrupt,
-     "A file belongs to another partition, or its name does not match its contents. Put the right file there."},
-    {"log.damaged_checkpoint", ErrorKind::kCorrupt, "The checkpoint file does not verify. Restore it from a copy."},
+     "A file belongs to another partition, or its name does not match its contents. Replace it with the correct file."},
+    {"log.damaged_checkpoint", ErrorKind::kCorrupt, "The checkpoint file is corrupt. Restore it from a backup."},
     {"log.checkpoint_past_head", ErrorKind::kCorrupt,
-     "The log ends before its checkpoint, which was written after it: the end of the log is lost."},
+     "The log ends before its checkpoint, so its newest entries are lost. Restore a backup or run `sluice log repair`."},
     {"log.fsynced_log_loss", ErrorKind::kCorrupt,
-     "Bytes that a sync had made durable are missing or damaged: the device lost them, or the file was cut. Look at the device; restore "
-     "the "
-     "file from a copy."},
+     "Synced data is missing or corrupt: the device lost it, or the file was truncated. Check the device and restore the file from a "
+     "backup."},
     {"log.fsynced_rebuild_shortfall", ErrorKind::kCorrupt,
-     "The index does not match its segment, and the segment ends before bytes that a sync had made durable. Restore the files from a "
-     "copy."},
+     "A segment has lost synced data, and its index does not match it. Restore both files from a backup."},
     {"log.newer_format", ErrorKind::kGiveUp, "The files were written by a newer release. Run that release."},
     {"log.older_format", ErrorKind::kGiveUp,
-     "The files were written by an early release whose format is not read any more. Read them with that release and send the records "
+     "The files have an early format that this release cannot read. Export the records with the release that wrote them and produce them "
      "again."},
     {"log.damaged_entry", ErrorKind::kCorrupt,
-     "A stored entry does not verify. The message names the segment and the position; `sluice log dump` shows what is around it."},
+     "A stored entry is corrupt. The message names the segment and the byte position. Inspect it with `sluice log dump`."},
     {"log.scrub_damage", ErrorKind::kCorrupt,
-     "Bytes of a complete segment do not verify any more, so the records in them cannot be read; all others can. Look at the device, and "
-     "copy the segment away. With the daemon stopped, `sluice log verify` says what is left; put a good copy of the file there, or "
-     "let retention remove it. `sluice log repair` is the last resort: it cuts the log there, and takes everything behind out."},
+     "The background check found corruption in a completed segment. Only the records in the corrupt range are unreadable. Check the device "
+     "and save a copy of the segment. Stop the daemon and run `sluice log verify` to see the extent. Then restore the file from a backup, "
+     "or let retention delete it. As a last resort, `sluice log repair` truncates the log at the corruption and quarantines all later "
+     "data."},
     {"log.out_of_range", ErrorKind::kInvalidInput,
-     "The position lies before the oldest entry that is kept. The error names the earliest one."},
+     "The requested offset is before the oldest retained record. The error gives the earliest available offset."},
     {"log.fenced", ErrorKind::kGiveUp,
-     "A write or sync of this log failed, so nothing more is written to it. Check the device, then restart."},
+     "A write or sync failed, so this log accepts no more writes. Check the device, then restart the daemon."},
     {"log.storage_full", ErrorKind::kRetry,
-     "The file system is full; the log takes nothing more and has lost nothing. Free space: it goes on by itself."},
+     "The file system is full and writes are paused. No data is lost. Free some space; writing resumes automatically."},
     {"log.stopped", ErrorKind::kGiveUp, "The log is closed."},
-    {"log.out_of_sequence", ErrorKind::kConflict, "The entry does not follow the newest one of the log."},
+    {"log.out_of_sequence", ErrorKind::kConflict,
+     "The entry does not follow the log's last entry, or a conflicting operation is in progress."},
     {"log.not_repairable", ErrorKind::kGiveUp,
-     "A repair cuts the log at the first damage and keeps the offsets behind it unused. Here it cannot know where to go on. Restore the "
-     "files "
-     "from a copy, or delete the topic."},
+     "The log cannot be repaired without risking reused offsets or lost state. Restore the files from a backup, or delete the topic."},
     {"log.clock_behind", ErrorKind::kInvalidInput,
-     "The clock of this machine is behind the newest entry of the log: one of the two was wrong. New entries are stamped right after the "
-     "newest one until the clock has passed it. Look at the clock; reading by time is not exact in between."},
-    {"log.truncated", ErrorKind::kConflict, "The group has decided on another history: the entry is not part of it. Send it again."},
-    {"log.committed", ErrorKind::kConflict, "What the group has committed stays: the log is not cut below it."},
-    {"log.unknown_entry", ErrorKind::kConflict, "The log holds another entry there, or none."},
+     "The system clock is behind the timestamp of the log's newest entry. Check the clock. Until it catches up, new entries get timestamps "
+     "just after that entry, and seeking by time is inexact."},
+    {"log.truncated", ErrorKind::kConflict,
+     "The uncommitted entry was discarded after a change of primary or during shutdown. Send it again."},
+    {"log.committed", ErrorKind::kConflict, "The log cannot be truncated there, because committed entries would be lost."},
+    {"log.unknown_entry", ErrorKind::kConflict, "The log has no entry, or a different entry, at the requested position."},
 }};
 constexpr std::size_t kRefusals = 13;
 

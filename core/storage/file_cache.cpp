@@ -182,7 +182,8 @@ Result<FileCache::Lease> FileCache::borrow(CachedFile& file) {
   } else {
     --file.users;
     // Nothing was done, and more room will come: no reason to give a file up.
-    if (none_left(opened.error())) return fail(sluice::Errc::kNoSpace, fmt::format("no descriptor is left: {}", opened.error().message()));
+    if (none_left(opened.error()))
+      return fail(sluice::Errc::kNoSpace, fmt::format("out of file descriptors: {}", opened.error().message()));
     return fail(std::move(opened).error());
   }
   return Lease(*this, file, file.open, file.writes);

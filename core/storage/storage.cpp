@@ -37,7 +37,7 @@ Result<void> Storage::take_room(const std::string& path, std::uint64_t bytes) {
 Result<ByteVector> read_file(Storage& storage, const std::string& path, std::uint64_t bytes_max) {
   SLUICE_TRY(const FilePtr file, storage.open(path, OpenMode::kRead));
   SLUICE_TRY(const std::uint64_t size, file->size());
-  if (size > bytes_max) return fail(sluice::Errc::kLimit, fmt::format("{} has {} bytes; at most {} are read", path, size, bytes_max));
+  if (size > bytes_max) return fail(sluice::Errc::kLimit, fmt::format("{} has {} bytes; the limit is {}", path, size, bytes_max));
   ByteVector bytes(narrow<std::size_t>(size));
   SLUICE_TRY(const std::size_t got, file->read(0, bytes));
   bytes.resize(got);

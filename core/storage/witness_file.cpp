@@ -76,16 +76,18 @@ Result<void> check_runtime_dir(const std::string& runtime_dir) {
   if (::fstatfs(directory.get(), &system) != 0) return witness_failure("stat", runtime_dir);
   const auto type = static_cast<std::uint32_t>(system.f_type);
   if (type != TMPFS_MAGIC && type != RAMFS_MAGIC && !SLUICE_MUTATED(kWitnessOnAnyDisk)) {
-    return fail(Errc::kNoWitness, fmt::format("'{}' is not on a tmpfs, so it may outlive what a power cut takes", runtime_dir));
+    return fail(Errc::kNoWitness,
+                fmt::format("'{}' is not on a tmpfs, so it cannot be used to tell a process crash from a power loss", runtime_dir));
   }
   struct stat status{};
   if (::fstat(directory.get(), &status) != 0) return witness_failure("stat", runtime_dir);
   const bool is_foreign_group = (status.st_mode & S_IWGRP) != 0 && status.st_gid != ::getegid();
   const bool is_private = is_ours(status) && !is_foreign_group && (status.st_mode & S_IWOTH) == 0;
   if (!is_private && !SLUICE_MUTATED(kWitnessOfOthers)) {
-    return fail(Errc::kNoWitness, fmt::format("'{}' (owner {}, group {}, mode {:o}) can be written to by others: give it to the user of "
-                                              "this process with mode 0700",
-                                              runtime_dir, status.st_uid, status.st_gid, status.st_mode & 07777U));
+    return fail(
+        Errc::kNoWitness,
+        fmt::format("'{}' (owner {}, group {}, mode {:o}) is writable by other users; make the daemon's user its owner and set mode 0700",
+                    runtime_dir, status.st_uid, status.st_gid, status.st_mode & 07777U));
   }
   return {};
 }
@@ -94,8 +96,8 @@ Result<void> check_file(const Descriptor& file, const std::string& path) {
   struct stat status{};
   if (::fstat(file.get(), &status) != 0) return witness_failure("stat", path);
   if (SLUICE_MUTATED(kWitnessFileOfOthers) || (is_ours(status) && (status.st_mode & (S_IWGRP | S_IWOTH)) == 0)) return {};
-  return fail(Errc::kNoWitness, fmt::format("'{}' (owner {}, mode {:o}) can be written to by others, so it is not believed", path,
-                                            status.st_uid, status.st_mode & 07777U));
+  return fail(Errc::kNoWitness, fmt::format("'{}' (owner {}, mode {:o}) is writable by other users and is ignored", path, status.st_uid,
+                                            status.st_mode & 07777U));
 }
 
 }  // namespace

@@ -20,11 +20,12 @@ SegmentPage page_after(const LogHead& head, GroupId group, Incarnation incarnati
 }
 
 Result<void> check_follows(const LogHead& head, const entry::EntryHeader& header) {
-  if (header.op != head.op.next()) return fail(Errc::kHole, fmt::format("op {} follows op {}", header.op, head.op));
+  if (header.op != head.op.next())
+    return fail(Errc::kHole, fmt::format("entries are out of sequence: op {} follows op {}", header.op, head.op));
   if (header.parent != head.id && !SLUICE_MUTATED(kParentUnchecked))
-    return fail(Errc::kHole, fmt::format("op {} names another parent than the entry before it", header.op));
+    return fail(Errc::kHole, fmt::format("the parent checksum of op {} does not match the previous entry", header.op));
   if (header.base_offset != head.next_offset && !SLUICE_MUTATED(kOffsetsUnchecked))
-    return fail(Errc::kHole, fmt::format("op {} begins at offset {} where {} is next", header.op, header.base_offset, head.next_offset));
+    return fail(Errc::kHole, fmt::format("op {} starts at offset {}; expected {}", header.op, header.base_offset, head.next_offset));
   if (header.base_timestamp <= head.last_timestamp && !SLUICE_MUTATED(kTimestampUnchecked)) {
     return fail(Errc::kHole,
                 fmt::format("op {} has timestamp {}, which is not after {}", header.op, header.base_timestamp, head.last_timestamp));

@@ -39,17 +39,18 @@ ByteVector encode_checkpoint(const Checkpoint& checkpoint) {
 
 Result<Checkpoint> decode_checkpoint(Bytes bytes) {
   if (bytes.size() < kCheckpointHeadBytes + kCheckpointChecksumBytes)
-    return fail(Errc::kDamagedCheckpoint, fmt::format("a checkpoint of {} bytes", bytes.size()));
+    return fail(Errc::kDamagedCheckpoint, fmt::format("invalid checkpoint size: {} bytes", bytes.size()));
   const Bytes covered = bytes.first(bytes.size() - kCheckpointChecksumBytes);
   const std::byte* const checksum = bytes.data() + covered.size();
   if (xxh3_128(covered) != U128{load_le<std::uint64_t>(checksum), load_le<std::uint64_t>(checksum + 8)}) {
     return fail(Errc::kDamagedCheckpoint, "the checkpoint does not match its checksum");
   }
   ByteReader reader(covered);
-  if (reader.get<std::uint64_t>() != kCheckpointMagic) return fail(Errc::kDamagedCheckpoint, "this is no checkpoint");
+  if (reader.get<std::uint64_t>() != kCheckpointMagic) return fail(Errc::kDamagedCheckpoint, "the file is not a checkpoint");
   const auto version = reader.get<std::uint32_t>();
   if (version != kCheckpointVersion && version != kVersionWithoutTimestamp)
-    return fail(Errc::kNewerFormat, fmt::format("a checkpoint of version {}; this release knows {}", *version, kCheckpointVersion));
+    return fail(Errc::kNewerFormat,
+                fmt::format("the checkpoint has format version {}; this release supports {}", *version, kCheckpointVersion));
   const auto spare = reader.get<std::uint32_t>();
   Checkpoint out;
   out.group = GroupId{*reader.get<std::uint64_t>()};

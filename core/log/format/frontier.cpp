@@ -56,14 +56,14 @@ ByteVector encode_frontier(const Frontier& frontier) {
 
 Result<std::optional<Frontier>> decode_frontier(Bytes bytes) {
   if (bytes.size() != kFrontierSlotBytes)
-    return fail(Errc::kDamagedSegment, fmt::format("{} bytes where a frontier slot of {} belongs", bytes.size(), kFrontierSlotBytes));
+    return fail(Errc::kDamagedSegment, fmt::format("the durable watermark is truncated: {} of {} bytes", bytes.size(), kFrontierSlotBytes));
   if (is_all_zero(bytes)) return std::nullopt;
   ByteReader reader(bytes);
   const auto magic = reader.get<std::uint64_t>();
   const Bytes checksum = bytes.subspan(kFrontierChecksumAt);
   const U128 stored{load_le<std::uint64_t>(checksum.data()), load_le<std::uint64_t>(checksum.data() + 8)};
   if (magic != kFrontierMagic || xxh3_128(bytes.first(kFrontierChecksumAt)) != stored)
-    return fail(Errc::kDamagedSegment, "a frontier slot does not match its checksum");
+    return fail(Errc::kDamagedSegment, "the durable watermark does not match its checksum");
   const auto kind = reader.get<std::uint32_t>();
   const auto spare = reader.get<std::uint32_t>();
   Frontier out;
@@ -80,9 +80,9 @@ Result<std::optional<Frontier>> decode_frontier(Bytes bytes) {
   out.limit.offset = Offset{*reader.get<std::uint64_t>()};
   const bool known = kind == 1U || kind == 2U;
   if (!known || spare != 0U || !is_all_zero(bytes.subspan(reader.position(), kFrontierChecksumAt - reader.position())))
-    return fail(Errc::kNewerFormat, "a frontier slot with fields that this release does not know");
+    return fail(Errc::kNewerFormat, "the durable watermark has fields that this release does not support");
   if (out.durable.position < kSegmentPageBytes || !out.limit.covers(out.durable.head) || out.durable.head.op.next() < out.segment)
-    return fail(Errc::kDamagedSegment, "a frontier slot field has an impossible value");
+    return fail(Errc::kDamagedSegment, "the durable watermark has an invalid field");
   return out;
 }
 

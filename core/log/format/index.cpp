@@ -37,7 +37,7 @@ void encode_index_entry(ByteVector& out, const IndexEntry& entry) {
 
 Result<Index> Index::parse(Bytes bytes) {
   if (bytes.size() % kIndexEntryBytes != 0)
-    return fail(Errc::kDamagedSegment, fmt::format("an index of {} bytes ends inside an entry", bytes.size()));
+    return fail(Errc::kDamagedSegment, fmt::format("the index is truncated at {} bytes", bytes.size()));
   Index out;
   out.entries_.reserve(bytes.size() / kIndexEntryBytes);
   for (std::size_t at = 0; at < bytes.size(); at += kIndexEntryBytes) {

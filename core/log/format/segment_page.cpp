@@ -40,7 +40,8 @@ ByteVector encode_segment_page(const SegmentPage& page) {
 
 Result<SegmentPage> decode_segment_page(Bytes bytes) {
   if (bytes.size() < kSegmentPageBytes)
-    return fail(Errc::kDamagedSegment, fmt::format("{} bytes where a header page of {} belongs", bytes.size(), kSegmentPageBytes));
+    return fail(Errc::kDamagedSegment,
+                fmt::format("the segment header page is truncated: {} of {} bytes", bytes.size(), kSegmentPageBytes));
   ByteReader reader(bytes.first(kSegmentPageBytes));
   if (reader.get<std::uint64_t>() != kPageMagic) return fail(Errc::kDamagedSegment, "no segment header page");
   const Bytes checksum = bytes.subspan(kPageChecksumAt, 16);
@@ -50,11 +51,12 @@ Result<SegmentPage> decode_segment_page(Bytes bytes) {
   const auto version = reader.get<std::uint32_t>();
   const auto page_bytes = reader.get<std::uint32_t>();
   if (*version < kSegmentVersion) {
-    return fail(Errc::kOlderFormat, fmt::format("a segment of version {}; this release knows version {}", *version, kSegmentVersion));
+    return fail(Errc::kOlderFormat,
+                fmt::format("the segment has format version {}; this release supports version {}", *version, kSegmentVersion));
   }
   if (version != kSegmentVersion || page_bytes != kSegmentPageBytes) {
-    return fail(Errc::kNewerFormat, fmt::format("a segment of version {} with a page of {} bytes; this release knows version {}", *version,
-                                                *page_bytes, kSegmentVersion));
+    return fail(Errc::kNewerFormat, fmt::format("the segment has format version {} and a {}-byte header; this release supports version {}",
+                                                *version, *page_bytes, kSegmentVersion));
   }
   SegmentPage page;
   page.group = GroupId{*reader.get<std::uint64_t>()};
@@ -69,7 +71,7 @@ Result<SegmentPage> decode_segment_page(Bytes bytes) {
     return fail(Errc::kNewerFormat, "reserved bytes of the segment header page are not zero");
   const Bytes rest = bytes.subspan(kSlotsEnd, kSegmentPageBytes - kSlotsEnd);
   if (!std::all_of(rest.begin(), rest.end(), is_zero)) return fail(Errc::kDamagedSegment, "the end of the segment header page is not zero");
-  if (page.first_op.value() == 0) return fail(Errc::kDamagedSegment, "a segment that begins at op 0");
+  if (page.first_op.value() == 0) return fail(Errc::kDamagedSegment, "the segment header has the invalid first op 0");
   return page;
 }
 

@@ -47,7 +47,7 @@ Result<DumpResult> dump_segment(storage::Storage& storage, const std::string& pa
       if (out.damage.empty()) SLUICE_CHECK(note_end(*file, reader, damaged, out));
       if (!damaged || out.damage.empty()) return out;
       SLUICE_TRY(const SurvivorResult next, find_survivor(*file, reader.behind_damage(), out.file_bytes, search));
-      if (next.exhausted) out.damage += ", and what follows could not all be searched";
+      if (next.exhausted) out.damage += ", and the search for later entries reached its limit";
       from = next.position;
       break;
     }

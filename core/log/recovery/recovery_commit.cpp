@@ -61,7 +61,7 @@ Result<void> rewrite_range(storage::File& log, std::uint64_t position, std::uint
     const MutableBytes want = MutableBytes(buffer).first(static_cast<std::size_t>(std::min<std::uint64_t>(buffer.size(), end - position)));
     SLUICE_TRY(const std::size_t got, log.read(position, want));
     if (got != want.size())
-      return fail(sluice::Errc::kIo, fmt::format("{} ends at byte {}, and it was longer a moment ago", log.path(), position + got));
+      return fail(sluice::Errc::kIo, fmt::format("{} shrank to {} bytes during recovery", log.path(), position + got));
     SLUICE_CHECK(log.write(position, Bytes(want)));
     position += want.size();
   }
@@ -162,7 +162,7 @@ Result<RecoveredLog> commit_plan(storage::Storage& storage, const LogOptions& op
   SLUICE_TRY(const std::uint64_t log_bytes, out.active_log->size());
   if (log_bytes != active.segment.bytes) {
     return fail(sluice::Errc::kInternal,
-                fmt::format("{} has {} bytes where recovery left {}", active.path, log_bytes, active.segment.bytes));
+                fmt::format("{} has {} bytes after recovery; expected {}", active.path, log_bytes, active.segment.bytes));
   }
   if (!active.missing_index_entries.empty()) {
     ByteVector bytes;

@@ -37,7 +37,7 @@ Result<Inventory> take_inventory(const LogOptions& options, const std::vector<st
     if (name.ends_with(storage::kStagingSuffix)) out.staging.push_back(name);
     if (name.ends_with(".log")) {
       const auto op = parse_segment_name(name, ".log");
-      if (!op) return refuse_log(Errc::kForeignSegment, options, fmt::format("{} is not the name of a segment", name));
+      if (!op) return refuse_log(Errc::kForeignSegment, options, fmt::format("{} is not a valid segment file name", name));
       out.segments.emplace(*op, false);
     }
     if (const auto op = parse_segment_name(name, ".index")) indexes.push_back(*op);
@@ -58,7 +58,7 @@ std::unexpected<Error> standing_refusal(storage::Storage& storage, const LogOpti
   auto bytes = storage::read_file(storage, options.directory + "/" + kRefusedName, kMarkerBytesMax);
   if (!bytes)
     return refuse_log(Errc::kRefused, options,
-                      fmt::format("refused at an earlier start; the marker cannot be read: {}", bytes.error().message()));
+                      fmt::format("an earlier recovery failed, and its `refused` file cannot be read: {}", bytes.error().message()));
   const std::string_view text = as_text(*bytes);
   const std::size_t line = std::min(text.find('\n'), text.size());
   const std::string_view why = text.substr(std::min(line + 1, text.size()));
@@ -75,15 +75,16 @@ Result<Checkpoint> load_checkpoint(storage::Storage& storage, const LogOptions& 
   auto checkpoint = decode_checkpoint(*bytes);
   if (!checkpoint) return fail(std::move(checkpoint).error().with("file", path));
   if (checkpoint->group != options.group || checkpoint->incarnation != options.incarnation) {
-    return refuse_log(Errc::kForeignSegment, options,
-                      fmt::format("the checkpoint is of group {}, incarnation {}", checkpoint->group, checkpoint->incarnation));
+    return refuse_log(
+        Errc::kForeignSegment, options,
+        fmt::format("the checkpoint belongs to another log (group {}, incarnation {})", checkpoint->group, checkpoint->incarnation));
   }
   return checkpoint;
 }
 
 // A log without any segment is new, unless something shows that there was one.
 Result<void> judge_absence(storage::Storage& storage, const LogOptions& options, const Inventory& inventory) {
-  if (options.must_exist) return refuse_log(Errc::kHole, options, "the log was made before, but there is no segment");
+  if (options.must_exist) return refuse_log(Errc::kHole, options, "all segment files of this log are missing");
   if (inventory.checkpoint) return refuse_log(Errc::kHole, options, "there is a checkpoint, but no segment");
   for (const std::string& name : inventory.orphan_indexes) {
     SLUICE_TRY(const storage::FilePtr file, storage.open(options.directory + "/" + name, storage::OpenMode::kRead));
@@ -102,7 +103,9 @@ Result<void> judge_links(const LogOptions& options, std::vector<PlannedSegment>&
     const SegmentPage follows = page_after(before.end, options.group, options.incarnation);
     const SegmentPage expected = SLUICE_MUTATED(kChainUnchecked) ? here.segment.page : follows;
     if (here.segment.page.first_op != expected.first_op) {
-      return refuse_log(Errc::kHole, options, fmt::format("{} follows op {}", segment_name(here.segment.page.first_op), before.end.op));
+      return refuse_log(
+          Errc::kHole, options,
+          fmt::format("segments are out of sequence: {} follows op {}", segment_name(here.segment.page.first_op), before.end.op));
     }
     if (here.page_missing) {
       here.segment.page = expected;
@@ -138,13 +141,12 @@ Result<void> judge_start(const LogOptions& options, const std::optional<Checkpoi
     if (first_op != root_page.first_op)
       return refuse_log(Errc::kDamagedSegment, options,
                         fmt::format("{} has no header page, and no segment before it", segment_name(first_op)));
-    if (options.must_exist)
-      return refuse_log(Errc::kHole, options, fmt::format("the log was made before, but {} has no header page", segment_name(first_op)));
+    if (options.must_exist) return refuse_log(Errc::kHole, options, fmt::format("{} has lost its header page", segment_name(first_op)));
     first.segment.page = root_page;
     first.segment.end = root;
   }
   if (first_op == root_page.first_op && first.segment.page != root_page) {
-    return refuse_log(Errc::kHole, options, "the first segment does not begin at the beginning");
+    return refuse_log(Errc::kHole, options, "the first segment's header does not match the start of a log");
   }
   const Op covered = checkpoint ? checkpoint->op : root.op;
   if (first_op > covered.next())
@@ -164,7 +166,7 @@ Result<void> judge_checkpoint(const LogOptions& options, const Checkpoint& check
     if (segment.id_at_checkpoint) id = segment.id_at_checkpoint;
   }
   if (id != checkpoint.id)
-    return refuse_log(Errc::kHole, options, fmt::format("the log holds another op {} than the checkpoint names", checkpoint.op));
+    return refuse_log(Errc::kHole, options, fmt::format("op {} in the log differs from the one in the checkpoint", checkpoint.op));
   return {};
 }
 
@@ -209,7 +211,7 @@ Result<RecoveryPlan> judge_files(storage::Storage& storage, const LogOptions& op
   if (!names) {
     if (!storage::is_absent(names.error())) return fail(std::move(names).error());
     if (options.must_exist && !SLUICE_MUTATED(kLostLogMadeAnew))
-      return refuse_log(Errc::kHole, options, "the log was made before, but its directory is gone");
+      return refuse_log(Errc::kHole, options, "the directory of this log is missing");
     plan.directory_missing = true;
     return plan;
   }

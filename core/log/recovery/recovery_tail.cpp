@@ -23,15 +23,14 @@ std::unexpected<Error> refuse_tail(Errc code, const PlannedSegment& segment, con
 Result<std::optional<SegmentSlots>> newest_slots(const std::vector<PlannedSegment>& segments) {
   const PlannedSegment& last = segments.back();
   if (!last.page_missing) {
-    if (last.slots.sealed()) return refuse_tail(Errc::kHole, last, "the segment is complete, so there was a newer one: it is missing");
-    if (!last.slots.newest) return refuse_tail(Errc::kDamagedSegment, last, "the segment holds entries, but no frontier slot verifies");
+    if (last.slots.sealed()) return refuse_tail(Errc::kHole, last, "the segment is sealed, but the next segment is missing");
+    if (!last.slots.newest) return refuse_tail(Errc::kDamagedSegment, last, "the segment has entries but no valid durable watermark");
     return last.slots;
   }
   if (segments.size() == 1) return std::nullopt;
   const PlannedSegment& before = segments[segments.size() - 2];
-  if (before.slots.sealed())
-    return refuse_tail(Errc::kDamagedSegment, last, "the header page is gone, and it was whole when the segment before it was completed");
-  if (!before.slots.newest) return refuse_tail(Errc::kDamagedSegment, before, "no frontier slot verifies");
+  if (before.slots.sealed()) return refuse_tail(Errc::kDamagedSegment, last, "the header page is missing, although it had been synced");
+  if (!before.slots.newest) return refuse_tail(Errc::kDamagedSegment, before, "both copies of the durable watermark are invalid");
   return before.slots;
 }
 
@@ -50,9 +49,9 @@ Result<bool> has_survivor(storage::Storage& storage, const LogOptions& options, 
   SLUICE_TRY(const SurvivorResult found,
              find_survivor(*file, std::min(last.damage->search_from, last.file_bytes), last.file_bytes, search));
   if (found.exhausted && !SLUICE_MUTATED(kResidueServed)) {
-    return refuse_tail(
-        Errc::kUnverifiedResidue, last,
-        fmt::format("{}, and {} bytes follow that could not all be searched", last.damage->what, last.file_bytes - last.segment.bytes));
+    return refuse_tail(Errc::kUnverifiedResidue, last,
+                       fmt::format("{}, and the search for entries in the next {} bytes reached its limit", last.damage->what,
+                                   last.file_bytes - last.segment.bytes));
   }
   return found.position.has_value() && !SLUICE_MUTATED(kSurvivorIgnored);
 }
@@ -63,10 +62,10 @@ std::unexpected<Error> refuse_loss(storage::Storage& storage, const LogOptions& 
   const std::string what = last.damage ? last.damage->what : "the segment ends here";
   const auto survivor = has_survivor(storage, options, last);
   if (!survivor) return fail(survivor.error());
-  if (*survivor) return refuse_tail(Errc::kSurvivorPastDamage, last, fmt::format("{}, and a whole entry follows", what));
+  if (*survivor) return refuse_tail(Errc::kSurvivorPastDamage, last, fmt::format("{}, and a valid entry follows", what));
   const Errc code = last.index_contradicts ? Errc::kFsyncedRebuildShortfall : Errc::kFsyncedLogLoss;
-  return refuse_tail(code, last,
-                     fmt::format("{}, and op {} was durable up to byte {}", what, frontier.durable.head.op, frontier.durable.position));
+  return refuse_tail(
+      code, last, fmt::format("{}, although op {} was durable up to byte {}", what, frontier.durable.head.op, frontier.durable.position));
 }
 
 bool reaches_witness(const LogOptions& options, const std::vector<PlannedSegment>& segments) {
@@ -119,7 +118,7 @@ Result<void> judge_tail(storage::Storage& storage, const LogOptions& options, Re
     // Only the process died, so what it wrote is there in its order: a whole entry behind a damaged one is not the work of a crash.
     if (!zeros && report.trusted && !report.clean) {
       SLUICE_TRY(const bool survivor, has_survivor(storage, options, last));
-      if (survivor) return refuse_tail(Errc::kSurvivorPastDamage, last, fmt::format("{}, and a whole entry follows", last.damage->what));
+      if (survivor) return refuse_tail(Errc::kSurvivorPastDamage, last, fmt::format("{}, and a valid entry follows", last.damage->what));
     }
   }
   if (report.clean || report.trusted) return {};

@@ -85,14 +85,14 @@ Result<void> accept_entry(const LogOptions& options, const SegmentCase& which, c
   const bool foreign = header.group != options.group || header.incarnation != options.incarnation;
   if (foreign && !SLUICE_MUTATED(kForeignEntriesServed)) {
     return refuse_at(Errc::kForeignSegment, out.path, reader.position(),
-                     fmt::format("an entry of group {}, incarnation {}", header.group, header.incarnation));
+                     fmt::format("the entry belongs to another log (group {}, incarnation {})", header.group, header.incarnation));
   }
   if (auto follows = check_follows(out.segment.end, header); !follows)
     return refuse_at(Errc::kHole, out.path, reader.position(), follows.error().message());
   const bool fits = header.op == which.first_op ? may_begin_segment(header, which.oldest) : !header.has(entry::flag::kFirstOfSegment);
   if (!fits && !SLUICE_MUTATED(kRollFlagUnchecked)) {
     return refuse_at(Errc::kHole, out.path, reader.position(),
-                     fmt::format("op {} and the segment disagree on where the segment begins", header.op));
+                     fmt::format("the first-of-segment flag of op {} does not match its position", header.op));
   }
   if (header.op == which.checkpoint_op) out.id_at_checkpoint = header.identity;
   if (options.witness && header.op == options.witness->op) out.id_at_witness = header.identity;
@@ -113,8 +113,9 @@ Result<void> check_frontier(const PlannedSegment& out, std::uint64_t position) {
   if (!out.slots.newest || position != out.slots.newest->durable.position) return {};
   const LogHead& durable = out.slots.newest->durable.head;
   if (out.segment.end == durable || SLUICE_MUTATED(kFrontierIdUnchecked)) return {};
-  return refuse_at(Errc::kFsyncedLogLoss, out.path, position,
-                   fmt::format("the frontier names op {} here, the segment holds another op {}", durable.op, out.segment.end.op));
+  return refuse_at(
+      Errc::kFsyncedLogLoss, out.path, position,
+      fmt::format("the durable watermark expects op {} here, but found a different entry (op {})", durable.op, out.segment.end.op));
 }
 
 // A complete segment ends where its seal says.
@@ -124,7 +125,7 @@ Result<void> check_end(const SegmentCase& which, const PlannedSegment& out) {
       (reached && (!out.slots.sealed() || out.segment.bytes == out.slots.newest->durable.position)))
     return {};
   return refuse_at(Errc::kDamagedSegment, out.path, out.segment.bytes,
-                   fmt::format("the segment ends here, and op {} ended at byte {}", out.slots.newest->durable.head.op,
+                   fmt::format("the segment is truncated: op {} should end at byte {}", out.slots.newest->durable.head.op,
                                out.slots.newest->durable.position));
 }
 
@@ -164,7 +165,7 @@ Result<void> walk(storage::File& file, const LogOptions& options, const SegmentC
     if (what == SegmentReader::What::kEnd) return {};
     if (what == SegmentReader::What::kDamage) return note_damage(which, reader, out);
     if (is_beyond_limit(which, out, reader.entry().header())) {
-      out.damage = TailDamage{out.file_bytes, "beyond everything that was acknowledged"};
+      out.damage = TailDamage{out.file_bytes, "these entries were never acknowledged"};
       return {};
     }
     SLUICE_CHECK(accept_entry(options, which, reader, out));
@@ -203,7 +204,8 @@ Result<PlannedSegment> judge_segment(storage::Storage& storage, const LogOptions
   const SegmentPage& page = out.segment.page;
   if (page.group != options.group || page.incarnation != options.incarnation || page.first_op != which.first_op) {
     return refuse_at(Errc::kForeignSegment, out.path, 0,
-                     fmt::format("the page is of group {}, incarnation {}, op {}", page.group, page.incarnation, page.first_op));
+                     fmt::format("the header belongs to another segment (group {}, incarnation {}, op {})", page.group, page.incarnation,
+                                 page.first_op));
   }
   out.segment.end = head_before(page);
   SLUICE_TRY(auto stored_index, load_index(storage, options, which, out.file_bytes));

@@ -204,7 +204,7 @@ Result<ScanResult> scan_segment(storage::File& file, const ScanRange& range, con
     auto result = scan.run();
     if (!scan.misled()) return result;
   }
-  return fail(sluice::Errc::kInternal, fmt::format("{}: a scan without an index was misled by it", file.path()));
+  return fail(sluice::Errc::kInternal, fmt::format("{}: a scan that used no index reported an index mismatch", file.path()));
 }
 
 Result<std::optional<Offset>> scan_for_time(storage::File& file, const ScanRange& range, TimestampUs at, Op up_to) {

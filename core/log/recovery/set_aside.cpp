@@ -51,7 +51,7 @@ std::string name_aside(const std::string& path, int number) {
   return fmt::format("{}.cut-{}", path, number);
 }
 std::unexpected<Error> too_many(const std::string& path) {
-  return fail(sluice::Errc::kLimit, fmt::format("{} has {} set-aside files; move them away", path, kSetAsideMax));
+  return fail(sluice::Errc::kLimit, fmt::format("{} has {} quarantined files (*.cut-N); move them elsewhere", path, kSetAsideMax));
 }
 
 }  // namespace

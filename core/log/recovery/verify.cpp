@@ -10,16 +10,16 @@ namespace {
 
 void add_changes(const PlannedSegment& planned, std::vector<std::string>& changes) {
   const std::uint64_t end = planned.segment.bytes;
-  if (planned.page_missing) changes.push_back(fmt::format("{}: its header page is written anew", planned.path));
+  if (planned.page_missing) changes.push_back(fmt::format("{}: the header page is rewritten", planned.path));
   if (planned.set_aside_tail) {
-    changes.push_back(fmt::format("{}: {} bytes from byte {} on are copied to a file beside it and cut off: {}", planned.path,
-                                  planned.file_bytes - end, end, planned.tail_reason));
+    changes.push_back(fmt::format("{}: {} bytes from byte {} on are moved to a quarantine file: {}", planned.path, planned.file_bytes - end,
+                                  end, planned.tail_reason));
   } else if (planned.file_bytes > end) {
     changes.push_back(
-        fmt::format("{}: {} zeros ahead of the entries, from byte {} on, are cut off", planned.path, planned.file_bytes - end, end));
+        fmt::format("{}: {} preallocated zero bytes from byte {} on are removed", planned.path, planned.file_bytes - end, end));
   }
   if (planned.rebuild_index) {
-    changes.push_back(fmt::format("{}: its index is made anew from it", planned.path));
+    changes.push_back(fmt::format("{}: the index is rebuilt", planned.path));
   } else if (!planned.missing_index_entries.empty()) {
     changes.push_back(fmt::format("{}: its index gets {} missing entries", planned.path, planned.missing_index_entries.size()));
   }
@@ -30,18 +30,18 @@ void add_last_changes(const RecoveryPlan& plan, std::vector<std::string>& change
   const PlannedSegment& active = plan.segments.back();
   const RecoveryReport& report = plan.report;
   for (std::size_t i = 0; i + 1 < plan.segments.size(); ++i) {
-    if (!plan.segments[i].slots.both_sealed) changes.push_back(fmt::format("{}: its seal is written", plan.segments[i].path));
+    if (!plan.segments[i].slots.both_sealed) changes.push_back(fmt::format("{}: the segment is sealed", plan.segments[i].path));
   }
   if (!active.page_missing && is_unproven(active, report)) {
     const std::uint64_t durable = active.slots.newest->durable.position;
-    changes.push_back(fmt::format("{}: its header page and {} bytes from byte {} on are written once more, as they are: {}", active.path,
+    changes.push_back(fmt::format("{}: the header page and {} bytes from byte {} on are rewritten unchanged: {}", active.path,
                                   active.segment.bytes - durable, durable,
                                   report.fence_mark ? "a write or sync had failed" : "they are not known to be on the device"));
   }
-  if (report.slot_lost) changes.push_back(fmt::format("{}: a slot of the frontier that does not verify is written anew", active.path));
-  if (report.fence_mark) changes.emplace_back("the mark of the failed write or sync is removed");
+  if (report.slot_lost) changes.push_back(fmt::format("{}: a corrupt copy of the durable watermark is rewritten", active.path));
+  if (report.fence_mark) changes.emplace_back("the `fenced` file left by a failed write or sync is removed");
   if (report.mint_from) {
-    changes.push_back(fmt::format("offsets {} to {} become a gap, the first new entry: they may have been given out before",
+    changes.push_back(fmt::format("offsets {} to {} become a gap, because they may have been used before the crash",
                                   active.segment.end.next_offset, *report.mint_from - 1));
   }
 }
@@ -50,8 +50,8 @@ Verdict verdict_of(const LogOptions& options, const RecoveryPlan& plan) {
   Verdict out;
   const RecoveryReport& report = plan.report;
   if (plan.truncated_segment) {
-    out.changes.push_back(fmt::format("{}/{}: removed, a truncation that was not carried out to its end took it away", options.directory,
-                                      segment_name(*plan.truncated_segment)));
+    out.changes.push_back(
+        fmt::format("{}/{}: removed to finish an interrupted truncation", options.directory, segment_name(*plan.truncated_segment)));
   }
   for (const PlannedSegment& planned : plan.segments) {
     ++out.segments;
@@ -65,7 +65,7 @@ Verdict verdict_of(const LogOptions& options, const RecoveryPlan& plan) {
   }
   for (const std::string& name : plan.stray_names) out.changes.push_back(fmt::format("{}: removed, nothing refers to it", name));
   if (plan.segments.empty()) {
-    out.changes.emplace_back("there is no segment: an empty log is made");
+    out.changes.emplace_back("there is no segment: an empty log is created");
   } else {
     out.head = plan.segments.back().segment.end;
     add_last_changes(plan, out.changes);

@@ -39,9 +39,9 @@ Result<SegmentSlots> read_first_page(storage::Storage& storage, const LogOptions
   SLUICE_TRY(const std::size_t got, file->read(0, bytes));
   SLUICE_TRY(const SegmentPage page, decode_segment_page(Bytes(bytes).first(got)));
   if (page.group != options.group || page.incarnation != options.incarnation || page.first_op != first_op)
-    return fail(Errc::kForeignSegment, path + " is another segment than its name says");
+    return fail(Errc::kForeignSegment, path + " has a header that does not match its file name");
   SLUICE_TRY(const SegmentSlots slots, read_slots(Bytes(bytes), first_op));
-  if (!slots.newest) return fail(Errc::kDamagedSegment, path + " has no slot that verifies");
+  if (!slots.newest) return fail(Errc::kDamagedSegment, path + " has no valid durable watermark");
   return slots;
 }
 
@@ -127,7 +127,7 @@ Result<void> set_old_aside(storage::Storage& storage, const std::string& directo
   } else {
     const std::string text = fmt::format(
         "{}\nthe checkpoint of another replica, at op {}, is taking the place of this log\n\n"
-        "Its files are being set aside as *.cut-<n>. The installation goes on at the next start of the replica.\n",
+        "Its files are being quarantined as *.cut-<n>. The installation resumes when the replica restarts.\n",
         error_info(Errc::kRefused).name, op);
     SLUICE_CHECK(storage::replace_file(storage, directory, kRefusedName, as_bytes(text)));
   }
@@ -143,7 +143,7 @@ Result<void> check_installable(const LogOptions& options, const Checkpoint& chec
   // The next entry must not be older than the last one, and nothing else here says how old that is.
   if (checkpoint.last_timestamp == TimestampUs{0}) {
     return fail(sluice::Errc::kInvalidArgument,
-                fmt::format("{}: the checkpoint at op {} does not say when its last entry was stamped (version 1); the replica that offers "
+                fmt::format("{}: the checkpoint at op {} has format version 1, which lacks a timestamp; the replica that offers "
                             "it has to write a new one first",
                             options.directory, checkpoint.op));
   }

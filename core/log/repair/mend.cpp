@@ -36,7 +36,8 @@ Result<void> mend_page(storage::File& file, const SealedSegment& segment) {
 Result<bool> is_named_behind(storage::File& file, const SealedSegment& segment, const LogHead& last, std::uint64_t end) {
   if (end == segment.bytes && last == segment.end) return true;
   if (end >= segment.bytes || last.op >= segment.end.op)
-    return not_what_was_there(segment, end, fmt::format("op {} ends here, and the seal names op {}", last.op, segment.end.op));
+    return not_what_was_there(segment, end,
+                              fmt::format("op {} does not match the sealed segment's last entry, op {}", last.op, segment.end.op));
   std::array<std::byte, entry::kEntryHeaderBytes> bytes;
   const auto got = file.read(end, bytes);
   const auto next = entry::decode_entry_header(Bytes(bytes).first(got.value_or(0)));

@@ -36,7 +36,7 @@ class Planner {
     SLUICE_CHECK(match_checkpoint());
     SLUICE_CHECK(look_behind_end());
     move_segments_from(kept_.size(), why_);
-    for (const std::string& name : misnamed_) move(name, "it is not the name of a segment");
+    for (const std::string& name : misnamed_) move(name, "it is not a valid segment file name");
     settle();
     return std::move(plan_);
   }
@@ -44,7 +44,7 @@ class Planner {
  private:
   Result<void> take_inventory() {
     const auto names = storage_.list(options_.directory);
-    if (!names && storage::is_absent(names.error())) return not_repairable(options_, "the directory is gone");
+    if (!names && storage::is_absent(names.error())) return not_repairable(options_, "the directory is missing");
     if (!names) return fail(names.error());
     // An interrupted repair may have moved away the only slot that had the limit; it had written it down before.
     SLUICE_TRY(const RepairRecord record, read_repairs(storage_, options_.directory));
@@ -60,7 +60,7 @@ class Planner {
     }
     std::sort(ops_.begin(), ops_.end());
     if (!ops_.empty() || checkpoint_ || goes_on_) return {};
-    return not_repairable(options_, "neither a segment nor a checkpoint is left, so nothing says which offsets were given out");
+    return not_repairable(options_, "no segment or checkpoint remains, so the highest used offset is unknown");
   }
 
   Result<void> load_checkpoint() {
@@ -69,7 +69,7 @@ class Planner {
     auto found = bytes ? decode_checkpoint(*bytes) : Result<Checkpoint>(fail(Errc::kDamagedCheckpoint, "it is too large"));
     if (!found && found.error().is(Errc::kNewerFormat)) return not_repairable(options_, found.error().message());
     if (found && (found->group != options_.group || found->incarnation != options_.incarnation))
-      found = fail(Errc::kForeignSegment, "it is of another group");
+      found = fail(Errc::kForeignSegment, "it belongs to another log");
     if (!found) {
       move(kCheckpointName, found.error().message());
       return {};
@@ -88,10 +88,8 @@ class Planner {
       SLUICE_TRY(const SegmentSlots slots, read_slots(*file, op));
       if (slots.newest) note(*slots.newest);
       if (last && slots.sealed() && !goes_on_)
-        return not_repairable(options_,
-                              fmt::format("{} was complete, so there was a newer segment: it is missing, and with it what says which "
-                                          "offsets were given out",
-                                          segment_name(op)));
+        return not_repairable(
+            options_, fmt::format("{} is sealed but the next segment is missing, so the highest used offset is unknown", segment_name(op)));
       if (last && (slots.damaged || !slots.newest)) SLUICE_CHECK(bound_lost_limit(*file));
     }
     return {};
@@ -153,9 +151,9 @@ class Planner {
       return fmt::format("{} does not continue the segment before it", segment_name(first_op));
     }
     const SegmentPage root = page_after(empty_head(options_.group, options_.incarnation), options_.group, options_.incarnation);
-    if (first_op == root.first_op) return here.segment.page == root ? "" : "the first segment does not begin at the beginning";
+    if (first_op == root.first_op) return here.segment.page == root ? "" : "the first segment's header does not match the start of a log";
     if (checkpoint_ && first_op <= checkpoint_->op.next()) return {};
-    return fmt::format("{} is the oldest segment, and what lies before it is missing", segment_name(first_op));
+    return fmt::format("the segments before {} are missing", segment_name(first_op));
   }
 
   static std::string why_last(const PlannedSegment& here) {
@@ -172,19 +170,17 @@ class Planner {
     if (checkpoint_) {
       if (holds_checkpoint()) return {};
       if (from_beginning) {
-        move(kCheckpointName, "the log that is left ends before it, and is read from its beginning");
+        move(kCheckpointName, "the remaining log ends before it and is replayed from the start");
         return {};
       }
       if (!kept_.empty())
-        why_ = fmt::format(
-            "the log that is left ends before its checkpoint at op {}, and does not reach back to its "
-            "beginning; {}",
-            checkpoint_->op, why_);
+        why_ = fmt::format("the remaining log ends before its checkpoint at op {} and cannot be replayed from op 1; {}", checkpoint_->op,
+                           why_);
       kept_.clear();
       return {};
     }
     if (from_beginning || (kept_.empty() && (ops_.empty() || ops_.front() == Op{1}))) return {};
-    return not_repairable(options_, "no checkpoint verifies, and the log does not reach back to its beginning");
+    return not_repairable(options_, "there is no valid checkpoint, and the log cannot be replayed from op 1");
   }
 
   bool holds_checkpoint() const {
@@ -207,11 +203,11 @@ class Planner {
 
   void move(const std::string& name, const std::string& why) {
     plan_.move.push_back(name);
-    plan_.steps.push_back(fmt::format("{} is set aside: {}", name, why));
+    plan_.steps.push_back(fmt::format("{} is quarantined: {}", name, why));
   }
   void move_segments_from(std::size_t first, const std::string& why) {
     for (std::size_t i = first; i < ops_.size(); ++i) {
-      move(segment_name(ops_[i]), i == first ? why : "it lies behind the damage");
+      move(segment_name(ops_[i]), i == first ? why : "it comes after the corruption");
       if (has_index_.contains(ops_[i])) plan_.move.push_back(index_name(ops_[i]));
     }
   }
@@ -223,7 +219,7 @@ class Planner {
       plan_.head = empty_head(options_.group, options_.incarnation);
       if (checkpoint_) plan_.head = {checkpoint_->op, checkpoint_->id, checkpoint_->next_offset, newest_timestamp_};
       plan_.page = page_after(plan_.head, options_.group, options_.incarnation);
-      plan_.steps.push_back(fmt::format("{} is made, without entries", segment_name(plan_.page.first_op)));
+      plan_.steps.push_back(fmt::format("{} is created empty", segment_name(plan_.page.first_op)));
     } else {
       const PlannedSegment& last = kept_.back();
       plan_.head = last.segment.end;
@@ -231,7 +227,7 @@ class Planner {
       // Zeros are what was written ahead: the next start cuts them off.
       if (!ends_in_zeros_ && last.file_bytes > last.segment.bytes) {
         plan_.cut = FileRange{last.path, last.segment.bytes, last.file_bytes};
-        plan_.steps.push_back(fmt::format("{}: {} bytes from byte {} on are copied to a file beside it and cut off: {}",
+        plan_.steps.push_back(fmt::format("{}: {} bytes from byte {} on are moved to a quarantine file: {}",
                                           segment_name(plan_.page.first_op), last.file_bytes - last.segment.bytes, last.segment.bytes,
                                           why_));
       }
@@ -241,8 +237,8 @@ class Planner {
     plan_.frontier.segment = plan_.page.first_op;
     plan_.frontier.durable = {plan_.head, kept_.empty() ? kSegmentPageBytes : kept_.back().segment.bytes};
     plan_.frontier.limit = plan_.limit;
-    plan_.steps.push_back(fmt::format("the log goes on after op {}: offsets {} to {} may have been given out and become a gap",
-                                      plan_.head.op, plan_.head.next_offset, plan_.limit.offset));
+    plan_.steps.push_back(fmt::format("the log resumes after op {}: offsets {} to {} may have been used and become a gap", plan_.head.op,
+                                      plan_.head.next_offset, plan_.limit.offset));
   }
 
   std::string path_of(Op op) const { return options_.directory + "/" + segment_name(op); }
@@ -273,14 +269,13 @@ Result<RepairPlan> plan_repair(storage::Storage& storage, const LogOptions& opti
     SLUICE_TRY(const RepairRecord record, read_repairs(storage, options.directory));
     if (record.pending) return Planner(storage, options).run(*std::move(out.refusal));
     out.only_marker = true;
-    out.steps.emplace_back("the refusal is set aside: the files as they are would be accepted");
+    out.steps.emplace_back("the `refused` file is quarantined: the log is valid as it is");
     return out;
   }
   if (!is_refusal(judged.error())) return fail(std::move(judged).error());
   if (!is_lasting_refusal(judged.error())) return not_repairable(options, judged.error().message());
   if (options.group == kMetadataGroup)
-    return not_repairable(options,
-                          fmt::format("without its end the catalog does not know the topics that are there; {}", judged.error().message()));
+    return not_repairable(options, fmt::format("the catalog cannot be truncated without losing topics; {}", judged.error().message()));
   return Planner(storage, options).run(out.refusal ? *std::move(out.refusal) : std::move(judged).error());
 }
 

@@ -23,24 +23,25 @@ Error damage_at(const SealedSegment& segment, std::uint64_t position, const std:
 Result<void> check_page(storage::File& file, const SealedSegment& segment) {
   SLUICE_TRY(const std::uint64_t size, file.size());
   if (size != segment.bytes) {
-    return fail(
-        damage_at(segment, std::min(size, segment.bytes), fmt::format("the file has {} bytes, its seal says {}", size, segment.bytes)));
+    return fail(damage_at(segment, std::min(size, segment.bytes),
+                          fmt::format("the file has {} bytes, but had {} when it was sealed", size, segment.bytes)));
   }
   ByteVector page(kSegmentPageBytes);
   SLUICE_TRY(const std::size_t got, file.read(0, page));
   const auto decoded = decode_segment_page(Bytes(page).first(got));
   if (!decoded) return fail(damage_at(segment, 0, decoded.error().message()));
-  if (*decoded != segment.page) return fail(damage_at(segment, 0, "the header page is of another segment"));
+  if (*decoded != segment.page) return fail(damage_at(segment, 0, "the header page belongs to another segment"));
   const auto slots = read_slots(page, segment.page.first_op);
   const LogPoint end{segment.end, segment.bytes};
   if (!slots || !slots->both_sealed || slots->newest->durable != end)
-    return fail(damage_at(segment, frontier_position(0), "the seal does not verify"));
+    return fail(damage_at(segment, frontier_position(0), "the seal in the segment header is corrupt"));
   return {};
 }
 
 Result<void> check_entry(const SealedSegment& segment, const ScrubPlace& place, const entry::EntryHeader& header) {
   if (header.group != segment.page.group || header.incarnation != segment.page.incarnation) {
-    return fail(damage_at(segment, place.position, fmt::format("an entry of group {}, incarnation {}", header.group, header.incarnation)));
+    return fail(damage_at(segment, place.position,
+                          fmt::format("the entry belongs to another log (group {}, incarnation {})", header.group, header.incarnation)));
   }
   if (const auto follows = check_follows(place.before, header); !follows)
     return fail(damage_at(segment, place.position, follows.error().message()));
@@ -54,7 +55,8 @@ Result<void> check_entries(storage::File& file, const SealedSegment& segment, st
     if (what == SegmentReader::What::kDamage) return fail(damage_at(segment, reader.position(), reader.damage().message()));
     if (what == SegmentReader::What::kEnd) {
       if (step.next.before != segment.end && !SLUICE_MUTATED(kScrubEndUnchecked))
-        return fail(damage_at(segment, segment.bytes, fmt::format("the last entry is not op {}, which the seal names", segment.end.op)));
+        return fail(damage_at(segment, segment.bytes,
+                              fmt::format("the last entry is not op {}, with which the segment was sealed", segment.end.op)));
       step.at_end = true;
       return {};
     }

@@ -97,12 +97,12 @@ TEST_F(Scrub, FindsWhateverBitRots) {
 TEST_F(Scrub, FindsWhatIsMissingOrInThePlaceOfAnother) {
   const ByteVector sound = segment(7);
   segment(7).resize(sound.size() - 8);
-  EXPECT_THAT(damage_of(7), HasSubstr("its seal says"));
+  EXPECT_THAT(damage_of(7), HasSubstr("when it was sealed"));
   segment(7) = sound;
   segment(7).resize(sound.size() + 8);
-  EXPECT_THAT(damage_of(7), HasSubstr("its seal says"));
+  EXPECT_THAT(damage_of(7), HasSubstr("when it was sealed"));
   segment(7) = segment(13);
-  EXPECT_THAT(damage_of(7), HasSubstr("of another segment"));
+  EXPECT_THAT(damage_of(7), HasSubstr("belongs to another segment"));
   // Its entries alone: each verifies by itself.
   segment(7) = sound;
   const ByteVector& other = segment(13);
@@ -120,7 +120,7 @@ TEST_F(Scrub, EndsAtTheVeryEntryThatTheSealNames) {
   at_end.position = position_of(6);
   const log::ScrubStep found = must_step(at_end);
   ASSERT_TRUE(found.damage.has_value());
-  EXPECT_THAT(found.damage->message(), HasSubstr("op 12, which the seal names"));
+  EXPECT_THAT(found.damage->message(), HasSubstr("op 12, with which the segment was sealed"));
 }
 
 TEST_F(Scrub, TakesWhatTheDeviceCannotReadForDamage) {

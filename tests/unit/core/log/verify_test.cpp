@@ -73,8 +73,9 @@ TEST_F(Verify, NamesEveryChangeThatAStartMakes) {
   storage_.restore(killed);
   const log::Verdict found = verdict();
   ASSERT_FALSE(found.is_refused());
-  EXPECT_THAT(found.changes, Contains(HasSubstr(path_of(Op{1}) + ": its seal is written")));
-  EXPECT_THAT(found.changes, Contains(HasSubstr(path_of(Op{7}) + ": its header page and 0 bytes from byte 4096 on are written once more")));
+  EXPECT_THAT(found.changes, Contains(HasSubstr(path_of(Op{1}) + ": the segment is sealed")));
+  EXPECT_THAT(found.changes,
+              Contains(HasSubstr(path_of(Op{7}) + ": the header page and 0 bytes from byte 4096 on are rewritten unchanged")));
   EXPECT_THAT(found.changes, Contains(HasSubstr("offsets 12 to 65535 become a gap")));
   EXPECT_EQ(found.changes.size(), 3U);
 }
