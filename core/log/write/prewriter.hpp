@@ -12,6 +12,7 @@
 namespace sluice::log {
 
 inline constexpr std::uint64_t kPrewriteStepBytes = 256u << 10;
+inline constexpr std::uint64_t kLargeFlushBytes = 32u << 10;
 inline constexpr std::uint64_t kPrewriteAheadMax = 16u << 20;    // of one log
 inline constexpr std::uint64_t kPrewriteNodeBytes = 512u << 20;  // of all logs of a node
 inline constexpr std::chrono::seconds kPrewriteIdle{5};          // without a flush: then the zeros are given back
@@ -23,8 +24,9 @@ class PrewriteBudget : public ByteBudget {
   explicit PrewriteBudget(std::uint64_t bytes = kPrewriteNodeBytes) : ByteBudget(bytes) {}
 };
 
-// Says which zeros one log writes, and when: beside a flush, a step at a time, so that what is ahead lasts for about a second. A flush that
-// is as large as a step gets none: it has little to gain. State machine without I/O, one owner.
+// Says which zeros one log writes, and when: beside a flush, a step at a time, so that what is ahead lasts for about a second. Zeros double
+// the bytes written, which pays only for small flushes. A flush of kLargeFlushBytes or more suspends them until small flushes have written
+// as much again (at most one step), so the offset commits between large batches get none either. State machine without I/O, one owner.
 class Prewriter {
  public:
   struct Step {
@@ -61,8 +63,9 @@ class Prewriter {
 
   std::shared_ptr<PrewriteBudget> budget_;
   std::uint64_t segment_bytes_;
-  std::uint64_t end_ = 0;   // of the zeros, also of those that are being written
-  std::uint64_t held_ = 0;  // of the budget
+  std::uint64_t end_ = 0;            // of the zeros, also of those that are being written
+  std::uint64_t held_ = 0;           // of the budget
+  std::uint64_t suspended_for_ = 0;  // bytes of small flushes
   std::optional<Step> step_;
   bool stopped_ = false;
   bool rested_ = false;

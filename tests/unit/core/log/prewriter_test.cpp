@@ -71,9 +71,20 @@ TEST_F(Prewriting, ReachesAsFarAsTheBytesOfASecond) {
   EXPECT_FALSE(flush());
 }
 
-TEST_F(Prewriting, LeavesOutAFlushThatIsAsLargeAsAStep) {
-  EXPECT_FALSE(flush(kPrewriteStepBytes));
-  EXPECT_TRUE(flush(kPrewriteStepBytes - 1));
+TEST_F(Prewriting, SkipsLargeBatchesAndTheOffsetCommitsBetweenThem) {
+  for (int i = 0; i < 1000; ++i) {
+    now_ += milliseconds(2);
+    ASSERT_FALSE(flush(log::kLargeFlushBytes));
+    for (int commit = 0; commit < 5; ++commit) ASSERT_FALSE(flush(300));
+  }
+}
+
+TEST_F(Prewriting, ResumesAfterOneStepOfSmallFlushes) {
+  EXPECT_FALSE(flush(100 * kPrewriteStepBytes));
+  for (std::uint64_t i = 0; i < kPrewriteStepBytes / kFlush; ++i) EXPECT_FALSE(flush());
+  EXPECT_TRUE(flush());
+  for (int i = 0; i < 10; ++i) flush();
+  EXPECT_LE(ahead(), 2 * kPrewriteStepBytes) << "the large flush does not count towards the rate";
 }
 
 TEST_F(Prewriting, HasOneStepUnderWayAndSaysWhoseWayItIsIn) {
