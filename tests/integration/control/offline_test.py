@@ -130,7 +130,7 @@ class OfflineTest(unittest.TestCase):
         # Nothing in an empty log says yet that its header page is on the device.
         rewrites = [change for v in verdicts for change in v["changes"]]
         self.assertEqual(len(rewrites), sum(v["entries"] == 0 for v in verdicts), verdicts)
-        self.assertTrue(all("its header page and 0 bytes" in change and "once more" in change for change in rewrites), rewrites)
+        self.assertTrue(all("the header page and 0 bytes" in change and "rewritten unchanged" in change for change in rewrites), rewrites)
         self.assertEqual(sum(v["next_offset"] for v in verdicts), 500)
         damaged = max(verdicts, key=lambda v: v["next_offset"])["directory"]
         segment = os.path.join(damaged, "00000000000000000001.log")
@@ -183,7 +183,7 @@ class OfflineTest(unittest.TestCase):
         files = {name: os.path.getsize(os.path.join(log, name)) for name in os.listdir(log)}
         code, out, err = run("log", "repair", log)
         self.assertEqual(code, 0, err)
-        self.assertRegex(out, r"would do: .* are copied to a file beside it and cut off")
+        self.assertRegex(out, r"would do: .* are moved to a quarantine file")
         self.assertIn("nothing was changed", out)
         self.assertEqual({name: os.path.getsize(os.path.join(log, name)) for name in os.listdir(log)}, files)
         self.assertEqual(run("log", "repair", daemon.data, "--yes")[0], 1)  # one log at a time
