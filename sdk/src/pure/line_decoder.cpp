@@ -58,7 +58,11 @@ void LineDecoder::detect(std::string_view head) {
 
 void LineDecoder::resume(std::string_view head, std::uint64_t offset) {
   offset_ = offset;
-  if (offset > 0) detect(head);
+  if (offset == 0) return;
+  detect(head);
+  // An offset inside a code unit follows an LF byte. Padded, the rest of that unit is a NUL and is skipped.
+  carry_.assign(offset % transcoder_->unit_bytes(), '\0');
+  offset_ -= carry_.size();
 }
 
 void LineDecoder::feed(std::string_view chunk) {

@@ -81,6 +81,18 @@ TEST(LineDecoder, ReturnsAShortFirstLineAtOnce) {
   EXPECT_FALSE(decoder.next().value().terminated);
 }
 
+TEST(LineDecoder, ResumesAfterOrInsideAUtf16Newline) {
+  const std::string_view input = "\xFF\xFEx\0\n\0y\0\n\0"sv;
+  for (const std::size_t offset : {5U, 6U}) {
+    LineDecoder decoder;
+    decoder.resume(input, offset);
+    decoder.feed(input.substr(offset));
+    const DecodedLine line = decoder.next().value();
+    EXPECT_EQ(line.text, "y");
+    EXPECT_EQ(line.end_offset, input.size());
+  }
+}
+
 TEST(LineDecoder, RefusesCompressedContent) {
   EXPECT_THROW(decoded_lines(gzip_compress("one\n")), TextError);
   EXPECT_EQ(decoded_lines("BZh is a word\n"), DecodedTexts{"BZh is a word"});

@@ -10,14 +10,16 @@ namespace {
 constexpr std::uint64_t kLookAtAllIntervalNs = 1'000'000'000;
 
 std::vector<std::string> with_longer_names(std::vector<std::string> patterns) {
-  for (std::string& pattern : patterns) pattern += '*';
+  for (std::string& pattern : patterns) {
+    if (!pattern.ends_with('*')) pattern += '*';
+  }
   return patterns;
 }
 
 }  // namespace
 
-AllFolders::AllFolders(std::vector<std::string> paths, std::vector<std::string> exclude, const Context& context)
-    : context_(context), patterns_(paths, exclude), rotated_(with_longer_names(std::move(paths)), std::move(exclude)) {}
+AllFolders::AllFolders(std::vector<std::string> paths, const std::vector<std::string>& exclude, const Context& context)
+    : context_(context), patterns_(paths, exclude), rotated_(with_longer_names(std::move(paths)), exclude) {}
 
 AllFolders::Homes AllFolders::homes_in(const Listing& listing) {
   // By whether links lead to it, then by name.
@@ -29,7 +31,7 @@ AllFolders::Homes AllFolders::homes_in(const Listing& listing) {
   };
   for (const auto& [id, path] : listing.other_names) {
     consider(id, path);
-    consider(id, listing.files.at(id));
+    consider(id, listing.files.at(id).path);
   }
   Homes homes;
   for (const auto& [id, home] : best) homes.emplace(id, home.second);
@@ -45,9 +47,9 @@ void AllFolders::look() {
 std::set<std::string> AllFolders::with_files() {
   std::set<std::string> folders;
   const auto add = [&](const Listing& listing, const Homes& homes) {
-    for (const auto& [id, path] : listing.files) {
+    for (const auto& [id, file] : listing.files) {
       const auto home = homes.find(id);
-      folders.insert(home == homes.end() ? directory_of(path) : home->second);
+      folders.insert(home == homes.end() ? directory_of(file.path) : home->second);
     }
   };
   look();

@@ -20,14 +20,16 @@ constexpr std::uint32_t kLostEvents = IN_Q_OVERFLOW | IN_IGNORED | IN_UNMOUNT;
 }  // namespace
 
 DirectoryWatch::DirectoryWatch() : events_(::inotify_init1(IN_NONBLOCK | IN_CLOEXEC)) {
-  if (!events_) throw_errno(errno, "cannot start inotify (see fs.inotify.max_user_instances)");
+  if (!events_) start_error_ = errno;
   interrupted_ = FileHandle(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC));
-  if (!interrupted_) throw_errno(errno, "cannot make an eventfd");
+  if (!interrupted_) throw_errno(errno, "cannot create an eventfd");
 }
 
 std::optional<std::string> DirectoryWatch::watch(const std::string& directory) {
+  if (!events_) return std::string("cannot start inotify: ") + std::strerror(start_error_);
   const int id = ::inotify_add_watch(events_.get(), directory.c_str(), kNameEvents | IN_MODIFY | IN_ONLYDIR);
-  if (id < 0) return "cannot watch " + directory + ": " + std::strerror(errno) + "; it is looked at once a second instead";
+  if (id < 0 && errno == ENOENT) return std::nullopt;
+  if (id < 0) return "cannot watch " + directory + ": " + (errno == ENOSPC ? "no inotify watch is left" : std::strerror(errno));
   watches_[directory] = id;
   return std::nullopt;
 }

@@ -29,6 +29,7 @@ class DirectoryWatch {
 
  private:
   FileHandle events_;
+  int start_error_ = 0;  // why events_ is not open
   FileHandle interrupted_;
   std::map<std::string, int> watches_;
 };

@@ -8,36 +8,39 @@
 #include <sluice/split_source.hpp>
 
 #include "file_set.hpp"
+#include "reading/batch_reader.hpp"
 #include "shared_watch.hpp"
 
 namespace sluice::file_source {
 
-// Tails the files of one split into the log. One poll hands out lines of one file, under that file's key, with the position behind them as
-// state: a batch lands in one partition, in one entry with its state, so that each line is in the log exactly once. FileSet knows the
-// files; this class waits, names records and speaks to the host.
+// Tails the files of one split. It decides when to rescan the FileSet, when to read a batch and when to wait.
 class FileReader final : public SplitReader {
  public:
-  // Looks for its files; throws as poll does. `folder`: whose files these are, empty: all.
-  FileReader(std::string folder, FileSetOptions options, SourceState positions, Context& context, SharedWatch& watch);
+  // `folder` is empty if the reader has all files.
+  FileReader(std::string folder, FileSetOptions options, const SourceState& positions, Context& context, SharedWatch& watch);
   ~FileReader() override;
 
   void poll(const PollRequest& request, SourceWriter& writer) override;
   void on_result(std::uint64_t batch_id, BatchResult result) override;
 
  private:
+  [[nodiscard]] Now now() const { return {context_.monotonic_ns(), context_.wall_us() * 1000}; }
   void look_for_files();
-  [[nodiscard]] bool hand_out(const TrackedFile& file, const Line& line, SourceWriter& writer);
-  [[nodiscard]] bool poll_once(const PollRequest& request, SourceWriter& writer);
+  void pace(const PollRequest& request, const BatchReader::Result& batch);
+  // Returns true if the poll is over.
+  [[nodiscard]] bool poll_once(const PollRequest& request, SourceWriter& writer, bool may_overrun);
 
   const std::string folder_;
   Context& context_;
   SharedWatch& watch_;
   FileSet files_;
+  BatchReader batches_;
+  std::uint64_t earliest_look_ns_ = 0;
   std::uint64_t next_look_ns_ = 0;
+  std::uint64_t next_batch_ns_ = 0;
   std::uint64_t changes_seen_ = 0;
-  std::uint64_t skipped_reported_ = 0;
-  Counter cut_lines_;
-  Counter skipped_lines_;
+  std::uint32_t small_batches_ = 0;
+  bool must_save_ = false;
 };
 
 }  // namespace sluice::file_source

@@ -2,260 +2,374 @@
 #include "file_set.hpp"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <system_error>
+#include <tuple>
+#include <utility>
 
 namespace sluice::file_source {
 namespace {
 
-// Remembered positions of files that are not there; the newest stay.
-constexpr std::size_t kMaxGone = 32;
-// The same for files whose file system is not there: it may be mounted later.
-constexpr std::size_t kMaxGoneElsewhere = 1024;
-// Of all, while some file or folder cannot be looked at: any of them may be its. With those of max_files they fit into a state.
-constexpr std::size_t kMaxGoneUnseen = 8192;
+// That many positions fit into the 1 MiB that the host stores.
+constexpr std::size_t kMaxTrackedFiles = 30'000;
+// A search for missing files can race with the rotation that moves them, so it is repeated.
+constexpr int kSearchAttempts = 2;
 
-bool in_same_directory(const std::string& a, const std::string& b) {
-  return std::string_view(a).substr(0, a.rfind('/')) == std::string_view(b).substr(0, b.rfind('/'));
+FoundFile found_file(const std::string& path, const FileStatus& status, bool matched) {
+  const std::string real = real_path(path);
+  return {.path = path, .status = status, .name = parse_log_name(real), .content = {status.id, real}, .matched = matched};
 }
 
-void keep_newest(std::vector<FilePosition>& positions, std::size_t count, const std::function<bool(const FilePosition&)>& concerns) {
-  std::sort(positions.begin(), positions.end(), [](const auto& a, const auto& b) { return a.serial > b.serial; });
-  std::size_t kept = 0;
-  std::erase_if(positions, [&](const FilePosition& position) { return concerns(position) && ++kept > count; });
+// Serials are assigned in this order, so the newest generation of a log has the highest one.
+void sort_oldest_first(std::vector<FoundFile>& found) {
+  std::sort(found.begin(), found.end(), [](const FoundFile& a, const FoundFile& b) {
+    return std::tie(a.status.modified_ns, a.status.created_ns, a.path) < std::tie(b.status.modified_ns, b.status.created_ns, b.path);
+  });
+}
+
+// file_sink replaces this file at every flush.
+bool is_sink_position(const std::string& path, std::string_view head) {
+  return path.ends_with(".position.tmp") || (path.ends_with(".position") && head.starts_with("{\"version\":"));
 }
 
 }  // namespace
 
-FileSet::FileSet(FileSetOptions options, SourceState state, Log log)
+FileSet::FileSet(FileSetOptions options, const SourceState& state, const Context& context)
     : options_(std::move(options)),
       patterns_(options_.paths, options_.exclude),
-      log_(std::move(log)),
-      gone_(std::move(state.files)),
-      next_serial_(state.next_serial) {}
-
-FileSet::Member* FileSet::find(const FileId& id) {
-  const auto it = std::find_if(files_.begin(), files_.end(), [&](const Member& m) { return m.file->id() == id; });
-  return it == files_.end() ? nullptr : &*it;
+      context_(context),
+      open_(options_.max_open_files),
+      next_serial_(state.next_serial) {
+  for (const FilePosition& position : state.files) history_.add(position, /*missing=*/true);
 }
 
-void FileSet::rescan(std::uint64_t now_ns) {
-  Listing listing = patterns_.list();
-  if (options_.all != nullptr) leave_to_others(listing);
-  std::set<std::string> problems;
-  for (const auto& [path, why] : listing.problems) problems.insert(why);
-  update_names(listing);
-  // Before the new files: they wait for those that had their names.
-  if (!gone_.empty() && (!scanned_ || listing.directories != directories_)) add_renamed(listing, problems);
-  add_new(listing, problems);
-  let_go_of_finished(now_ns);
-  forget_gone(listing, problems.empty());
-  report_problems(std::move(problems));
-  directories_ = listing.directories;
-  scanned_ = true;
+FileSet::Rescan FileSet::rescan(const Now& now) {
+  scan_ = {.now = now, .listing = patterns_.list(), .result = {.must_save = options_.start_at_end}};
+  if (options_.all != nullptr) leave_to_others();
+  for (auto it = files_.begin(); it != files_.end();) update(TrackedFilePtr(it++->second));
+  open_.remove_closed();
+
+  // Files with a position of their own come first, so that no copy can claim that position.
+  std::vector<FoundFile> matches = untracked_matches();
+  admit_all(matches, Accept::kOwnPosition);
+  std::vector<FoundFile> rotations;
+  if (searches_due_ > 0 || !scan_.vacated_paths.empty()) {
+    searches_due_ = std::max(0, searches_due_ - 1);
+    std::set<std::uint32_t> families = history_.missing_families();
+    // A log can be rotated several times between two scans, for example while the connector is paused.
+    for (const auto& [path, file] : scan_.vacated_paths) families.insert(file->position().family);
+    rotations = unmatched_rotations(families);
+    admit_all(rotations, Accept::kOwnPosition);
+    admit_all(rotations, Accept::kCopy);
+    // What remains is unread only if it is newer than the last generation that was read.
+    const std::map<std::uint32_t, std::int64_t> last_read = last_read_times();
+    std::erase_if(rotations, [&](const FoundFile& file) {
+      const auto time = last_read.find(file.name.family);
+      return !file.name.numbered || time == last_read.end() || file.status.modified_ns <= time->second || patterns_.is_excluded(file.path);
+    });
+  }
+  admit_all(rotations, Accept::kAny);
+  admit_all(matches, Accept::kAny);
+
+  order_generations();
+  collect_conditions();
+  const bool all_seen = scan_.all_seen && scan_.listing.problems.empty();
+  history_.trim(scan_.listing.devices, all_seen ? 0 : kMaxTrackedFiles - std::min(kMaxTrackedFiles, files_.size()));
+  copies_.end_scan();
+  open_.remove_closed();
+  options_.start_at_end = false;
+  return scan_.result;
 }
 
-void FileSet::leave_to_others(Listing& listing) {
-  std::erase_if(listing.files, [&](const auto& file) {
-    if (options_.all->reads(file.first, file.second)) return false;
+void FileSet::leave_to_others() {
+  std::erase_if(scan_.listing.files, [&](const auto& file) {
+    if (options_.all->reads(file.first, file.second.path)) return false;
     // Its position, from when all was read together, must not lead here either.
-    std::erase_if(gone_, [&](const FilePosition& position) { return position.id == file.first; });
+    history_.erase(file.first);
     return true;
   });
   // A file system that has no folder of this reader is there all the same.
-  listing.devices.insert(options_.all->listing().devices.begin(), options_.all->listing().devices.end());
+  scan_.listing.devices.insert(options_.all->listing().devices.begin(), options_.all->listing().devices.end());
 }
 
-void FileSet::update_names(const Listing& listing) {
-  for (Member& member : files_) {
-    const auto found = listing.files.find(member.file->id());
-    if (found == listing.files.end()) {
-      if (member.renamed_away || !listing.proves_absence_of(member.file->path())) continue;
-      member.renamed_away = true;
-    } else if (found->second == member.file->path()) {
-      member.renamed_away = false;
-      continue;
+void FileSet::update(const TrackedFilePtr& file) {
+  const FileId id = file->position().id;
+  const auto listed = scan_.listing.files.find(id);
+  const bool is_listed = listed != scan_.listing.files.end();
+  const bool same_path = is_listed && listed->second.path == file->path();
+  file->retry();
+  if (!is_listed && !scan_.listing.proves_absence_of(file->path())) {
+    if (file->state() != TrackedFile::State::kReadable) remove(file, /*missing=*/true);
+    return;
+  }
+  if (file->content().is_open()) {
+    if (!same_path && file->is_matched()) scan_.vacated_paths[file->path()] = file;
+    is_listed ? file->set_path(listed->second.path, scan_.now) : file->set_unmatched(scan_.now);
+    file->refresh(scan_.now);
+  } else {
+    // The inode of a closed file can be reused, so under any other name the file has to be identified again.
+    const std::optional<FileStatus> status = same_path ? listed->second.status : try_status_of_path(file->content().path());
+    if (!status || status->id != id || (!same_path && (is_listed || file->is_matched()))) return remove(file, /*missing=*/true);
+    file->observe(*status, scan_.now);
+  }
+  if (file->state() == TrackedFile::State::kMoved || file->state() == TrackedFile::State::kReplaced) return remove(file, /*missing=*/true);
+  if (!file->is_finished(scan_.now)) return;
+  context_.log(LogLevel::kInfo, fmt::format("finished reading the rotated or deleted file {}", file->path()));
+  remove(file, /*missing=*/false);
+}
+
+void FileSet::remove(const TrackedFilePtr& file, bool missing) {
+  FilePosition position = file->position();
+  files_.erase(position.id);
+  sink_outputs_.erase(position.id);
+  families_[position.family].erase(position.id);
+  if (families_[position.family].empty()) {
+    families_.erase(position.family);
+    active_families_.erase(position.family);
+  }
+  if (file->state() == TrackedFile::State::kReplaced) {
+    context_.log(LogLevel::kInfo, fmt::format("{} was truncated or overwritten after {} bytes were read; treating it as a new file",
+                                              file->path(), position.point.offset));
+    copies_.add_truncated(*file);
+    position.id.inode = 0;
+  } else if (!file->content().is_gzip() && file->has_undelivered_data() && file->status().size > position.point.offset) {
+    scan_.vanished.push_back(file);
+  }
+  file->retire();
+  history_.add(position, missing);
+  if (!missing) return;
+  searches_due_ = kSearchAttempts;
+  scan_.listing.directories.insert(directory_of(file->content().path()));
+}
+
+std::vector<FoundFile> FileSet::untracked_matches() {
+  std::erase_if(skipped_, [&](const auto& skipped) {
+    const auto listed = scan_.listing.files.find(skipped.first);
+    return listed == scan_.listing.files.end() || listed->second.status != skipped.second.status ||
+           listed->second.path != skipped.second.path;
+  });
+  std::vector<FoundFile> found;
+  for (const auto& [id, file] : scan_.listing.files) {
+    if (!files_.contains(id) && !skipped_.contains(id) && !copies_.is_ignored(file.status))
+      found.push_back(found_file(file.path, file.status, true));
+  }
+  sort_oldest_first(found);
+  // A file behind a symbolic link is written and rotated in the directory of the link's target.
+  std::set<std::string> directories = scan_.listing.directories;
+  for (const FoundFile& file : found) directories.insert(directory_of(file.content.path()));
+  for (const auto& [id, file] : files_) {
+    if (file->content().path() != file->path() && file->status().linked) directories.insert(directory_of(file->content().path()));
+  }
+  if (!std::includes(directories_.begin(), directories_.end(), directories.begin(), directories.end())) searches_due_ = kSearchAttempts;
+  directories_ = std::move(directories);
+  return found;
+}
+
+std::vector<FoundFile> FileSet::unmatched_rotations(const std::set<std::uint32_t>& families) const {
+  std::vector<FoundFile> found;
+  if (families.empty()) return found;
+  std::set<FileId> seen;
+  for (const std::string& directory : directories_) {
+    const std::string prefix = real_path(directory) + '/';
+    for (const DirectoryEntry& entry : try_list_directory(directory)) {
+      const std::string path = prefix + entry.name;
+      const LogName name = parse_log_name(path);
+      if (!history_.is_inode_missing(entry.inode) && !(name.rotated && families.contains(name.family))) continue;
+      const std::optional<FileStatus> status = try_status_of_path(path);
+      if (!status || !status->regular || files_.contains(status->id) || scan_.listing.files.contains(status->id)) continue;
+      // Beyond its own folder, a split must not take a file that another split reads.
+      const bool foreign = !scan_.listing.directories.contains(directory) && options_.all != nullptr;
+      if (foreign && options_.all->listing().directories.contains(directory)) continue;
+      if (seen.insert(status->id).second) found.push_back(found_file(path, *status, false));
     }
-    member.left_path = member.file->path();
-    member.read_to_end = false;
-    if (found != listing.files.end()) {
-      member.renamed_away = false;
-      member.file->set_path(found->second);
+  }
+  sort_oldest_first(found);
+  return found;
+}
+
+// Returns the modification time of each family's most recently started file, if this scan has found that file under an unmatched name.
+std::map<std::uint32_t, std::int64_t> FileSet::last_read_times() const {
+  std::map<std::uint32_t, std::int64_t> times;
+  std::vector<TrackedFilePtr> candidates = scan_.added;
+  for (const auto& [path, file] : scan_.vacated_paths) candidates.push_back(file);
+  for (const TrackedFilePtr& file : candidates) {
+    const FilePosition& position = file->position();
+    if (file->is_matched() || !position.was_active || !files_.contains(position.id)) continue;
+    const Files& family = families_.at(position.family);
+    const auto is_later = [&](const auto& other) { return other.second->position().serial > position.serial; };
+    if (history_.newest_serial(position.family) > position.serial || std::any_of(family.begin(), family.end(), is_later)) continue;
+    times[position.family] = file->status().modified_ns;
+  }
+  return times;
+}
+
+void FileSet::admit_all(std::vector<FoundFile>& found, Accept accept) {
+  const std::uint64_t first_serial = next_serial_;
+  std::vector<bool> settled(found.size(), true);
+  // Active logs first, then plain rotations, then the rest: an original must be tracked before its copy can be recognised.
+  for (const int rank : {0, 1, 2}) {
+    for (std::size_t i = 0; i < found.size(); ++i) {
+      FoundFile& file = found[i];
+      if (rank != file.name.copy_rank) continue;
+      context_.throw_if_cancelled();
+      try {
+        settled[i] = admit(file, accept, first_serial + i);
+      } catch (const GzipError& e) {
+        skip(file, bad_gzip_condition(file.path, e));
+      } catch (const std::runtime_error& e) {
+        scan_.all_seen = false;
+        if (file.matched) scan_.conditions.add_unreadable(file.path, e.what());
+      }
+      file.content = {file.status.id, file.content.path()};
     }
   }
+  std::vector<FoundFile> remaining;
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    if (!settled[i]) remaining.push_back(std::move(found[i]));
+  }
+  found = std::move(remaining);
 }
 
-void FileSet::add_renamed(const Listing& listing, std::set<std::string>& problems) {
-  std::set<FileId> wanted;
-  for (const FilePosition& position : gone_) {
-    if (!listing.files.contains(position.id)) wanted.insert(position.id);
+bool FileSet::admit(FoundFile& file, Accept accept, std::uint64_t new_serial) {
+  if (accept == Accept::kOwnPosition && !history_.has_inode(file.status.id.inode)) return false;
+  if (accept == Accept::kCopy && !(file.name.rotated && history_.has_family(file.name.family))) return false;
+  if (accept == Accept::kAny && files_.size() >= kMaxTrackedFiles) {
+    scan_.conditions.add(too_many_files_condition(file.path, kMaxTrackedFiles));
+    return true;
   }
-  for (const auto& [id, path] : PathPatterns::find_renamed(listing.directories, wanted)) {
-    if (find(id) != nullptr) continue;
-    Member* member = add(id, path, listing, problems);
-    if (member == nullptr) continue;
-    member->renamed_away = true;
-    // Another file has taken over the inode: no pattern asks for it.
-    if (member->file->position().offset == 0) files_.pop_back();
-  }
-}
-
-void FileSet::add_new(const Listing& listing, std::set<std::string>& problems) {
-  std::vector<FileId> added;
-  for (const auto& [id, path] : listing.files) {
-    if (find(id) != nullptr) continue;
-    if (Member* member = add(id, path, listing, problems)) added.push_back(member->file->id());
-  }
-  for (const FileId& id : added) {
-    Member& fresh = *find(id);
-    if (fresh.file->position().offset > 0) continue;
-    for (const Member& other : files_) {
-      // After a start nobody knows which file had which name: those that were begun go first.
-      const bool begun_before_start =
-          !scanned_ && other.file->position().offset > 0 && in_same_directory(other.file->path(), fresh.file->path());
-      if (other.left_path == fresh.file->path() || begun_before_start) fresh.after.push_back(other.file->serial());
+  if (!open_as_text(file)) return true;
+  std::optional<FilePosition> position = history_.take_own(file, scan_.listing.devices);
+  if (!position && accept == Accept::kOwnPosition) return false;
+  FilePosition fresh{.serial = new_serial, .family = file.name.family, .was_active = !file.name.numbered};
+  if (!position && options_.start_at_end) {
+    fresh.point = file.content.is_gzip() ? file.gzip_end : last_line_end(file.content, options_.tail.scan.lines);
+  } else if (!position && (file.name.rotated || file.content.is_gzip())) {
+    const Point end = file.content.end_point();
+    // An empty file may be a copy in progress.
+    const bool has_original = active_families_.contains(fresh.family) || history_.has_family(fresh.family);
+    if (end.offset == 0 && has_original) return true;
+    if (copies_tracked_file(file, end)) return true;
+    position = history_.take_original(file);
+    if (accept == Accept::kAny && copies_.was_delivered(file, file.content.is_gzip() ? end.offset : file.content.status().size)) {
+      position = position.value_or(fresh);
+      position->point = file.content.is_gzip() ? file.gzip_end : file.content.end_point();
     }
+    scan_.result.must_save = scan_.result.must_save || position.has_value();
   }
+  if (!position && accept != Accept::kAny) return false;
+  track(file, position.value_or(fresh));
+  return true;
 }
 
-FileSet::Member* FileSet::add(const FileId& id, const std::string& path, const Listing& listing, std::set<std::string>& problems) {
-  if (files_.size() >= options_.max_files) {
-    throw TooManyFiles(fmt::format("more than {} files are to be read (max_files), the next one is {}", options_.max_files, path));
-  }
-  try {
-    FileHandle descriptor = open_for_reading(path);
-    // Between listing and opening the name may have gone to another file; the next rescan sees that one.
-    if (status_of(descriptor, path).id != id) return nullptr;
-    auto file = std::make_unique<TrackedFile>(std::move(descriptor), path, id, next_serial_);
-    if (!restore(*file, listing)) ++next_serial_;
-    files_.push_back({.file = std::move(file), .left_path = {}, .after = {}});
-    return &files_.back();
-  } catch (const std::system_error& e) {
-    if (e.code().value() != ENOENT) problems.insert(e.what());
-    return nullptr;
-  }
+void FileSet::skip(const FoundFile& file, std::optional<Condition> condition) {
+  if (file.matched) skipped_[file.status.id] = {file.path, file.status, std::move(condition)};
 }
 
-bool FileSet::restore(TrackedFile& file, const Listing& listing) {
-  const FileId id = file.id();
-  const auto fits = [&](const FilePosition& position) {
-    // Device numbers may change when a file system is mounted again; then the inode and the content must do.
-    return position.id == id || (position.id.inode == id.inode && !listing.devices.contains(position.id.device));
-  };
-  for (auto it = std::find_if(gone_.begin(), gone_.end(), fits); it != gone_.end(); it = std::find_if(it, gone_.end(), fits)) {
-    const FilePosition position = *it;
-    if (position.offset > 0 && file.restore(position)) {
-      gone_.erase(it);
+bool FileSet::open_as_text(FoundFile& file) {
+  if (!file.content.open()) {
+    // It was renamed after the listing. Its position must last until the next scan.
+    scan_.all_seen = false;
+    return false;
+  }
+  file.status = file.content.status();
+  const std::string head = file.content.read(0, kFingerprintBytes);
+  const std::string_view format = detect_compression(head);
+  if (is_sink_position(file.path, head)) {
+    skip(file, std::nullopt);
+    return false;
+  }
+  if (format == "gzip" && options_.gzip) {
+    file.gzip_end = file.content.point_at(file.status.size).value_or(Point{});
+    file.content.use_gzip(context_.stop());
+  } else if (!format.empty() && options_.tail.scan.lines.encoding != "binary") {
+    skip(file, compressed_condition(file, format));
+    return false;
+  }
+  return true;
+}
+
+bool FileSet::copies_tracked_file(FoundFile& file, const Point& end) {
+  const auto family = families_.find(file.name.family);
+  if (family == families_.end() || (!file.content.is_gzip() && !active_families_.contains(family->first))) return false;
+  std::vector<TrackedFilePtr> originals;
+  for (const auto& [id, original] : family->second) {
+    if (CopyDetector::is_plausible(file, *original)) originals.push_back(original);
+  }
+  for (const TrackedFilePtr& original : originals) {
+    // The original has just moved. The next scan finds it and decides.
+    if (!original->content().open()) return true;
+    const bool is_copy = original->content().contains(end);
+    // After the comparison: if a truncation made that fail, the original's position must reach the history now.
+    original->verify();
+    open_.add(original, scan_.now);
+    if (original->state() == TrackedFile::State::kReplaced) {
+      remove(original, /*missing=*/true);
+      scan_.result.incomplete = true;
+    } else if (is_copy) {
+      copies_.add_copy(file.status, original);
       return true;
     }
-    if (position.id != id) {
-      ++it;
-      continue;
-    }
-    it = gone_.erase(it);
-    log_(fmt::format("{} is not the file that was read up to byte {}: it was cut or replaced, reading it from its beginning", file.path(),
-                     position.offset),
-         false);
   }
   return false;
 }
 
-bool FileSet::is_finished(const Member& member, std::uint64_t now_ns) const {
-  if (!member.renamed_away) return false;
-  const std::optional<std::uint64_t> quiet_since_ns = member.file->quiet_since_ns();
-  return quiet_since_ns && now_ns - *quiet_since_ns >= options_.rotated_wait_ns;
+void FileSet::track(FoundFile& file, FilePosition position) {
+  position.id = file.status.id;
+  next_serial_ = std::max(next_serial_, position.serial + 1);
+  if (::access((file.content.path() + ".position").c_str(), F_OK) == 0) sink_outputs_.insert(position.id);
+  const auto tracked = std::make_shared<TrackedFile>(std::move(file), position, options_.tail, scan_.now);
+  files_.emplace(position.id, tracked);
+  families_[position.family].emplace(position.id, tracked);
+  if (position.was_active) active_families_.insert(position.family);
+  scan_.added.push_back(tracked);
+  open_.add(tracked, scan_.now);
 }
 
-void FileSet::let_go_of_finished(std::uint64_t now_ns) {
-  std::erase_if(files_, [&](Member& member) {
-    if (!is_finished(member, now_ns) || member.file->has_unfinished_line()) return false;
-    if (member.file->position().offset > 0) gone_.push_back(member.file->position());
-    log_(fmt::format("{} was read to its end and has no matching name any more: closed", member.file->path()), false);
-    return true;
-  });
-}
-
-void FileSet::forget_gone(const Listing& listing, bool all_seen) {
-  if (!all_seen) return keep_newest(gone_, kMaxGoneUnseen, [](const FilePosition&) { return true; });
-  const auto is_here = [&](const FilePosition& position) { return listing.devices.contains(position.id.device); };
-  keep_newest(gone_, kMaxGone, is_here);
-  keep_newest(gone_, kMaxGoneElsewhere, [&](const FilePosition& position) { return !is_here(position); });
-}
-
-void FileSet::report_problems(std::set<std::string> problems) {
-  for (const std::string& problem : problems) {
-    if (!problems_.contains(problem)) log_(problem, true);
-  }
-  problems_ = std::move(problems);
-}
-
-bool FileSet::must_wait(Member& member) const {
-  std::erase_if(member.after, [&](std::uint64_t serial) {
-    return std::none_of(files_.begin(), files_.end(),
-                        [&](const Member& m) { return m.file->serial() == serial && !m.read_to_end && m.file->changed(); });
-  });
-  return !member.after.empty();
-}
-
-Next FileSet::read_next(std::uint32_t max_records, std::uint64_t max_bytes, std::uint64_t now_ns, const Taker& take) {
-  ReadLimits limits{
-      .max_records = max_records, .max_bytes = max_bytes, .max_line_bytes = options_.max_line_bytes, .long_line = options_.long_line};
-  bool more = false;
-  bool waits = false;
-  bool ended = false;
-  for (std::size_t i = 0; i < files_.size(); ++i) {
-    const std::size_t index = (turn_ + i) % files_.size();
-    Member& member = files_[index];
-    if (must_wait(member)) {
-      waits = true;
-      continue;
+void FileSet::order_generations() {
+  std::set<std::uint32_t> ordered;
+  for (const TrackedFilePtr& file : scan_.added) {
+    const std::uint32_t family = file->position().family;
+    if (!active_families_.contains(family) || !ordered.insert(family).second) continue;
+    std::map<std::pair<bool, std::uint64_t>, TrackedFilePtr> generations;
+    for (const auto& [id, member] : families_.at(family)) {
+      generations.emplace(std::pair(!member->is_rotated() && !member->name().rotated, member->position().serial), member);
     }
-    TrackedFile& file = *member.file;
-    limits.end_is_line_end = is_finished(member, now_ns) && file.has_unfinished_line();
-    if (!limits.end_is_line_end && !file.changed()) continue;
-    const std::uint64_t skipped_before = file.skipped_lines();
-    switch (file.read(limits, now_ns, [&](const Line& line) { return take(file, line); })) {
-      case ReadResult::kLines:
-        staged_ = &file;
-        turn_ = index + 1;
-        return Next::kLines;
-      case ReadResult::kNothing:
-        // Not if the taker was full.
-        member.read_to_end = member.read_to_end || !file.changed();
-        ended = ended || member.read_to_end;
-        break;
-      case ReadResult::kReplaced:
-        log_(fmt::format("{} was cut or written anew after byte {}: reading it from its beginning", file.path(), file.position().offset),
-             false);
-        file.start_over(next_serial_++);
-        more = true;
-        break;
-      case ReadResult::kMore:
-        more = true;
-        break;
-    }
-    skipped_lines_ += file.skipped_lines() - skipped_before;
+    TrackedFilePtr previous;
+    for (const auto& [order, member] : generations) member->read_after(std::exchange(previous, member));
   }
-  return more || (waits && ended) ? Next::kMore : Next::kIdle;
+  // A symbolic link can be pointed at a file of another family.
+  for (const TrackedFilePtr& file : scan_.added) {
+    const auto previous = scan_.vacated_paths.find(file->path());
+    if (previous == scan_.vacated_paths.end() || previous->second->position().family == file->position().family) continue;
+    if (!file->must_wait()) file->read_after(previous->second);
+  }
 }
 
-void FileSet::commit() {
-  if (staged_ != nullptr) staged_->commit();
-  staged_ = nullptr;
-}
-
-void FileSet::rollback() {
-  if (staged_ != nullptr) staged_->rollback();
-  staged_ = nullptr;
+void FileSet::collect_conditions() {
+  Conditions& conditions = scan_.conditions;
+  conditions.add_problems(scan_.listing);
+  if (options_.all == nullptr) conditions.add_unmatched(scan_.listing);
+  for (const auto& [id, skipped] : skipped_) {
+    if (skipped.condition) conditions.add(*skipped.condition);
+  }
+  for (const FileId& id : sink_outputs_) conditions.add(sink_output_condition(files_.at(id)->path()));
+  for (const auto& [id, file] : files_) {
+    if (!file->error().empty()) conditions.add_unreadable(file->path(), file->error());
+    if (file->partial_line_bytes() > 0) conditions.add_partial_line(*file, options_.tail);
+  }
+  for (const TrackedFilePtr& file : scan_.vanished) {
+    if (!history_.is_inode_missing(file->position().id.inode)) continue;
+    context_.log(LogLevel::kWarn, fmt::format("{} was deleted or moved away with {} unread bytes while it was closed; raise max_files",
+                                              file->path(), file->status().size - file->position().point.offset));
+  }
 }
 
 SourceState FileSet::state() const {
-  SourceState state{.next_serial = next_serial_, .files = gone_};
-  for (const Member& member : files_) {
-    const FilePosition position = member.file->position();
-    if (position.offset > 0) state.files.push_back(position);
+  SourceState state{.next_serial = next_serial_, .files = history_.positions()};
+  for (const auto& [id, file] : files_) {
+    if (file->position().point.offset > 0) state.files.push_back(file->position());
   }
   return state;
 }

@@ -2,109 +2,110 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <memory>
+#include <map>
 #include <optional>
 #include <set>
-#include <stdexcept>
 #include <string>
-#include <string_view>
 #include <vector>
 
+#include <sluice/context.hpp>
+
 #include "all_folders.hpp"
+#include "conditions.hpp"
+#include "open_files.hpp"
 #include "path_patterns.hpp"
-#include "source_state.hpp"
+#include "rotation/copy_detector.hpp"
+#include "rotation/position_history.hpp"
 #include "tracked_file.hpp"
 
 namespace sluice::file_source {
 
 struct FileSetOptions {
-  std::vector<std::string> paths;
-  std::vector<std::string> exclude;
-  std::size_t max_line_bytes = 1024 * 1024;
-  LongLine long_line = LongLine::kCut;
-  std::uint64_t rotated_wait_ns = 0;  // how long a file that lost its name must be quiet before it is let go
-  std::size_t max_files = 1;          // held open at a time
-  AllFolders* all = nullptr;          // if `paths` are of one folder, and others are read by others
+  std::vector<std::string> paths = {};
+  std::vector<std::string> exclude = {};
+  TailOptions tail = {};
+  std::size_t max_open_files = 1;
+  bool gzip = false;
+  bool start_at_end = false;  // applies to the files of the first scan
+  AllFolders* all = nullptr;  // if `paths` are of one folder, and others are read by others
 };
 
-struct TooManyFiles : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
-
-enum class Next : std::uint8_t {
-  kLines,  // lines of one file were taken; commit or rollback before the next call
-  kMore,   // call again at once
-  kIdle,   // nothing to read now
-};
-
-// All files of a source: which there are, in what order they are read, what is remembered of them.
-//
-// A file is its device and inode, whatever its name; it is followed through renames and deletion until it was read to its end and stayed
-// quiet. A new file waits until the one that had its name before was read to its end once. Positions of files that are gone are kept for a
-// while (kMaxGone), because a file that comes back, or is only renamed where no pattern looks, must not be read twice. Owned by the
-// connector, used on its worker only.
+// Decides which files are tailed, and from which position. A file is identified by device, inode and fingerprint, and is followed through
+// renames and deletion until it is finished. Worker only.
 class FileSet {
  public:
-  // Called with what an operator should know; each problem once as long as it lasts.
-  using Log = std::function<void(std::string_view message, bool is_problem)>;
-  using Taker = std::function<bool(const TrackedFile& file, const Line& line)>;
+  using Files = std::map<FileId, TrackedFilePtr>;
 
-  FileSet(FileSetOptions options, SourceState state, Log log);
-
-  // Looks which files there are. Throws TooManyFiles.
-  void rescan(std::uint64_t now_ns);
-  // Throws LineTooLong, std::system_error.
-  [[nodiscard]] Next read_next(std::uint32_t max_records, std::uint64_t max_bytes, std::uint64_t now_ns, const Taker& take);
-  void commit();
-  void rollback();
-
-  // Of everything committed and staged.
-  [[nodiscard]] SourceState state() const;
-  // As the last rescan found them.
-  [[nodiscard]] const std::set<std::string>& directories() const { return directories_; }
-  [[nodiscard]] std::size_t open_files() const { return files_.size(); }
-  [[nodiscard]] std::size_t problems() const { return problems_.size(); }
-  [[nodiscard]] std::uint64_t skipped_lines() const { return skipped_lines_; }
-
- private:
-  struct Member {
-    std::unique_ptr<TrackedFile> file;
-    std::string left_path;             // the name it lost
-    bool renamed_away = false;         // no pattern matches it any more
-    bool read_to_end = false;          // since it was found, or lost its name
-    std::vector<std::uint64_t> after;  // serials of files to be read to their end before this one is begun
+  struct Rescan {
+    bool must_save = false;   // a position changed in a way that a restart could not work out again
+    bool incomplete = false;  // a file changed during the scan, so another scan should follow
   };
 
-  // Files that are read in another folder, under another name.
-  void leave_to_others(Listing& listing);
-  void update_names(const Listing& listing);
-  void add_new(const Listing& listing, std::set<std::string>& problems);
-  void add_renamed(const Listing& listing, std::set<std::string>& problems);
-  // Opens and positions it; null if it is gone or cannot be read.
-  Member* add(const FileId& id, const std::string& path, const Listing& listing, std::set<std::string>& problems);
-  // Takes the remembered position that fits the file out of gone_.
-  [[nodiscard]] bool restore(TrackedFile& file, const Listing& listing);
-  void let_go_of_finished(std::uint64_t now_ns);
-  // `all_seen`: nothing kept a file that is there from being opened.
-  void forget_gone(const Listing& listing, bool all_seen);
-  void report_problems(std::set<std::string> problems);
-  [[nodiscard]] bool must_wait(Member& member) const;
-  [[nodiscard]] bool is_finished(const Member& member, std::uint64_t now_ns) const;
-  [[nodiscard]] Member* find(const FileId& id);
+  FileSet(FileSetOptions options, const SourceState& state, const Context& context);
+
+  // Adds and removes files. No batch may be in flight, because the position of a removed file cannot be rewound.
+  [[nodiscard]] Rescan rescan(const Now& now);
+
+  [[nodiscard]] const Files& files() const { return files_; }
+  [[nodiscard]] OpenFiles& open_files() { return open_; }
+  [[nodiscard]] const FileSetOptions& options() const { return options_; }
+  [[nodiscard]] SourceState state() const;
+  // As of the last rescan.
+  [[nodiscard]] const std::set<std::string>& directories() const { return directories_; }
+  [[nodiscard]] const Conditions& conditions() const { return scan_.conditions; }
+
+ private:
+  // A matching file that is not read until it changes.
+  struct Skipped {
+    std::string path;
+    FileStatus status;
+    std::optional<Condition> condition;
+  };
+  // The working data of one rescan.
+  struct Scan {
+    Now now = {};
+    Listing listing = {};
+    Conditions conditions = {};
+    std::vector<TrackedFilePtr> added = {};
+    std::map<std::string, TrackedFilePtr> vacated_paths = {};
+    std::vector<TrackedFilePtr> vanished = {};  // removed with unread bytes
+    bool all_seen = true;
+    Rescan result = {};
+  };
+  // The evidence that lets admit() track a file. Each level includes the earlier ones.
+  enum class Accept : std::uint8_t { kOwnPosition, kCopy, kAny };
+
+  void leave_to_others();
+  void update(const TrackedFilePtr& file);
+  void remove(const TrackedFilePtr& file, bool missing);
+  [[nodiscard]] std::vector<FoundFile> untracked_matches();
+  [[nodiscard]] std::vector<FoundFile> unmatched_rotations(const std::set<std::uint32_t>& families) const;
+  [[nodiscard]] std::map<std::uint32_t, std::int64_t> last_read_times() const;
+  // Removes the files that need no further attempt from `found`.
+  void admit_all(std::vector<FoundFile>& found, Accept accept);
+  [[nodiscard]] bool admit(FoundFile& file, Accept accept, std::uint64_t new_serial);
+  void skip(const FoundFile& file, std::optional<Condition> condition);
+  [[nodiscard]] bool open_as_text(FoundFile& file);
+  [[nodiscard]] bool copies_tracked_file(FoundFile& file, const Point& end);
+  void track(FoundFile& file, FilePosition position);
+  void order_generations();
+  void collect_conditions();
 
   FileSetOptions options_;
   PathPatterns patterns_;
-  Log log_;
-  std::vector<Member> files_;
-  std::vector<FilePosition> gone_;
+  const Context& context_;
+  Files files_;
+  std::map<std::uint32_t, Files> families_;
+  std::set<std::uint32_t> active_families_;  // those with a file that had no rotation suffix
+  std::map<FileId, Skipped> skipped_;
+  std::set<FileId> sink_outputs_;
+  OpenFiles open_;
+  PositionHistory history_;
+  CopyDetector copies_;
   std::uint64_t next_serial_;
   std::set<std::string> directories_;
-  std::set<std::string> problems_;
-  TrackedFile* staged_ = nullptr;
-  std::size_t turn_ = 0;
-  std::uint64_t skipped_lines_ = 0;
-  bool scanned_ = false;
+  int searches_due_ = 0;
+  Scan scan_;
 };
 
 }  // namespace sluice::file_source

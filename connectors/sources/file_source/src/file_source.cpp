@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "file_source.hpp"
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 #include <xxhash.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <iterator>
+#include <system_error>
 
 #include <sluice/split_name.hpp>
 
@@ -16,12 +20,15 @@ namespace {
 
 constexpr std::uint64_t kFolderIntervalNs = 1'000'000'000;
 
-SourceState read_state(std::string_view state) {
+// Shows the conditions that belong to no reader. No folder has this name.
+constexpr const char* kAllPatterns = "*";
+
+SourceState read_state(std::string_view state, std::uint32_t version = kStateVersion) {
   try {
-    return decode_state(state);
+    return decode_state(state, version);
   } catch (const CorruptState& e) {
     throw FatalError("file.corrupt_state", e.what(),
-                     {.hint = "see the stored state with `sluice state show`; without it every file is read from its beginning"});
+                     {.hint = "Inspect it with `sluice state show`. Without a state, every file is read again from its beginning."});
   }
 }
 
@@ -31,41 +38,112 @@ std::string split_name(const std::string& folder) {
   return fmt::format("folder {:016x}", XXH3_64bits(folder.data(), folder.size()));
 }
 
+std::vector<std::string> default_exclusions() {
+  return {"*.gz", "*.xz", "*.zst", "*.bz2"};
+}
+
+void validate_patterns(const std::string& pointer, const std::vector<std::string>& paths, const std::vector<std::string>& exclude) {
+  try {
+    const PathPatterns patterns(paths, exclude);
+  } catch (const std::invalid_argument& e) {
+    throw ConfigError(pointer, e.what());
+  }
+}
+
+// Throws ConfigError.
+TailOptions tail_options(const FileSourceConfig& config) {
+  try {
+    validate_encoding(config.encoding);
+  } catch (const TextError& e) {
+    throw ConfigError("/encoding", e.what());
+  }
+  const std::optional<Duration> wait = parse_duration(config.partial_line_wait);
+  if (!wait && config.partial_line_wait != "never") {
+    throw ConfigError("/partial_line_wait", fmt::format("\"{}\" is not a duration", config.partial_line_wait),
+                      "Use a value such as \"30s\" or \"5m\", or \"never\".");
+  }
+  const LineOptions lines{.max_line_bytes = config.max_line_bytes.bytes, .cut_long_lines = true, .encoding = config.encoding};
+  return {.scan = {.lines = lines, .long_line = config.long_line, .multiline = MultilineRule(config.multiline)},
+          .rotated_wait_ns = time_after_ns(0, config.rotated_wait),
+          .partial_line_wait_ns = wait ? std::optional(time_after_ns(0, *wait)) : std::nullopt,
+          .multiline_timeout_ns = time_after_ns(0, config.multiline.timeout)};
+}
+
+FileSetOptions file_set_options(const FileSourceConfig& config) {
+  FileSetOptions options{.paths = config.paths, .exclude = config.exclude, .tail = tail_options(config), .gzip = config.gzip};
+  if (config.gzip && config.exclude == default_exclusions()) std::erase(options.exclude, "*.gz");
+  return options;
+}
+
 }  // namespace
 
 void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.required("paths", &FileSourceConfig::paths, {.min = 1, .max = 256},
-             "Absolute paths of the files to read; *, ? and [...] match within one directory level.");
-  b.optional("exclude", &FileSourceConfig::exclude, {"*.gz", "*.xz", "*.zst", "*.bz2"}, {.min = 0, .max = 256},
-             "Patterns of file names that are left out.");
-  b.optional("max_line_bytes", &FileSourceConfig::max_line_bytes, 1 * kMiB, {Size{1}, 64 * kMiB}, "Longest line that is delivered whole.");
-  b.optional("long_line", &FileSourceConfig::long_line, LongLine::kCut, "What happens to a longer line: cut, skip or stop.");
+             "Glob patterns of the files to read, absolute or relative to the connector file.");
+  b.path_pattern("paths");
+  b.optional("exclude", &FileSourceConfig::exclude, default_exclusions(), {.min = 0, .max = 256},
+             "Glob patterns of files to skip. A pattern with a slash matches the path; others match the file name.");
+  b.optional("start_at", &FileSourceConfig::start_at, StartAt::kBeginning,
+             "Where to start in the files that exist when the connector first runs. Later files are always read in full.");
+  b.optional("encoding", &FileSourceConfig::encoding, "auto", {.min = 1, .max = 64},
+             "`auto` (UTF-8, UTF-16 or UTF-32), `binary`, or an iconv name such as `windows-1252`.");
+  b.optional("gzip", &FileSourceConfig::gzip, false, "Read gzip files, and drop `*.gz` from the default `exclude`.");
+  b.optional("max_line_bytes", &FileSourceConfig::max_line_bytes, 1 * kMiB, {Size{1}, 64 * kMiB},
+             "Maximum size of a line or multiline record.");
+  b.optional("long_line", &FileSourceConfig::long_line, LongLine::kCut,
+             "Whether to truncate a longer line, skip it, or stop with an error.");
+  b.optional("partial_line_wait", &FileSourceConfig::partial_line_wait, "5m", {.min = 1, .max = 64},
+             "A last line without a newline is delivered once the file has been unmodified for this long. A duration or `never`.");
   b.optional("rotated_wait", &FileSourceConfig::rotated_wait, std::chrono::seconds(30), {Duration(0), std::chrono::hours(24)},
-             "How long a renamed or deleted file must be quiet at its end before it is let go.");
+             "A rotated or deleted file is considered complete once it has been unmodified for this long.");
   b.optional("max_files", &FileSourceConfig::max_files, 512, {1, 16'384},
-             "Files held open at a time; with split_by_folder, of each folder.");
+             "Maximum files kept open (per directory with split_by_folder). Other files are opened when they change.");
   b.optional("split_by_folder", &FileSourceConfig::split_by_folder, false,
-             "Each folder is read by itself, so that several `workers` share them.");
+             "Read each directory independently, so that several `workers` can share the work.");
+  b.section("multiline", &FileSourceConfig::multiline, "Joins related lines, such as a stack trace, into one record.");
 }
 
 void FileSourceConfig::validate() const {
   for (std::size_t i = 0; i < paths.size(); ++i) {
+    const std::string pointer = fmt::format("/paths/{}", i);
     if (!paths[i].starts_with('/')) {
-      throw ConfigError(fmt::format("/paths/{}", i), fmt::format("\"{}\" is not an absolute path", paths[i]),
-                        "begin it with /: the daemon's working directory is not a place to count on");
+      throw ConfigError(pointer, fmt::format("\"{}\" is not an absolute path", paths[i]), "Relative paths work only in a connector file.");
     }
+    validate_patterns(pointer, {paths[i]}, {});
+  }
+  for (std::size_t i = 0; i < exclude.size(); ++i) validate_patterns(fmt::format("/exclude/{}", i), {}, {exclude[i]});
+  (void)tail_options(*this);
+  // A split without a state may be a directory that was created while the daemon was stopped. Its lines must not be skipped.
+  if (split_by_folder && start_at == StartAt::kEnd) {
+    throw ConfigError("/start_at", "start_at = \"end\" cannot be combined with split_by_folder",
+                      "Run once with start_at alone, then replace it with split_by_folder. The positions carry over.");
   }
 }
 
 FileSource::FileSource(Config config, Context& context)
     : config_(std::move(config)),
+      options_(file_set_options(config_)),
       context_(context),
-      all_(config_.paths, config_.exclude, context),
+      all_(options_.paths, options_.exclude, context),
       watch_(context),
       on_cancel_(context.stop(), [this] { watch_.interrupt(); }) {}
 
+std::string FileSource::migrate_state(std::uint32_t from_version, std::string_view state) {
+  return encode_state(read_state(state, from_version));
+}
+
 void FileSource::open(std::optional<std::string_view> state) {
   if (state) before_ = read_state(*state);
+  // `sluice doctor` opens the connector without starting a reader.
+  const Listing listing = PathPatterns(options_.paths, options_.exclude).list();
+  Conditions conditions;
+  conditions.add_problems(listing);
+  conditions.add_unmatched(listing);
+  for (const auto& [id, file] : listing.files) {
+    if (::faccessat(AT_FDCWD, file.path.c_str(), R_OK, AT_EACCESS) == 0 || errno == ENOENT) continue;
+    conditions.add_unreadable(file.path, fmt::format("cannot open {}: {}", file.path, std::generic_category().message(errno)));
+  }
+  watch_.show(config_.split_by_folder ? kAllPatterns : kWhole, {.conditions = conditions.list()});
 }
 
 FileSource::Folders FileSource::find_folders() {
@@ -76,14 +154,18 @@ FileSource::Folders FileSource::find_folders() {
   for (const auto& [name, folder] : folders_) {
     if (listing.directories.contains(folder) || !listing.proves_absence_of(folder) || watch_.follows(folder)) folders.emplace(name, folder);
   }
-  const std::size_t found = folders.size();
-  if (found > SLUICE_SPLITS_MAX) folders.erase(std::next(folders.begin(), SLUICE_SPLITS_MAX), folders.end());
-  if (found > SLUICE_SPLITS_MAX && !left_out_) {
-    context_.log(LogLevel::kWarn,
-                 fmt::format("{} folders have files to read, but with split_by_folder only {} can be read: those from {} on are not", found,
-                             SLUICE_SPLITS_MAX, folders.rbegin()->second));
+  Conditions conditions;
+  conditions.add_problems(listing);
+  conditions.add_unmatched(listing);
+  if (folders.size() > SLUICE_SPLITS_MAX) {
+    const auto first_unread = std::next(folders.begin(), SLUICE_SPLITS_MAX);
+    conditions.add({"file.too_many_files", "", Severity::kError,
+                    fmt::format("{} folders have files to read, but split_by_folder supports {}; {} and later ones are not read",
+                                folders.size(), SLUICE_SPLITS_MAX, first_unread->second),
+                    "Divide `paths` between several connectors."});
+    folders.erase(first_unread, folders.end());
   }
-  left_out_ = found > SLUICE_SPLITS_MAX;
+  watch_.show(kAllPatterns, {.conditions = conditions.list()});
   return folders;
 }
 
@@ -96,12 +178,11 @@ std::vector<std::string> FileSource::splits() {
 }
 
 std::unique_ptr<SplitReader> FileSource::read_split(const Split& split) {
-  FileSetOptions options{.paths = config_.paths,
-                         .exclude = config_.exclude,
-                         .max_line_bytes = static_cast<std::size_t>(config_.max_line_bytes.bytes),
-                         .long_line = config_.long_line,
-                         .rotated_wait_ns = static_cast<std::uint64_t>(std::chrono::nanoseconds(config_.rotated_wait).count()),
-                         .max_files = config_.max_files};
+  FileSetOptions options = options_;
+  options.start_at_end = config_.start_at == StartAt::kEnd && !split.state;
+  // The log and the other connectors need descriptors too.
+  const std::size_t share = descriptor_limit() / 2 / std::max<std::size_t>(1, folders_.size());
+  options.max_open_files = std::clamp<std::size_t>(share, 1, config_.max_files);
   std::string folder;
   if (config_.split_by_folder) {
     folder = folders_.find(split.name)->second;

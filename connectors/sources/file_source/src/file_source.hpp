@@ -26,9 +26,20 @@ constexpr auto enum_names(LongLine) {
   return std::to_array<EnumName<LongLine>>({{"cut", LongLine::kCut}, {"skip", LongLine::kSkip}, {"stop", LongLine::kStop}});
 }
 
+enum class StartAt : std::uint8_t { kBeginning, kEnd };
+
+constexpr auto enum_names(StartAt) {
+  return std::to_array<EnumName<StartAt>>({{"beginning", StartAt::kBeginning}, {"end", StartAt::kEnd}});
+}
+
 struct FileSourceConfig {
   std::vector<std::string> paths;
   std::vector<std::string> exclude;
+  StartAt start_at = StartAt::kBeginning;
+  std::string encoding;
+  bool gzip = false;
+  std::string partial_line_wait;
+  MultilineConfig multiline;
   Size max_line_bytes;
   LongLine long_line = LongLine::kCut;
   Duration rotated_wait{0};
@@ -43,10 +54,15 @@ struct FileSourceConfig {
 class FileSource final : public SplitSource {
  public:
   using Config = FileSourceConfig;
-  static constexpr Descriptor kDescriptor{.id = "file_source", .summary = "Lines of files that grow, through rotation, each exactly once"};
+  static constexpr Descriptor kDescriptor{.id = "file_source",
+                                          .summary = "Tails files across rotation and stores each line exactly once",
+                                          .max_batches_in_flight = 4,
+                                          .state_version = kStateVersion,
+                                          .node_local = true};
 
   FileSource(Config config, Context& context);
 
+  [[nodiscard]] static std::string migrate_state(std::uint32_t from_version, std::string_view state);
   void open(std::optional<std::string_view> state) override;
   [[nodiscard]] std::vector<std::string> splits() override;
   [[nodiscard]] std::unique_ptr<SplitReader> read_split(const Split& split) override;
@@ -58,13 +74,13 @@ class FileSource final : public SplitSource {
   [[nodiscard]] Folders find_folders();
 
   Config config_;
+  FileSetOptions options_;
   Context& context_;
   AllFolders all_;
   SharedWatch watch_;
   std::stop_callback<std::function<void()>> on_cancel_;
   SourceState before_;  // from when all files were one whole
   Folders folders_;
-  bool left_out_ = false;  // some folders, because there are too many
   std::uint64_t next_look_ns_ = 0;
 };
 

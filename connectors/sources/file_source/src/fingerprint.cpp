@@ -4,22 +4,15 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <string>
 
 namespace sluice::file_source {
 
-void Fingerprint::extend(std::string_view bytes) {
-  head_.append(bytes.substr(0, std::min(bytes.size(), kFingerprintBytes - head_.size())));
-  if (bytes.size() >= kFingerprintBytes) {
-    tail_.assign(bytes.substr(bytes.size() - kFingerprintBytes));
-    return;
-  }
-  tail_.append(bytes);
-  if (tail_.size() > kFingerprintBytes) tail_.erase(0, tail_.size() - kFingerprintBytes);
-}
-
-std::uint64_t Fingerprint::hash() const {
-  const std::string both = head_ + tail_;
-  return XXH3_64bits(both.data(), both.size());
+Point make_point(std::uint64_t offset, std::string_view head, std::string_view tail) {
+  if (offset == 0) return {};
+  const std::size_t edge = std::min<std::uint64_t>(offset, kFingerprintBytes);
+  const std::string both = std::string(head.substr(0, edge)).append(tail.substr(tail.size() - edge));
+  return {offset, XXH3_64bits(both.data(), both.size())};
 }
 
 }  // namespace sluice::file_source

@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string>
 #include <string_view>
 
 namespace sluice::file_source {
@@ -11,20 +10,16 @@ namespace sluice::file_source {
 // Part of the state format: another value is another state version.
 inline constexpr std::size_t kFingerprintBytes = 1024;
 
-// The first and the last kFingerprintBytes of what was delivered of a file. It covers delivered bytes only, so it never changes while a
-// file just grows; a file that was cut and written anew differs in the head or, if it begins with the same banner, before the offset.
-class Fingerprint {
- public:
-  // `bytes` were delivered next.
-  void extend(std::string_view bytes);
+// An offset in a file, with a hash of the first and the last kFingerprintBytes before it. Appending never changes the hash. A file that
+// was truncated and rewritten differs in the head or, if it begins with the same banner, just before the offset.
+struct Point {
+  std::uint64_t offset = 0;
+  std::uint64_t fingerprint = 0;  // 0 at offset 0
 
-  [[nodiscard]] const std::string& head() const { return head_; }
-  [[nodiscard]] const std::string& tail() const { return tail_; }
-  [[nodiscard]] std::uint64_t hash() const;
-
- private:
-  std::string head_;
-  std::string tail_;
+  friend bool operator==(const Point&, const Point&) = default;
 };
+
+// `head` starts at byte 0 and `tail` ends at `offset`. Both have at least min(offset, kFingerprintBytes) bytes.
+[[nodiscard]] Point make_point(std::uint64_t offset, std::string_view head, std::string_view tail);
 
 }  // namespace sluice::file_source

@@ -1,37 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "path_patterns.hpp"
 
-#include <dirent.h>
 #include <fnmatch.h>
-#include <glob.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
-#include <memory>
-#include <string_view>
+#include <filesystem>
 #include <system_error>
 
 namespace sluice::file_source {
 namespace {
 
-// glob(3) has no argument for its error callback.
-thread_local std::map<std::string, std::string>* glob_problems = nullptr;
-
-int note_glob_problem(const char* path, int error_number) {
-  if (error_number != ENOENT && error_number != ENOTDIR) {
-    glob_problems->emplace(path, "cannot look into " + std::string(path) + ": " + std::strerror(error_number));
-  }
-  return 0;
-}
-
-std::vector<std::string> expand_pattern(const std::string& pattern, int flags, std::map<std::string, std::string>& problems) {
-  glob_problems = &problems;
-  glob_t found{};
-  const int status = ::glob(pattern.c_str(), flags, note_glob_problem, &found);
-  const std::unique_ptr<glob_t, decltype(&::globfree)> owner(&found, ::globfree);
-  if (status == GLOB_NOSPACE) problems.emplace("", "out of memory while expanding " + pattern);
-  return {found.gl_pathv, found.gl_pathv + (status == 0 ? found.gl_pathc : 0)};
+// A relative pattern matches the end of a path.
+std::string anchored_exclusion(const std::string& pattern) {
+  std::string normal = std::filesystem::path(pattern).lexically_normal().string();
+  while (normal.starts_with("../")) normal.erase(0, 3);
+  if (normal.ends_with('/')) normal += "**";
+  return normal.starts_with('/') ? normal : "**/" + normal;
 }
 
 }  // namespace
@@ -45,73 +29,79 @@ bool Listing::proves_absence_of(const std::string& path) const {
   return std::none_of(problems.begin(), problems.end(), [&](const auto& problem) { return path.starts_with(problem.first); });
 }
 
+PathPatterns::PathPatterns(const std::vector<std::string>& paths, const std::vector<std::string>& exclude) {
+  for (const std::string& pattern : paths) paths_.emplace_back(pattern, Glob::parse(pattern));
+  for (const std::string& pattern : exclude) {
+    if (pattern.find('/') == std::string::npos) {
+      for (const Glob& glob : Glob::parse(pattern)) excluded_names_.push_back(glob.file_pattern());
+    } else {
+      for (Glob& glob : Glob::parse(anchored_exclusion(pattern), /*match_hidden=*/true)) excluded_paths_.push_back(std::move(glob));
+    }
+  }
+}
+
 bool PathPatterns::is_excluded(const std::string& path) const {
-  const std::string name = path.substr(path.rfind('/') + 1);
-  return std::any_of(exclude_.begin(), exclude_.end(),
-                     [&](const std::string& pattern) { return ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0; });
+  const char* name = path.c_str() + (path.rfind('/') + 1);
+  for (const std::string& pattern : excluded_names_) {
+    if (::fnmatch(pattern.c_str(), name, 0) == 0) return true;
+  }
+  if (excluded_paths_.empty()) return false;
+  const std::string normal = std::filesystem::path(path).lexically_normal().string();
+  return std::any_of(excluded_paths_.begin(), excluded_paths_.end(), [&](const Glob& glob) { return glob.is_match(glob.after(normal)); });
 }
 
 Listing PathPatterns::list() const {
   Listing listing;
-  for (const std::string& pattern : paths_) {
-    for (const std::string& directory : expand_pattern(directory_of(pattern), GLOB_ONLYDIR, listing.problems)) {
-      FileStatus status;
-      try {
-        if (!status_of_path(directory, status)) continue;
-      } catch (const std::system_error& e) {
-        listing.problems.emplace(directory, e.what());
-        continue;
-      }
-      listing.directories.insert(directory);
-      listing.devices.insert(status.id.device);
-    }
-    for (const std::string& path : expand_pattern(pattern, 0, listing.problems)) {
-      FileStatus status;
-      try {
-        if (is_excluded(path) || !status_of_path(path, status) || !status.regular) continue;
-      } catch (const std::system_error& e) {
-        listing.problems.emplace(path, e.what());
-        continue;
-      }
-      const auto [known, added] = listing.files.emplace(status.id, path);
-      if (!added && known->second != path) listing.other_names.emplace(status.id, path);
-    }
+  for (const auto& [pattern, globs] : paths_) {
+    Found found;
+    for (const Glob& glob : globs) visit(glob, glob.after(""), "", listing, found);
+    if (!found.file) listing.unmatched.push_back({pattern, found.directory});
   }
   return listing;
 }
 
-std::vector<std::string> patterns_within(const std::string& folder, const std::vector<std::string>& patterns) {
-  std::string literal;
-  for (const char c : folder) {
-    if (std::string_view("*?[\\").find(c) != std::string_view::npos) literal += '\\';
-    literal += c;
+void PathPatterns::visit(const Glob& glob, const Glob::States& states, const std::string& path, Listing& listing, Found& found) const {
+  if (states.empty()) return;
+  const std::string rooted = path.empty() ? "/" : path;
+  try {
+    FileStatus status;
+    if (!status_of_path(rooted, status)) return;
+    if (status.regular && glob.is_match(states) && !is_excluded(path)) {
+      found.file = true;
+      listing.devices.insert(status.id.device);
+      const auto [known, added] = listing.files.emplace(status.id, Listing::File{path, status});
+      if (!added && known->second.path != path) listing.other_names.emplace(status.id, path);
+    }
+    if (!status.directory || !glob.expects_more(states)) return;
+    if (glob.expects_file(states)) {
+      found.directory = true;
+      listing.directories.insert(rooted);
+      listing.devices.insert(status.id.device);
+    }
+    if (std::string name; glob.expects_literal(states, name)) {
+      return visit(glob, glob.step(states, name, false), path + '/' + name, listing, found);
+    }
+    const std::string prefix = path + '/';
+    for (const DirectoryEntry& entry : list_directory(rooted)) {
+      visit(glob, glob.step(states, entry.name, entry.is_directory), prefix + entry.name, listing, found);
+    }
+  } catch (const std::system_error& e) {
+    // The second test lets "directory/**" exclude a directory that cannot be listed.
+    if (is_excluded(path) || is_excluded(path + '/')) return;
+    found.file = true;  // it may hide a match
+    listing.problems.emplace(rooted, e.what());
   }
-  std::vector<std::string> within;
-  for (const std::string& pattern : patterns) {
-    if (::fnmatch(directory_of(pattern).c_str(), folder.c_str(), FNM_PATHNAME | FNM_PERIOD) != 0) continue;
-    within.push_back(literal + pattern.substr(pattern.rfind('/')));
-  }
-  return within;
 }
 
-std::map<FileId, std::string> PathPatterns::find_renamed(const std::set<std::string>& directories, const std::set<FileId>& wanted) {
-  std::map<FileId, std::string> found;
-  for (const std::string& directory : directories) {
-    const std::unique_ptr<DIR, int (*)(DIR*)> entries(::opendir(directory.c_str()), ::closedir);
-    if (!entries) continue;
-    while (const dirent* entry = ::readdir(entries.get())) {
-      const auto same_inode = [&](const FileId& id) { return id.inode == entry->d_ino; };
-      if (std::none_of(wanted.begin(), wanted.end(), same_inode)) continue;
-      const std::string path = directory + "/" + entry->d_name;
-      FileStatus status;
-      try {
-        if (status_of_path(path, status) && status.regular && wanted.contains(status.id)) found.emplace(status.id, path);
-      } catch (const std::system_error&) {
-        continue;  // it cannot be read either; the caller reports what stays missing
-      }
+std::vector<std::string> patterns_within(const std::string& folder, const std::vector<std::string>& patterns) {
+  const std::string directory = folder == "/" ? "" : folder;
+  std::vector<std::string> within;
+  for (const std::string& pattern : patterns) {
+    for (const Glob& glob : Glob::parse(pattern)) {
+      if (glob.expects_file(glob.after(directory))) within.push_back(Glob::escape(directory) + '/' + glob.file_pattern());
     }
   }
-  return found;
+  return within;
 }
 
 }  // namespace sluice::file_source

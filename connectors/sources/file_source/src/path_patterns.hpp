@@ -6,36 +6,53 @@
 #include <string>
 #include <vector>
 
+#include "glob.hpp"
 #include "posix.hpp"
 
 namespace sluice::file_source {
 
 // What the patterns match now.
 struct Listing {
+  struct File {
+    std::string path;
+    FileStatus status;
+  };
+  struct Unmatched {
+    std::string pattern;
+    bool directory_exists = false;
+  };
+
   // False: the file is not in the list only because something on its way could not be looked at.
   [[nodiscard]] bool proves_absence_of(const std::string& path) const;
 
-  std::map<FileId, std::string> files;             // regular files; of several names of one file the first in order
+  std::map<FileId, File> files;                    // regular files; of several names of one file the first in order
   std::multimap<FileId, std::string> other_names;  // of those files
   std::set<std::string> directories;               // that hold, or would hold, matching files
-  std::set<std::uint64_t> devices;                 // of those directories
+  std::set<std::uint64_t> devices;                 // of those files and directories
   std::map<std::string, std::string> problems;     // path → why it could not be looked at
+  std::vector<Unmatched> unmatched;
 };
 
 // The `paths` and `exclude` of the configuration. Stateless.
 class PathPatterns {
  public:
-  PathPatterns(std::vector<std::string> paths, std::vector<std::string> exclude) : paths_(std::move(paths)), exclude_(std::move(exclude)) {}
+  // Throws as Glob::parse does.
+  PathPatterns(const std::vector<std::string>& paths, const std::vector<std::string>& exclude);
 
   [[nodiscard]] Listing list() const;
-  // The names, whatever they are, that the wanted files have in these directories: a file renamed while nobody looked.
-  [[nodiscard]] static std::map<FileId, std::string> find_renamed(const std::set<std::string>& directories, const std::set<FileId>& wanted);
-
- private:
   [[nodiscard]] bool is_excluded(const std::string& path) const;
 
-  std::vector<std::string> paths_;
-  std::vector<std::string> exclude_;
+ private:
+  struct Found {
+    bool file = false;
+    bool directory = false;
+  };
+
+  void visit(const Glob& glob, const Glob::States& states, const std::string& path, Listing& listing, Found& found) const;
+
+  std::vector<std::pair<std::string, std::vector<Glob>>> paths_;
+  std::vector<std::string> excluded_names_;
+  std::vector<Glob> excluded_paths_;
 };
 
 [[nodiscard]] std::string directory_of(const std::string& path);

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "posix.hpp"
 
+#include <dirent.h>
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <memory>
@@ -13,11 +17,22 @@
 namespace sluice::file_source {
 namespace {
 
-FileStatus file_status_from(const struct stat& info) {
-  return {.id = {.device = info.st_dev, .inode = info.st_ino},
-          .size = static_cast<std::uint64_t>(info.st_size),
-          .modified_ns = static_cast<std::int64_t>(info.st_mtim.tv_sec) * 1'000'000'000 + info.st_mtim.tv_nsec,
-          .regular = S_ISREG(info.st_mode)};
+std::int64_t timestamp_ns(const statx_timestamp& time) {
+  constexpr std::int64_t kMaxSeconds = 9'000'000'000;
+  return std::clamp<std::int64_t>(time.tv_sec, -kMaxSeconds, kMaxSeconds) * 1'000'000'000 + time.tv_nsec;
+}
+
+// Sets errno on failure.
+std::optional<FileStatus> status_at(int directory, const char* path, int flags) {
+  struct statx info{};
+  if (::statx(directory, path, flags, STATX_BASIC_STATS | STATX_BTIME, &info) != 0) return std::nullopt;
+  return FileStatus{.id = {.device = makedev(info.stx_dev_major, info.stx_dev_minor), .inode = info.stx_ino},
+                    .size = info.stx_size,
+                    .modified_ns = timestamp_ns(info.stx_mtime),
+                    .created_ns = (info.stx_mask & STATX_BTIME) != 0 ? timestamp_ns(info.stx_btime) : 0,
+                    .regular = S_ISREG(info.stx_mode),
+                    .directory = S_ISDIR(info.stx_mode),
+                    .linked = info.stx_nlink > 0};
 }
 
 }  // namespace
@@ -38,19 +53,62 @@ FileHandle open_for_reading(const std::string& path) {
 }
 
 FileStatus status_of(const FileHandle& file, const std::string& path) {
-  struct stat info{};
-  if (::fstat(file.get(), &info) != 0) throw_errno(errno, "cannot read the status of " + path);
-  return file_status_from(info);
+  const std::optional<FileStatus> status = status_at(file.get(), "", AT_EMPTY_PATH);
+  if (!status) throw_errno(errno, "cannot access " + path);
+  return *status;
+}
+
+std::optional<FileStatus> try_status_of_path(const std::string& path) {
+  return status_at(AT_FDCWD, path.c_str(), 0);
 }
 
 bool status_of_path(const std::string& path, FileStatus& status) {
-  struct stat info{};
-  if (::stat(path.c_str(), &info) != 0) {
-    if (errno == ENOENT || errno == ENOTDIR) return false;
-    throw_errno(errno, "cannot read the status of " + path);
+  const std::optional<FileStatus> found = try_status_of_path(path);
+  if (!found && errno != ENOENT && errno != ENOTDIR) throw_errno(errno, "cannot access " + path);
+  if (found) status = *found;
+  return found.has_value();
+}
+
+std::string real_path(const std::string& path) {
+  const std::unique_ptr<char, decltype(&std::free)> real(::realpath(path.c_str(), nullptr), &std::free);
+  return real != nullptr ? real.get() : path;
+}
+
+std::uint64_t leading_hole_bytes(const FileHandle& file) {
+  return static_cast<std::uint64_t>(std::max<off_t>(0, ::lseek(file.get(), 0, SEEK_DATA)));
+}
+
+std::size_t descriptor_limit() {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : SIZE_MAX;
+}
+
+std::vector<DirectoryEntry> list_directory(const std::string& path) {
+  const std::unique_ptr<DIR, int (*)(DIR*)> directory(::opendir(path.c_str()), ::closedir);
+  std::vector<DirectoryEntry> entries;
+  while (directory) {
+    errno = 0;
+    const dirent* entry = ::readdir(directory.get());
+    if (entry == nullptr) break;
+    std::string name = entry->d_name;
+    if (name == "." || name == "..") continue;
+    bool is_directory = entry->d_type == DT_DIR;
+    if (entry->d_type == DT_UNKNOWN) {
+      is_directory = status_at(::dirfd(directory.get()), name.c_str(), AT_SYMLINK_NOFOLLOW).value_or(FileStatus{}).directory;
+    }
+    entries.push_back({std::move(name), entry->d_ino, is_directory});
   }
-  status = file_status_from(info);
-  return true;
+  if (errno != 0 && errno != ENOENT && errno != ENOTDIR) throw_errno(errno, "cannot list the directory " + path);
+  std::sort(entries.begin(), entries.end(), [](const DirectoryEntry& a, const DirectoryEntry& b) { return a.name < b.name; });
+  return entries;
+}
+
+std::vector<DirectoryEntry> try_list_directory(const std::string& path) {
+  try {
+    return list_directory(path);
+  } catch (const std::system_error&) {
+    return {};
+  }
 }
 
 bool is_free_of_links(const std::string& path) {

@@ -4,8 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace sluice::file_source {
 
@@ -41,7 +43,10 @@ struct FileStatus {
   FileId id;
   std::uint64_t size = 0;
   std::int64_t modified_ns = 0;
+  std::int64_t created_ns = 0;  // 0 if the file system does not record it
   bool regular = false;
+  bool directory = false;
+  bool linked = false;  // false once it is deleted
 
   friend bool operator==(const FileStatus&, const FileStatus&) = default;
 };
@@ -56,6 +61,26 @@ struct FileStatus {
 [[nodiscard]] bool may_have_other_names(const std::string& path);
 // Reads up to `count` bytes at `offset` into `out`, which must have room; fewer only at the end of the file.
 [[nodiscard]] std::size_t read_at(const FileHandle& file, const std::string& path, char* out, std::size_t count, std::uint64_t offset);
+
+// Nothing on any error.
+[[nodiscard]] std::optional<FileStatus> try_status_of_path(const std::string& path);
+// Resolves symbolic links. Returns `path` if that fails.
+[[nodiscard]] std::string real_path(const std::string& path);
+// The length of the sparse region at the start of the file, or 0 if it is unknown.
+[[nodiscard]] std::uint64_t leading_hole_bytes(const FileHandle& file);
+// The process's limit of open files.
+[[nodiscard]] std::size_t descriptor_limit();
+
+struct DirectoryEntry {
+  std::string name;
+  std::uint64_t inode = 0;
+  bool is_directory = false;  // false for a symbolic link to one
+};
+
+// Sorted by name. Empty if the directory does not exist.
+[[nodiscard]] std::vector<DirectoryEntry> list_directory(const std::string& path);
+// Empty on any error.
+[[nodiscard]] std::vector<DirectoryEntry> try_list_directory(const std::string& path);
 
 [[noreturn]] void throw_errno(int error_number, const std::string& what);
 

@@ -8,7 +8,7 @@ namespace sluice::file_source {
 
 SharedWatch::SharedWatch(Context& context)
     : context_(context),
-      open_files_(context.gauge("open_files", "Files that are followed")),
+      open_files_(context.gauge("open_files", "Files that are open for reading")),
       problems_(context.gauge("file_problems", "Files and directories that cannot be read")) {}
 
 void SharedWatch::show(const std::string& folder, Sight sight) {
@@ -20,9 +20,23 @@ void SharedWatch::show(const std::string& folder, Sight sight) {
   for (const std::string& directory : sight.directories) watch(directory);
   open_files_shown_ = open_files_shown_ - shown.open_files + sight.open_files;
   problems_shown_ = problems_shown_ - shown.problems + sight.problems;
+  publish(shown.conditions, sight.conditions);
   shown = std::move(sight);
   open_files_.set(static_cast<double>(open_files_shown_));
   problems_.set(static_cast<double>(problems_shown_ + refused_.size()));
+}
+
+void SharedWatch::publish(const std::vector<Condition>& before, const std::vector<Condition>& now) {
+  for (const Condition& condition : now) {
+    const bool is_new = reporters_[{condition.code, condition.subject}]++ == 0;
+    if (is_new && condition.severity != Severity::kInfo) context_.log(LogLevel::kWarn, condition.text + ". " + condition.hint);
+    context_.set_condition(condition);
+  }
+  for (const Condition& condition : before) {
+    if (--reporters_[{condition.code, condition.subject}] > 0) continue;
+    reporters_.erase({condition.code, condition.subject});
+    context_.clear_condition(condition.code, condition.subject);
+  }
 }
 
 void SharedWatch::forget(const std::string& folder) {
@@ -43,15 +57,19 @@ std::uint64_t SharedWatch::changes() {
 void SharedWatch::watch(const std::string& directory) {
   const std::optional<std::string> refusal = watch_.watch(directory);
   if (!refusal) {
-    refused_.erase(directory);
-  } else if (refused_.insert(directory).second) {
-    context_.log(LogLevel::kWarn, *refusal);
+    if (refused_.erase(directory) > 0 && refused_.empty()) context_.clear_condition("file.polling", "");
+  } else if (refused_.insert(directory).second && refused_.size() == 1) {
+    const Condition condition{
+        "file.polling", "", Severity::kWarning, *refusal + "; polling once a second instead",
+        "For lower latency, raise fs.inotify.max_user_instances or fs.inotify.max_user_watches, then restart the connector."};
+    context_.log(LogLevel::kWarn, condition.text + ". " + condition.hint);
+    context_.set_condition(condition);
   }
 }
 
 void SharedWatch::unwatch(const std::string& directory) {
   watch_.unwatch(directory);
-  refused_.erase(directory);
+  if (refused_.erase(directory) > 0 && refused_.empty()) context_.clear_condition("file.polling", "");
 }
 
 }  // namespace sluice::file_source

@@ -6,6 +6,8 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include <sluice/context.hpp>
 
@@ -13,15 +15,17 @@
 
 namespace sluice::file_source {
 
-// What the readers of one instance have in common: one watch over all their directories, and the gauges. Worker only, except interrupt().
+// What the readers of one instance have in common: one watch over all their directories, the gauges and the conditions. Worker only, except
+// interrupt().
 class SharedWatch {
  public:
   explicit SharedWatch(Context& context);
 
   struct Sight {
-    std::set<std::string> directories;
+    std::set<std::string> directories = {};
     std::size_t open_files = 0;
     std::size_t problems = 0;
+    std::vector<Condition> conditions = {};
   };
   // What the reader of a folder, or of all, has just seen. Its directories are watched from now on.
   void show(const std::string& folder, Sight sight);
@@ -31,11 +35,16 @@ class SharedWatch {
   // Another number than before: names have changed in a watched directory.
   [[nodiscard]] std::uint64_t changes();
   // Returns when something happened, was interrupted, or after that time.
-  void wait(std::uint64_t timeout_ns) const { watch_.wait(timeout_ns); }
+  void wait(std::uint64_t timeout_ns) {
+    if (!std::exchange(skip_wait_, false)) watch_.wait(timeout_ns);
+  }
+  // A reader has work left that no event will announce.
+  void skip_next_wait() { skip_wait_ = true; }
   // [any-thread] Ends this and every later wait.
   void interrupt() const { watch_.interrupt(); }
 
  private:
+  void publish(const std::vector<Condition>& before, const std::vector<Condition>& now);
   void watch(const std::string& directory);
   void unwatch(const std::string& directory);
 
@@ -46,6 +55,8 @@ class SharedWatch {
   std::size_t problems_shown_ = 0;
   std::set<std::string> refused_;  // directories that the kernel does not watch
   std::uint64_t changes_ = 0;
+  std::map<std::pair<std::string, std::string>, int> reporters_;  // how many readers show a condition, by code and subject
+  bool skip_wait_ = false;
   Gauge open_files_;
   Gauge problems_;
 };

@@ -8,58 +8,98 @@
 namespace sluice::file_source {
 namespace {
 
-constexpr std::size_t kStateHeaderBytes = 12;    // next serial, count
-constexpr std::size_t kStatePositionBytes = 40;  // device, inode, serial, offset, fingerprint
+constexpr std::uint64_t kWasActiveFlag = 1;
+constexpr std::uint64_t kNewDeviceFlag = 2;
+constexpr int kStateFlagBits = 2;
 
 void put_state_integer(std::string& out, std::uint64_t value, int width) {
   for (int i = 0; i < width; ++i) out.push_back(static_cast<char>(value >> (8 * i)));
 }
 
-std::uint64_t take_state_integer(std::string_view& in, int width) {
+std::uint64_t take_state_integer(std::string_view& in, std::size_t width) {
+  if (in.size() < width) throw CorruptState("the stored state is truncated");
   std::uint64_t value = 0;
-  for (int i = 0; i < width; ++i)
-    value |= static_cast<std::uint64_t>(static_cast<unsigned char>(in[static_cast<std::size_t>(i)])) << (8 * i);
-  in.remove_prefix(static_cast<std::size_t>(width));
+  for (std::size_t i = 0; i < width; ++i) value |= static_cast<std::uint64_t>(static_cast<unsigned char>(in[i])) << (8 * i);
+  in.remove_prefix(width);
   return value;
+}
+
+void put_varint(std::string& out, std::uint64_t value) {
+  for (; value >= 0x80; value >>= 7) out.push_back(static_cast<char>(value | 0x80));
+  out.push_back(static_cast<char>(value));
+}
+
+std::uint64_t take_varint(std::string_view& in) {
+  std::uint64_t value = 0;
+  for (int shift = 0; shift < 64; shift += 7) {
+    const std::uint64_t byte = take_state_integer(in, 1);
+    value |= (byte & 0x7F) << shift;
+    if (byte < 0x80) return value;
+  }
+  throw CorruptState("the stored state has a number longer than 64 bits");
+}
+
+FilePosition take_version_1_position(std::string_view& in) {
+  FilePosition file;
+  for (std::uint64_t* field : {&file.id.device, &file.id.inode, &file.serial, &file.point.offset, &file.point.fingerprint}) {
+    *field = take_state_integer(in, 8);
+  }
+  return file;
+}
+
+FilePosition take_position(std::string_view& in, const FileId& previous) {
+  FilePosition file;
+  const std::uint64_t tag = take_varint(in);
+  file.serial = tag >> kStateFlagBits;
+  file.was_active = (tag & kWasActiveFlag) != 0;
+  file.id.device = (tag & kNewDeviceFlag) != 0 ? take_varint(in) : previous.device;
+  file.id.inode = take_varint(in) ^ previous.inode;
+  file.point.offset = take_varint(in);
+  file.point.fingerprint = take_state_integer(in, 8);
+  file.family = static_cast<std::uint32_t>(take_state_integer(in, 4));
+  return file;
 }
 
 }  // namespace
 
 std::string encode_state(const SourceState& state) {
   std::string out;
-  out.reserve(kStateHeaderBytes + state.files.size() * kStatePositionBytes);
   put_state_integer(out, state.next_serial, 8);
   put_state_integer(out, state.files.size(), 4);
+  FileId previous;
   for (const FilePosition& file : state.files) {
-    for (const std::uint64_t field : {file.id.device, file.id.inode, file.serial, file.offset, file.fingerprint})
-      put_state_integer(out, field, 8);
+    const bool new_device = file.id.device != previous.device;
+    put_varint(out, file.serial << kStateFlagBits | (new_device ? kNewDeviceFlag : 0) | (file.was_active ? kWasActiveFlag : 0));
+    if (new_device) put_varint(out, file.id.device);
+    put_varint(out, file.id.inode ^ previous.inode);
+    put_varint(out, file.point.offset);
+    put_state_integer(out, file.point.fingerprint, 8);
+    put_state_integer(out, file.family, 4);
+    previous = file.id;
   }
   return out;
 }
 
-SourceState decode_state(std::string_view bytes) {
-  if (bytes.size() < kStateHeaderBytes) throw CorruptState(fmt::format("the state has {} bytes, fewer than its header", bytes.size()));
+SourceState decode_state(std::string_view bytes, std::uint32_t version) {
+  if (version < 1 || version > kStateVersion) throw CorruptState(fmt::format("the stored state has the unknown version {}", version));
   SourceState state;
   state.next_serial = take_state_integer(bytes, 8);
-  const std::uint64_t count = take_state_integer(bytes, 4);
-  if (bytes.size() != count * kStatePositionBytes) {
-    throw CorruptState(fmt::format("the state announces {} files and has {} bytes for them instead of {}", count, bytes.size(),
-                                   count * kStatePositionBytes));
+  if (state.next_serial == 0 || state.next_serial > UINT64_MAX >> kStateFlagBits) {
+    throw CorruptState(fmt::format("the stored state has the invalid serial counter {}", state.next_serial));
   }
   std::set<FileId> seen;
-  state.files.resize(count);
-  for (FilePosition& file : state.files) {
-    for (std::uint64_t* field : {&file.id.device, &file.id.inode, &file.serial, &file.offset, &file.fingerprint}) {
-      *field = take_state_integer(bytes, 8);
-    }
+  FileId previous;
+  for (std::uint64_t count = take_state_integer(bytes, 4); count > 0; --count) {
+    const FilePosition& file = state.files.emplace_back(version == 1 ? take_version_1_position(bytes) : take_position(bytes, previous));
     if (file.serial == 0 || file.serial >= state.next_serial) {
-      throw CorruptState(
-          fmt::format("the state names a file with serial {} where only 1 to {} were given out", file.serial, state.next_serial - 1));
+      throw CorruptState(fmt::format("the stored state has file serial {}, outside the range 1 to {}", file.serial, state.next_serial - 1));
     }
-    if (!seen.insert(file.id).second) {
-      throw CorruptState(fmt::format("the state names the file with device {} and inode {} twice", file.id.device, file.id.inode));
+    if (file.id.inode != 0 && !seen.insert(file.id).second) {
+      throw CorruptState(fmt::format("the stored state lists device {}, inode {} twice", file.id.device, file.id.inode));
     }
+    previous = file.id;
   }
+  if (!bytes.empty()) throw CorruptState(fmt::format("the stored state has {} unexpected bytes at its end", bytes.size()));
   return state;
 }
 

@@ -8,17 +8,19 @@
 #include <string_view>
 #include <vector>
 
+#include "fingerprint.hpp"
 #include "posix.hpp"
 
 namespace sluice::file_source {
 
-inline constexpr std::uint32_t kStateVersion = 1;
+inline constexpr std::uint32_t kStateVersion = 2;
 
 struct FilePosition {
-  FileId id;
-  std::uint64_t serial = 0;       // tells identities apart that had the same inode one after the other
-  std::uint64_t offset = 0;       // everything before it is in the log
-  std::uint64_t fingerprint = 0;  // Fingerprint::hash() at that offset
+  FileId id = {};            // inode 0: the file was overwritten, so its content can only reappear in a copy
+  std::uint64_t serial = 0;  // tells identities apart that had the same inode one after the other
+  Point point = {};          // everything before it is in the log
+  std::uint32_t family = 0;  // LogName::family of its first name; 0 if unknown
+  bool was_active = false;   // its first name had no rotation suffix
 
   friend bool operator==(const FilePosition&, const FilePosition&) = default;
 };
@@ -34,8 +36,9 @@ struct CorruptState : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+// The result is shortest if the files are sorted by id.
 [[nodiscard]] std::string encode_state(const SourceState& state);
 // Throws CorruptState.
-[[nodiscard]] SourceState decode_state(std::string_view bytes);
+[[nodiscard]] SourceState decode_state(std::string_view bytes, std::uint32_t version = kStateVersion);
 
 }  // namespace sluice::file_source

@@ -4,212 +4,169 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <system_error>
 
 namespace sluice::file_source {
 namespace {
 
-constexpr std::size_t kReadBytes = 256 * 1024;
-// Of an overlong line, per read: between two reads the caller looks at its deadline.
-constexpr std::uint64_t kScanBudgetBytes = 8 * 1024 * 1024;
-
-std::string_view without_carriage_return(std::string_view line) {
-  if (line.ends_with('\r')) line.remove_suffix(1);
-  return line;
-}
+// An old modification time counts only after the file was seen unchanged for this long, because a file server's clock may be wrong.
+constexpr std::uint64_t kTrustModifiedTimeNs = 1'000'000'000;
 
 }  // namespace
 
-TrackedFile::TrackedFile(FileHandle file, std::string path, FileId id, std::uint64_t serial)
-    : file_(std::move(file)), path_(std::move(path)), id_(id), serial_(serial) {}
-
-bool TrackedFile::restore(const FilePosition& position) {
-  const std::size_t edge = static_cast<std::size_t>(std::min<std::uint64_t>(position.offset, kFingerprintBytes));
-  std::string head(edge, '\0');
-  std::string tail(edge, '\0');
-  if (read_at(file_, path_, head.data(), edge, 0) != edge) return false;
-  if (read_at(file_, path_, tail.data(), edge, position.offset - edge) != edge) return false;
-  Fingerprint fingerprint;
-  fingerprint.extend(head);
-  if (position.offset > edge) fingerprint.extend(tail);
-  if (fingerprint.hash() != position.fingerprint) return false;
-  offset_ = position.offset;
-  serial_ = position.serial;
-  fingerprint_ = std::move(fingerprint);
-  return true;
+TrackedFile::TrackedFile(FoundFile found, const FilePosition& position, const TailOptions& options, const Now& now)
+    : options_(options),
+      content_(std::move(found.content)),
+      position_(position),
+      gzip_end_(found.gzip_end),
+      path_(std::move(found.path)),
+      name_(found.name),
+      key_(fmt::format("{:x}-{:x}-{}", position.id.device, position.id.inode, position.serial)),
+      status_(found.status),
+      quiet_since_ns_(now.monotonic_ns),
+      matched_(found.matched) {
+  content_.release_buffers();
 }
 
-void TrackedFile::start_over(std::uint64_t serial) {
-  serial_ = serial;
-  offset_ = 0;
-  fingerprint_ = {};
-  staged_.reset();
-  long_scan_.reset();
-  exhausted_.reset();
+void TrackedFile::observe(const FileStatus& status, const Now& now) {
+  if (status == status_) return;
+  // A gzip file that changed has to be identified again.
+  if (content_.is_gzip() && status.linked && state_ == State::kReadable) state_ = State::kMoved;
+  status_ = status;
+  quiet_since_ns_ = now.monotonic_ns;
+  unread_ = true;
 }
 
-bool TrackedFile::changed() const {
-  return !exhausted_ || status_of(file_, path_) != *exhausted_;
-}
-
-std::optional<std::uint64_t> TrackedFile::quiet_since_ns() const {
-  if (changed()) return std::nullopt;
-  return exhausted_since_ns_;
-}
-
-void TrackedFile::exhausted_at(const FileStatus& status, std::uint64_t now_ns) {
-  if (exhausted_ != status) exhausted_since_ns_ = now_ns;
-  exhausted_ = status;
-}
-
-bool TrackedFile::head_is(const std::string& head) const {
-  std::string now(head.size(), '\0');
-  return read_at(file_, path_, now.data(), now.size(), 0) == head.size() && now == head;
-}
-
-bool TrackedFile::read_behind(const Point& point, std::size_t count, std::string& out) const {
-  const std::string& tail = point.fingerprint.tail();
-  out.resize(tail.size() + count);
-  const std::size_t got = read_at(file_, path_, out.data(), out.size(), point.offset - tail.size());
-  if (got < tail.size() || std::string_view(out).substr(0, tail.size()) != tail) return false;
-  out.resize(got);
-  out.erase(0, tail.size());
-  return head_is(point.fingerprint.head());
-}
-
-ReadResult TrackedFile::read(const ReadLimits& limits, std::uint64_t now_ns, const LineTaker& take) {
-  // Before the read: a change that comes meanwhile must look like one afterwards.
-  const FileStatus before = status_of(file_, path_);
-  if (before.size < offset_) return ReadResult::kReplaced;
-  if (long_scan_) {
-    const ReadResult result = read_long_line(limits, take);
-    if (result == ReadResult::kNothing) exhausted_at(before, now_ns);
-    return result;
+void TrackedFile::refresh(const Now& now) {
+  if (state_ != State::kReadable || !content_.is_open()) return;
+  try {
+    observe(content_.status(), now);
+  } catch (const std::system_error& e) {
+    // On NFS, the handle of a file that another client deleted is stale for good.
+    content_.close();
+    fail(e.what());
   }
-
-  // One line of the longest allowed length, with its line end, always fits.
-  const std::size_t longest = limits.max_line_bytes + 2;
-  std::size_t wanted = kReadBytes;
-  if (!read_behind({offset_, fingerprint_}, wanted, buffer_)) return ReadResult::kReplaced;
-  while (buffer_.find('\n') == std::string::npos && buffer_.size() == wanted && wanted < longest) {
-    wanted = std::min(wanted * 4, longest);
-    if (!read_behind({offset_, fingerprint_}, wanted, buffer_)) return ReadResult::kReplaced;
-  }
-  const bool at_end = buffer_.size() < wanted;
-
-  std::size_t position = 0;
-  std::uint32_t records = 0;
-  std::uint64_t bytes = 0;
-  bool too_long = false;
-  while (records < limits.max_records && (records == 0 || bytes < limits.max_bytes) && position < buffer_.size()) {
-    std::size_t end = buffer_.find('\n', position);
-    std::size_t next = end + 1;
-    if (end == std::string::npos) {
-      too_long = buffer_.size() - position > limits.max_line_bytes + 1;
-      if (too_long || !at_end || !limits.end_is_line_end) break;
-      end = next = buffer_.size();
-    }
-    const std::string_view line = without_carriage_return(std::string_view(buffer_).substr(position, end - position));
-    too_long = line.size() > limits.max_line_bytes;
-    if (too_long || !take({line, line.size()})) break;
-    position = next;
-    ++records;
-    bytes += line.size();
-  }
-  if (records > 0) {
-    staged_ = Point{offset_ + position, fingerprint_};
-    staged_->fingerprint.extend(std::string_view(buffer_).substr(0, position));
-    exhausted_.reset();
-    return ReadResult::kLines;
-  }
-  if (too_long) {
-    long_scan_ = Point{offset_, fingerprint_};
-    return read_long_line(limits, take);
-  }
-  if (buffer_.find('\n') == std::string::npos) exhausted_at(before, now_ns);
-  return ReadResult::kNothing;
 }
 
-ReadResult TrackedFile::read_long_line(const ReadLimits& limits, const LineTaker& take) {
-  if (limits.long_line == LongLine::kStop) {
-    throw LineTooLong(fmt::format("{}: the line at byte {} is longer than max_line_bytes ({})", path_, offset_, limits.max_line_bytes));
+Flush TrackedFile::due_flush(const Now& now) const {
+  if (content_.is_gzip()) return {.partial_line = true, .multiline = true, .file_size = UINT64_MAX};
+  std::uint64_t quiet_ns = now.monotonic_ns - quiet_since_ns_;
+  const bool abandoned = is_rotated() && quiet_ns >= options_.rotated_wait_ns;
+  const bool timed_out = quiet_ns >= options_.multiline_timeout_ns;
+  if (quiet_ns >= kTrustModifiedTimeNs && now.wall_ns > status_.modified_ns) {
+    quiet_ns = std::max(quiet_ns, static_cast<std::uint64_t>(now.wall_ns) - static_cast<std::uint64_t>(status_.modified_ns));
   }
-  std::uint64_t line_end = 0;
-  switch (scan_to_line_end(line_end)) {
-    case Scan::kReplaced:
-      return ReadResult::kReplaced;
-    case Scan::kBudget:
-      return ReadResult::kMore;
-    case Scan::kEnd:
-      if (!limits.end_is_line_end) return ReadResult::kNothing;
-      break;
-    case Scan::kFound:
-      break;
+  return {.partial_line = abandoned || (options_.partial_line_wait_ns && quiet_ns >= *options_.partial_line_wait_ns),
+          .multiline = abandoned || timed_out,
+          .file_size = status_.size};
+}
+
+bool TrackedFile::has_work(const Now& now) const {
+  if (state_ != State::kReadable) return false;
+  if (unread_ || !scanner_) return unread_;
+  const Flush flush = due_flush(now);
+  return (flush.partial_line && scanner_->partial_line_bytes() > 0) || (flush.multiline && scanner_->has_multiline());
+}
+
+ScanResult TrackedFile::read(const Now& now, RecordConsumer& consumer) {
+  try {
+    if (content_.open()) return scan(now, consumer);
+    state_ = State::kMoved;
+  } catch (const std::system_error& e) {
+    fail(e.what());
+  } catch (const GzipError& e) {
+    fail(fmt::format("cannot read {}: {}", path_, e.what()));
+  } catch (const TextError& e) {
+    fail(fmt::format("cannot read {}: {}", path_, e.what()));
+    // The file was empty when it was found, and has to be classified again.
+    if (e.cause() == TextError::Cause::kCompressed && !content_.is_gzip()) state_ = State::kReplaced;
   }
-  return take_long_line(limits, take, line_end);
+  return ScanResult::kEnd;
 }
 
-TrackedFile::Scan TrackedFile::scan_to_line_end(std::uint64_t& line_end) {
-  for (std::uint64_t scanned = 0; scanned < kScanBudgetBytes;) {
-    if (!read_behind(*long_scan_, kReadBytes, buffer_)) return Scan::kReplaced;
-    const std::size_t newline = buffer_.find('\n');
-    if (newline != std::string::npos) {
-      line_end = long_scan_->offset + newline;
-      // The point stays before the newline: it is found again if the taker is full.
-      const std::string_view rest = std::string_view(buffer_).substr(0, newline);
-      long_scan_->fingerprint.extend(rest);
-      long_scan_->offset = line_end;
-      return Scan::kFound;
-    }
-    long_scan_->fingerprint.extend(buffer_);
-    long_scan_->offset += buffer_.size();
-    line_end = long_scan_->offset;
-    if (buffer_.size() < kReadBytes) return Scan::kEnd;
-    scanned += buffer_.size();
+ScanResult TrackedFile::scan(const Now& now, RecordConsumer& consumer) {
+  ScanResult result = ScanResult::kEnd;
+  if (!content_.is_gzip() || position_.point != gzip_end_) {
+    if (!scanner_) scanner_ = std::make_unique<RecordScanner>(content_, options_.scan, position_.point);
+    result = scanner_->scan(due_flush(now), consumer);
+    if (result != ScanResult::kChanged) head_ = scanner_->head();
   }
-  return Scan::kBudget;
-}
-
-ReadResult TrackedFile::take_long_line(const ReadLimits& limits, const LineTaker& take, std::uint64_t line_end) {
-  Point behind = *long_scan_;
-  std::string newline;
-  if (!read_behind(behind, 1, newline)) return ReadResult::kReplaced;
-  std::uint64_t full_bytes = line_end - offset_;
-  if (behind.fingerprint.tail().ends_with('\r')) --full_bytes;
-  behind.fingerprint.extend(newline);
-  behind.offset += newline.size();
-
-  if (limits.long_line == LongLine::kCut) {
-    std::string text;
-    if (!read_behind({offset_, fingerprint_}, limits.max_line_bytes, text)) return ReadResult::kReplaced;
-    if (!take({text, full_bytes})) return ReadResult::kNothing;
-    staged_ = std::move(behind);
-    exhausted_.reset();
-    return ReadResult::kLines;
+  error_.clear();
+  unread_ = result != ScanResult::kEnd;
+  if (result == ScanResult::kChanged || result == ScanResult::kTooLong) {
+    scanner_.reset();
+    verify();
   }
-  // Without a record there is no state to save: a restart passes over the line once more.
-  ++skipped_lines_;
-  staged_ = std::move(behind);
-  commit();
-  return ReadResult::kMore;
+  if (unread_) return result;
+  drained_ = true;
+  if (scanner_ && scanner_->partial_line_bytes() == 0 && !scanner_->has_multiline()) scanner_.reset();
+  if (content_.is_gzip()) position_.point = gzip_end_;
+  content_.release_buffers();
+  return result;
 }
 
-void TrackedFile::commit() {
-  if (!staged_) return;
-  offset_ = staged_->offset;
-  fingerprint_ = std::move(staged_->fingerprint);
-  staged_.reset();
-  long_scan_.reset();
+void TrackedFile::verify() {
+  if (!content_.contains(position_.point)) state_ = State::kReplaced;
 }
 
-FilePosition TrackedFile::position() const {
-  return {.id = id_,
-          .serial = serial_,
-          .offset = staged_ ? staged_->offset : offset_,
-          .fingerprint = staged_ ? staged_->fingerprint.hash() : fingerprint_.hash()};
+void TrackedFile::fail(std::string error) {
+  state_ = State::kFailed;
+  error_ = std::move(error);
+  scanner_.reset();
+  unread_ = true;
 }
 
-std::string TrackedFile::key() const {
-  return fmt::format("{:x}-{:x}-{}", id_.device, id_.inode, serial_);
+void TrackedFile::retry() {
+  if (state_ == State::kFailed) state_ = State::kReadable;
+}
+
+void TrackedFile::retire() {
+  state_ = State::kRetired;
+  scanner_.reset();
+  content_.close();
+}
+
+void TrackedFile::rewind(const Point& point) {
+  scanner_.reset();
+  position_.point = point;
+  unread_ = true;
+  drained_ = false;
+}
+
+void TrackedFile::drop_read_ahead() {
+  if (unread_ && !content_.is_gzip()) scanner_.reset();
+}
+
+void TrackedFile::set_path(const std::string& path, const Now& now) {
+  if (matched_ && path == path_) return;
+  content_.set_path(real_path(path));
+  name_ = parse_log_name(content_.path());
+  renamed_ = name_.rotated || name_.family != position_.family;
+  path_ = path;
+  matched_ = true;
+  quiet_since_ns_ = now.monotonic_ns;
+}
+
+void TrackedFile::set_unmatched(const Now& now) {
+  // The writer may append until it is told to reopen its log, however long the file was idle before.
+  if (matched_) quiet_since_ns_ = now.monotonic_ns;
+  matched_ = false;
+}
+
+void TrackedFile::read_after(const TrackedFilePtr& predecessor) {
+  predecessor_ = predecessor;
+  if (!predecessor) return;
+  predecessor->drained_ = false;
+  predecessor->unread_ = true;
+}
+
+bool TrackedFile::must_wait() const {
+  const TrackedFilePtr other = predecessor_.lock();
+  return other && !other->drained_ && other->state_ != State::kFailed && other->state_ != State::kRetired;
+}
+
+bool TrackedFile::is_finished(const Now& now) const {
+  return !matched_ && !has_undelivered_data() && now.monotonic_ns - quiet_since_ns_ >= options_.rotated_wait_ns;
 }
 
 }  // namespace sluice::file_source

@@ -1,115 +1,121 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
-#include <functional>
+#include <memory>
 #include <optional>
-#include <stdexcept>
 #include <string>
-#include <string_view>
-#include <vector>
 
-#include "fingerprint.hpp"
-#include "posix.hpp"
+#include "reading/file_content.hpp"
+#include "reading/record_scanner.hpp"
+#include "rotation/log_name.hpp"
 #include "source_state.hpp"
 
 namespace sluice::file_source {
 
-// What happens to a line longer than max_line_bytes.
-enum class LongLine : std::uint8_t {
-  kCut,   // its first max_line_bytes bytes are delivered, with its full length
-  kSkip,  // it is passed over and counted
-  kStop,  // reading fails at it, with LineTooLong
+struct TailOptions {
+  ScanOptions scan = {};
+  std::uint64_t rotated_wait_ns = 0;
+  std::optional<std::uint64_t> partial_line_wait_ns = {};  // nothing means never
+  std::uint64_t multiline_timeout_ns = 0;
 };
 
-struct LineTooLong : std::runtime_error {
-  using std::runtime_error::runtime_error;
+struct Now {
+  std::uint64_t monotonic_ns = 0;
+  std::int64_t wall_ns = 0;
 };
 
-struct Line {
-  std::string_view text;         // without its line end; valid during the call
-  std::uint64_t full_bytes = 0;  // above text.size(): the line was cut
+// A file that is not tracked yet.
+struct FoundFile {
+  std::string path;  // as matched; content.path() has symbolic links resolved
+  FileStatus status;
+  LogName name;
+  FileContent content;
+  bool matched = true;  // false if it was found only as a rotation of a matching file
+  Point gzip_end = {};  // the end of a gzip file's compressed bytes
 };
 
-// Takes the next line; false = full, the line was not taken and is offered again at the next read.
-using LineTaker = std::function<bool(const Line&)>;
-
-struct ReadLimits {
-  std::uint32_t max_records = 1;
-  std::uint64_t max_bytes = 1;  // at least one line is offered, however long
-  std::size_t max_line_bytes = 1;
-  LongLine long_line = LongLine::kCut;
-  bool end_is_line_end = false;  // what follows the last newline is a line too: nobody will finish it
-};
-
-enum class ReadResult : std::uint8_t {
-  kLines,     // lines were taken; they stay staged until commit or rollback
-  kNothing,   // no complete line up to the end of the file
-  kMore,      // no line yet, but the file goes on: read again
-  kReplaced,  // the bytes before the offset are not those that were delivered, or are gone: the file was cut, this is another one
-};
-
-// One file, held open: it is drained also after it was renamed or deleted. Reads whole lines from the committed offset on; nothing moves
-// until commit(). Bytes handed out are checked against the fingerprint after they were read, so a file that is cut meanwhile never yields a
-// mixture. Owned by FileSet, used on the connector's worker only.
+// One file that is being tailed: its position, whether it has unread data, and when its held-back data is due. Worker only.
 class TrackedFile {
  public:
-  TrackedFile(FileHandle file, std::string path, FileId id, std::uint64_t serial);
+  enum class State : std::uint8_t {
+    kReadable,
+    kFailed,    // see error(); the next rescan retries
+    kMoved,     // closed and no longer at its path, or a gzip file that changed
+    kReplaced,  // truncated or overwritten
+    kRetired,   // removed from the FileSet
+  };
 
-  // Goes to a remembered position. False: the file's content is not what was delivered then; nothing changed.
-  [[nodiscard]] bool restore(const FilePosition& position);
-  // The file was cut or written anew: from its beginning, as another identity.
-  void start_over(std::uint64_t serial);
+  TrackedFile(FoundFile found, const FilePosition& position, const TailOptions& options, const Now& now);
+  TrackedFile(const TrackedFile&) = delete;
+  TrackedFile& operator=(const TrackedFile&) = delete;
 
-  // The file changed since a read last found nothing.
-  [[nodiscard]] bool changed() const;
-  [[nodiscard]] ReadResult read(const ReadLimits& limits, std::uint64_t now_ns, const LineTaker& take);
-  void commit();
-  void rollback() { staged_.reset(); }
+  void observe(const FileStatus& status, const Now& now);
+  // Calls observe if the file is open.
+  void refresh(const Now& now);
+  [[nodiscard]] bool has_work(const Now& now) const;
+  // Opens the file if necessary. A failure changes state() and does not throw.
+  [[nodiscard]] ScanResult read(const Now& now, RecordConsumer& consumer);
+  // Returns to an earlier position().point.
+  void rewind(const Point& point);
+  // Frees the read-ahead of a file that has to wait for its next turn.
+  void drop_read_ahead();
+  // Sets kReplaced unless the open file still has the delivered content.
+  void verify();
+  void retry();
+  void retire();
 
-  // Nothing more was found at the end of the file, since when; nothing while there is something to read.
-  [[nodiscard]] std::optional<std::uint64_t> quiet_since_ns() const;
-  // Bytes without a line end are left at the end of the file. Meaningful while quiet.
-  [[nodiscard]] bool has_unfinished_line() const { return exhausted_ && exhausted_->size > offset_; }
+  // A pattern matches the file under this name.
+  void set_path(const std::string& path, const Now& now);
+  void set_unmatched(const Now& now);
+  // This file waits until `predecessor`, if any, has been read to its end once more.
+  void read_after(const std::shared_ptr<TrackedFile>& predecessor);
+  [[nodiscard]] bool must_wait() const;
+  // No pattern matches the file, all of it was read, and it has been unmodified for rotated_wait.
+  [[nodiscard]] bool is_finished(const Now& now) const;
+  [[nodiscard]] bool has_undelivered_data() const { return unread_ || scanner_ != nullptr; }
+  [[nodiscard]] bool is_decompressing() const { return content_.is_gzip() && scanner_ != nullptr && !must_wait(); }
+  [[nodiscard]] std::uint64_t partial_line_bytes() const { return scanner_ && !unread_ ? scanner_->partial_line_bytes() : 0; }
 
-  [[nodiscard]] FileId id() const { return id_; }
-  [[nodiscard]] std::uint64_t serial() const { return serial_; }
-  [[nodiscard]] std::uint64_t skipped_lines() const { return skipped_lines_; }
+  [[nodiscard]] State state() const { return state_; }
+  [[nodiscard]] const std::string& error() const { return error_; }
+  [[nodiscard]] const FilePosition& position() const { return position_; }
+  [[nodiscard]] const FileStatus& status() const { return status_; }
   [[nodiscard]] const std::string& path() const { return path_; }
-  void set_path(std::string path) { path_ = std::move(path); }
-  // With what is staged.
-  [[nodiscard]] FilePosition position() const;
+  [[nodiscard]] const LogName& name() const { return name_; }
+  [[nodiscard]] bool is_matched() const { return matched_; }
+  [[nodiscard]] bool is_rotated() const { return !matched_ || renamed_ || (name_.rotated && position_.was_active); }
+  // The first bytes, as last read.
+  [[nodiscard]] const std::string& head() const { return head_; }
   // The key of its records: the identity, not the name.
-  [[nodiscard]] std::string key() const;
+  [[nodiscard]] const std::string& key() const { return key_; }
+  [[nodiscard]] FileContent& content() { return content_; }
 
  private:
-  struct Point {
-    std::uint64_t offset = 0;
-    Fingerprint fingerprint;
-  };
-  enum class Scan : std::uint8_t { kFound, kEnd, kBudget, kReplaced };
+  [[nodiscard]] Flush due_flush(const Now& now) const;
+  [[nodiscard]] ScanResult scan(const Now& now, RecordConsumer& consumer);
+  void fail(std::string error);
 
-  // Reads on behind `point` into `out` and proves that what precedes it is still what was delivered.
-  [[nodiscard]] bool read_behind(const Point& point, std::size_t count, std::string& out) const;
-  [[nodiscard]] bool head_is(const std::string& head) const;
-  [[nodiscard]] ReadResult read_long_line(const ReadLimits& limits, const LineTaker& take);
-  [[nodiscard]] Scan scan_to_line_end(std::uint64_t& line_end);
-  [[nodiscard]] ReadResult take_long_line(const ReadLimits& limits, const LineTaker& take, std::uint64_t line_end);
-  void exhausted_at(const FileStatus& status, std::uint64_t now_ns);
-
-  FileHandle file_;
-  std::string path_;  // last known
-  FileId id_;
-  std::uint64_t serial_;
-  std::uint64_t offset_ = 0;
-  Fingerprint fingerprint_;
-  std::optional<Point> staged_;
-  std::optional<Point> long_scan_;  // how far the end of an overlong line was searched
-  std::optional<FileStatus> exhausted_;
-  std::uint64_t exhausted_since_ns_ = 0;
-  std::uint64_t skipped_lines_ = 0;
-  mutable std::string buffer_;
+  const TailOptions& options_;
+  FileContent content_;
+  FilePosition position_;
+  Point gzip_end_;  // the position of a finished gzip file, which a restart can verify without decompressing it
+  std::string path_;
+  LogName name_;
+  std::string key_;
+  std::string head_;
+  std::string error_;
+  FileStatus status_;
+  std::uint64_t quiet_since_ns_;
+  std::unique_ptr<RecordScanner> scanner_;
+  std::weak_ptr<TrackedFile> predecessor_;
+  State state_ = State::kReadable;
+  bool matched_;
+  bool renamed_ = false;
+  bool unread_ = true;
+  bool drained_ = false;  // reached its end since a successor began to wait
 };
+
+using TrackedFilePtr = std::shared_ptr<TrackedFile>;
 
 }  // namespace sluice::file_source

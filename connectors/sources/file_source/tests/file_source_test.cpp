@@ -43,19 +43,19 @@ TEST_F(FileSourceLines, NamesFileAndFormat) {
   EXPECT_EQ(report.records[1].format, Format::kRaw);
   EXPECT_EQ(report.records[0].headers, (std::vector<std::pair<std::string, std::string>>{{"file.path", folder_.file("app.log")}}));
   EXPECT_EQ(report.records[0].key, report.records[1].key);
-  EXPECT_EQ(report.records[0].partition, SLUICE_ANY_PARTITION);
+  EXPECT_EQ(report.records[0].partition, report.records[1].partition);
 }
 
-TEST_F(FileSourceLines, OnePollHasLinesOfOneFile) {
-  folder_.append("a.log", "a1\na2\n");
-  folder_.append("b.log", "b1\nb2\n");
+TEST_F(FileSourceLines, OnePollHasFilesOfOnePartition) {
+  for (int i = 0; i < 40; ++i) folder_.append(std::to_string(i) + ".log", "1\n2\n");
   start_on("*.log");
-  const PollReport first = take_and_ack();
-  const PollReport second = take_and_ack();
-  EXPECT_EQ(payloads(first).size(), 2u);
-  EXPECT_EQ(payloads(second).size(), 2u);
-  EXPECT_EQ(first.records[0].key, first.records[1].key);
-  EXPECT_NE(first.records[0].key, second.records[0].key);
+  std::set<std::int32_t> partitions;
+  for (std::size_t records = 0; records < 80;) {
+    const PollReport report = take_and_ack();
+    ASSERT_TRUE(partitions.insert(report.records.at(0).partition).second);
+    for (const testing::TakenRecord& record : report.records) EXPECT_EQ(record.partition, report.records.front().partition);
+    records += report.records.size();
+  }
 }
 
 TEST_F(FileSourceLines, TakesTurnsBetweenFiles) {
@@ -72,8 +72,8 @@ TEST_F(FileSourceLines, TakesTurnsBetweenFiles) {
 TEST_F(FileSourceLines, LongLineIsCutWithItsFullLength) {
   folder_.append("app.log", "short\n" + std::string(400'000, 'x') + "\nafter\n");
   start_on("app.log", R"(, "max_line_bytes": "100B")");
-  EXPECT_EQ(payloads(take_and_ack()), (Lines{"short"}));
-  const PollReport cut = take_and_ack();
+  EXPECT_EQ(payloads(take_and_ack(1)), (Lines{"short"}));
+  const PollReport cut = take_and_ack(1);
   EXPECT_EQ(payloads(cut), (Lines{std::string(100, 'x')}));
   EXPECT_EQ(cut.records.front().headers.back(), (std::pair<std::string, std::string>{"file.line_bytes", "400000"}));
   EXPECT_EQ(payloads(take_and_ack()), (Lines{"after"}));
@@ -100,7 +100,7 @@ TEST_F(FileSourceLines, UnfinishedLongLineIsHeldToo) {
   folder_.append("app.log", std::string(500, 'y'));
   expect_nothing();
   folder_.append("app.log", "\r\nnext\n");
-  const PollReport cut = take_and_ack();
+  const PollReport cut = take_and_ack(1);
   EXPECT_EQ(cut.records.front().headers.back().second, "1500");
   EXPECT_EQ(payloads(take_and_ack()), (Lines{"next"}));
 }
@@ -204,16 +204,6 @@ TEST(FileSource, CorruptStateIsAnErrorNotAFreshStart) {
   EXPECT_EQ(failure->code, "file.corrupt_state");
 }
 
-TEST_F(FileSourceHost, TooManyFilesIsAnErrorThatNamesTheLimit) {
-  folder_.append("a.log", "a\n");
-  folder_.append("b.log", "b\n");
-  testing::SourceOf<FileSource> source;
-  const std::optional<Outcome> failure = source->open("{\"paths\": [\"" + folder_.file("*.log") + "\"], \"max_files\": 1}");
-  ASSERT_TRUE(failure);
-  EXPECT_EQ(failure->code, "file.too_many_files");
-  EXPECT_EQ(failure->scope, OutcomeScope::kConnector);
-}
-
 using FileSourceFolders = FileSourceTest;
 constexpr const char* kSplit = ", \"split_by_folder\": true";
 
@@ -315,10 +305,8 @@ TEST_F(FileSourceFolders, DoNotTakeAFileForOneOfAnotherFileSystem) {
   FileStatus file;
   FileStatus elsewhere;
   ASSERT_TRUE(status_of_path(folder_.file("a/x.log"), file) && status_of_path("/proc", elsewhere));
-  Fingerprint first_line;
-  first_line.extend("1\n");
   const FilePosition position{
-      .id = {.device = elsewhere.id.device, .inode = file.id.inode}, .serial = 1, .offset = 2, .fingerprint = first_line.hash()};
+      .id = {.device = elsewhere.id.device, .inode = file.id.inode}, .serial = 1, .point = make_point(2, "1\n", "1\n")};
   testing::SourceOf<FileSource> source;
   const std::optional<Outcome> failure = source->open("{\"paths\": [\"" + folder_.file("*/x.log") + "\", \"/proc/*.none\"]" + kSplit + "}",
                                                       encode_state({.next_serial = 2, .files = {position}}));
@@ -356,6 +344,9 @@ class FileSourceSubject final
     return "{\"paths\": [\"" + folder_.file("in.log") + R"("], "max_line_bytes": "10B", "long_line": "skip"})";
   }
   std::vector<std::string> rows() override { return rows_; }
+  std::vector<testing::OlderState> older_states() override {
+    return {{.version = 1, .bytes = version_1_state(folder_.file("in.log"), rows_[0] + "\n"), .rows = 1}};
+  }
   void spoil(std::size_t row) override {
     rows_[row] += " is longer than any line may be";
     write();
@@ -389,6 +380,9 @@ class FolderSubject final
     return "{\"paths\": [\"" + folder_.file("*/in.log") + R"("], "split_by_folder": true})";
   }
   std::vector<std::string> rows() override { return rows_; }
+  std::vector<testing::OlderState> older_states() override {
+    return {{.version = 1, .bytes = version_1_state(folder_.file("a/in.log"), rows_[0] + "\n"), .rows = 1}};
+  }
 
  private:
   testing::TempFolder folder_;

@@ -193,7 +193,7 @@ class FileSourceModel : public FileSourceTest, public ::testing::WithParamInterf
     }
     ASSERT_FALSE(source().ack());
     for (const testing::TakenRecord& record : report.records) {
-      ASSERT_EQ(record.key, report.records.front().key);
+      ASSERT_EQ(record.partition, report.records.front().partition);
       const int file = std::stoi(*record.payload);
       const std::string expected = std::to_string(file) + ":" + std::to_string(delivered_[file]) + ":";
       ASSERT_EQ(record.payload->substr(0, expected.size()), expected);
@@ -255,44 +255,39 @@ class Lease {
 
 TEST(FileSet, KeepsThePositionOfAFileThatCannotBeOpenedForAWhile) {
   const testing::TempFolder folder;
-  Fingerprint first_line;
-  first_line.extend("1\n");
   SourceState state{.next_serial = 100, .files = {}};
   FileStatus status;
   for (const char* name : {"a.log", "b.log"}) {
     folder.append(name, "1\n2\n");
     ASSERT_TRUE(status_of_path(folder.file(name), status));
-    state.files.push_back({.id = status.id, .serial = state.files.size() + 1, .offset = 2, .fingerprint = first_line.hash()});
+    state.files.push_back({.id = status.id, .serial = state.files.size() + 1, .point = make_point(2, "1\n", "1\n")});
   }
   // Newer ones, of files that are not here: with folders that are read by themselves, those of all others.
   for (std::uint64_t serial = 3; serial < 100; ++serial) {
-    state.files.push_back({.id = {.device = status.id.device, .inode = 1'000'000'000'000 + serial}, .serial = serial, .offset = 2});
+    state.files.push_back({.id = {.device = status.id.device, .inode = 1'000'000'000'000 + serial}, .serial = serial, .point = {2}});
   }
-  FileSet files({.paths = {folder.file("*.log")}, .exclude = {}, .max_files = 10}, state, [](auto, bool) {});
+  testing::SourceOf<FileSource> source;
+  source.host().use_manual_clock();
   {
     const Lease lease(folder.file("b.log"));
-    files.rescan(0);
-    EXPECT_EQ(files.open_files(), 1u);
+    ASSERT_FALSE(source->open("{\"paths\": [\"" + folder.file("*.log") + "\"]}", encode_state(state)));
+    EXPECT_EQ(source.host().metric("open_files"), 1);
+    EXPECT_EQ(source.host().conditions().at(0).code, "file.unreadable");
   }
-  files.rescan(0);
-  Lines lines;
-  const auto take = [&](const TrackedFile&, const Line& line) {
-    lines.emplace_back(line.text);
-    return true;
-  };
-  while (files.read_next(10, 1000, 0, take) != Next::kIdle) files.commit();
-  EXPECT_EQ(lines, (Lines{"2", "2"}));
+  source.host().advance(Duration(2'000));
+  EXPECT_EQ(payloads(source->poll({.partitions = 1})), (Lines{"2", "2"}));
+  EXPECT_TRUE(source.host().conditions().empty());
 }
 
 TEST(SourceState, RoundTrips) {
-  const SourceState state{
-      .next_serial = 7,
-      .files = {{.id = {1, 2}, .serial = 6, .offset = 1ULL << 40, .fingerprint = ~0ULL}, {.id = {1, 3}, .serial = 1, .offset = 5}}};
+  const SourceState state{.next_serial = 7,
+                          .files = {{.id = {1, 2}, .serial = 6, .point = {1ULL << 40, ~0ULL}, .family = 9, .was_active = true},
+                                    {.id = {1, 3}, .serial = 1, .point = {5}}}};
   EXPECT_EQ(decode_state(encode_state(state)), state);
 }
 
 TEST(SourceState, RefusesWhatItDidNotWrite) {
-  const SourceState state{.next_serial = 3, .files = {{.id = {1, 2}, .serial = 2, .offset = 9}}};
+  const SourceState state{.next_serial = 3, .files = {{.id = {1, 2}, .serial = 2, .point = {9}}}};
   const std::string good = encode_state(state);
   for (std::size_t length = 0; length < good.size(); ++length)
     EXPECT_THROW((void)decode_state(good.substr(0, length)), CorruptState) << length;
@@ -305,16 +300,15 @@ TEST(SourceState, RefusesWhatItDidNotWrite) {
   EXPECT_THROW((void)decode_state(encode_state(unborn)), CorruptState);
 }
 
-TEST(Fingerprint, CoversBeginningAndEndOfWhatWasDelivered) {
-  Fingerprint whole;
-  Fingerprint pieces;
-  std::string bytes;
-  for (int i = 0; i < 1000; ++i) bytes += std::to_string(i);
-  whole.extend(bytes);
-  for (std::size_t at = 0; at < bytes.size(); at += 7) pieces.extend(std::string_view(bytes).substr(at, 7));
-  EXPECT_EQ(whole.hash(), pieces.hash());
-  EXPECT_EQ(whole.head(), bytes.substr(0, kFingerprintBytes));
-  EXPECT_EQ(whole.tail(), bytes.substr(bytes.size() - kFingerprintBytes));
+TEST_F(FileSourceRotation, ContinuesFromAVersion1State) {
+  folder_.append("app.log.1", "GET / 200 5\nnext\n");
+  const std::string state = version_1_state(folder_.file("app.log.1"), "GET / 200 5\n");
+  ASSERT_TRUE(state.ends_with("\x74\x44\x25\x42\xd3\x40\xd4\x25")) << "the released fingerprint of that line";
+  testing::SourceOf<FileSource> source;
+  ASSERT_FALSE(source->open("{\"paths\": [\"" + folder_.file("app.log") + "\"]}", source->migrate_state(1, state).first.value()));
+  const PollReport report = source->poll();
+  ASSERT_EQ(payloads(report), Lines{"next"});
+  EXPECT_TRUE(report.records[0].key->ends_with("-1"));
 }
 
 }  // namespace

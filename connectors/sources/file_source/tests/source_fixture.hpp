@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <sluice/testing/source_driver.hpp>
@@ -36,6 +37,7 @@ class FileSourceTest : public ::testing::Test {
 
   // The next batch, which must come.
   PollReport take(std::uint32_t max_records = 1000) {
+    drained_state_.reset();
     for (int i = 0; i < 10; ++i) {
       PollReport report = source().poll({.max_records = max_records, .wait = Duration(manual_clock_ ? 0 : 5000)});
       EXPECT_FALSE(report.failure) << report.failure->text;
@@ -64,6 +66,8 @@ class FileSourceTest : public ::testing::Test {
     for (int idle = 0; idle < 3;) {
       const PollReport report = source().poll({.max_records = 7});
       EXPECT_FALSE(report.failure) << report.failure->text;
+      // Unlike the driver, the host also stores a state that comes without records.
+      if (report.state && report.split.empty()) drained_state_ = report.state;
       idle = report.records.empty() ? idle + 1 : 0;
       for (const testing::TakenRecord& record : report.records) lines.push_back(*record.payload);
       if (!report.records.empty()) {
@@ -77,6 +81,7 @@ class FileSourceTest : public ::testing::Test {
   [[nodiscard]] testing::TestHost& host() { return source_->host(); }
   [[nodiscard]] std::optional<std::string> stored_state() {
     if (source_ != nullptr && source().stored_state()) stored_ = source().stored_state();
+    if (drained_state_) stored_ = std::exchange(drained_state_, std::nullopt);
     return stored_;
   }
 
@@ -86,8 +91,20 @@ class FileSourceTest : public ::testing::Test {
  private:
   std::string config_;
   std::optional<std::string> stored_;
+  std::optional<std::string> drained_state_;
   std::unique_ptr<testing::SourceOf<FileSource>> source_;
 };
+
+// A version 1 state in which `delivered` was read from one file.
+inline std::string version_1_state(const std::string& path, std::string_view delivered) {
+  const FileId id = try_status_of_path(path).value().id;
+  const Point point = make_point(delivered.size(), delivered, delivered);
+  std::string state("\2\0\0\0\0\0\0\0\1\0\0\0", 12);
+  for (const std::uint64_t field : {id.device, id.inode, std::uint64_t{1}, point.offset, point.fingerprint}) {
+    for (int shift = 0; shift < 64; shift += 8) state.push_back(static_cast<char>(field >> shift));
+  }
+  return state;
+}
 
 using Lines = std::vector<std::string>;
 

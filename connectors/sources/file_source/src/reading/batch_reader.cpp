@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "reading/batch_reader.hpp"
+
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include <algorithm>
+
+#include <sluice/utf8.hpp>
+
+namespace sluice::file_source {
+namespace {
+
+// The same choice that the host makes for a keyed record.
+std::int32_t partition_of(const std::string& key, std::uint32_t partitions) {
+  if (partitions == 0) return SLUICE_ANY_PARTITION;
+  return static_cast<std::int32_t>(XXH3_64bits(key.data(), key.size()) % partitions);
+}
+
+}  // namespace
+
+BatchReader::BatchReader(FileSet& files, const Context& context)
+    : files_(files),
+      context_(context),
+      cut_lines_(context.counter("cut_lines_total", "Lines truncated to max_line_bytes")),
+      skipped_lines_(context.counter("skipped_lines_total", "Lines skipped because they exceed max_line_bytes")) {}
+
+BatchReader::Result BatchReader::fill(const PollRequest& request, SourceWriter& writer, const Now& now) {
+  writer_ = &writer;
+  Undo undo;
+  try {
+    Result result = read_round(request, now, undo);
+    if (writer.handed_out() == 0) return result;
+    const std::string state = encode_state(files_.state());
+    writer.set_state(state);
+    result.state_bytes = state.size();
+    in_flight_.push_back(std::move(undo));
+    return result;
+  } catch (...) {
+    // The host drops the records of a failed poll. Without records, only skipped lines were passed.
+    if (writer.handed_out() > 0) rewind(undo);
+    throw;
+  }
+}
+
+BatchReader::Result BatchReader::read_round(const PollRequest& request, const Now& now, Undo& undo) {
+  const FileSet::Files& files = files_.files();
+  Result result;
+  std::vector<TrackedFilePtr> blocked;
+  auto next = files.upper_bound(last_served_);
+  for (std::size_t left = files.size(); left > 0 && !result.full; --left) {
+    if (next == files.end()) next = files.begin();
+    const auto& [id, file] = *next++;
+    const bool is_first = writer_->handed_out() == 0;
+    if (!is_first && request.partitions == 0) break;
+    file->refresh(now);
+    if (!file->has_work(now)) continue;
+    const std::int32_t partition = partition_of(file->key(), request.partitions);
+    if (!is_first && partition != route_.partition) continue;
+    if (is_blocked(file)) {
+      blocked.push_back(file);
+      continue;
+    }
+    route_.partition = partition;
+    undo.emplace_back(file, file->position().point);
+    const ScanResult scanned = read_file(file, now);
+    // The next round starts after this batch's first file, so that files of other partitions get their turn.
+    if (is_first && writer_->handed_out() > 0) last_served_ = id;
+    if (scanned == ScanResult::kTooLong && writer_->handed_out() == 0) {
+      throw ConnectorError("file.line_too_long",
+                           fmt::format("{}: the line at byte {} is longer than max_line_bytes ({})", file->path(),
+                                       file->position().point.offset, files_.options().tail.scan.lines.max_line_bytes),
+                           {.hint = "Raise max_line_bytes, or set long_line to \"cut\" or \"skip\"."});
+    }
+    result.full = scanned == ScanResult::kFull;
+    result.more = result.more || scanned == ScanResult::kMore || scanned == ScanResult::kChanged;
+    result.needs_rescan =
+        result.needs_rescan || file->state() == TrackedFile::State::kMoved || file->state() == TrackedFile::State::kReplaced;
+  }
+  result.unblocked = std::any_of(blocked.begin(), blocked.end(), [&](const TrackedFilePtr& file) { return !is_blocked(file); });
+  return result;
+}
+
+bool BatchReader::is_blocked(const TrackedFilePtr& file) const {
+  if (file->must_wait()) return true;
+  // One gzip file at a time: each needs its own buffers until it is finished.
+  const TrackedFilePtr other = file->content().is_gzip() ? last_gzip_.lock() : nullptr;
+  return other && other != file && other->is_decompressing();
+}
+
+ScanResult BatchReader::read_file(const TrackedFilePtr& file, const Now& now) {
+  context_.throw_if_cancelled();
+  file_ = file.get();
+  headers_.assign(1, Header("file.path", file->path()));
+  const bool was_open = file->content().is_open();
+  const ScanResult result = file->read(now, *this);
+  if (!was_open) files_.open_files().add(file, now);
+  if (file->content().is_gzip()) last_gzip_ = file;
+  if (result == ScanResult::kFull) {
+    if (const TrackedFilePtr other = last_full_.lock(); other && other != file) other->drop_read_ahead();
+    last_full_ = file;
+  }
+  return result;
+}
+
+bool BatchReader::consume(const FileRecord& record) {
+  std::string uncut_bytes;
+  if (record.uncut_bytes > 0) {
+    uncut_bytes = std::to_string(record.uncut_bytes);
+    headers_.emplace_back("file.line_bytes", uncut_bytes);
+  }
+  if (record.partial) headers_.emplace_back("file.partial", "true");
+  if (record.continued) headers_.emplace_back("file.continued", "true");
+  const Format format = is_utf8(record.text) ? Format::kText : Format::kRaw;
+  const AppendResult result = writer_->append({.key = file_->key(), .payload = record.text, .headers = headers_, .format = format}, route_);
+  while (headers_.size() > 1) headers_.pop_back();
+  if (record.uncut_bytes > 0 && result == AppendResult::kOk) cut_lines_.add();
+  return result != AppendResult::kFull;
+}
+
+void BatchReader::rewind(Undo& undo) {
+  for (const auto& [file, point] : undo) file->rewind(point);
+  undo.clear();
+}
+
+void BatchReader::on_result(BatchResult result) {
+  // The host rejects all later batches too.
+  if (result == BatchResult::kNacked) {
+    for (auto it = in_flight_.rbegin(); it != in_flight_.rend(); ++it) rewind(*it);
+  }
+  in_flight_.pop_front();
+}
+
+}  // namespace sluice::file_source

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "reading/file_content.hpp"
+
+#include <algorithm>
+#include <system_error>
+
+#include <sluice/outcome.hpp>
+
+namespace sluice::file_source {
+
+bool FileContent::open() {
+  if (file_) return true;
+  try {
+    FileHandle file = open_for_reading(path_);
+    if (status_of(file, path_).id == id_) file_ = std::move(file);
+  } catch (const std::system_error& e) {
+    if (e.code() != std::errc::no_such_file_or_directory) throw;
+  }
+  return is_open();
+}
+
+std::size_t FileContent::read(std::uint64_t offset, char* out, std::size_t count) {
+  if (!is_gzip()) return read_at(file_, path_, out, count, offset);
+  if (inflation_ && offset == 0 && count <= inflation_->head.size()) return inflation_->head.copy(out, count);
+  if (!inflation_ || offset < inflation_->output_offset) inflation_ = std::make_unique<Inflation>();
+  for (std::string skipped; inflation_->output_offset < offset;) {
+    skipped.resize(std::min<std::uint64_t>(kChunkBytes, offset - inflation_->output_offset));
+    if (inflate(skipped.data(), skipped.size()) < skipped.size()) return 0;
+  }
+  return inflate(out, count);
+}
+
+std::string FileContent::read(std::uint64_t offset, std::size_t count) {
+  std::string bytes(count, '\0');
+  bytes.resize(read(offset, bytes.data(), count));
+  return bytes;
+}
+
+std::size_t FileContent::inflate(char* out, std::size_t count) {
+  // An exception discards the half-advanced stream.
+  std::unique_ptr<Inflation> stream = std::move(inflation_);
+  std::size_t done = 0;
+  while (true) {
+    if (gzip_stop_->stop_requested()) throw CancelledError();
+    done += stream->decoder.read(stream->unread, out + done, count - done);
+    if (done == count) break;
+    stream->input.resize(std::min<std::uint64_t>(kChunkBytes, compressed_limit_ - stream->input_offset));
+    stream->unread = {stream->input.data(), read_at(file_, path_, stream->input.data(), stream->input.size(), stream->input_offset)};
+    stream->input_offset += stream->unread.size();
+    if (!stream->unread.empty()) continue;
+    if (!stream->decoder.complete()) throw GzipError(GzipError::Cause::kTruncated, "the gzip data is truncated or still being written");
+    break;
+  }
+  stream->head.append(out, std::min(done, kFingerprintBytes - stream->head.size()));
+  stream->output_offset += done;
+  inflation_ = std::move(stream);
+  return done;
+}
+
+std::optional<Point> FileContent::point_at(std::uint64_t offset) {
+  const std::size_t edge = std::min<std::uint64_t>(offset, kFingerprintBytes);
+  const std::string head = read(0, edge);
+  const std::string tail = read(offset - edge, edge);
+  if (head.size() < edge || tail.size() < edge) return std::nullopt;
+  return make_point(offset, head, tail);
+}
+
+std::optional<Point> FileContent::decompressed_point(const Point& compressed) {
+  FileContent prefix(id_, path_);
+  if (!is_gzip() || !prefix.open() || !prefix.contains(compressed)) return std::nullopt;
+  prefix.use_gzip(*gzip_stop_);
+  prefix.compressed_limit_ = compressed.offset;
+  try {
+    return prefix.end_point();
+  } catch (const GzipError&) {
+    return std::nullopt;
+  }
+}
+
+Point FileContent::end_point() {
+  if (!is_gzip()) return point_at(status().size).value_or(Point{});
+  std::string tail;
+  for (std::uint64_t size = 0;;) {
+    const std::string chunk = read(size, kChunkBytes);
+    if (chunk.empty()) return make_point(size, inflation_->head, tail);
+    tail.erase(0, tail.size() - std::min(tail.size(), kFingerprintBytes)).append(chunk);
+    size += chunk.size();
+  }
+}
+
+}  // namespace sluice::file_source

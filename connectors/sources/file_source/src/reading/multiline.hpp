@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <sluice/binding.hpp>
+
+namespace re2 {
+class RE2;
+}
+
+namespace sluice::file_source {
+
+struct MultilineConfig {
+  std::string start_pattern;
+  std::string continue_pattern;
+  Duration timeout{0};
+  std::uint32_t max_lines = 0;
+
+  static void bind(Binding<MultilineConfig>& b);
+};
+
+// Decides which lines belong to the record before them. Copies share the compiled pattern.
+class MultilineRule {
+ public:
+  MultilineRule() = default;
+  // Throws ConfigError.
+  explicit MultilineRule(const MultilineConfig& config);
+
+  [[nodiscard]] bool enabled() const { return pattern_ != nullptr; }
+  [[nodiscard]] bool continues(std::string_view line, std::uint32_t lines_so_far) const;
+
+ private:
+  std::shared_ptr<const re2::RE2> pattern_;
+  bool match_continues_ = false;
+  std::uint32_t max_lines_ = 0;
+};
+
+}  // namespace sluice::file_source
