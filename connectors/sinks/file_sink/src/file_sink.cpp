@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "file_sink.hpp"
 
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -8,6 +9,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <filesystem>
 #include <system_error>
 
 #include <sluice/record_json.hpp>
@@ -21,19 +23,35 @@ bool is_out_of_space(int error_number) {
   return error_number == ENOSPC || error_number == EDQUOT || error_number == EFBIG;
 }
 
+std::string hint_for(int error_number) {
+  switch (error_number) {
+    case EROFS:
+      return "The file system is read-only for the daemon. Under systemd (ProtectSystem=strict), add the directory to ReadWritePaths with "
+             "`systemctl edit sluice`. With PrivateTmp, /tmp is writable but hidden from other programs.";
+    case ENOENT:
+      return "Create the directory. Under systemd, also add it to ReadWritePaths; PrivateTmp hides directories in /tmp.";
+    case EACCES:
+    case EPERM:
+      return "Give the daemon's user write permission. If logrotate creates the file, check the owner in its `create` line.";
+    case EBUSY:
+      return "Writing resumes when that program has finished. `fuser -v FILE` shows which program it is.";
+    default:
+      return {};
+  }
+}
+
 // What Output throws, as the host understands it: no record is to blame, it tries again.
 template <typename F>
 auto with_output_errors(F&& work) {
   try {
     return work();
   } catch (const OutputMismatch& e) {
-    throw ConnectorError(
-        "file.mismatch", e.what(),
-        {.hint = "put the files back as they were, or move the output and its .position file away together to begin anew"});
+    throw ConnectorError("file.mismatch", e.what(),
+                         {.hint = "Restore both files, or move the output and its .position file away to start a new output."});
   } catch (const std::system_error& e) {
     if (is_out_of_space(e.code().value()))
-      throw ConnectorError("file.no_space", e.what(), {.hint = "free some space; nothing is lost meanwhile"});
-    throw ConnectorError("file.io", e.what());
+      throw ConnectorError("file.no_space", e.what(), {.hint = "Free some disk space. Writing then resumes without loss."});
+    throw ConnectorError("file.io", e.what(), {.hint = hint_for(e.code().value())});
   }
 }
 
@@ -44,34 +62,50 @@ std::uint64_t to_ns(Duration duration) {
 }  // namespace
 
 void RotateConfig::bind(Binding<RotateConfig>& b) {
-  b.optional("size", &RotateConfig::size, Size{0}, {Size{0}, 1024 * kGiB}, "The file is rotated once it is this long; 0 = never.");
+  b.optional("size", &RotateConfig::size, Size{0}, {Size{0}, 1024 * kGiB}, "Rotate the file when it reaches this size. 0 disables this.");
   b.optional("interval", &RotateConfig::interval, Duration(0), {Duration(0), hours(24 * 366)},
-             "The file is rotated this long after its first record; 0 = never.");
+             "Rotate the file this long after its first record. 0 disables this.");
 }
 
 void FileSinkConfig::bind(Binding<FileSinkConfig>& b) {
-  b.required("path", &FileSinkConfig::path, {.min = 2, .max = 4000}, "Absolute path of the output file. Its directory must exist.");
+  b.required("path", &FileSinkConfig::path, {.min = 2, .max = 4000},
+             "Output file, absolute or relative to the connector file. Its directory must exist.");
+  b.path("path");
   b.optional("format", &FileSinkConfig::format, LineFormat::kNdjson,
-             "ndjson: the whole record as one JSON object; raw: the payload alone.");
+             "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload.");
   b.optional("flush_interval", &FileSinkConfig::flush_interval, Duration(1000), {Duration(1), hours(1)},
-             "Records are made durable at least this often while they come in.");
+             "Maximum time between syncs to disk while records arrive.");
   b.optional("flush_bytes", &FileSinkConfig::flush_bytes, 4 * kMiB, {Size{1}, 256 * kMiB},
-             "They are also made durable once there are this many bytes of them in memory.");
-  b.section("rotate", &FileSinkConfig::rotate, "When the output file becomes <path>.000001, <path>.000002, …");
+             "Write and sync as soon as this many bytes are buffered.");
+  b.section("rotate", &FileSinkConfig::rotate, "When to rename the output file to <path>.000001, <path>.000002, …");
 }
 
 void FileSinkConfig::validate() const {
   if (!path.starts_with('/') || path.ends_with('/')) {
-    throw ConfigError("/path", fmt::format("\"{}\" is not an absolute path of a file", path),
-                      "begin it with /: the daemon's working directory is not a place to count on");
+    throw ConfigError("/path", fmt::format("\"{}\" is not an absolute file path", path),
+                      "Name a file, not a directory. Relative paths work only in a connector file.");
   }
 }
 
 void FileSink::open() {
   const std::string directory = config_.path.substr(0, config_.path.rfind('/') + 1);
+  const auto refuse = [](const char* code, const std::string& path, int error_number) {
+    throw ConnectorError(code, fmt::format("cannot write to {}: {}", path, std::generic_category().message(error_number)),
+                         {.hint = hint_for(error_number)});
+  };
   if (::access(directory.c_str(), W_OK | X_OK) != 0) {
-    throw ConnectorError("file.directory", fmt::format("cannot write into {}: {}", directory, std::generic_category().message(errno)),
-                         {.hint = "make the directory, or give the daemon's user the right to write there"});
+    const int error_number = errno;
+    // On a read-only bind mount, access() reports missing permissions first.
+    struct statvfs mount{};
+    const bool read_only = ::statvfs(directory.c_str(), &mount) == 0 && (mount.f_flag & ST_RDONLY) != 0;
+    refuse("file.directory", directory, read_only ? EROFS : error_number);
+  }
+  if (::access(config_.path.c_str(), W_OK) != 0 && errno != ENOENT) refuse("file.io", config_.path, errno);
+  std::error_code ignored;
+  const std::filesystem::file_status status = std::filesystem::status(config_.path, ignored);
+  if (std::filesystem::exists(status) && !std::filesystem::is_regular_file(status)) {
+    throw ConnectorError("file.io", config_.path + " is not a regular file",
+                         {.hint = "Set `path` to a file. For standard output, use stdout_sink."});
   }
 }
 
@@ -86,13 +120,19 @@ PartitionPosition& FileSink::position_of(std::string_view stream, std::string_vi
 
 std::uint64_t FileSink::take_over(const Assignment& part) {
   PartitionPosition& position = position_of(part.stream(), part.topic(), part.partition());
+  if (position.restored) {
+    // Offsets beyond the restored commit will hold other records. An output that is behind that commit is still reported to the host.
+    const bool same_topic = position.incarnation == part.incarnation();
+    position.next = same_topic ? std::min(position.next, part.committed_next()) : part.committed_next();
+    position.incarnation = part.incarnation();
+    position.restored = false;
+  }
   if (position.incarnation > part.incarnation()) {
     throw ConnectorError(
         "file.mismatch",
-        fmt::format(
-            "{} knows incarnation {} of {}/{}/{}, the records come from incarnation {}: the data directory is older than the output",
-            output_->position_path(), position.incarnation, part.stream(), part.topic(), part.partition(), part.incarnation()),
-        {.hint = "restore the newer data directory, or move the output and its .position file away together to begin anew"});
+        fmt::format("{} has incarnation {} of {}/{}/{}, but the log has incarnation {}: the data directory is older than the output",
+                    output_->position_path(), position.incarnation, part.stream(), part.topic(), part.partition(), part.incarnation()),
+        {.hint = "If an older data directory was put back on purpose, stop the daemon and run `sluice restore --in-place`."});
   }
   if (position.incarnation < part.incarnation()) {
     // New here, or the topic was made anew: its offsets begin again.
@@ -108,12 +148,15 @@ void FileSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t
     if (!output_) {
       const auto interval_us = std::chrono::microseconds(config_.rotate.interval).count();
       output_.emplace(OutputOptions{.path = config_.path, .rotate_bytes = config_.rotate.size.bytes, .rotate_interval_us = interval_us},
-                      parts.front().cluster_id());
+                      parts.front().cluster_id(), context_);
       flushed_ns_ = context_.monotonic_ns();
     }
     // What is answered here the host commits: it must not be in memory only.
     if (!output_->pending().empty()) flush_output();
+    const std::vector<PartitionPosition>& known = output_->position().partitions;
+    const bool restored = std::any_of(known.begin(), known.end(), [](const PartitionPosition& p) { return p.restored; });
     for (std::size_t i = 0; i < parts.size(); ++i) resume_next[i] = take_over(parts[i]);
+    if (restored) flush_output();
   });
   for (const Assignment& part : parts) {
     PartitionKey key{part.stream(), part.topic(), part.partition()};
@@ -156,8 +199,8 @@ void FileSink::write(const Batch& batch, WriteResult& result) {
     // The host may not know yet that it was taken.
     if (record.offset() >= had_next) {
       if (!encode(batch, record, output_->pending())) {
-        result.fail(i, RecordError("file.no_payload", "a record without payload (a tombstone) cannot be a raw line",
-                                   {.hint = "use format = \"ndjson\", or filter tombstones out"})
+        result.fail(i, RecordError("file.no_payload", "the record is a tombstone (it has no payload), which the raw format cannot write",
+                                   {.hint = "Use format = \"ndjson\", or keep tombstones out of the topic."})
                            .outcome());
         return;
       }

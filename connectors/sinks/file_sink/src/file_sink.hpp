@@ -46,10 +46,11 @@ class FileSink final : public Sink {
  public:
   using Config = FileSinkConfig;
   static constexpr Descriptor kDescriptor{.id = "file_sink",
-                                          .summary = "Records as lines of a file, each exactly once",
+                                          .summary = "Appends each record to a file as a line, exactly once",
                                           .replay_idempotent = true,
                                           .ordered = true,
-                                          .own_positions = true};
+                                          .own_positions = true,
+                                          .node_local = true};
 
   FileSink(Config config, Context& context) : config_(std::move(config)), context_(context) {}
 

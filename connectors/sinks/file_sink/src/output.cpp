@@ -3,30 +3,43 @@
 
 #include <fmt/format.h>
 
+#include <system_error>
+
 namespace sluice::file_sink {
 namespace {
 
 constexpr std::size_t kPositionBytesMax = 64 * 1024 * 1024;
+// `sluice restore` keeps this many leading hex digits of the cluster id.
+constexpr std::size_t kLineageDigits = 16;
+constexpr int kAppendAttempts = 4;
+constexpr Duration kRotationPollInterval{10};
+constexpr int kPollsForNewFile = 20;
+constexpr int kPollsForOtherWriter = 300;
+
+[[noreturn]] void throw_busy(const std::string& what) {
+  throw std::system_error(std::make_error_code(std::errc::device_or_resource_busy), what);
+}
 
 }  // namespace
 
-Output::Output(OutputOptions options, const std::string& cluster) : options_(std::move(options)) {
+Output::Output(OutputOptions options, const std::string& cluster, const Context& context)
+    : options_(std::move(options)), context_(context) {
   if (const std::optional<std::string> text = read_file(position_path(), kPositionBytesMax)) {
     load(*text, cluster);
   } else {
     create(cluster);
   }
-  stored_ = position_;
 }
 
 void Output::create(const std::string& cluster) {
   const std::optional<FileStatus> found = status_of_path(options_.path);
   if (found && found->size > 0) {
-    throw OutputMismatch(fmt::format("{} exists, but {} does not: it is not known what it holds", options_.path, position_path()));
+    throw OutputMismatch(fmt::format("{} is not empty and has no position file ({})", options_.path, position_path()));
   }
   // First: a file without a position is not ours.
   position_.cluster = cluster;
   store();
+  stored_ = position_;
   open_active();
   sync_directory_of(options_.path);
 }
@@ -37,40 +50,100 @@ void Output::load(const std::string& text, const std::string& cluster) {
   } catch (const CorruptPosition& e) {
     throw OutputMismatch(fmt::format("{} cannot be used: {}", position_path(), e.what()));
   }
-  if (position_.cluster != cluster) {
+  if (position_.cluster.substr(0, kLineageDigits) != cluster.substr(0, kLineageDigits)) {
     throw OutputMismatch(
-        fmt::format("{} belongs to cluster {}, the records come from cluster {}", position_path(), position_.cluster, cluster));
+        fmt::format("{} belongs to cluster {}, but the records come from cluster {}", position_path(), position_.cluster, cluster));
   }
   if (position_.rotating_inode != 0) finish_rotation();
-  const std::optional<FileStatus> found = status_of_path(options_.path);
-  const std::uint64_t size = found ? found->size : 0;
-  if (size < position_.length) {
-    throw OutputMismatch(fmt::format("{} has {} bytes, but {} says that {} bytes were delivered into it", options_.path, size,
-                                     position_path(), position_.length));
-  }
+  stored_ = position_;
   if (!file_) open_active();
-  if (size > position_.length) {
-    truncate_to(file_, options_.path, position_.length);
-    sync_file(file_, options_.path);
-  }
-  if (!found) sync_directory_of(options_.path);
+  sync_directory_of(options_.path);
+  has_unrecorded_bytes_ = true;
+  follow_external_rotation();
+  if (file_->status().size > position_.length) append_pending();
+  has_unrecorded_bytes_ = false;
+  if (position_.cluster == cluster) return;
+  context_.log(LogLevel::kWarn,
+               fmt::format("the log was restored from a backup; appending to {} from the restored offsets", options_.path));
+  position_.cluster = cluster;
+  for (PartitionPosition& partition : position_.partitions) partition.restored = true;
 }
 
 void Output::open_active() {
-  file_ = open_and_lock(options_.path);
+  if (!file_ || !file_->is_at_path()) file_ = ActiveFile(options_.path);
+}
+
+void Output::throw_wrong_size(std::uint64_t size) const {
+  throw OutputMismatch(fmt::format("{} has {} bytes, but {} says that {} bytes were written; another program has changed it", options_.path,
+                                   size, position_path(), position_.length));
+}
+
+void Output::wait_for_other_writer() const {
+  for (int polls = 0; file_->has_other_writer(); ++polls) {
+    if (polls == kPollsForOtherWriter) throw_busy(fmt::format("another program has {} open for writing", options_.path));
+    context_.wait_until_ns(time_after_ns(context_.monotonic_ns(), kRotationPollInterval));
+  }
+}
+
+void Output::follow_external_rotation() {
+  if (!file_->is_at_path()) {
+    // logrotate's `create` fails if the new file already exists.
+    for (int polls = 0; polls < kPollsForNewFile && !status_of_path(options_.path); ++polls) {
+      context_.wait_until_ns(time_after_ns(context_.monotonic_ns(), kRotationPollInterval));
+    }
+    ActiveFile replacement(options_.path);
+    if (const std::uint64_t size = replacement.status().size; size != 0 && size != position_.length) throw_wrong_size(size);
+    sync_directory_of(options_.path);
+    file_ = std::move(replacement);
+  }
+  wait_for_other_writer();
+  const std::uint64_t size = file_->status().size;
+  if (size == 0 && position_.length > 0) restart_empty();
+  if (size < position_.length) throw_wrong_size(size);
+  // Keep what another program has appended.
+  if (!has_unrecorded_bytes_) position_.length = size;
+}
+
+// The new length is stored before anything is written, or a crash would leave a file that is shorter than its position.
+void Output::restart_empty() {
+  Position next = stored_;
+  next.length = 0;
+  next.begun_us = 0;
+  next.rotating_inode = 0;
+  replace_file(position_path(), encode_position(next));
+  context_.log(LogLevel::kInfo, fmt::format("{} was rotated, truncated or deleted after {} bytes; continuing in an empty file",
+                                            options_.path, position_.length));
+  stored_ = std::move(next);
+  position_.length = 0;
+  position_.begun_us = 0;
+}
+
+void Output::append_pending() {
+  for (int attempt = 0; attempt < kAppendAttempts; ++attempt) {
+    has_unrecorded_bytes_ = true;
+    if (file_->append_after(position_.length, pending_)) {
+      wait_for_other_writer();
+      const std::uint64_t size = file_->status().size;
+      if (size >= position_.length + pending_.size()) return file_->sync();
+      // The file was truncated around the write, and its copy may lack these lines.
+      if (size <= pending_.size()) restart_empty();
+    }
+    follow_external_rotation();
+  }
+  throw_busy(fmt::format("another program keeps replacing or truncating {}", options_.path));
 }
 
 void Output::flush(std::int64_t now_us) {
   if (position_.rotating_inode != 0) finish_rotation();
+  follow_external_rotation();
   if (!pending_.empty() || position_ != stored_) {
+    append_pending();
     Position next = position_;
     next.length += pending_.size();
     if (next.begun_us == 0 && !pending_.empty()) next.begun_us = now_us;
-    // After a failed flush the same bytes, and perhaps more, go to the same place again.
-    write_at(file_, options_.path, pending_, position_.length);
-    sync_file(file_, options_.path);
     replace_file(position_path(), encode_position(next));
     pending_.clear();
+    has_unrecorded_bytes_ = false;
     position_ = next;
     stored_ = std::move(next);
   }
@@ -97,7 +170,7 @@ void Output::begin_rotation() {
   ++next.sequence;
   next.length = 0;
   next.begun_us = 0;
-  next.rotating_inode = status_of(file_, options_.path).inode;
+  next.rotating_inode = file_->status().inode;
   replace_file(position_path(), encode_position(next));
   position_ = next;
   stored_ = std::move(next);

@@ -7,6 +7,9 @@
 #include <string>
 #include <string_view>
 
+#include <sluice/context.hpp>
+
+#include "active_file.hpp"
 #include "position.hpp"
 #include "posix_file.hpp"
 
@@ -35,7 +38,7 @@ struct OutputMismatch : std::runtime_error {
 class Output {
  public:
   // Takes up what is there, or makes both files anew for that cluster.
-  Output(OutputOptions options, const std::string& cluster);
+  Output(OutputOptions options, const std::string& cluster, const Context& context);
 
   // Positions as they will be with the next flush; the caller changes the partitions in it.
   [[nodiscard]] Position& position() { return position_; }
@@ -55,11 +58,19 @@ class Output {
   void begin_rotation();
   void finish_rotation();
   void open_active();
+  void append_pending();
+  // Continues in the new or emptied file after another program has rotated the output.
+  void follow_external_rotation();
+  void wait_for_other_writer() const;
+  void restart_empty();
+  [[noreturn]] void throw_wrong_size(std::uint64_t size) const;
 
   OutputOptions options_;
+  const Context& context_;
   Position position_;
   Position stored_;
-  FileHandle file_;
+  std::optional<ActiveFile> file_;
+  bool has_unrecorded_bytes_ = false;  // an unfinished flush may have written beyond position_.length
   std::string pending_;
 };
 

@@ -23,7 +23,7 @@ T position_number(const boost::json::object& object, std::string_view name) {
 
 std::string position_text(const boost::json::object& object, std::string_view name) {
   const boost::json::value* value = object.if_contains({name.data(), name.size()});
-  if (value == nullptr || !value->is_string()) throw CorruptPosition("\"" + std::string(name) + "\" is missing or not a text");
+  if (value == nullptr || !value->is_string()) throw CorruptPosition("\"" + std::string(name) + "\" is missing or not a string");
   return {value->get_string().data(), value->get_string().size()};
 }
 
@@ -34,6 +34,7 @@ std::string encode_position(const Position& position) {
   for (const PartitionPosition& p : position.partitions) {
     partitions.push_back(
         {{"stream", p.stream}, {"topic", p.topic}, {"partition", p.partition}, {"incarnation", p.incarnation}, {"next", p.next}});
+    if (p.restored) partitions.back().as_object()["restored"] = true;
   }
   const boost::json::object object{{"version", kPositionVersion},        {"cluster", position.cluster},
                                    {"sequence", position.sequence},      {"length", position.length},
@@ -49,7 +50,7 @@ Position decode_position(std::string_view text) {
   const boost::json::object& object = root.get_object();
   const auto version = position_number<std::uint64_t>(object, "version");
   if (version != kPositionVersion) {
-    throw CorruptPosition("it has version " + std::to_string(version) + ", this file_sink knows version " +
+    throw CorruptPosition("it has version " + std::to_string(version) + ", but this file_sink supports version " +
                           std::to_string(kPositionVersion));
   }
   Position position{.cluster = position_text(object, "cluster"),
@@ -67,7 +68,8 @@ Position decode_position(std::string_view text) {
                                    .topic = position_text(p, "topic"),
                                    .partition = position_number<std::uint32_t>(p, "partition"),
                                    .incarnation = position_number<std::uint64_t>(p, "incarnation"),
-                                   .next = position_number<std::uint64_t>(p, "next")});
+                                   .next = position_number<std::uint64_t>(p, "next"),
+                                   .restored = p.contains("restored")});
   }
   return position;
 }

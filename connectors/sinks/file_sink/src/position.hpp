@@ -16,6 +16,7 @@ struct PartitionPosition {
   std::uint32_t partition = 0;
   std::uint64_t incarnation = 0;
   std::uint64_t next = 0;  // first offset that is not in the output
+  bool restored = false;   // `next` was stored before the log was restored from a backup
 
   friend bool operator==(const PartitionPosition&, const PartitionPosition&) = default;
 };

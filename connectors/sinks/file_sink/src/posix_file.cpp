@@ -19,27 +19,27 @@ constexpr mode_t kFileMode = 0640;
   throw std::system_error(error_number, std::generic_category(), what);
 }
 
+}  // namespace
+
 FileHandle open_or_throw(const std::string& path, int flags) {
   const int fd = ::open(path.c_str(), flags | O_CLOEXEC, kFileMode);
   if (fd < 0) throw_file_error(errno, "cannot open " + path);
   return FileHandle(fd);
 }
 
-}  // namespace
-
 FileHandle::~FileHandle() {
   if (fd_ >= 0) ::close(fd_);
 }
 
-FileHandle open_and_lock(const std::string& path) {
-  FileHandle file = open_or_throw(path, O_WRONLY | O_CREAT | O_NOCTTY);
+FileHandle open_and_lock(const std::string& path, int access_mode) {
+  FileHandle file = open_or_throw(path, access_mode | O_CREAT | O_NOCTTY);
   if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0) throw_file_error(errno, "another process or connector writes " + path);
   return file;
 }
 
 FileStatus status_of(const FileHandle& file, const std::string& path) {
   struct stat info{};
-  if (::fstat(file.get(), &info) != 0) throw_file_error(errno, "cannot read the status of " + path);
+  if (::fstat(file.get(), &info) != 0) throw_file_error(errno, "cannot access " + path);
   return {.inode = info.st_ino, .size = static_cast<std::uint64_t>(info.st_size)};
 }
 
@@ -47,7 +47,7 @@ std::optional<FileStatus> status_of_path(const std::string& path) {
   struct stat info{};
   if (::stat(path.c_str(), &info) == 0) return FileStatus{.inode = info.st_ino, .size = static_cast<std::uint64_t>(info.st_size)};
   if (errno == ENOENT) return std::nullopt;
-  throw_file_error(errno, "cannot read the status of " + path);
+  throw_file_error(errno, "cannot access " + path);
 }
 
 void write_at(const FileHandle& file, const std::string& path, std::string_view bytes, std::uint64_t offset) {
@@ -61,7 +61,7 @@ void write_at(const FileHandle& file, const std::string& path, std::string_view 
 }
 
 void truncate_to(const FileHandle& file, const std::string& path, std::uint64_t length) {
-  if (::ftruncate(file.get(), static_cast<off_t>(length)) != 0) throw_file_error(errno, "cannot cut " + path);
+  if (::ftruncate(file.get(), static_cast<off_t>(length)) != 0) throw_file_error(errno, "cannot truncate " + path);
 }
 
 void sync_file(const FileHandle& file, const std::string& path) {

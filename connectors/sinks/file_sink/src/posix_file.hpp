@@ -34,8 +34,9 @@ struct FileStatus {
   std::uint64_t size = 0;
 };
 
-// Opens for writing, creating it if it is missing, and takes its lock. Throws if another process or connector has it.
-[[nodiscard]] FileHandle open_and_lock(const std::string& path);
+[[nodiscard]] FileHandle open_or_throw(const std::string& path, int flags);
+// Opens it, creating it if it is missing, and takes its lock. Throws if another process or connector has it.
+[[nodiscard]] FileHandle open_and_lock(const std::string& path, int access_mode);
 [[nodiscard]] FileStatus status_of(const FileHandle& file, const std::string& path);
 // Nothing if there is no such file.
 [[nodiscard]] std::optional<FileStatus> status_of_path(const std::string& path);

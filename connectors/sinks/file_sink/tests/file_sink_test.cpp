@@ -155,7 +155,7 @@ TEST_F(FileSinkRecovery, RefusesAnotherCluster) {
   start_and_assign();
   start();
   TestPartition foreign = partition_;
-  foreign.cluster_id_low = 1;
+  foreign.cluster_id_high = 1;
   const std::optional<Outcome> failure = sink().assign({foreign}).failure;
   ASSERT_TRUE(failure);
   EXPECT_EQ(failure->code, "file.mismatch");
