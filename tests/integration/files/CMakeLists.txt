@@ -1,0 +1,8 @@
+# SPDX-License-Identifier: Apache-2.0
+# file_source and file_sink in the real daemon, with the real logrotate.
+file(GLOB file_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.py)
+foreach(file IN LISTS file_tests)
+  get_filename_component(name ${file} NAME_WE)
+  add_test(NAME Files.${name} COMMAND Python3::Interpreter ${file} ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+  set_tests_properties(Files.${name} PROPERTIES LABELS "integration" TIMEOUT 180)
+endforeach()
