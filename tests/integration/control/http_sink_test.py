@@ -108,6 +108,34 @@ class HttpSinkTest(HttpConnectorTest):
         self.assertIn("key_password", self.error("no_password")["hint"])
         self.assertEqual(self.error("anonymous")["scope"], "connector")
 
+    def test_tls_files_are_relative_to_the_connector_file(self):
+        identity = make_certificate(f"{self.daemon.root}/connectors.d", "own")
+        files = 'cert_file = "own.pem"\nkey_file = "own.key"\n'
+        self.sink("out", self.serve(identity=identity, client_ca=identity[0]).url, f'{files}ca_file = "own.pem"')
+        self.start_webhook(f'[plugin_config.tls]\n{files}client_ca_file = "own.pem"')
+        self.assertRegex(self.url, "^https:")
+        self.deliver("out")
+
+    def test_check_rejects_what_run_would_reject(self):
+        self.sink("no_scheme", "127.0.0.1/in")
+        self.sink("header", "http://127.0.0.1/", r'headers.X-Token = "first\r\nsecond"')
+        self.connector("hook", "webhook_source", 'port = 0\naddress = "localhost"')
+        code, out, err = self.daemon.run("check")
+        self.assertNotEqual(code, 0)
+        for cause in ("must start with http://", "X-Token has a line break", "is not an IP address"):
+            self.assertIn(cause, out + err)
+
+    def test_why_shows_the_connect_attempt(self):
+        closed = self.enterContext(socket.socket())
+        closed.bind(("127.0.0.1", 0))
+        url = f"http://127.0.0.1:{closed.getsockname()[1]}/"
+        self.connector("out", "http_sink", f'url = "{url}"\nconnect = {{ base_delay = "1m", max_delay = "1m" }}')
+        self.daemon.start()
+        wait_for(lambda: self.status("out")["connect_attempts"] == 1, 30, "failed attempt")
+        why = self.daemon.run("connector", "why", "out")[1]
+        for part in ("Connection refused", "attempt", "next retry"):
+            self.assertIn(part, why)
+
     def test_proxy(self):
         port = self.start_proxy()
         identity = make_certificate(self.daemon.root, "server")

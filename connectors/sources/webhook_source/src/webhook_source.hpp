@@ -19,8 +19,10 @@ namespace sluice::webhook_source {
 class WebhookSource final : public PushSource {
  public:
   using Config = WebhookConfig;
-  static constexpr Descriptor kDescriptor{
-      .id = "webhook_source", .summary = "Receives records by HTTP POST and responds once they are stored", .max_batches_in_flight = 4};
+  static constexpr Descriptor kDescriptor{.id = "webhook_source",
+                                          .summary = "Receives records by HTTP POST and responds once they are stored",
+                                          .max_batches_in_flight = 4,
+                                          .node_local = true};
 
   WebhookSource(const Config& config, Context& context);
 
