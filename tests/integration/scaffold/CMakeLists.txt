@@ -3,3 +3,6 @@
 # scaffold_test.py, once per compiler.
 add_test(NAME Scaffold.AnHttpBackEndIsFewLines COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/filling_test.py ${CMAKE_BINARY_DIR})
 set_tests_properties(Scaffold.AnHttpBackEndIsFewLines PROPERTIES LABELS "integration" TIMEOUT 900)
+
+add_test(NAME Scaffold.RetriesUntilTheBackEndStarts COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/connect_test.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+set_tests_properties(Scaffold.RetriesUntilTheBackEndStarts PROPERTIES LABELS "integration" TIMEOUT 900)

@@ -59,7 +59,7 @@ class World:
         commands = re.findall(r"^  (\S.*)$", out, re.MULTILINE)
         check(len(commands) == 4, f"four commands expected, printed was:\n{out}")
         refused = self.run(f"{self.program} new {kind} {name}", expected=1)
-        check("is there already" in refused, f"an existing folder must be refused, printed was:\n{refused}")
+        check("already exists" in refused, f"an existing folder must be refused, printed was:\n{refused}")
         return commands
 
     def check_names(self, name, type_name):

@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A sink and a source from `sluice new`, started before their back end, retry by [plugin_config.connect] and then run.
+
+Usage: connect_test.py BUILD SOURCE
+"""
+import http.server
+import json
+import sys
+import tempfile
+import threading
+import unittest
+from pathlib import Path
+
+import scaffold_test
+
+HERE = Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "control"))
+from daemon_fixture import BUILD, Daemon, wait_for  # noqa: E402
+
+BACK_ENDS = {"sink": HERE / "http_filling/src/back_end.cpp", "source": HERE / "http_source_back_end.cpp"}
+ROWS = ["one", "two", "three"]
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.respond(json.dumps(ROWS).encode())
+
+    def do_POST(self):
+        lines = self.rfile.read(int(self.headers["Content-Length"])).splitlines()
+        self.server.received += [json.loads(line)["payload"] for line in lines]
+        self.respond(b"")
+
+    def respond(self, body):
+        self.send_response(200)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+class Connect(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        scratch = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="sluice-connect-"))
+        prefix, compilers = scaffold_test.installed([BUILD], scratch)
+        world = scaffold_test.World(f"{scratch}/world", prefix, compilers[0])
+        cls.folder = Path(world.folder)
+        for kind, back_end in BACK_ENDS.items():
+            name = f"late_{kind}"
+            configure, build, _, _ = world.scaffold(kind, name)
+            (cls.folder / name / "src/back_end.cpp").write_text(back_end.read_text().replace(f"{kind}_template", name))
+            world.run(f"{configure} -DBUILD_TESTING=OFF -DCMAKE_UNITY_BUILD=ON")
+            world.run(build)
+
+    def setUp(self):
+        # A port that is bound but not listening refuses connections, and no other test can take it.
+        self.server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler, bind_and_activate=False))
+        self.server.received = []
+        self.server.server_bind()
+
+    def start_daemon(self, max_attempts, delay, isolation):
+        self.daemon = Daemon({kind: f"""key = "{kind}"
+type = "{kind}"
+plugin = "{self.folder}/late_{kind}/build/late_{kind}.so"
+isolation = "{isolation}"
+[[streams]]
+stream = "demo"
+topic = "rows"
+[plugin_config]
+connection_string = "http://127.0.0.1:{self.server.server_port}"
+{'target = "rows"' if kind == "sink" else ""}
+[plugin_config.connect]
+max_attempts = {max_attempts}
+base_delay = "{delay}"
+max_delay = "{delay}"
+""" for kind in BACK_ENDS})
+        self.addCleanup(self.daemon.remove)
+        self.daemon.start()
+
+    def wait_for_why(self, accepts, what):
+        for key in BACK_ENDS:
+            wait_for(lambda key=key: accepts(self.daemon.run_json("connector", "why", key)), 60, f"{what} of the {key}")
+
+    def start_back_end_and_expect_the_rows(self):
+        self.server.server_activate()
+        threading.Thread(target=self.server.serve_forever).start()
+        self.addCleanup(self.server.shutdown)
+        wait_for(lambda: len(self.server.received) >= len(ROWS), 90, "delivered rows")
+        self.wait_for_why(lambda why: why["state"] == "running" and not why.get("connect_attempts"), "running state")
+        self.assertEqual(self.daemon.stop(), 0)
+        self.assertEqual(self.server.received, ROWS)
+
+    def check_policy(self, isolation):
+        self.start_daemon(100, "200ms", isolation)
+        # The default policy would have stopped at 3 attempts.
+        self.wait_for_why(lambda why: why["state"] == "retrying" and (why.get("connect_attempts") or 0) > 3 and why["next_retry_at"], "fourth attempt")
+        self.assertRegex(self.daemon.run("connector", "why", "sink")[1], r"(?s)connect attempts +\d+.*next retry")
+        self.start_back_end_and_expect_the_rows()
+
+    def test_why_shows_the_attempts_of_the_policy(self):
+        self.check_policy("in_process")
+
+    def test_why_shows_the_attempts_of_an_isolated_connector(self):
+        self.check_policy("process")
+
+    def test_the_daemon_takes_over_when_the_attempts_run_out(self):
+        self.start_daemon(5, "1ms", "in_process")
+        self.wait_for_why(lambda why: "(after 5 attempts)" in json.dumps(why["last_error"]), "exhausted policy")
+        self.start_back_end_and_expect_the_rows()
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])

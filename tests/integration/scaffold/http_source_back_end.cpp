@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+// src/back_end.cpp of the source that connect_test.py scaffolds.
+#include <string>
+
+#include <sluice/http_client.hpp>
+#include <sluice/json_document.hpp>
+
+#include "back_end.hpp"
+
+namespace source_template {
+namespace {
+
+class HttpBackEnd final : public BackEnd {
+ public:
+  HttpBackEnd(const Settings& settings, sluice::Context& context)
+      : url_(settings.connection_string.reveal()), client_({.total_timeout = settings.timeout}, context.stop()) {}
+
+  void connect() override { get(url_ + "/health"); }
+
+  std::vector<Item> fetch(const std::optional<Cursor>& after, std::uint32_t limit) override {
+    std::vector<Item> page;
+    Cursor at{.position = 0, .id = "row"};
+    for (const sluice::JsonValue row : document_.parse(get(url_ + "/rows"))) {
+      ++at.position;
+      if (page.size() < limit && (!after || at > *after)) page.push_back({.at = at, .payload = std::string(row.text())});
+    }
+    return page;
+  }
+
+ private:
+  std::string get(const std::string& url) {
+    const auto result = client_.perform({.method = "GET", .url = url});
+    if (const auto failure = sluice::http_outcome(result, true)) throw sluice::ConnectorError(failure->code, failure->text);
+    return result.body;
+  }
+
+  std::string url_;
+  sluice::HttpClient client_;
+  sluice::JsonDocument document_;
+};
+
+}  // namespace
+
+std::unique_ptr<BackEnd> make_back_end(const Settings& settings, sluice::Context& context) {
+  return std::make_unique<HttpBackEnd>(settings, context);
+}
+
+}  // namespace source_template
