@@ -42,6 +42,8 @@ struct Source {
 // `if_read_only` is assumed when the lock cannot be tested, as on a read-only mount.
 Result<Source> open_source(storage::Storage& storage, const std::string& path, SourceKind if_read_only = SourceKind::kRunning) {
   SLUICE_TRY(const auto names, storage.list(path));
+  if (has_name(names, "member"))
+    return fail(Errc::kInvalidArgument, path + " belongs to a cluster member; backup and restore support a single node only");
   Source source{.path = path};
   if (!has_name(names, "format")) {
     if (!has_name(names, kOrigin)) return fail(Errc::kInvalidArgument, path + " is neither a data directory nor a complete backup");

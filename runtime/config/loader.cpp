@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "runtime/base/printable.hpp"
+#include "runtime/config/cluster_rules.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/validate.hpp"
 
@@ -103,7 +104,8 @@ CheckReport check(const std::filesystem::path& file, const Environment& environm
   for (const ConnectorReading& reading : readings) {
     out.findings.insert(out.findings.end(), reading.findings.begin(), reading.findings.end());
     if (!reading.config) continue;
-    const std::vector<Finding> further = check_connector ? check_connector(*reading.config) : std::vector<Finding>();
+    const bool runs_here = !is_pinned_elsewhere(daemon.config, reading.config->node);
+    const std::vector<Finding> further = check_connector && runs_here ? check_connector(*reading.config) : std::vector<Finding>();
     out.findings.insert(out.findings.end(), further.begin(), further.end());
     if (!has_errors(further)) out.connectors.push_back(reading.key);
   }

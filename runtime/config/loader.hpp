@@ -29,6 +29,7 @@ struct PluginConnector {
   std::string id;
   ConnectorType type = ConnectorType::kSource;
   std::string config_schema_json;  // JSON Schema of [plugin_config]; empty = takes no configuration
+  bool node_local = false;         // uses files or ports of the host that it runs on
 };
 // `plugin = "…"` of a connector file → the connectors in that plugin. Called at most once per plugin name and load, for several names at
 // once from threads of their own; its errors become the connector's error, at the position of `plugin`.

@@ -10,6 +10,7 @@
 #include "runtime/base/files.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/bind.hpp"
+#include "runtime/config/cluster_rules.hpp"
 #include "runtime/config/environment.hpp"
 #include "runtime/config/json_schema.hpp"
 #include "runtime/config/judges.hpp"
@@ -150,11 +151,13 @@ class ConnectorReader {
     return wanted_plugin(tree);
   }
 
-  void read(const KnownPlugins& plugins) {
+  void read(const KnownPlugins& plugins, const std::vector<std::string>& keys) {
     Tree& tree = *reading_.tree;
     const std::optional<PluginConnector> plugin = find_plugin(tree, plugins);
     Tree plugin_tree = take_plugin_config(tree);
-    if (plugin) {
+    if (is_pinned_elsewhere(daemon_, text_at(tree, "node"))) {
+      plugin_config_.json = "{}";  // its secret files need not exist on this host
+    } else if (plugin) {
       read_plugin_config(*plugin, plugin_tree);
     } else {
       // Nothing to hold it against; whether its references resolve can be told all the same.
@@ -163,7 +166,7 @@ class ConnectorReader {
     resolve_references(tree, environment_, reading_.findings);
     collect_secrets(tree, connector_schema(), "", secrets_);
     validate(tree, connector_schema(), "", reading_.findings);
-    check_pinned_node(daemon_, tree, reading_.findings);
+    check_pinned_node(daemon_, tree, plugin && plugin->node_local, keys, reading_.findings);
     check_written(tree, reading_.findings);
     if (daemon_.defaults != nullptr) apply_defaults(tree, *daemon_.defaults);
     fill_defaults(tree, connector_schema());
@@ -358,7 +361,7 @@ std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const 
     if (!plugin.empty()) wanted.insert(plugin);
   }
   const KnownPlugins plugins = ask_plugins(wanted, schemas);
-  for (ConnectorReader& reader : readers) reader.read(plugins);
+  for (ConnectorReader& reader : readers) reader.read(plugins, keys);
   std::ranges::move(strays, std::back_inserter(out));
   return out;
 }

@@ -9,6 +9,7 @@
 
 #include "runtime/base/host_port.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/config/cluster_rules.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/validate.hpp"
 
@@ -64,6 +65,18 @@ void require_unique(const Tree& members, std::string_view key, std::vector<Findi
     const auto& text = std::get<std::string>(value->value);
     if (!seen.insert(text).second)
       findings.push_back(error_at(value->origin, fmt::format("two cluster members have the {} `{}`", key, text)));
+  }
+}
+
+void check_keys_on_nodes(const ClusterConfig& cluster, const Tree& key, std::span<const std::string> keys, std::vector<Finding>& findings) {
+  std::set<std::string> taken(keys.begin(), keys.end());
+  for (const ClusterMember& member : cluster.members) {
+    const std::string derived = key_on_node(std::get<std::string>(key.value), member.name);
+    const bool fits = derived.size() <= kConnectorKeyBytesMax;
+    if (fits && taken.insert(derived).second) continue;
+    findings.push_back(error_at(
+        key.origin, fmt::format("on node {} this connector's key becomes `{}`, which {}", member.name, derived,
+                                fits ? "another connector or node already uses" : fmt::format("exceeds {} bytes", kConnectorKeyBytesMax))));
   }
 }
 
@@ -142,10 +155,18 @@ void check_cluster(const ClusterConfig& cluster, const Tree& table, std::vector<
   }
 }
 
-void check_pinned_node(const DaemonConfig& daemon, const Tree& connector, std::vector<Finding>& findings) {
+void check_pinned_node(const DaemonConfig& daemon, const Tree& connector, bool node_local, std::span<const std::string> keys,
+                       std::vector<Finding>& findings) {
   const Tree* node = connector.find("node");
-  if (node == nullptr || std::get<std::string>(node->value) == kEveryNode) return;
-  if (daemon.cluster) {
+  if (node == nullptr) {
+    if (!node_local || !daemon.cluster || daemon.cluster->members.size() == 1) return;
+    findings.push_back(error_at(connector.origin,
+                                "this connector uses local files or ports, so it cannot move between nodes; set node = \"NAME\", or node = "
+                                "\"*\" to run it on every node"));
+  } else if (std::get<std::string>(node->value) == kEveryNode) {
+    if (const Tree* key = connector.find("key"); key != nullptr && daemon.cluster)
+      check_keys_on_nodes(*daemon.cluster, *key, keys, findings);
+  } else if (daemon.cluster) {
     require_member(*daemon.cluster, "node", *node, findings);
   } else {
     findings.push_back(error_at(node->origin, "`node` names a cluster member, but the daemon has no [cluster] table; remove `node`"));

@@ -2,6 +2,8 @@
 // The [cluster] and [message_bus] tables, and the rules that span several of their keys.
 #pragma once
 
+#include <span>
+#include <string>
 #include <vector>
 
 #include "runtime/config/loader.hpp"
@@ -14,7 +16,8 @@ namespace sluice::config {
 
 // `table` is the validated [cluster] table that `cluster` was bound from.
 void check_cluster(const ClusterConfig& cluster, const Tree& table, std::vector<Finding>& findings);
-// Checks the `node` key of a validated connector file against the member list.
-void check_pinned_node(const DaemonConfig& daemon, const Tree& connector, std::vector<Finding>& findings);
+// Checks the `node` key of a validated connector file against the member list. `keys` are those of all connectors.
+void check_pinned_node(const DaemonConfig& daemon, const Tree& connector, bool node_local, std::span<const std::string> keys,
+                       std::vector<Finding>& findings);
 
 }  // namespace sluice::config

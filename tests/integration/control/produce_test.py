@@ -15,6 +15,7 @@ class LossyProxy(http.server.ThreadingHTTPServer):
     """In front of the daemon. Loses the answers of the first POSTs, or answers them itself with `refusals`: a 503 without carrying the request there, a
     504 after it. Carries every other request there and back."""
     daemon_threads = True
+    code = "node.busy"
 
     def __init__(self, daemon, losses=0, before_loss=lambda: None, refusals=()):
         self.daemon, self.losses, self.before_loss, self.refusals = daemon, losses, before_loss, list(refusals)
@@ -32,7 +33,7 @@ class LossyProxy(http.server.ThreadingHTTPServer):
         protocol_version = "HTTP/1.1"
 
         def refuse(self, status):
-            text = json.dumps({"status": status, "code": "node.busy", "detail": "not now", "hint": "later"}).encode()
+            text = json.dumps({"status": status, "code": self.server.code, "detail": "not now", "hint": "later"}).encode()
             self.send_response(status)
             self.send_header("Content-Type", "application/problem+json")
             self.send_header("Content-Length", str(len(text)))
@@ -120,6 +121,16 @@ class ProduceTest(unittest.TestCase):
         self.assertIn("appended 3", out)
         self.assertEqual(self.payloads(daemon, "demo/busy"), ["1", "2", "3"])
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
+
+    def test_a_lost_quorum_is_not_retried(self):
+        daemon = self.start()
+        daemon.run_json("topic", "create", "demo/quorum")
+        for name in ("node.no_quorum", "node.undecided"):
+            proxy = LossyProxy(daemon, refusals=(503, 503))
+            self.addCleanup(proxy.close)
+            proxy.code = name
+            code, _, err = self.produce(proxy, "demo/quorum", "--lines", stdin=b"1\n")
+            self.assertEqual((code, proxy.refusals), (1, [503]), err)
 
     def test_what_is_refused_for_good_is_not_sent_again(self):
         daemon = self.start()

@@ -13,6 +13,7 @@
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/remote.hpp"
 #include "runtime/app/plugin_schemas.hpp"
+#include "runtime/config/cluster_rules.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/plugin/outcome.hpp"
 #include "runtime/plugin/trial.hpp"
@@ -73,6 +74,10 @@ Result<void> ask_daemon(Findings& out, const config::DaemonConfig& daemon) {
   SLUICE_TRY(const Remote remote, Remote::find({.server = {}, .config = daemon.file}));
   SLUICE_TRY(const auto list, remote.get("/api/v1/connectors"));
   for (const boost::json::value& row : array_field(list, "connectors")) {
+    if (value_field(row, "unavailable").is_string()) {
+      out.push_back({"connector " + text_field(row, "key"), Verdict::kFailed, text_field(row, "unavailable")});
+      continue;
+    }
     SLUICE_TRY(const auto why, remote.get(connector_target(text_field(row, "key")) + "/why"));
     add_live_findings(out, why);
   }
@@ -88,7 +93,9 @@ void check_connectors(Findings& out, const config::DaemonConfig& daemon, const s
     out.push_back(
         {"connector " + rejected.key, Verdict::kFailed, rejected.message, "Run `sluice check` to list all configuration errors."});
   }
-  std::erase_if(set.connectors, [](const config::ConnectorConfig& connector) { return !connector.enabled; });
+  std::erase_if(set.connectors, [&](const config::ConnectorConfig& connector) {
+    return !connector.enabled || config::is_pinned_elsewhere(daemon, connector.node);
+  });
   if (running) {
     if (const auto asked = ask_daemon(out, daemon); !asked) out.push_back({"connectors", Verdict::kFailed, error_line(asked.error())});
     return;

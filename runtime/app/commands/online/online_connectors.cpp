@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <cerrno>
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <utility>
@@ -29,6 +29,20 @@ std::string problem_line(const json::value& problem) {
   return out + ")";
 }
 
+void add_cluster_fields(const json::value& status, std::vector<std::pair<std::string, std::string>>& fields) {
+  for (const char* name : {"node", "unavailable"}) {
+    if (value_field(status, name).is_string()) fields.emplace_back(name, text_field(status, name));
+  }
+}
+
+// The most pressing problem of a row of `connector list`.
+std::string list_problem(const json::value& row) {
+  for (const char* name : {"unavailable", "config_rejected"}) {
+    if (value_field(row, name).is_string()) return text_field(row, name);
+  }
+  return text_field(value_field(row, "last_error"), "text");
+}
+
 // Prints the problems that persist while a connector runs. Returns whether there are any.
 bool print_conditions(const Console& console, const json::value& status) {
   const bool rejected = value_field(status, "config_rejected").is_string();
@@ -47,6 +61,7 @@ void print_why(const Console& console, const json::value& why) {
   console.print(fmt::format("{} ({}) is {} for {}, since {}\n", text_field(why, "key"), text_field(why, "type"), text_field(why, "state"),
                             span_field(why, "state_seconds"), text_field(why, "since")));
   std::vector<std::pair<std::string, std::string>> fields;
+  add_cluster_fields(why, fields);
   const json::value& problem = value_field(why, "last_error");
   fields.emplace_back("last error", problem_line(problem));
   if (problem.is_object()) fields.emplace_back("at", text_field(problem, "at"));
@@ -102,6 +117,7 @@ void print_status(const Console& console, const json::value& status) {
       {"possible duplicates", text_field(status, "possible_duplicates")},
       {"queue", text_field(status, "queue_records") + " records, " + format_bytes(number_or_zero(status, "queue_bytes"))},
   };
+  add_cluster_fields(status, fields);
   const json::value& source = value_field(status, "source");
   if (source.is_object()) {
     for (const char* name : {"in", "appended", "filtered", "skipped", "dead_lettered", "state_sequence"})
@@ -134,12 +150,25 @@ Result<ExitCode> show(const Console& console, const ServerOptions& server, const
 }
 
 void print_list(const Console& console, const json::value& answer) {
-  Table table({"CONNECTOR", "TYPE", "PLUGIN", "STATE", "IN", "OUT", "DEAD", "LAG", "BEHIND", "RETRIES", "LAST ERROR"});
+  const bool clustered =
+      std::ranges::any_of(array_field(answer, "connectors"), [](const json::value& row) { return value_field(row, "node").is_string(); });
+  std::vector<std::string> headings{"CONNECTOR", "TYPE", "PLUGIN", "STATE", "IN", "OUT", "DEAD", "LAG", "BEHIND", "RETRIES", "LAST ERROR"};
+  if (clustered) headings.insert(headings.begin() + 1, "NODE");
+  Table table(std::move(headings));
   for (const json::value& row : array_field(answer, "connectors")) {
-    const json::value& problem = value_field(row, "last_error");
-    table.add({text_field(row, "key"), text_field(row, "type"), text_field(row, "plugin"), text_field(row, "state"), text_field(row, "in"),
-               text_field(row, "out"), text_field(row, "dead_lettered"), text_field(row, "lag_records"), span_field(row, "lag_seconds"),
-               text_field(row, "retries"), problem.is_object() ? shorten(text_field(problem, "text"), kErrorColumns) : "-"});
+    std::vector<std::string> cells{text_field(row, "key"),
+                                   text_field(row, "type"),
+                                   text_field(row, "plugin"),
+                                   text_field(row, "state"),
+                                   text_field(row, "in"),
+                                   text_field(row, "out"),
+                                   text_field(row, "dead_lettered"),
+                                   text_field(row, "lag_records"),
+                                   span_field(row, "lag_seconds"),
+                                   text_field(row, "retries"),
+                                   shorten(list_problem(row), kErrorColumns)};
+    if (clustered) cells.insert(cells.begin() + 1, text_field(row, "node"));
+    table.add(std::move(cells));
   }
   console.print(table.empty() ? "no connectors\n" : table.text());
 }

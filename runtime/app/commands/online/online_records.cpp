@@ -58,6 +58,13 @@ std::string as_record(std::string_view line, const Produce& options) {
   return json::serialize(record);
 }
 
+// A cluster node reports these only after its own retries have run out.
+bool is_quorum_failure(const Error& error) {
+  return std::ranges::any_of(error.context(), [](const auto& field) {
+    return field.first == "code" && (field.second == "node.undecided" || field.second == "node.no_quorum");
+  });
+}
+
 void pause_for(std::chrono::milliseconds pause) {
   std::mutex mutex;
   std::unique_lock lock(mutex);
@@ -111,10 +118,12 @@ class Upload {
                           .content_type = std::string(http::kNdjson),
                           .body = part.body};
     const auto give_up_at = std::chrono::steady_clock::now() + kProduceRetryFor;
-    while (true) {
+    for (bool resent = false;; resent = true) {
       auto answer = remote_.fetch(call);
       if (answer) return {};
       Error error = std::move(answer).error();
+      if (resent) error.with("note", "an earlier attempt of this request may have been stored");
+      if (is_quorum_failure(error)) return fail(std::move(error));
       // Nobody has said what came of it, or it may go well later. Its number makes that safe.
       const bool may_come_again = error.kind() == ErrorKind::kRetry || error.is(http::Errc::kProtocol);
       if (!may_come_again || std::chrono::steady_clock::now() >= give_up_at) return fail(std::move(error));

@@ -67,5 +67,28 @@ TEST_F(ClusterFile, PinsConnectorsToMembersOnly) {
   EXPECT_EQ(world_.loaded().connectors.at(0).node, "n3");
 }
 
+TEST_F(ClusterFile, NeedsADistinctKeyOnEveryNode) {
+  world_.write("connectors.d/out.toml", sink_text("node = '*'"));
+  EXPECT_EQ(with("node = 'n1'"), "");
+  EXPECT_THAT(with("node = 'n1'", "{name = 'N1.', address = 'localhost:3'}"), HasSubstr("`out_n1`, which another"));
+  EXPECT_THAT(with("node = 'n1'", "{name = '" + std::string(61, 'n') + "', address = 'localhost:3'}"), HasSubstr("exceeds 64 bytes"));
+}
+
+TEST_F(ClusterFile, ReadsSecretFilesOnlyOnThePinnedNode) {
+  world_.write("connectors.d/out.toml", sink_text("node = 'n2'", "password = '${file:" + world_.path("absent") + "}'"));
+  EXPECT_EQ(with("node = 'n1'"), "");
+  EXPECT_THAT(with("node = 'n2'"), HasSubstr("cannot be resolved"));
+}
+
+TEST_F(ClusterFile, RequiresANodeForANodeLocalPlugin) {
+  ASSERT_EQ(with("node = 'n1'"), "");
+  world_.write("connectors.d/out.toml", sink_text());
+  const auto local = [](const std::string&) -> Result<std::vector<PluginConnector>> {
+    return std::vector<PluginConnector>{{"acme", ConnectorType::kSink, kPluginSchema, true}};
+  };
+  const ConnectorSet set = load_connectors(load_daemon_config(world_.config(), {}).value(), {}, local);
+  EXPECT_THAT(set.rejected.at(0).message, HasSubstr("cannot move between nodes"));
+}
+
 }  // namespace
 }  // namespace sluice::config
