@@ -26,8 +26,6 @@
 #include "runtime/config/plugin_config.hpp"
 #include "runtime/config/validate.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
-#include "runtime/plugin/sink_instance.hpp"
-#include "runtime/plugin/source_instance.hpp"
 #include "tests/abi/plugin_files.hpp"
 
 namespace sluice::agreement {
@@ -107,7 +105,7 @@ class Values {
     if (type == "integer") return between(schema.at("minimum").to_number<std::int64_t>(), schema.at("maximum").to_number<std::int64_t>());
     if (type == "number") return schema.at(random_.below(2) == 0 ? "minimum" : "maximum");
     if (type == "array")
-      return list(between(count(schema, "minItems"), std::min(count(schema, "maxItems"), count(schema, "minItems") + 3)));
+      return list(schema, between(count(schema, "minItems"), std::min(count(schema, "maxItems"), count(schema, "minItems") + 3)));
     if (type == "object")
       return map(between(count(schema, "minProperties"), std::min(count(schema, "maxProperties"), count(schema, "minProperties") + 3)));
     if (const json::value* choices = schema.if_contains("enum")) return choices->get_array()[random_.below(choices->get_array().size())];
@@ -119,7 +117,7 @@ class Values {
   [[nodiscard]] json::value of_another_type(const json::object& schema) {
     const std::string type = text_at(schema, "type");
     if (type == "string") return random_.below(2) == 0 ? json::value(7) : json::value(true);
-    if (type == "array") return random_.below(2) == 0 ? json::value("x") : json::value(json::array{7});
+    if (type == "array") return random_.below(2) == 0 ? json::value("x") : json::value(json::array{true, 7});
     if (type == "integer" && random_.below(2) == 0) return 1.5;
     return "x";
   }
@@ -129,7 +127,7 @@ class Values {
     if (type == "integer")
       return beyond({schema.at("minimum").to_number<std::int64_t>(), schema.at("maximum").to_number<std::int64_t>()}, true);
     if (type == "number") return schema.at("maximum").to_number<double>() + 1;
-    if (type == "array") return made(schema, "minItems", "maxItems", [this](std::int64_t n) { return json::value(list(n)); });
+    if (type == "array") return made(schema, "minItems", "maxItems", [&](std::int64_t n) { return json::value(list(schema, n)); });
     if (type == "object") return made(schema, "minProperties", "maxProperties", [this](std::int64_t n) { return json::value(map(n)); });
     if (schema.contains("enum")) return "none of them";
     if (const auto limits = measured(schema)) {
@@ -180,9 +178,10 @@ class Values {
     for (std::int64_t i = 0; i < characters; ++i) out += kCharacters[random_.below(kCharacters.size())];
     return out;
   }
-  json::array list(std::int64_t entries) {
+  json::array list(const json::object& schema, std::int64_t entries) {
+    const bool of_integers = text_at(schema.at("items").as_object(), "type") == "integer";
     json::array out;
-    for (std::int64_t i = 0; i < entries; ++i) out.push_back(json_text("/" + text(3)));
+    for (std::int64_t i = 0; i < entries; ++i) out.push_back(of_integers ? json::value(i) : json_text("/" + text(3)));
     return out;
   }
   json::object map(std::int64_t entries) {
@@ -218,21 +217,9 @@ class Judged {
     if (!config::has_errors(findings)) config::judge_by_json_schema(crossed, connector_.config_schema_json, findings);
     return !config::has_errors(findings);
   }
-  // What the binding has against it. Whatever else happens while it opens is no matter.
+  // What the binding has against it. The connector is not opened: random values must not become paths or addresses.
   [[nodiscard]] std::optional<plugin::Outcome> refused_by_binding(const json::object& config) const {
-    const std::string text = json::serialize(config);
-    plugin::CallResult<void> opened;
-    if (connector_.is_sink) {
-      const auto sink = plugin::SinkInstance::create(plugin_, connector_.id, {.connector_key = "judged"});
-      opened = (*sink)->open(text, {});
-      if (opened) (void)(*sink)->close({});
-    } else {
-      const auto source = plugin::SourceInstance::create(plugin_, connector_.id, {.connector_key = "judged"});
-      opened = (*source)->open(text, std::nullopt, {});
-      if (opened) (void)(*source)->close({});
-    }
-    if (opened || opened.error().outcome_class != plugin::OutcomeClass::kInvalidConfig) return std::nullopt;
-    return opened.error();
+    return plugin_->validate(plugin_->find(connector_.is_sink, connector_.id).value(), json::serialize(config));
   }
 
   // A configuration that all take, with the required keys alone.
