@@ -45,6 +45,57 @@ class BackupCase(unittest.TestCase):
         self.assertIn(text, result[2])
 
 
+class DedupKeys(BackupCase):
+    def setUp(self):
+        super().setUp()
+        self.daemon.write("connectors.d/out.toml", SINK.format(path=self.root / "out.json"))
+        self.daemon.start()
+        wait_for(lambda: self.status()["state"] == "running", 60, "running sink")
+        self.deliver("A0", "A1", "A2")
+
+    def status(self):
+        return self.daemon.get("/api/v1/connectors/out")
+
+    def deliver(self, *payloads):
+        self.produce(*payloads)
+        end = len(self.consume())
+        wait_for(lambda: [p["committed_next"] for p in self.status()["partitions"]] == [end], 30, "commit")
+
+    def expect_output(self, payloads):
+        records = [json.loads(line) for line in self.daemon.read("out.json").splitlines()]
+        self.assertEqual([r["payload"] for r in records], payloads.split())
+        self.assertEqual(len({r["id"] for r in records}), len(records))
+
+    def test_restoring_the_same_backup_twice_reuses_no_key(self):
+        self.assertTrue(self.daemon.run_json("backup", str(self.backup))["online"])
+        self.deliver("B0", "B1", "B2")
+        self.restore(self.backup)
+        self.deliver("C0", "C1", "C2", "C3", "C4")
+        self.restore(self.backup)
+        self.deliver("D0")
+        self.expect_output("A0 A1 A2 B0 B1 B2 C0 C1 C2 C3 C4 D0")
+        self.assertTrue(self.daemon.run_json("connector", "audit", "out")["consistent"])
+
+    def test_a_copy_put_back_by_hand_is_refused_until_it_is_restored_in_place(self):
+        self.daemon.stop()
+        shutil.copytree(self.daemon.data, self.backup)
+        self.daemon.start()
+        self.deliver("B0", "B1", "B2")
+        self.daemon.stop()
+        shutil.rmtree(self.daemon.data)
+        self.backup.rename(self.daemon.data)
+        for payloads in (["C0", "C1", "C2", "C3"], ["C4"]):
+            self.daemon.start()
+            wait_for(lambda: self.status()["state"] == "error", 30, "refusal")
+            self.assertEqual(self.status()["last_error"]["code"], "pipeline.position_beyond_log")
+            self.produce(*payloads)
+            self.daemon.stop()
+        self.daemon.run_json("restore", "--in-place")
+        self.daemon.start()
+        self.deliver("D0")
+        self.expect_output("A0 A1 A2 B0 B1 B2 C0 C1 C2 C3 C4 D0")
+
+
 class Copies(BackupCase):
     def setUp(self):
         super().setUp()
@@ -114,6 +165,12 @@ class Copies(BackupCase):
         self.assertIn("not a data directory", self.daemon.run("run", environment={"SLUICE__DATA_DIR": str(self.backup)})[2])
         self.daemon.start()
         self.assertEqual(self.consume(), ["kept"])
+
+    def test_a_cluster_members_directory_is_refused(self):
+        self.daemon.stop()
+        self.daemon.write("data/member", "")
+        self.refused("cluster member", "backup", self.backup)
+        self.refused("cluster member", "restore", "--in-place")
 
     def test_corruption_fails_a_backup_of_a_running_daemon(self):
         self.produce("precious")
