@@ -26,7 +26,7 @@ class Answer {
     Completer(Completer&&) = default;
     Completer& operator=(Completer&&) = delete;
     ~Completer() {
-      if (answer_) answer_->set(fail(node::Errc::kStopped, "the node is gone"));
+      if (answer_) answer_->set(fail(node::Errc::kStopped, "the node has stopped"));
     }
     void operator()(Result<T> outcome) { std::exchange(answer_, nullptr)->set(std::move(outcome)); }
 
@@ -41,7 +41,7 @@ class Answer {
     start(Completer(answer));
     std::unique_lock lock(answer->mutex_);
     if (!answer->arrived_.wait_for(lock, deadline, [&] { return answer->outcome_.has_value(); })) {
-      return fail(sluice::Errc::kTimeout, fmt::format("no answer within {} ms", deadline.count()));
+      return fail(sluice::Errc::kTimeout, fmt::format("no response within {} ms", deadline.count()));
     }
     return *std::move(answer->outcome_);
   }

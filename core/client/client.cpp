@@ -131,7 +131,7 @@ void Client::begin_source(PartitionRef partition, const std::string& source, Com
                  [source, done = std::move(done)](Result<node::PartitionView> outcome) mutable {
                    if (!outcome) return done(fail(std::move(outcome).error()));
                    const partition::SourcePosition* begun = outcome->state->source(source);
-                   if (begun == nullptr) return done(fail(Errc::kFenced, fmt::format("source '{}' was forgotten meanwhile", source)));
+                   if (begun == nullptr) return done(fail(Errc::kFenced, fmt::format("source '{}' was purged", source)));
                    done(BegunSource{outcome->begun, begun->state, outcome->state->forgotten_sequence()});
                  });
 }

@@ -10,12 +10,11 @@ namespace sluice::client {
 
 namespace {
 
-constexpr ErrorInfo kBufferFullInfo{
-    "client.buffer_full", ErrorKind::kRetry,
-    "A producer holds as many bytes as max_buffer_size allows. Try again when some of them are stored, or let send() wait."};
+constexpr ErrorInfo kBufferFullInfo{"client.buffer_full", ErrorKind::kRetry,
+                                    "The producer's buffer has reached max_buffer_size. Retry later, or use the blocking send()."};
 constexpr ErrorInfo kExceedsBufferInfo{
     "client.exceeds_buffer", ErrorKind::kInvalidInput,
-    "One send is larger than all that a producer may hold. Raise max_buffer_size, or send less at once."};
+    "The records of one send exceed the producer's buffer. Raise max_buffer_size or send fewer records."};
 
 }  // namespace
 

@@ -25,7 +25,7 @@ bool is_in_log(const Error& refusal) {
 
 // The node is gone, and with it the timer or the answer that this waited for.
 OpSessions::Call::~Call() {
-  if (done) done(fail(Errc::kStopped, "the node is gone"));
+  if (done) done(fail(Errc::kStopped, "the node has stopped"));
 }
 
 void OpSessions::send(partition::PartitionOp op, Done done) {
@@ -35,7 +35,7 @@ void OpSessions::send(partition::PartitionOp op, Done done) {
     if (busy_ == kOpSessionsMax) {
       if (waiting_.size() < node::kPendingOpsMax) return waiting_.push_back(call);
       lock.unlock();
-      return std::exchange(call->done, {})(fail(Errc::kBusy, fmt::format("{} operations wait already", node::kPendingOpsMax)));
+      return std::exchange(call->done, {})(fail(Errc::kBusy, fmt::format("{} operations are already waiting", node::kPendingOpsMax)));
     }
     ++busy_;
     call->request = idle_.empty() ? new_session() : idle_.back();

@@ -14,6 +14,7 @@
 #include "core/base/random.hpp"
 #include "core/entry/errc.hpp"
 #include "core/entry/message.hpp"
+#include "core/node/errc.hpp"
 
 namespace sluice::client {
 namespace {
@@ -26,6 +27,8 @@ bool is_out_of_sequence(const Error& error) {
 ProducerQueue::Answer to_answer(const Result<AppendResult>& stored) {
   if (stored) return ProducerQueue::Answer::kWritten;
   if (is_out_of_sequence(stored.error())) return ProducerQueue::Answer::kOutOfSequence;
+  // The node has already retried these until its own deadline.
+  if (stored.error().is(node::Errc::kNoQuorum) || stored.error().is(node::Errc::kUndecided)) return ProducerQueue::Answer::kFailed;
   return stored.error().kind() == ErrorKind::kRetry ? ProducerQueue::Answer::kAgain : ProducerQueue::Answer::kFailed;
 }
 
@@ -147,10 +150,11 @@ class Producer::Impl : public std::enable_shared_from_this<Impl> {
         pump();
         lock.lock();
       } else if (!may_wait) {
-        return fail(Errc::kBufferFull, fmt::format("{} of {} bytes wait to be written, a send of {} has no room", queue_.held_bytes(),
+        return fail(Errc::kBufferFull, fmt::format("{} of {} bytes wait to be written, a send of {} does not fit", queue_.held_bytes(),
                                                    max_buffer_size_, bytes));
       } else if (changed_.wait_until(lock, deadline) == std::cv_status::timeout) {
-        return fail(sluice::Errc::kTimeout, fmt::format("no room for a send of {} bytes within {} s", bytes, kOperationDeadline.count()));
+        return fail(sluice::Errc::kTimeout,
+                    fmt::format("no buffer space for a send of {} bytes within {} s", bytes, kOperationDeadline.count()));
       }
     }
   }

@@ -165,7 +165,7 @@ Result<Catalog> Catalog::decode_snapshot(Bytes bytes) {
   const auto applied = reader.get<std::uint64_t>();
   const auto next_group = reader.get<std::uint64_t>();
   const auto topic_count = reader.get<std::uint32_t>();
-  if (!topic_count || *topic_count > kGroupsMax) return malformed_snapshot("cut short, or more topics than are allowed");
+  if (!topic_count || *topic_count > kGroupsMax) return malformed_snapshot("truncated, or more topics than are allowed");
   Catalog catalog;
   catalog.applied_ = Op(*applied);
   catalog.next_group_ = GroupId(*next_group);
@@ -186,7 +186,7 @@ Result<Catalog> Catalog::decode_snapshot(Bytes bytes) {
   }
   const auto paused_count = reader.get<std::uint32_t>();
   if (!paused_count || *paused_count > kPausedMax || catalog.group_count_ > kGroupsMax)
-    return malformed_snapshot("cut short, or more entries than are allowed");
+    return malformed_snapshot("truncated, or more entries than are allowed");
   for (std::uint32_t i = 0; i < *paused_count; ++i) {
     const auto connector = reader.get_sized();
     if (!connector || !validate_connector_key(as_text(*connector))) return malformed_snapshot("a paused connector's key is damaged");
@@ -202,9 +202,9 @@ Result<Catalog> Catalog::decode_snapshot(Bytes bytes) {
 // What came with version 3.
 Result<void> Catalog::decode_tenures(ByteReader& reader) {
   auto connectors = Connectors::decode(reader, applied_);
-  if (!connectors) return malformed_snapshot("the connectors are cut short, out of order or out of range");
+  if (!connectors) return malformed_snapshot("the connectors are truncated, out of order or out of range");
   auto groups = ConsumerGroups::decode(reader, applied_);
-  if (!groups) return malformed_snapshot("the consumer groups are cut short, out of order or out of range");
+  if (!groups) return malformed_snapshot("the consumer groups are truncated, out of order or out of range");
   if (!std::ranges::all_of(groups->all(), [&](const auto& group) { return topics_.contains(group.first.topic); }))
     return malformed_snapshot("a consumer group has no topic");
   connectors_ = *std::move(connectors);

@@ -96,17 +96,17 @@ Result<Command> decode_connector_command(CommandKind kind, ByteReader& reader) {
   if (kind == CommandKind::kRemoveConnector) return RemoveConnector{std::move(connector)};
   if (kind == CommandKind::kSetPaused) {
     const auto paused = reader.get<std::uint8_t>();
-    if (!paused || *paused > 1) return malformed_command("set_paused is cut short or holds a bad flag");
+    if (!paused || *paused > 1) return malformed_command("set_paused is truncated or holds a bad flag");
     return SetPaused{std::move(connector), *paused == 1};
   }
   if (kind == CommandKind::kPlaceConnector) {
     const auto node = reader.get_u128();
-    if (!node) return malformed_command("place_connector is cut short");
+    if (!node) return malformed_command("place_connector is truncated");
     return PlaceConnector{std::move(connector), *node};
   }
   const auto replaces = reader.get<std::uint64_t>();
   const auto definition = reader.get_sized();
-  if (!definition) return malformed_command("define_connector is cut short");
+  if (!definition) return malformed_command("define_connector is truncated");
   return DefineConnector{std::move(connector), Op(*replaces), {definition->begin(), definition->end()}};
 }
 
@@ -117,7 +117,7 @@ Result<Command> decode_group_command(CommandKind kind, ByteReader& reader) {
   std::string member(as_text(*name));
   if (kind == CommandKind::kJoinGroup) return JoinGroup{std::move(group), std::move(member)};
   const auto joined = reader.get<std::uint64_t>();
-  if (!joined) return malformed_command("leave_group is cut short");
+  if (!joined) return malformed_command("leave_group is truncated");
   return LeaveGroup{std::move(group), std::move(member), Epoch(*joined)};
 }
 
@@ -196,7 +196,7 @@ Result<TopicOptions> decode_topic_options(ByteReader& reader) {
   const auto enforce_fsync = fields.get<std::uint8_t>();
   const auto flush_interval_ms = fields.get<std::uint32_t>();
   const auto segment_bytes = fields.get<std::uint64_t>();
-  if (!segment_bytes || *enforce_fsync > 1) return malformed_command("topic options are cut short or hold a bad flag");
+  if (!segment_bytes || *enforce_fsync > 1) return malformed_command("topic options are truncated or hold a bad flag");
   options.partitions = *partitions;
   options.enforce_fsync = *enforce_fsync == 1;
   options.flush_interval = std::chrono::milliseconds(*flush_interval_ms);
@@ -207,12 +207,12 @@ Result<TopicOptions> decode_topic_options(ByteReader& reader) {
   const auto wait_for_consumers = fields.get<std::uint8_t>();
   const auto hard_bytes = get_optional_u64(fields);
   if (!bytes || !wait_for_consumers || *wait_for_consumers > 1 || !hard_bytes)
-    return malformed_command("retention options are cut short or hold a bad flag");
+    return malformed_command("retention options are truncated or hold a bad flag");
   options.retention = {.bytes = *bytes, .wait_for_consumers = *wait_for_consumers == 1, .hard_bytes = *hard_bytes};
   if (fields.finished()) return options;
 
   const auto age_ms = get_optional_u64(fields);
-  if (!age_ms || (*age_ms && **age_ms > kRetentionAgeMaxMs)) return malformed_command("the retention age is cut short or out of range");
+  if (!age_ms || (*age_ms && **age_ms > kRetentionAgeMaxMs)) return malformed_command("the retention age is truncated or out of range");
   if (*age_ms) options.retention.age = std::chrono::milliseconds(**age_ms);
   SLUICE_CHECK(decode_tagged_options(fields, options));
   return options;

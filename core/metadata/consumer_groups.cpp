@@ -44,7 +44,7 @@ Result<void> ConsumerGroups::check(const JoinGroup& join) const {
 
 Result<void> ConsumerGroups::check(const LeaveGroup& leave) const {
   const auto not_found = [&](std::string_view why) {
-    return fail(Errc::kMemberNotFound, fmt::format("'{}' is to leave consumer group '{}' of '{}', {}", leave.member, leave.group.group,
+    return fail(Errc::kMemberNotFound, fmt::format("'{}' cannot leave consumer group '{}' of '{}', {}", leave.member, leave.group.group,
                                                    to_string(leave.group.topic), why));
   };
   const auto group = groups_.find(leave.group);

@@ -16,18 +16,18 @@ const ErrorInfo& error_info(Errc code) {
       {"metadata.invalid_option", ErrorKind::kInvalidInput,
        "A topic option is out of its range; the message names the option and the range."},
       {"metadata.limit", ErrorKind::kConflict,
-       "The catalog holds as many topics, partitions, connectors or members of consumer groups as it may. Delete what is unused."},
-      {"metadata.malformed", ErrorKind::kCorrupt, "Stored catalog bytes do not have the shape that their version demands."},
+       "The limit on topics, partitions, connectors or consumer group members is reached. Delete unused ones."},
+      {"metadata.malformed", ErrorKind::kCorrupt,
+       "The stored catalog is corrupt. Restore a backup, or run `sluice cluster replace` on a cluster node."},
       {"metadata.too_new", ErrorKind::kGiveUp,
        "The catalog was written by a newer release. Run that release or a later one; nothing was changed."},
       {"metadata.connector_not_found", ErrorKind::kNotFound, "The catalog has no definition of a connector with this key."},
       {"metadata.revision_changed", ErrorKind::kConflict,
-       "The connector was defined anew, or removed, since the definition was read that this one is made from. Read it again and repeat the "
-       "change."},
+       "The connector's definition was changed or removed concurrently. Read it again and repeat the change."},
       {"metadata.definition_too_large", ErrorKind::kInvalidInput,
-       "The definition of a connector has more bytes than the catalog takes. Keep its large parts in files."},
+       "The connector's definition exceeds the catalog's size limit. Split it into several connectors."},
       {"metadata.member_not_found", ErrorKind::kNotFound,
-       "Who is to leave a consumer group is no member of it, or has joined it anew since. Nothing is to be done."},
+       "The member is not in this consumer group, or its generation is stale. No action is needed."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

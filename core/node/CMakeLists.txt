@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_library(core_node DEPS sluice::core_base sluice::core_entry sluice::core_storage sluice::core_log sluice::core_metadata sluice::core_partition sluice::core_vsr Threads::Threads PRIVATE_DEPS Boost::headers)
+sluice_library(core_node DEPS sluice::core_base sluice::core_entry sluice::core_storage sluice::core_log sluice::core_metadata sluice::core_partition sluice::core_vsr sluice::core_bus Threads::Threads PRIVATE_DEPS Boost::headers)

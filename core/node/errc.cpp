@@ -6,41 +6,49 @@
 namespace sluice::node {
 
 const ErrorInfo& error_info(Errc code) {
-  static constexpr std::array<ErrorInfo, 14> kTable{{
+  static constexpr std::array<ErrorInfo, 18> kTable{{
       {"node.foreign_directory", ErrorKind::kInvalidInput,
-       "The data directory holds files that are not Sluice's. Name an empty directory, or the one that was used before."},
+       "The data directory contains files that Sluice did not create. Set data_dir to an empty directory or to an existing Sluice data "
+       "directory."},
       {"node.newer_format", ErrorKind::kGiveUp,
-       "The data directory was written by a newer release. Run that release or a later one; nothing was changed."},
+       "The data directory was written by a newer release. Run that release or a later one. Nothing was changed."},
       {"node.damaged_directory", ErrorKind::kCorrupt,
-       "A part of the data directory that must be there is missing or unreadable. Restore it; nothing was changed or created in its "
-       "place."},
+       "A required file in the data directory is missing or corrupt. Restore a backup, or run `sluice cluster replace` on a cluster node. "
+       "Nothing was changed."},
       {"node.partition_not_found", ErrorKind::kNotFound,
-       "No partition of this id is here: its topic was deleted, perhaps created anew under other ids."},
+       "The partition does not exist. Its topic was deleted, and may have been created again."},
       {"node.partition_lost", ErrorKind::kCorrupt,
-       "The catalog has this partition, but its directory is gone. Nothing was created in its place; restore the directory, or delete the "
-       "topic."},
+       "The catalog lists this partition, but its directory is missing. Restore the directory or delete the topic."},
       {"node.partition_refused", ErrorKind::kCorrupt,
-       "Recovery refused this partition: nothing is served from it and its bytes are untouched, while the others run. The message and the "
-       "context say why."},
+       "The partition failed recovery and is offline. Its files are unchanged, and other partitions keep running. Stop the daemon and run "
+       "`sluice log verify`."},
       {"node.partition_unavailable", ErrorKind::kRetry,
-       "The files of this partition could not be opened, for a reason that says nothing of what is in them: too many open files, no space, "
-       "no permission, a device that failed. It is tried again every few seconds; the message has the cause."},
+       "The partition's files could not be opened, for example because of permissions, disk space or the open file limit. Sluice retries "
+       "every few seconds. The message gives the cause."},
       {"node.out_of_range", ErrorKind::kConflict,
-       "The offset was trimmed by retention, or lies beyond the end; the context has what can be read."},
-      {"node.busy", ErrorKind::kRetry, "As much work waits for this partition as it may hold. Try again when some of it is done."},
+       "The offset was deleted by retention or is past the end of the partition. The error's context gives the valid range."},
+      {"node.busy", ErrorKind::kRetry, "The partition has too many pending requests. Retry later."},
       {"node.fatal", ErrorKind::kGiveUp,
-       "A write or sync of this partition failed, so nothing more is acknowledged. The process must end; the message names the file and "
-       "the cause."},
-      {"node.stopped", ErrorKind::kGiveUp, "The node is closing or the partition is being deleted, and takes no new work."},
-      {"node.not_primary", ErrorKind::kRetry,
-       "This replica does not lead the group, and takes no entries for it. Nothing was stored: send it to the one that the context names, "
-       "or, if it names none, to any of them a little later."},
+       "A write or fsync failed, so the partition accepts no more writes and the daemon exits. Check the disk and the file that the "
+       "message names, then restart."},
+      {"node.stopped", ErrorKind::kGiveUp, "The node is shutting down, or the partition is being deleted."},
+      {"node.not_primary", ErrorKind::kRetry, "This replica is not the primary of the partition. Nothing was stored. Retry the request."},
       {"node.undecided", ErrorKind::kRetry,
-       "This replica has stopped leading the group before the entry was committed, and the next one to lead decides whether it is. Send it "
-       "again: a numbered request is carried out once, whatever became of the first attempt."},
+       "The outcome of the write is unknown, because the primary or the quorum was lost before it was acknowledged. Retrying may store it "
+       "twice, unless it carries the same producer id and request number."},
       {"node.stands_still", ErrorKind::kGiveUp,
-       "The replicas of this group have lost something together that may have been committed, so it takes nothing more, and waiting does "
-       "not help. The message says what is missing and what to do; until then keep the disk of every replica."},
+       "Too many replicas have lost data that may have been committed, so the partition accepts no writes. Keep the disks of all nodes and "
+       "see `sluice cluster recover --help`."},
+      {"node.no_quorum", ErrorKind::kRetry,
+       "This node cannot reach a primary and a majority of the cluster. Nothing was stored. Run `sluice cluster status`, then start or "
+       "reconnect the missing nodes."},
+      {"node.replica_behind", ErrorKind::kRetry,
+       "The replica on this node is still copying data from the other nodes. Retry later, or use another node."},
+      {"node.membership", ErrorKind::kInvalidInput,
+       "The data directory does not match the [cluster] configuration or the other nodes. The message names the command to run."},
+      {"node.stale_directory", ErrorKind::kGiveUp,
+       "The node's data directory is older than its peers remember, so it may lack writes that the node acknowledged. Run `sluice cluster "
+       "replace` on the node to rebuild it from the others."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

@@ -22,6 +22,10 @@ enum class Errc : std::uint8_t {
   kNotPrimary,
   kUndecided,
   kStandsStill,
+  kNoQuorum,
+  kReplicaBehind,
+  kMembership,
+  kStaleDirectory,
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 

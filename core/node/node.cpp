@@ -74,7 +74,9 @@ Node::Impl::Impl(std::unique_ptr<storage::FileCache> file_cache, NodeOptions nod
 }
 
 Node::Impl::~Impl() {
+  if (cluster) cluster->stop();
   for (auto& shard : shards) shard->stop();
+  if (cluster) cluster->detach_all(Error(Errc::kStopped, "the node is closing"));
   // The threads are gone: what they owned is ours, and its last answers come here.
   for (auto& [group, slot] : groups) slot->host.reset();
   catalog.reset();
@@ -117,15 +119,18 @@ Result<void> Node::Impl::close(std::chrono::nanoseconds deadline) {
   latch->waiting.insert(kCatalogName);
   for (const SlotPtr& slot : open_slots) latch->waiting.insert(slot->name);
   for (const SlotPtr& slot : open_slots) {
-    slot->shard->post([slot, latch] {
+    slot->shard->post([this, slot, latch] {
+      disconnect_replica(slot->directory.group, Error(Errc::kStopped, "the node is closing"));
       if (!slot->host) return latch->count_down(slot->name, {});
       slot->host->close([slot, latch](Result<void> outcome) { latch->count_down(slot->name, std::move(outcome)); });
     });
   }
   // After the change that is being carried out, so that no partition is left half-way and the checkpoint can be written.
   shard_of(kMetadataGroup).post([this, latch] {
-    partitions.when_in_step(
-        [this, latch] { catalog->close([latch](Result<void> outcome) { latch->count_down(kCatalogName, std::move(outcome)); }); });
+    partitions.when_in_step([this, latch] {
+      disconnect_replica(kMetadataGroup, Error(Errc::kStopped, "the node is closing"));
+      catalog->close([latch](Result<void> outcome) { latch->count_down(kCatalogName, std::move(outcome)); });
+    });
   });
 
   std::unique_lock lock(latch->mutex);
@@ -135,6 +140,7 @@ Result<void> Node::Impl::close(std::chrono::nanoseconds deadline) {
                             list_some(latch->waiting)));
   }
   lock.unlock();
+  if (cluster) cluster->stop();
   for (auto& shard : shards) shard->stop();
   if (latch->first_error) return fail(*latch->first_error);
   // What is not served keeps its own.
@@ -152,6 +158,10 @@ Node::~Node() {
 
 Result<void> Node::close(std::chrono::nanoseconds deadline) {
   return impl_->close(deadline);
+}
+
+Cluster* Node::cluster() const {
+  return impl_->cluster.get();
 }
 
 U128 Node::cluster_id() const {
@@ -179,30 +189,30 @@ void Node::append(GroupId group, AppendRequest request, ProposeDone done) {
   const std::uint64_t bytes = request.draft.stored_bytes();
   impl_->with_pending<Proposed>(
       group, &GroupSlot::pending_bytes, bytes, std::move(done),
-      [request = std::move(request)](PartitionHost& host, auto then) mutable { host.append(std::move(request), std::move(then)); });
+      [request = std::move(request)](PartitionAccess host, auto then) mutable { host.append(std::move(request), std::move(then)); });
 }
 
 void Node::propose(GroupId group, const partition::PartitionOp& op, Completion<PartitionView> done,
                    std::optional<partition::RequestId> request) {
   impl_->with_pending<PartitionView>(group, &GroupSlot::pending_ops, 1, std::move(done),
-                                     [op, request](PartitionHost& host, auto then) { host.propose(op, std::move(then), request); });
+                                     [op, request](PartitionAccess host, auto then) { host.propose(op, std::move(then), request); });
 }
 
 void Node::purge(GroupId group, Completion<PartitionView> done) {
   impl_->with_pending<PartitionView>(group, &GroupSlot::pending_ops, 1, std::move(done),
-                                     [](PartitionHost& host, auto then) { host.purge(std::move(then)); });
+                                     [](PartitionAccess host, auto then) { host.purge(std::move(then)); });
 }
 
 void Node::read(GroupId group, const ReadRequest& request, Completion<ReadOutcome> done) {
-  impl_->with_partition(group, std::move(done), [request](PartitionHost& host, auto then) { host.read(request, std::move(then)); });
+  impl_->with_partition(group, std::move(done), [request](PartitionAccess host, auto then) { host.read(request, std::move(then)); });
 }
 
 void Node::offset_for_time(GroupId group, TimestampUs at, Completion<Offset> done) {
-  impl_->with_partition(group, std::move(done), [at](PartitionHost& host, auto then) { host.offset_for_time(at, std::move(then)); });
+  impl_->with_partition(group, std::move(done), [at](PartitionAccess host, auto then) { host.offset_for_time(at, std::move(then)); });
 }
 
 void Node::inspect(GroupId group, Completion<PartitionView> done) {
-  impl_->with_partition(group, std::move(done), [](PartitionHost& host, auto then) { then(host.inspect()); });
+  impl_->with_partition(group, std::move(done), [](PartitionAccess host, auto then) { host.inspect(std::move(then)); });
 }
 
 bool Node::has_partition(GroupId group) const {
@@ -230,6 +240,7 @@ void Node::propose(const metadata::Command& command, Completion<void> done) {
     const std::shared_lock lock(impl_->groups_mutex);
     if (!impl_->closing) {
       impl_->shard_of(kMetadataGroup).post([impl = impl_.get(), command, done = std::move(done)]() mutable {
+        if (impl->cluster) return impl->forward_command(command, std::move(done));
         impl->catalog->propose(command, [impl, done = std::move(done)](Result<metadata::Change> outcome) mutable {
           if (outcome && !outcome->created && !outcome->deleted) return done({});
           impl->partitions.when_in_step([impl, outcome = std::move(outcome), done = std::move(done)]() mutable {
@@ -249,7 +260,12 @@ void Node::inspect_catalog(Completion<const metadata::Catalog*> done) {
     const std::shared_lock lock(impl_->groups_mutex);
     if (!impl_->closing) {
       impl_->shard_of(kMetadataGroup).post([impl = impl_.get(), done = std::move(done)]() mutable {
-        impl->partitions.when_in_step([impl, done = std::move(done)]() mutable { done(&impl->catalog->catalog()); });
+        auto read = [impl, done = std::move(done)](Result<void> current) mutable {
+          if (!current) return done(fail(std::move(current).error()));
+          impl->partitions.when_in_step([impl, done = std::move(done)]() mutable { done(&impl->catalog->catalog()); });
+        };
+        if (!impl->cluster) return read({});
+        impl->catalog_agent->barrier(std::move(read));
       });
       return;
     }

@@ -29,6 +29,9 @@ inline constexpr std::size_t kIoThreadsMax = 256;
 inline constexpr std::uint64_t kPendingBytesMax = 64ULL << 20;  // appends of one partition that are not acknowledged yet
 inline constexpr std::uint64_t kPendingOpsMax = 1024;           // … and other operations
 
+class Cluster;
+struct ClusterOptions;
+
 struct NodeOptions {
   std::string data_dir;  // made if it is missing
   // Where what was acknowledged last outlives a killed process: a directory on a tmpfs. Without one, a kill counts as a power cut.
@@ -55,6 +58,7 @@ struct NodeOptions {
   storage::Storage* storage = &storage::posix_storage();
   const Clock* clock = &system_clock();
   Random* random = &system_random();
+  std::shared_ptr<const ClusterOptions> cluster{};  // null: a standalone node
 };
 
 // What the start found, for the log and for /ready.
@@ -90,6 +94,8 @@ class Node {
   [[nodiscard]] Result<void> close(std::chrono::nanoseconds deadline);
 
   [[nodiscard]] U128 cluster_id() const;
+  // Null on a standalone node. In a cluster, the calls below reach the primary by themselves; see Forwarder for the errors.
+  [[nodiscard]] Cluster* cluster() const;
   [[nodiscard]] const NodeRecovery& recovery() const;
   // The error that on_fatal got.
   [[nodiscard]] std::optional<Error> fatal() const;

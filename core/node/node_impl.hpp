@@ -14,6 +14,8 @@
 #include <vector>
 
 #include "core/log/read/read_ahead.hpp"
+#include "core/node/cluster/cluster.hpp"
+#include "core/node/cluster/execute.hpp"
 #include "core/node/disk/data_directory.hpp"
 #include "core/node/disk/disk_room.hpp"
 #include "core/node/disk/shard_scrub.hpp"
@@ -23,6 +25,7 @@
 #include "core/node/group/pending_work.hpp"
 #include "core/node/group/start_view.hpp"
 #include "core/node/node.hpp"
+#include "core/node/partition/partition_access.hpp"
 #include "core/node/partition/partition_host.hpp"
 #include "core/node/partition/reconciler.hpp"
 #include "core/node/replication/state_writer.hpp"
@@ -36,6 +39,7 @@ namespace sluice::node {
 enum class Origin : std::uint8_t {
   kFresh,     // nothing: the catalog has just given the name away
   kBegun,     // perhaps the beginning of it, from a run or an attempt that did not come to its end
+  kReopened,  // a replica that this run closed, to install a checkpoint from a peer
   kWitnessed  // its log: the catalog's checkpoint says so
 };
 
@@ -48,6 +52,8 @@ struct GroupSlot {
   std::optional<Error> refused{};  // what every call gets
   PendingWork pending_bytes{kPendingBytesMax, "bytes"};
   PendingWork pending_ops{kPendingOpsMax, "operations"};
+  std::atomic<bool> must_reopen{false};
+  std::shared_ptr<ReplicaAgent> agent{};  // null on a standalone node
   std::unique_ptr<PartitionHost> host{};  // of the shard's thread
 };
 using SlotPtr = std::shared_ptr<GroupSlot>;
@@ -65,7 +71,10 @@ class Node::Impl {
   ~Impl();
 
   // node_open.cpp
-  [[nodiscard]] Result<void> boot();
+  [[nodiscard]] Result<void> boot(std::unique_ptr<Membership> membership);
+
+  // node_cluster.cpp
+  void forward_command(const metadata::Command& command, Completion<void> done);
 
   // node.cpp
   [[nodiscard]] Result<void> close(std::chrono::nanoseconds deadline);
@@ -117,6 +126,7 @@ class Node::Impl {
   LeftWitnesses left_witnesses;                        // of the run before; constant once partitions are opened
   std::unique_ptr<storage::WitnessFile> witness_file;  // outlives the hosts
   std::unique_ptr<StateLog> state_log;                 // outlives the jobs that write to it
+  std::unique_ptr<Cluster> cluster;                    // null on a standalone node; outlives the hosts
   std::unique_ptr<storage::IoThreads> io_threads;
   std::vector<std::unique_ptr<ShardScrub>> scrubs;   // of each shard; none if nothing is scrubbed. Outlive them
   std::vector<std::unique_ptr<StateWriter>> states;  // of each shard; outlive the hosts, also those in tasks that never run
@@ -125,6 +135,7 @@ class Node::Impl {
   DiskRoom room;                                               // outlives the hosts
   std::shared_ptr<log::PrewriteBudget> prewrite = std::make_shared<log::PrewriteBudget>();
   std::shared_ptr<log::ReadAheadBudget> read_ahead = std::make_shared<log::ReadAheadBudget>();
+  std::shared_ptr<ReplicaAgent> catalog_agent;
   std::unique_ptr<CatalogHost> catalog;  // of shard 0's thread, once that runs
   Reconciler partitions;                 // keeps them in step with it, on the same thread
   NodeRecovery recovery;
@@ -150,6 +161,24 @@ class Node::Impl {
   [[nodiscard]] Result<void> clear_leftovers(const std::set<GroupDirectory>& leftovers);
   [[nodiscard]] Result<void> look_at_room();
   void judge_room(const Result<void>& looked);
+  [[nodiscard]] log::LogOptions catalog_log_options();
+  void adopt_catalog(OpenedCatalog opened);
+  [[nodiscard]] Result<void> open_cluster(std::unique_ptr<Membership> membership);
+  [[nodiscard]] Result<OpenedReplica> open_replica_of(log::LogOptions log, View created_view, bool always_synced);
+  [[nodiscard]] Result<OpenedPartition> open_partition_replica(Opening& opening, log::LogOptions log);
+  [[nodiscard]] Result<OpenedCatalog> open_catalog_replica(log::LogOptions log, ReplicaAgent& agent);
+  [[nodiscard]] std::shared_ptr<ReplicaAgent> make_catalog_agent();
+  template <typename Host>
+  void connect_replica(GroupId group, const std::shared_ptr<ReplicaAgent>& agent, Host& host) {
+    if (!agent) return;
+    agent->attach(host.group(),
+                  [&host](const PrimaryRequest& request, Completion<Committed> done) { execute(host, request, std::move(done)); });
+    cluster->replicas_of(group).add(group, agent);
+  }
+  void disconnect_replica(GroupId group, const Error& cause);
+  [[nodiscard]] static Error installing_checkpoint(const std::string& name);
+  void reopen_catalog(Reconciler::Task done);
+  [[nodiscard]] std::vector<SlotPtr> withdraw_for_reopening();
   struct Difference;
   [[nodiscard]] Difference compare();
   void close_superfluous(const std::shared_ptr<Difference>& difference);
@@ -161,6 +190,7 @@ class Node::Impl {
   void empty_trash();
 
   Op catalog_checkpoint_op_;
+  bool catalog_must_reopen_ = false;
   std::optional<U128> generation_before_;
   U128 generation_;
   bool witness_counts_ = false;
@@ -173,7 +203,7 @@ template <typename Done, typename Use>
 void Node::Impl::post_to(const SlotPtr& slot, Done done, Use use) {
   slot->shard->post([slot, done = std::move(done), use = std::move(use)]() mutable {
     if (!slot->host) return done(fail(Errc::kPartitionNotFound, fmt::format("{} was deleted", slot->name)));
-    use(*slot->host, std::move(done));
+    use(PartitionAccess(*slot->host, slot->agent.get()), std::move(done));
   });
 }
 

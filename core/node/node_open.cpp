@@ -53,8 +53,9 @@ Result<std::unique_ptr<Node>> Node::open(NodeOptions options) {
   options.storage = files.get();
   SLUICE_TRY(DataDirectory directory, DataDirectory::open(*options.storage, options.data_dir, *options.random));
   if (options.on_locked) SLUICE_CHECK(options.on_locked());
+  SLUICE_TRY(auto membership, Membership::open(*options.storage, directory, options.cluster.get(), options.on_warning));
   auto impl = std::make_unique<Impl>(std::move(files), std::move(options), std::move(directory));
-  SLUICE_CHECK(impl->boot());
+  SLUICE_CHECK(impl->boot(std::move(membership)));
   return std::unique_ptr<Node>(new Node(std::move(impl)));
 }
 
@@ -74,7 +75,8 @@ OpeningPtr Node::Impl::make_opening(const metadata::Topic& topic, std::size_t in
   slot->directory = {topic.groups[index], topic.incarnation};
   slot->name = fmt::format("{}/{}", to_string(topic.name), index);
   slot->shard = &shard_of(topic.groups[index]);
-  slot->origin = origin;
+  // A replica may have a directory before its catalog has the topic, or the reverse. Its state record decides what it may claim.
+  slot->origin = cluster && origin != Origin::kReopened ? Origin::kBegun : origin;
   return std::make_shared<Opening>(Opening{topic, index, std::move(slot)});
 }
 
@@ -102,9 +104,8 @@ Result<OpenedPartition> Node::Impl::open(Opening& opening) {
   if (origin == Origin::kFresh) {
     // Whatever is there, its records are not this topic's.
     if (is_there) {
-      return fail(
-          Errc::kDamagedDirectory,
-          fmt::format("'{}' is there although the catalog has just given this name away for the first time", directory.group_path(place)));
+      return fail(Errc::kDamagedDirectory,
+                  fmt::format("'{}' already exists, but the topic is new. Move the directory away", directory.group_path(place)));
     }
     origin = Origin::kBegun;
   }
@@ -112,6 +113,7 @@ Result<OpenedPartition> Node::Impl::open(Opening& opening) {
   log.must_exist = origin == Origin::kWitnessed;
   log.may_retry = [this] { return room.level() != RoomLevel::kFull; };
   connect(log, place, *opening.slot->shard, opening.slot->name);
+  if (cluster) return open_partition_replica(opening, std::move(log));
   return open_partition(*options.storage, opening.slot->shard->io(), std::move(log));
 }
 
@@ -133,23 +135,30 @@ void Node::Impl::adopt(const SlotPtr& slot, const metadata::Topic& topic, Opened
     PartitionHost::Options host_options{
         slot->name,        topic, [this](Error error) { fatal(std::move(error)); }, [this](Error error) { warn(std::move(error)); },
         options.on_damage, &room};
+    host_options.on_begins_anew = [this, &must_reopen = slot->must_reopen] {
+      must_reopen = true;
+      shard_of(kMetadataGroup).post([this] { partitions.notice(); });
+    };
     slot->host = std::make_unique<PartitionHost>(std::move(host_options), std::move(opened.log), std::move(opened.state), *slot->shard,
-                                                 *options.clock, start);
+                                                 *options.clock, start, std::move(opened.peers));
+    connect_replica(slot->directory.group, slot->agent, *slot->host);
     slot->host->resume_retention();
     if (!scrubs.empty()) scrubs[slot->shard->index()]->add(slot);
   });
 }
 
-Result<void> Node::Impl::boot() {
+Result<void> Node::Impl::boot(std::unique_ptr<Membership> membership) {
   SLUICE_CHECK(begin_witness());
   begin_room();  // the start writes too: on a full disk it has the reserve for that
   SLUICE_CHECK(open_states());
+  if (membership) SLUICE_CHECK(open_cluster(std::move(membership)));
   SLUICE_CHECK(boot_catalog());
   SLUICE_CHECK(boot_partitions(catalog_checkpoint_op_));
   if (!SLUICE_MUTATED(kWitnessNotSwitched)) SLUICE_CHECK(switch_witness());
   for (std::size_t i = 0; i < scrubs.size(); ++i) shards[i]->post([scrub = scrubs[i].get()] { scrub->start(); });
   watch_room();
   for (auto& shard : shards) shard->start();
+  if (cluster) cluster->start();
   shard_of(kMetadataGroup).post([this] { partitions.start(); });
   io_threads->run([this] { empty_trash(); });
   return {};
@@ -165,12 +174,7 @@ Result<void> Node::Impl::open_states() {
   return {};
 }
 
-Result<void> Node::Impl::boot_catalog() {
-  SLUICE_TRY(const auto present, directory.list_groups());
-  const bool is_there = std::ranges::find(present, kCatalogDirectory) != present.end();
-  if (!directory.is_new() && !is_there) {
-    return fail(Errc::kDamagedDirectory, fmt::format("'{}', the catalog, is missing", directory.group_path(kCatalogDirectory)));
-  }
+log::LogOptions Node::Impl::catalog_log_options() {
   log::LogOptions log_options;
   log_options.directory = directory.group_path(kCatalogDirectory);
   log_options.group = kMetadataGroup;
@@ -179,7 +183,18 @@ Result<void> Node::Impl::boot_catalog() {
   connect(log_options, kCatalogDirectory, shard_of(kMetadataGroup), "catalog");
   log_options.verify_sealed = true;  // what there is of it is small, and is not scrubbed
   log_options.judged_bytes = nullptr;
-  auto opened = open_catalog(*options.storage, shard_of(kMetadataGroup).io(), std::move(log_options));
+  return log_options;
+}
+
+Result<void> Node::Impl::boot_catalog() {
+  SLUICE_TRY(const auto present, directory.list_groups());
+  const bool is_there = std::ranges::find(present, kCatalogDirectory) != present.end();
+  if (!directory.is_new() && !is_there && !cluster) {
+    return fail(Errc::kDamagedDirectory, fmt::format("'{}', the catalog, is missing", directory.group_path(kCatalogDirectory)));
+  }
+  if (cluster) catalog_agent = make_catalog_agent();
+  auto opened = cluster ? open_catalog_replica(catalog_log_options(), *catalog_agent)
+                        : open_catalog(*options.storage, shard_of(kMetadataGroup).io(), catalog_log_options());
   if (!opened) return fail(std::move(opened).error().with("partition", "catalog"));
   if (directory.is_new()) {
     if (opened->log->head().op != Op(0)) {
@@ -187,19 +202,30 @@ Result<void> Node::Impl::boot_catalog() {
     }
     SLUICE_CHECK(directory.finish_format());
   }
-  recovery.catalog = std::move(opened->report);
+  recovery.catalog = opened->report;
   catalog_checkpoint_op_ = opened->log->checkpoint_op();
+  adopt_catalog(*std::move(opened));
+  return {};
+}
+
+void Node::Impl::adopt_catalog(OpenedCatalog opened) {
   CatalogHost::Options host_options{[this](Error error) { fatal(std::move(error)); }, [this](Error error) { warn(std::move(error)); },
                                     &room,
                                     [this] {
                                       if (catalog) partitions.notice();
                                     }};
+  host_options.on_begins_anew = [this] {
+    shard_of(kMetadataGroup).post([this] {
+      catalog_must_reopen_ = true;
+      partitions.notice();
+    });
+  };
   const GroupStart start{.states = *states[shard_of(kMetadataGroup).index()],
-                         .had_log = !recovery.catalog.created,
-                         .witness = claim_witness(kCatalogDirectory, *opened->log, recovery.catalog)};
-  catalog =
-      std::make_unique<CatalogHost>(std::move(host_options), std::move(opened->log), std::move(opened->catalog), *options.clock, start);
-  return {};
+                         .had_log = !opened.report.created,
+                         .witness = claim_witness(kCatalogDirectory, *opened.log, opened.report)};
+  catalog = std::make_unique<CatalogHost>(std::move(host_options), std::move(opened.log), std::move(opened.catalog), *options.clock, start,
+                                          std::move(opened.peers));
+  connect_replica(kMetadataGroup, catalog_agent, *catalog);
 }
 
 // Directories that no topic of the catalog has.
@@ -234,8 +260,14 @@ Result<void> Node::Impl::boot_partitions(Op witnessed) {
       items.push_back({make_opening(topic, i, origin)});
     }
   }
+  // A replica learns the end of the catalog from its peers, so newer directories wait for their topics.
+  std::erase_if(leftovers, [&](GroupDirectory left) {
+    if (!cluster || left.incarnation.value() <= catalog->catalog().applied().value()) return false;
+    keep_witness(left);
+    return true;
+  });
   SLUICE_CHECK(clear_leftovers(leftovers));
-  state_log->keep_only(known);
+  state_log->keep_only(known, cluster ? catalog->catalog().applied() : vsr::kEverything);
   if (options.progress) {
     for_each_item(items, [this](BootItem& item) {
       log::LogOptions log = log_options(item.opening->topic, item.opening->slot->directory.group);

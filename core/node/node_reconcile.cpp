@@ -24,6 +24,7 @@ bool is_made(const GroupSlot& slot) {
 struct Node::Impl::Difference {
   Op catalog;                          // as it was behind this op
   std::vector<SlotPtr> superfluous{};  // already taken from their callers
+  std::vector<SlotPtr> reopening{};    // closed like those, but their files stay
   std::vector<OpeningPtr> missing{};
   bool whole = true;  // every partition has a directory, or will have one by then
   std::size_t closed = 0;
@@ -33,9 +34,33 @@ struct Node::Impl::Difference {
 };
 
 void Node::Impl::reconcile(Reconciler::Task done) {
+  const auto is_closing = [this] {
+    const std::shared_lock lock(groups_mutex);
+    return closing;
+  };
+  if (std::exchange(catalog_must_reopen_, false) && !is_closing()) return reopen_catalog(std::move(done));
+  std::vector<SlotPtr> reopening = withdraw_for_reopening();
   const auto difference = std::make_shared<Difference>(compare());
+  difference->reopening = std::move(reopening);
   difference->done = std::move(done);
   close_superfluous(difference);
+}
+
+// Replaces each replica that has received a checkpoint with an unavailable slot, which compare() then opens again.
+std::vector<SlotPtr> Node::Impl::withdraw_for_reopening() {
+  std::vector<SlotPtr> withdrawn;
+  if (!cluster) return withdrawn;
+  const std::unique_lock lock(groups_mutex);
+  for (auto& [group, slot] : groups) {
+    if (closing || !slot->must_reopen) continue;
+    const SlotPtr& old = withdrawn.emplace_back(std::exchange(slot, std::make_shared<GroupSlot>()));
+    slot->directory = old->directory;
+    slot->name = old->name;
+    slot->shard = old->shard;
+    slot->origin = Origin::kReopened;
+    slot->refused = installing_checkpoint(old->name);
+  }
+  return withdrawn;
 }
 
 Node::Impl::Difference Node::Impl::compare() {
@@ -75,15 +100,20 @@ Node::Impl::Difference Node::Impl::compare() {
 }
 
 void Node::Impl::close_superfluous(const std::shared_ptr<Difference>& difference) {
-  if (difference->superfluous.empty()) return open_missing(difference);
+  std::vector<SlotPtr> slots = difference->superfluous;
+  slots.insert(slots.end(), difference->reopening.begin(), difference->reopening.end());
+  if (slots.empty()) return open_missing(difference);
   const auto closed_one = [this, difference] {
     shard_of(kMetadataGroup).post([this, difference] {
-      if (++difference->closed == difference->superfluous.size()) discard_superfluous(difference);
+      if (++difference->closed == difference->superfluous.size() + difference->reopening.size()) discard_superfluous(difference);
     });
   };
-  for (const SlotPtr& slot : difference->superfluous) {
-    slot->shard->post([slot, closed_one] {
+  for (const SlotPtr& slot : slots) {
+    slot->shard->post([this, slot, closed_one] {
       if (!slot->host) return closed_one();
+      disconnect_replica(slot->directory.group, slot->must_reopen
+                                                    ? installing_checkpoint(slot->name)
+                                                    : Error(Errc::kPartitionNotFound, fmt::format("{} was deleted", slot->name)));
       // The files are about to go: how the last flush went does not matter any more.
       slot->host->close([slot, closed_one](const Result<void>&) {
         slot->shard->post([slot, closed_one] {

@@ -44,7 +44,7 @@ void Node::Impl::begin_room() {
 void Node::Impl::judge_room(const Result<void>& looked) {
   // Once each time: the next look is near.
   const bool failed = !looked;
-  if (failed && !std::exchange(room_failed_, failed)) warn(Error(looked.error()).with("while", "looking at the room on the disk"));
+  if (failed && !std::exchange(room_failed_, failed)) warn(Error(looked.error()).with("while", "checking free disk space"));
   room_failed_ = failed;
   const RoomLevel before = std::exchange(room_level_, room.level());
   if (room_level_ <= before) return;

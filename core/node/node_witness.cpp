@@ -56,6 +56,7 @@ storage::WitnessCell* Node::Impl::claim_witness(GroupDirectory place, const log:
   storage::WitnessCell* cell = witness_file ? witness_file->claim(place.group, place.incarnation) : nullptr;
   // A log that lacks what may have been acknowledged is no proof of anything, until its next entry says where it goes on.
   const log::LogHead head = log.acknowledged();
+  if (cluster) return cell;  // a replica stores its witness once its state record is durable
   if (cell != nullptr && !log.mint_from() && report.doubtful_to <= head.op) {
     cell->store({place.group, place.incarnation, head.op, head.id, head.op});
   }

@@ -10,11 +10,12 @@
 namespace sluice::partition {
 namespace {
 
-constexpr std::uint16_t kCheckpointVersion = 6;
+constexpr std::uint16_t kCheckpointVersion = 7;
 constexpr std::uint16_t kFirstVersionWithClients = 2;
 constexpr std::uint16_t kFirstVersionWithForgotten = 4;
 constexpr std::uint16_t kFirstVersionWithResults = 5;
 constexpr std::uint16_t kFirstVersionWithGaps = 6;
+constexpr std::uint16_t kFirstVersionWithDeferred = 7;
 constexpr std::size_t kSourcesMaxOfVersion2 = 64;  // and their names were keys
 
 std::unexpected<Error> malformed_checkpoint(std::string_view what) {
@@ -41,7 +42,7 @@ Result<std::pair<std::string, GroupPosition>> decode_consumer(ByteReader& reader
   const auto next = reader.get<std::uint64_t>();
   const auto accounting = decode_accounting(reader);
   if (!accounting || !is_name(*name, kMemberNameMax) || *next < *start)
-    return malformed_checkpoint("a consumer group is damaged or cut short");
+    return malformed_checkpoint("a consumer group is damaged or truncated");
   return std::pair(std::string(as_text(*name)), GroupPosition{Epoch(*epoch), Offset(*start), Offset(*next), *accounting});
 }
 
@@ -50,11 +51,11 @@ Result<std::pair<std::string, SourcePosition>> decode_source(ByteReader& reader,
   const auto epoch = reader.get<std::uint64_t>();
   const auto flags = reader.get<std::uint8_t>();
   if (!flags || *epoch == 0 || (*flags & ~known_flags) != 0 || !is_name(*name, kSourceNameMax))
-    return malformed_checkpoint("a source is damaged or cut short");
+    return malformed_checkpoint("a source is damaged or truncated");
   std::pair out(std::string(as_text(*name)), SourcePosition{.epoch = Epoch(*epoch)});
   if ((*flags & kHasState) != 0) {
     const auto section = reader.get_sized();
-    if (!section) return malformed_checkpoint("a source state is cut short");
+    if (!section) return malformed_checkpoint("a source state is truncated");
     SLUICE_TRY(StateEnvelope envelope, decode_envelope(*section));
     if (envelope.state.connector != out.first) return malformed_checkpoint("a source has the state of another one");
     out.second.state = std::move(envelope.state);
@@ -62,7 +63,7 @@ Result<std::pair<std::string, SourcePosition>> decode_source(ByteReader& reader,
   if ((*flags & kHasForgotten) != 0) {
     const auto in = reader.get<std::uint64_t>();
     const auto accounting = decode_accounting(reader);
-    if (!accounting) return malformed_checkpoint("the counts of forgotten splits are cut short");
+    if (!accounting) return malformed_checkpoint("the counts of forgotten splits are truncated");
     out.second.forgotten = {*in, *accounting};
   }
   return out;
@@ -101,14 +102,16 @@ ByteVector PartitionState::encode_checkpoint() const {
   // A release before splits reads what has none.
   const bool fits_version_2 =
       sources_.size() <= kSourcesMaxOfVersion2 && std::ranges::all_of(sources_, [](const auto& source) { return is_key(source.first); });
-  const bool needs_version_6 = !gaps_.empty() || forgotten_group_epoch_ != Epoch{};
+  const bool deferred = deferred_op_ != Op(0);
+  const bool needs_version_6 = deferred || !gaps_.empty() || forgotten_group_epoch_ != Epoch{};
   const bool results = needs_version_6 || clients_.has_results();
   const bool has_forgotten = results || forgotten_epoch_ != Epoch{};
-  writer.put(needs_version_6  ? kFirstVersionWithGaps
-             : results        ? kFirstVersionWithResults
-             : has_forgotten  ? kFirstVersionWithForgotten
-             : fits_version_2 ? std::uint16_t{2}
-                              : std::uint16_t{3});
+  writer.put(deferred          ? kFirstVersionWithDeferred
+             : needs_version_6 ? kFirstVersionWithGaps
+             : results         ? kFirstVersionWithResults
+             : has_forgotten   ? kFirstVersionWithForgotten
+             : fits_version_2  ? std::uint16_t{2}
+                               : std::uint16_t{3});
   writer.put(last_op_.value());
   writer.put(last_identity_);
   writer.put(next_offset_.value());
@@ -137,6 +140,10 @@ ByteVector PartitionState::encode_checkpoint() const {
       writer.put(gap.to.value());
     }
   }
+  if (deferred) {
+    writer.put(deferred_op_.value());
+    writer.put_sized(deferred_checkpoint_);
+  }
   return out;
 }
 
@@ -156,7 +163,7 @@ Result<PartitionState> PartitionState::decode_checkpoint(Bytes bytes) {
   const auto timestamp = reader.get<std::int64_t>();
   const auto consumer_count = reader.get<std::uint32_t>();
   if (!consumer_count || *floor_offset > *next_offset || *consumer_count > kConsumersMax)
-    return malformed_checkpoint("damaged or cut short");
+    return malformed_checkpoint("damaged or truncated");
   PartitionState state;
   state.last_op_ = Op(*last_op);
   state.last_identity_ = *identity;
@@ -173,12 +180,12 @@ Result<PartitionState> PartitionState::decode_checkpoint(Bytes bytes) {
     const auto epoch = reader.get<std::uint64_t>();
     const auto sequence = reader.get<std::uint64_t>();
     if (!sequence || (*epoch == 0 && (!results || *sequence != 0)))
-      return malformed_checkpoint("cut short, or no epoch of forgotten splits");
+      return malformed_checkpoint("truncated, or no epoch of forgotten splits");
     state.forgotten_epoch_ = Epoch(*epoch);
     state.forgotten_sequence_ = *sequence;
   }
   const auto source_count = reader.get<std::uint32_t>();
-  if (!source_count || *source_count > kSourcesMax) return malformed_checkpoint("cut short, or more sources than are allowed");
+  if (!source_count || *source_count > kSourcesMax) return malformed_checkpoint("truncated, or more sources than are allowed");
   for (std::uint32_t i = 0; i < *source_count; ++i) {
     SLUICE_TRY(auto source, decode_source(reader, state.forgotten_epoch_ != Epoch{} ? kHasState | kHasForgotten : kHasState));
     if (!comes_after(state.sources_, source.first)) return malformed_checkpoint("sources are out of order");
@@ -190,6 +197,12 @@ Result<PartitionState> PartitionState::decode_checkpoint(Bytes bytes) {
   if (*version >= kFirstVersionWithGaps) {
     state.forgotten_group_epoch_ = Epoch(reader.get<std::uint64_t>().value_or(0));
     SLUICE_TRY(state.gaps_, decode_gaps(reader, state.next_offset_));
+  }
+  if (*version >= kFirstVersionWithDeferred) {
+    state.deferred_op_ = Op(reader.get<std::uint64_t>().value_or(0));
+    const auto deferred = reader.get_sized();
+    if (!deferred || state.deferred_op_ <= state.last_op_) return malformed_checkpoint("the deferred state is truncated or in the past");
+    state.deferred_checkpoint_.assign(deferred->begin(), deferred->end());
   }
   if (!reader.finished()) return malformed_checkpoint("bytes left over at the end");
   return state;

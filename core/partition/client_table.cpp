@@ -65,13 +65,13 @@ Result<std::pair<ClientId, ClientTable::Client>> decode_client(ByteReader& reade
   const auto newest_op = reader.get<std::uint64_t>();
   const auto count = reader.get<std::uint8_t>();
   if (!count || *count > kOutcomesPerClientMax || *newest_op == 0 || Op(*newest_op) > last_op) {
-    return malformed_clients("a client is damaged or cut short");
+    return malformed_clients("a client is damaged or truncated");
   }
   std::pair out(*id, ClientTable::Client{RequestNumber(*last), Op(*newest_op), {}});
   for (std::uint8_t i = 0; i < *count; ++i) {
     const auto outcome = decode_outcome(reader, results);
     if (!outcome || !may_follow(*outcome, out.second) || outcome->next_offset > next_offset) {
-      return malformed_clients("the outcome of a client's request is damaged or cut short");
+      return malformed_clients("the outcome of a client's request is damaged or truncated");
     }
     out.second.outcomes.push_back(*outcome);
   }
@@ -89,7 +89,8 @@ Errc refusal_of(const Error& error) {
 Result<std::optional<RequestOutcome>> ClientTable::judge(ClientId client, RequestNumber request, U128 body_checksum) const {
   const Client* known = find(client);
   if (known == nullptr && request != RequestNumber(1) && !SLUICE_MUTATED(kUnknownProducerTaken)) {
-    return fail(Errc::kProducerUnknown, fmt::format("producer {} sent request {} and is not known here", to_hex(client), request));
+    return fail(Errc::kProducerUnknown,
+                fmt::format("producer {} sent request {} but is unknown to this partition", to_hex(client), request));
   }
   if (known != nullptr && request <= known->last && SLUICE_MUTATED(kRequestTakenTwice)) return std::nullopt;
   const RequestNumber next = known == nullptr ? RequestNumber(1) : known->last.next();
@@ -104,7 +105,7 @@ Result<std::optional<RequestOutcome>> ClientTable::judge(ClientId client, Reques
   }
   if (first->body_checksum != body_checksum && !SLUICE_MUTATED(kRequestReuseTaken)) {
     return fail(Errc::kRequestReuse,
-                fmt::format("producer {} sent other bytes as request {}, which is op {}", to_hex(client), request, first->op));
+                fmt::format("producer {} sent different records as request {}, which is op {}", to_hex(client), request, first->op));
   }
   if (first->refused && !SLUICE_MUTATED(kRefusedRequestTaken)) {
     return fail(*first->refused,
@@ -168,7 +169,7 @@ void ClientTable::encode(ByteWriter& writer, bool results) const {
 
 Result<ClientTable> ClientTable::decode(ByteReader& reader, bool results, Op last_op, Offset next_offset) {
   const auto count = reader.get<std::uint32_t>();
-  if (!count || *count > kClientsMax) return malformed_clients("cut short, or more clients than are allowed");
+  if (!count || *count > kClientsMax) return malformed_clients("truncated, or more clients than are allowed");
   ClientTable table;
   for (std::uint32_t i = 0; i < *count; ++i) {
     SLUICE_TRY(auto client, decode_client(reader, results, last_op, next_offset));

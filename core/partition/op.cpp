@@ -195,7 +195,7 @@ Result<PartitionOp> decode_op(Bytes bytes) {
     default:
       return malformed_op(fmt::format("kind {} does not exist in version {}", *kind, *version));
   }
-  if (!op) return malformed_op("cut short, or a flag that is none");
+  if (!op) return malformed_op("truncated, or a flag that is none");
   if (!reader.finished()) return malformed_op("bytes left over at the end");
   return *std::move(op);
 }
@@ -245,7 +245,7 @@ Result<StateEnvelope> decode_envelope(Bytes bytes) {
   const auto in = reader.get<std::uint64_t>();
   const auto accounting = decode_accounting(reader);
   const auto opaque = reader.get_sized();
-  if (!opaque || !reader.finished()) return fail(Errc::kMalformed, "source state: cut short, or bytes left over at the end");
+  if (!opaque || !reader.finished()) return fail(Errc::kMalformed, "source state: truncated, or bytes left over at the end");
   SourceState state{.connector = *std::move(connector),
                     .state_version = *state_version,
                     .writer_version = *std::move(writer_version),

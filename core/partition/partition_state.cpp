@@ -66,25 +66,24 @@ Result<void> PartitionState::check_commit(const CommitOffset& commit) const {
   const auto sum = checked_sum(commit.accounting);
   if (sum != covered) {
     return fail(Errc::kAccountingMismatch,
-                fmt::format("consumer group '{}': the accounting explains {} records, but offsets {} to {} are {}", commit.group,
+                fmt::format("consumer group '{}': the counts add up to {} records, but offsets {} to {} are {}", commit.group,
                             sum ? std::to_string(*sum) : "too many", position->start_offset, commit.committed_next, covered));
   }
   if (any_bucket_shrinks(position->accounting, commit.accounting)) {
-    return fail(Errc::kCommitBackwards,
-                fmt::format("consumer group '{}': a count of the accounting is smaller than the committed one", commit.group));
+    return fail(Errc::kCommitBackwards, fmt::format("consumer group '{}': a record count is smaller than the committed one", commit.group));
   }
   return {};
 }
 
 Result<void> PartitionState::check_forget(const ForgetSplit& forget) const {
   if (!forget.source.contains('/'))
-    return fail(Errc::kInvalidName, fmt::format("'{}' is no split, and only splits are forgotten", forget.source));
+    return fail(Errc::kInvalidName, fmt::format("'{}' is not a split name, so its state cannot be removed", forget.source));
   const SourcePosition* position = source(forget.source);
   if (position == nullptr || source(key_of(forget.source)) == nullptr)
-    return fail(Errc::kUnknownSource, fmt::format("source '{}' was not begun here", forget.source));
+    return fail(Errc::kUnknownSource, fmt::format("source '{}' is not registered in this partition", forget.source));
   if (forget.epoch != position->epoch) {
-    return fail(Errc::kFenced, fmt::format("source '{}' is to be forgotten after epoch {}, but its newest is {}", forget.source,
-                                           forget.epoch, position->epoch));
+    return fail(Errc::kFenced, fmt::format("source '{}' cannot be removed with epoch {}, but its newest is {}", forget.source, forget.epoch,
+                                           position->epoch));
   }
   return {};
 }
@@ -133,7 +132,7 @@ Result<void> PartitionState::check(const PartitionOp& op) const {
 Result<void> PartitionState::check_state(const StateEnvelope& envelope) const {
   const std::string& connector = envelope.state.connector;
   const SourcePosition* position = source(connector);
-  if (position == nullptr) return fail(Errc::kUnknownSource, fmt::format("source '{}' was not begun here", connector));
+  if (position == nullptr) return fail(Errc::kUnknownSource, fmt::format("source '{}' is not registered in this partition", connector));
   if (envelope.epoch != position->epoch && !SLUICE_MUTATED(kVsrZombieStores)) {
     return fail(Errc::kFenced,
                 fmt::format("source '{}': a state of epoch {}, the assignment has epoch {}", connector, envelope.epoch, position->epoch));
@@ -152,10 +151,27 @@ Result<void> PartitionState::apply(const entry::EntryView& entry) {
   last_identity_ = header.identity;
   last_timestamp_ = header.base_timestamp;
   next_offset_ = header.next_offset;
+  if (header.op < deferred_op_) return {};
+  if (header.op == deferred_op_) {
+    SLUICE_TRY(*this, decode_checkpoint(deferred_checkpoint_));
+    return {};
+  }
   Result<Epoch> outcome = apply_body(entry);
   if (header.has(entry::flag::kHasClient)) record(header, outcome);
   if (!outcome) return fail(std::move(outcome).error());
   return {};
+}
+
+PartitionState PartitionState::deferred_from(const entry::EntryHeader& next) const {
+  PartitionState earlier;
+  earlier.last_op_ = next.op - 1;
+  earlier.last_identity_ = next.parent;
+  earlier.last_timestamp_ = next.base_timestamp - 1;
+  earlier.next_offset_ = next.base_offset;
+  earlier.floor_offset_ = std::min(floor_offset_, next.base_offset);
+  earlier.deferred_op_ = last_op_;
+  earlier.deferred_checkpoint_ = encode_checkpoint();
+  return earlier;
 }
 
 void PartitionState::record(const entry::EntryHeader& request, const Result<Epoch>& outcome) {
@@ -190,7 +206,7 @@ Result<Epoch> PartitionState::apply_body(const entry::EntryView& entry) {
     case entry::EntryKind::kCatalogCommand:
       break;
   }
-  return fail(Errc::kMalformed, fmt::format("op {}: an entry of kind '{}' has no place in a partition", header.op, to_string(header.kind)));
+  return fail(Errc::kMalformed, fmt::format("op {}: an entry of kind '{}' is invalid in a partition", header.op, to_string(header.kind)));
 }
 
 Result<void> PartitionState::store_state(StateEnvelope envelope) {

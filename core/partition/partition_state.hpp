@@ -52,6 +52,10 @@ class PartitionState {
   [[nodiscard]] ByteVector encode_checkpoint() const;
   [[nodiscard]] static Result<PartitionState> decode_checkpoint(Bytes bytes);
 
+  // Returns a state positioned just before `next`, an entry that this state has already applied. It ignores the bodies of the entries up to
+  // last_op() and then becomes this state. It stands in for an earlier state that is no longer known.
+  [[nodiscard]] PartitionState deferred_from(const entry::EntryHeader& next) const;
+
   friend bool operator==(const PartitionState&, const PartitionState&) = default;
 
  private:
@@ -80,6 +84,8 @@ class PartitionState {
   Epoch forgotten_group_epoch_;  // as forgotten_epoch_, for consumer groups
   std::vector<OffsetRange> gaps_;
   ClientTable clients_;
+  Op deferred_op_;  // see deferred_from(); 0 if nothing is deferred
+  ByteVector deferred_checkpoint_;
 };
 
 }  // namespace sluice::partition

@@ -107,6 +107,7 @@ Replica::Adoption Replica::adopt(View view, Op commit, std::span<const Header> h
   // The entry before the headers ties the two logs together; or the commit here does, if it is among the headers.
   if (commit_ < first && first > Op(1) && (!ring_.holds(first - 1) || ring_.id(first - 1) != headers.front().parent))
     return Adoption::kBehind;
+  if (commit_ < first && first > Op(1) && !headers.front().follows(ring_.at(first - 1))) return Adoption::kBehind;
   if (commit_ >= first && !ring_.has(headers[commit_ - first].op_id())) {
     stuck_ = Standstill{.cause = StandstillCause::kContradiction, .first = commit_, .last = commit_};
     return Adoption::kBehind;

@@ -21,6 +21,10 @@ inline constexpr std::size_t kStartsRemembered = 16;
 // know of it is too long ago.
 class Life {
  public:
+  Life() = default;
+  // Restores a stored life. The nonce of generation g is at index g % kStartsRemembered.
+  Life(Generation generation, const std::array<std::uint64_t, kStartsRemembered>& nonces) : generation_(generation), nonces_(nonces) {}
+
   void begin(std::uint64_t nonce) {
     generation_ = generation_.next();
     nonces_.at(generation_.value() % kStartsRemembered) = nonce;

@@ -58,6 +58,7 @@ void Replica::on_request_chunks(ReplicaIndex from, const RequestChunks& request)
 // In order, so that how far it is is one number.
 void Replica::on_chunk(const Chunk& chunk) {
   if (!transfer_ || chunk.digest != transfer_->target.digest || chunk.index != transfer_->next) return;
+  if (chunk.index >= transfer_->target.chunks) return;
   effects_->stage = Staging{.of = transfer_->target, .index = transfer_->next};
   ++transfer_->next;
   transfer_->progress_at = now_;

@@ -65,21 +65,27 @@ std::optional<GroupDirectory> parse_group_directory(std::string_view name) {
   return to_string(directory) == name ? std::optional(directory) : std::nullopt;
 }
 
-Result<U128> read_cluster_id(storage::Storage& storage, const std::string& path) {
+// Returns the format version and the cluster id.
+static Result<std::pair<std::uint32_t, U128>> read_format(storage::Storage& storage, const std::string& path) {
   const std::string file = fmt::format("{}/{}", path, kFormatName);
   SLUICE_TRY(const ByteVector bytes, storage::read_file(storage, file, kFormatBytesMax));
   const std::string_view text = as_text(bytes);
   const auto version_text = format_value(text, "format");
   const auto version = version_text ? parse_decimal<std::uint32_t>(*version_text) : std::nullopt;
   if (!version || *version == 0) return fail(Errc::kDamagedDirectory, fmt::format("'{}' has no line 'format = <number>'", file));
-  if (*version > kDirectoryFormat) {
+  if (*version > kReplicatedDirectoryFormat) {
     return fail(Errc::kNewerFormat, fmt::format("the data directory '{}' has format version {}, this release reads versions up to {}", path,
-                                                *version, kDirectoryFormat));
+                                                *version, kReplicatedDirectoryFormat));
   }
   const auto cluster_text = format_value(text, "cluster");
   const auto cluster = cluster_text ? u128_from_hex(*cluster_text) : std::nullopt;
   if (!cluster) return fail(Errc::kDamagedDirectory, fmt::format("'{}' has no line 'cluster = <32 hex digits>'", file));
-  return *cluster;
+  return std::pair(*version, *cluster);
+}
+
+Result<U128> read_cluster_id(storage::Storage& storage, const std::string& path) {
+  SLUICE_TRY(const auto format, read_format(storage, path));
+  return format.second;
 }
 
 Result<std::optional<U128>> read_generation(storage::Storage& storage, const std::string& path) {
@@ -100,8 +106,11 @@ Result<DataDirectory> DataDirectory::open(storage::Storage& storage, std::string
   if (!lock) return fail(std::move(lock).error().with("data_dir", path));
   DataDirectory directory(storage, std::move(path), *std::move(lock));
   SLUICE_TRY(const auto names, storage.list(directory.path_));
+  directory.has_member_file_ = contains_name(names, kMemberFileName);
   if (contains_name(names, kFormatName)) {
-    SLUICE_TRY(directory.cluster_id_, read_cluster_id(storage, directory.path_));
+    SLUICE_TRY(const auto format, read_format(storage, directory.path_));
+    directory.replicated_ = format.first == kReplicatedDirectoryFormat;
+    directory.cluster_id_ = format.second;
   } else {
     SLUICE_CHECK(directory.check_new(names));
     directory.is_new_ = true;
@@ -117,8 +126,9 @@ Result<DataDirectory> DataDirectory::open(storage::Storage& storage, std::string
 }
 
 Result<void> DataDirectory::check_new(const std::vector<std::string>& names) const {
-  static constexpr std::array<std::string_view, 8> kLeftovers{kLockName,        kGroupsName, kTrashName, "format.staging",
-                                                              "states.staging", "states",    "reserve",  "lost+found"};
+  static constexpr std::array<std::string_view, 13> kLeftovers{kLockName,     kGroupsName, kTrashName,   "format.staging", "states.staging",
+                                                               "states",      "reserve",   "lost+found", kMemberFileName,  "member.staging",
+                                                               kReplacedName, "http.port", "sluice.sock"};
   for (const std::string& name : names) {
     if (!contains_name(kLeftovers, name)) {
       return fail(Errc::kForeignDirectory,
@@ -135,8 +145,15 @@ Result<void> DataDirectory::check_new(const std::vector<std::string>& names) con
   return {};
 }
 
+Result<void> DataDirectory::reformat(U128 cluster_id, bool replicated) {
+  cluster_id_ = cluster_id;
+  replicated_ = replicated;
+  return is_new_ ? Result<void>() : finish_format();
+}
+
 Result<void> DataDirectory::finish_format() {
-  const std::string text = fmt::format("format = {}\ncluster = {}\n", kDirectoryFormat, to_hex(cluster_id_));
+  const std::string text =
+      fmt::format("format = {}\ncluster = {}\n", replicated_ ? kReplicatedDirectoryFormat : kDirectoryFormat, to_hex(cluster_id_));
   SLUICE_CHECK(storage::replace_file(*storage_, path_, kFormatName, as_bytes(text)));
   is_new_ = false;
   return {};

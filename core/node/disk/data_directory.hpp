@@ -17,6 +17,10 @@ namespace sluice::node {
 
 // Version of the layout as a whole: docs/reference/data-directory.md.
 inline constexpr std::uint32_t kDirectoryFormat = 1;
+// A cluster member's logs may end in uncommitted entries, so releases without clustering must refuse its directory.
+inline constexpr std::uint32_t kReplicatedDirectoryFormat = 2;
+inline constexpr const char* kMemberFileName = "member";
+inline constexpr const char* kReplacedName = "replaced";  // old contents, kept by `cluster replace`
 
 // One group's log: `groups/<group>-<incarnation>`.
 struct GroupDirectory {
@@ -45,6 +49,10 @@ class DataDirectory {
   [[nodiscard]] bool is_new() const { return is_new_; }
   // Makes the directory an existing one: called once the empty catalog is durable.
   [[nodiscard]] Result<void> finish_format();
+  // Changes the cluster id and the format version. A new directory stores them in finish_format().
+  [[nodiscard]] Result<void> reformat(U128 cluster_id, bool replicated);
+  [[nodiscard]] bool is_replicated() const { return replicated_; }
+  [[nodiscard]] bool has_member_file() const { return has_member_file_; }
 
   // The run whose witness may be believed: that of the newest start which recorded itself here. None: no witness may be.
   [[nodiscard]] Result<std::optional<U128>> generation() const;
@@ -76,6 +84,8 @@ class DataDirectory {
   storage::LockPtr lock_;
   U128 cluster_id_;
   bool is_new_ = false;
+  bool replicated_ = false;
+  bool has_member_file_ = false;
 };
 
 }  // namespace sluice::node

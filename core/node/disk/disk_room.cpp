@@ -10,7 +10,7 @@ namespace sluice::node {
 namespace {
 
 std::optional<Error> refusal_of(const DiskRoom& room, std::string_view what, std::uint64_t from) {
-  return Error(log::Errc::kStorageFull, fmt::format("the file system of the data directory has {} bytes left; no {} are taken below {}",
+  return Error(log::Errc::kStorageFull, fmt::format("the file system of the data directory has {} bytes left; no {} are accepted below {}",
                                                     room.space().free, what, from));
 }
 

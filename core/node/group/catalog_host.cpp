@@ -56,7 +56,7 @@ void CatalogHost::reconciled(Op op) {
 Result<void> CatalogHost::apply(const entry::EntryView& entry) {
   if (entry.header().kind != entry::EntryKind::kCatalogCommand) {
     return fail(metadata::Errc::kMalformed,
-                fmt::format("op {}: an entry of kind '{}' has no place in the catalog", entry.header().op, to_string(entry.header().kind)));
+                fmt::format("op {}: an entry of kind '{}' is invalid in the catalog", entry.header().op, to_string(entry.header().kind)));
   }
   SLUICE_TRY(const metadata::Command command, metadata::decode_command(entry.body()));
   SLUICE_TRY(last_change_, catalog_.apply(entry.header().op, command));

@@ -35,6 +35,7 @@ class CatalogHost final : public StateMachine {
 
   // Of a replica that has others: as GroupHost.
   void receive(const vsr::Message& message, const Cargo& cargo) { group_.receive(message, cargo); }
+  [[nodiscard]] GroupHost& group() { return group_; }
   void set_fitness(bool fit) { group_.set_fitness(fit); }
   [[nodiscard]] bool leads() const { return group_.leads(); }
   [[nodiscard]] std::optional<Error> standstill() const { return group_.standstill(); }

@@ -256,6 +256,14 @@ bool GroupHost::next_is_committed() {
   return commit() < replica_.commit() || SLUICE_MUTATED(kAppliedBeforeDurable);
 }
 
+bool GroupHost::pause_if_idle() {
+  return peers_ && recording_ == 0 && peers_->pause_if_idle();
+}
+
+bool GroupHost::is_paused() const {
+  return peers_ && peers_->is_paused();
+}
+
 void GroupHost::drain() {
   // A proposer's answer may propose again: the outer loop takes what becomes durable meanwhile.
   if (draining_ || appending_ != 0) return;
@@ -270,6 +278,7 @@ void GroupHost::drain() {
   draining_ = false;
   if (fenced_) return maybe_finish_close();
   if (applied) machine_.on_commit();
+  if (peers_) peers_->report_progress();
   // With others the disk may only now have what was applied before.
   if (applied || peers_) maybe_checkpoint();
   if (applied) maybe_finish_close();

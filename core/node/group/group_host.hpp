@@ -86,6 +86,9 @@ class GroupHost final : private ReplicaLogWriter::Driver {
   [[nodiscard]] std::uint64_t reign() const;
   // Whether this node should lead: see vsr::PeerConditions.
   void set_fitness(bool fit);
+  // Stops the replica's timer if it has nothing to send, write or repair, and returns whether it did. Any event restarts the timer.
+  bool pause_if_idle();
+  [[nodiscard]] bool is_paused() const;
   [[nodiscard]] const vsr::Replica& replica() const { return replica_; }
 
   // Writes a checkpoint as soon as one may be written, even if none is due.

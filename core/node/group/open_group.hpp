@@ -9,6 +9,7 @@
 #include "core/base/result.hpp"
 #include "core/log/entry_log.hpp"
 #include "core/metadata/catalog.hpp"
+#include "core/node/replication/group_peers.hpp"
 #include "core/partition/partition_state.hpp"
 
 namespace sluice::node {
@@ -23,6 +24,7 @@ struct OpenedPartition {
   std::unique_ptr<log::EntryLog> log;
   partition::PartitionState state;
   log::RecoveryReport report;
+  std::unique_ptr<GroupPeers> peers{};  // null on a standalone node
 };
 // Errors: those of EntryLog::open, and of a checkpoint or entry that core/partition cannot read. Any of them means: not served.
 [[nodiscard]] Result<OpenedPartition> open_partition(storage::Storage& storage, storage::IoQueue& queue, log::LogOptions options);
@@ -31,6 +33,7 @@ struct OpenedCatalog {
   std::unique_ptr<log::EntryLog> log;
   metadata::Catalog catalog;
   log::RecoveryReport report;
+  std::unique_ptr<GroupPeers> peers{};  // null on a standalone node
 };
 [[nodiscard]] Result<OpenedCatalog> open_catalog(storage::Storage& storage, storage::IoQueue& queue, log::LogOptions options);
 

@@ -12,7 +12,7 @@ Result<void> PendingWork::begin(std::uint64_t amount, const std::string& partiti
   const std::uint64_t before = sum_.fetch_add(amount, std::memory_order_relaxed);
   if (before == 0 || before + amount <= max_ || SLUICE_MUTATED(kPendingUnbounded)) return {};
   end(amount);
-  return fail(Errc::kBusy, fmt::format("{}: {} {} wait to be written, at most {} may", partition, before, unit_, max_));
+  return fail(Errc::kBusy, fmt::format("{}: {} {} are pending, and the limit is {}", partition, before, unit_, max_));
 }
 
 }  // namespace sluice::node

@@ -113,7 +113,8 @@ Result<void> PartitionHost::admit(const partition::PartitionOp& op) {
 Result<void> PartitionHost::admit_source(const SourceClaim& claim) {
   const auto found = tenures_.find(claim.connector);
   if (found == tenures_.end()) {
-    return fail(partition::Errc::kUnknownSource, fmt::format("{}: source '{}' was not begun here", options_.name, claim.connector));
+    return fail(partition::Errc::kUnknownSource,
+                fmt::format("{}: source '{}' is not registered in this partition", options_.name, claim.connector));
   }
   Tenure& tenure = found->second;
   if (claim.epoch != tenure.epoch && !SLUICE_MUTATED(kZombieAdmitted)) {
@@ -127,10 +128,9 @@ Result<void> PartitionHost::admit_source(const SourceClaim& claim) {
   }
   const std::size_t together = states_bytes_ - tenure.state_bytes + claim.state_bytes;
   if (together > partition::kSourceStatesBytesMax) {
-    return fail(partition::Errc::kLimit,
-                fmt::format("{}: with the new one of '{}' the states of its sources would have {} bytes, at most {} "
-                            "are allowed",
-                            options_.name, claim.connector, together, partition::kSourceStatesBytesMax));
+    return fail(partition::Errc::kLimit, fmt::format("{}: with the new state of '{}' its source states would have {} bytes, at most {} "
+                                                     "are allowed",
+                                                     options_.name, claim.connector, together, partition::kSourceStatesBytesMax));
   }
   states_bytes_ = together;
   tenure.state_bytes = claim.state_bytes;
@@ -166,8 +166,8 @@ Result<void> PartitionHost::admit_forget(const partition::ForgetSplit& forget) {
   // What is on its way may have begun it anew, or have forgotten it already.
   const auto found = tenures_.find(forget.source);
   if (found == tenures_.end() || found->second.epoch != forget.epoch) {
-    return fail(partition::Errc::kFenced, fmt::format("{}: source '{}' is to be forgotten after epoch {}, which is not its newest any more",
-                                                      options_.name, forget.source, forget.epoch));
+    return fail(partition::Errc::kFenced,
+                fmt::format("{}: source '{}' cannot be removed with epoch {}, which is stale", options_.name, forget.source, forget.epoch));
   }
   forgotten_epoch_ = std::max(forgotten_epoch_, partition::counter_of(forget.epoch));
   states_bytes_ -= found->second.state_bytes;

@@ -20,6 +20,7 @@
 #include "core/log/format/scrub_record.hpp"
 #include "core/metadata/topic.hpp"
 #include "core/node/disk/disk_room.hpp"
+#include "core/node/errc.hpp"
 #include "core/node/group/group_host.hpp"
 #include "core/node/partition/request_admission.hpp"
 #include "core/node/partition/retention.hpp"
@@ -92,6 +93,7 @@ class PartitionHost final : public StateMachine {
   // Of a replica that has others: as GroupHost. Every one of them can be read, up to what it knows to be committed. What changes the
   // partition only the primary takes, retention included: the others get node.not_primary, and its trims.
   void receive(const vsr::Message& message, const Cargo& cargo) { group_.receive(message, cargo); }
+  [[nodiscard]] GroupHost& group() { return group_; }
   void set_fitness(bool fit) { group_.set_fitness(fit); }
   [[nodiscard]] bool leads() const { return group_.leads(); }
   [[nodiscard]] std::optional<Error> standstill() const { return group_.standstill(); }
@@ -135,6 +137,7 @@ class PartitionHost final : public StateMachine {
   void on_warning(const Error& error) override;
   void on_fenced(const Error& error) override;
   void on_begins_anew() override {
+    fail_waiters(Error(Errc::kReplicaBehind, options_.name + " is being replaced with a checkpoint from another node"));
     if (options_.on_begins_anew) options_.on_begins_anew();
   }
 

@@ -69,7 +69,7 @@ void PartitionHost::remember_cursor(const log::ReadCursor& cursor) {
 
 void PartitionHost::wait_for_records(const ReadRequest& request, Completion<ReadOutcome> done) {
   if (waiters_.size() >= kReadWaitersMax) {
-    return done(fail(Errc::kBusy, fmt::format("{}: {} readers wait already, no more are allowed", options_.name, kReadWaitersMax)));
+    return done(fail(Errc::kBusy, fmt::format("{}: {} readers are already waiting, no more are allowed", options_.name, kReadWaitersMax)));
   }
   const WaiterKey key(request.from, next_waiter_++);
   const Shard::TimerId timer = shard_.after(request.wait_max, [this, key] {

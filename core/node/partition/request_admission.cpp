@@ -24,14 +24,14 @@ bool RequestAdmission::is_next(const partition::ClientTable& applied, const entr
     if (request.request >= client.first) {
       Request& first = client.requests[request.request - client.first];
       if (first.body_checksum != request.body_checksum) {
-        return refuse(partition::Errc::kRequestReuse, "which is under way with other bytes");
+        return refuse(partition::Errc::kRequestReuse, "which is in flight with different records");
       }
       first.repeats.push_back(std::move(done));
       return false;
     }
     // Of a client with requests under way that others have pushed out of the table, even request 1 is not a new one.
     if (applied.find(request.client) == nullptr) {
-      return refuse(partition::Errc::kDuplicateNoResult, fmt::format("request {} is under way", client.first));
+      return refuse(partition::Errc::kDuplicateNoResult, fmt::format("request {} is in flight", client.first));
     }
   }
   const auto judged = applied.judge(request.client, request.request, request.body_checksum);

@@ -29,6 +29,8 @@ class ReplicaLinks {
   virtual ~ReplicaLinks() = default;
   // Takes a copy of what the message points to, or loses all of it: what matters is said again. Never calls the host back.
   virtual void send(vsr::ReplicaIndex to, const vsr::Message& message, const Cargo& cargo) = 0;
+  // Called when the view or the applied op may have changed. Must not modify the host.
+  virtual void on_progress() {}
 };
 
 // What a start has found of a replica that has others, beside its log: see open_replica().

@@ -80,7 +80,7 @@ Result<std::string> set_log_aside(storage::Storage& storage, const std::string& 
     SLUICE_CHECK(storage.sync_directory(parent));
     return fmt::format("{}/{}", parent, name);
   }
-  return fail(sluice::Errc::kLimit, fmt::format("'{}' was set aside {} times; move the copies away", directory, kLostLogsMax));
+  return fail(sluice::Errc::kLimit, fmt::format("'{}' was quarantined {} times; move the copies away", directory, kLostLogsMax));
 }
 
 class ReplicaOpening {

@@ -29,6 +29,7 @@ PeerReplication::PeerReplication(GroupPeers peers, log::EntryLog& log, StateMach
       replica_(replica),
       proposals_(proposals),
       clock_(clock),
+      links_(peers.links),
       outbox_(peers.links, peers.found.config.self),
       writer_(log, driver, replica, proposals),
       server_(log, driver, proposals, outbox_, [this](const Error& error) { on_read_error(error); }),
@@ -66,6 +67,15 @@ void PeerReplication::tick() {
 
 void PeerReplication::mend(const Error& damage) {
   if (const auto segment = log::segment_of_damage(damage)) repair_.add(*segment);
+  if (std::exchange(paused_, false)) set_timer();
+}
+
+bool PeerReplication::pause_if_idle() {
+  const Op head = replica_.head().op;
+  paused_ = replica_.status() == vsr::Status::kNormal && proposals_.applied() == head && replica_.durable() == head &&
+            !replica_.doubtful() && !proposals_.has_waiting() && repair_.is_idle();
+  if (!paused_) set_timer();
+  return paused_;
 }
 
 bool PeerReplication::leads() const {
@@ -101,6 +111,7 @@ void PeerReplication::track_leadership() {
 }
 
 void PeerReplication::after_step() {
+  paused_ = false;
   const bool rejects_waiting = !replica_.leads() && proposals_.has_waiting();
   if (!fenced_ && (rejects_waiting || proposals_.has_orphans())) {
     proposals_.fail_orphans(outcome_unknown_error(log_.options().group),
@@ -118,7 +129,7 @@ void PeerReplication::set_timer() {
   auto on_timer = [this, deadline] {
     if (timer_at_ != deadline) return;
     timer_at_ = vsr::Instant::max();
-    tick();
+    if (!paused_) tick();
   };
   log_.options().after(std::max(deadline - clock_.monotonic(), vsr::Instant{}), lifetime_.guard(on_timer));
 }

@@ -27,6 +27,9 @@ class PeerReplication {
   void tick();
   void mend(const Error& damage);
   [[nodiscard]] bool leads() const;
+  bool pause_if_idle();
+  [[nodiscard]] bool is_paused() const { return paused_; }
+  void report_progress() { links_.on_progress(); }
 
   // Carries out everything but `effects.persist`. Calls no proposer, and does not step the replica.
   void carry_out(const vsr::Effects& effects);
@@ -57,6 +60,7 @@ class PeerReplication {
   const vsr::Replica& replica_;
   ProposalQueue& proposals_;
   const Clock& clock_;
+  ReplicaLinks& links_;
 
   PeerOutbox outbox_;
   ReplicaLogWriter writer_;
@@ -71,6 +75,7 @@ class PeerReplication {
   Op term_start_{};  // the newest entry when the term began; duplicate requests cannot be recognised until it is applied
   bool must_reopen_ = false;
   bool fenced_ = false;
+  bool paused_ = false;
   bool read_error_reported_ = false;
   vsr::Instant timer_at_ = vsr::Instant::max();
   Lifetime lifetime_;

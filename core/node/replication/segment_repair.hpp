@@ -50,6 +50,7 @@ class SegmentRepair {
   void advance();
   // A peer has sent a verified entry. It is ignored unless it is the next one needed.
   void on_copy(const entry::SharedEntry& copy);
+  [[nodiscard]] bool is_idle() const { return backlog_.empty(); }
 
  private:
   struct Scheduled {

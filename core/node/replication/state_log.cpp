@@ -60,7 +60,7 @@ std::string StateLog::path() const {
 
 std::unexpected<Error> StateLog::damaged(std::uint64_t position) const {
   return fail(Error(Errc::kDamagedDirectory,
-                    fmt::format("'{}' is damaged at byte {}: what the groups of this node have promised to other replicas is not known. "
+                    fmt::format("'{}' is damaged at byte {}: the replication state of this node is lost. "
                                 "Restore the file. If this node is the only one of its cluster, move the file away instead: the next start "
                                 "makes it anew from the logs, and no record depends on it",
                                 path(), position))
@@ -197,9 +197,10 @@ void StateLog::forget(GroupDirectory group) {
   newest_.erase(group);
 }
 
-void StateLog::keep_only(const std::set<GroupDirectory>& groups) {
+void StateLog::keep_only(const std::set<GroupDirectory>& groups, Op known_to) {
   const std::lock_guard lock(memory_mutex_);
-  std::erase_if(newest_, [&](const auto& entry) { return !groups.contains(entry.first); });
+  std::erase_if(newest_,
+                [&](const auto& entry) { return !groups.contains(entry.first) && entry.first.incarnation.value() <= known_to.value(); });
 }
 
 }  // namespace sluice::node

@@ -42,7 +42,8 @@ class StateLog {
   [[nodiscard]] Result<void> append(std::span<const Record> records);
   // Groups that are gone: what is known of them goes when the file is written anew.
   void forget(GroupDirectory group);
-  void keep_only(const std::set<GroupDirectory>& groups);
+  // Groups created after catalog op `known_to` are kept too.
+  void keep_only(const std::set<GroupDirectory>& groups, Op known_to = vsr::kEverything);
 
  private:
   StateLog(storage::Storage& storage, std::string directory, std::uint64_t compact_bytes)

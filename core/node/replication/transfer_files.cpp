@@ -138,4 +138,9 @@ void TransferFiles::remove_older(Op newest, Op before) {
       [](const Result<void>&) {});
 }
 
+Result<void> write_transfer_file(storage::Storage& storage, const std::string& directory, const TransferCheckpoint& checkpoint,
+                                 bool offered) {
+  return storage::replace_file(storage, directory, name_for(checkpoint.last.op, offered ? kOffered : kKept), encode_transfer(checkpoint));
+}
+
 }  // namespace sluice::node

@@ -66,4 +66,8 @@ class TransferFiles {
   std::shared_ptr<There> there_ = std::make_shared<There>();
 };
 
+// Stores a checkpoint beside a log that no replica is running. [blocking]
+[[nodiscard]] Result<void> write_transfer_file(storage::Storage& storage, const std::string& directory,
+                                               const TransferCheckpoint& checkpoint, bool offered);
+
 }  // namespace sluice::node

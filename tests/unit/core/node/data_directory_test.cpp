@@ -75,7 +75,7 @@ TEST_F(DataDirectoryTest, ANewerFormatIsRefusedNamingBothNumbers) {
   ASSERT_FALSE(refused.has_value());
   EXPECT_TRUE(refused.error().is(Errc::kNewerFormat));
   EXPECT_NE(refused.error().message().find("version 7"), std::string::npos);
-  EXPECT_NE(refused.error().message().find("up to 1"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("up to 2"), std::string::npos);
 }
 
 TEST_F(DataDirectoryTest, ADamagedFormatFileIsRefused) {

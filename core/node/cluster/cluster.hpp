@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <thread>
+#include <vector>
+
+#include "core/node/cluster/membership.hpp"
+#include "core/node/cluster/peer_calls.hpp"
+#include "core/node/cluster/shard_replicas.hpp"
+#include "core/node/disk/disk_room.hpp"
+#include "core/node/replication/open_replica.hpp"
+
+namespace sluice::node {
+
+// A node's connection to its cluster. Owns the bus, exchanges heartbeats and dispatches frames to the shards. Thread-safe.
+class Cluster {
+ public:
+  // All of it stays valid until stop().
+  struct Host {
+    std::vector<Shard*> shards;
+    const Clock& clock;
+    const DiskRoom& room;
+    std::function<void(Error)> on_warning;
+    std::function<void(Error)> on_fatal;
+  };
+
+  // Records the start and binds the bus address.
+  [[nodiscard]] static Result<std::unique_ptr<Cluster>> open(const ClusterOptions& options, std::unique_ptr<Membership> membership,
+                                                             Host host);
+
+  void start();
+  void stop();
+
+  [[nodiscard]] ShardReplicas& replicas_of(GroupId group) { return *shards_[group.value() % shards_.size()]; }
+  // Call after the shards have stopped.
+  void detach_all(const Error& cause);
+  [[nodiscard]] ReplicaSeat seat_for(GroupId group, View created_view, bool always_synced) const;
+
+  [[nodiscard]] ClusterStatus status() const;
+  // At most half a second old.
+  [[nodiscard]] std::vector<ReplicaStatus> replicas() const;
+  [[nodiscard]] PeerCalls& calls() { return *calls_; }
+  // Tells the peers that this node is leaving and hands its primaries to them. Returns when that is done or impossible, or at the timeout.
+  void drain(std::chrono::milliseconds timeout);
+
+ private:
+  Cluster(ClusterOptions options, std::unique_ptr<Membership> membership, Host host);
+
+  [[nodiscard]] bus::Callbacks callbacks();
+  [[nodiscard]] Result<void> dispatch(bus::PeerIndex peer, FrameType type, ByteVector frame);
+  void post_to(GroupId group, std::move_only_function<void(ReplicaAgent*)> task);
+  void send(bus::PeerIndex peer, FrameType type, ByteVector frame);
+  void heartbeat();
+  void publish(const ClusterHealth& health);
+
+  const ClusterOptions options_;
+  const std::unique_ptr<Membership> membership_;
+  const Host host_;
+  const vsr::Quorums quorums_;
+  PeerTable peers_;
+  std::vector<std::unique_ptr<ShardReplicas>> shards_;
+  std::unique_ptr<PeerCalls> calls_;
+  std::atomic<bool> draining_{false};
+  bool joining_;                              // heartbeat thread only
+  Clock::Monotonic next_frame_warning_at_{};  // bus thread only
+
+  mutable std::mutex mutex_;
+  std::condition_variable_any published_;
+  ClusterHealth health_;
+
+  std::unique_ptr<bus::Bus> bus_;
+  std::jthread heartbeats_;
+};
+
+}  // namespace sluice::node

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "core/node/cluster/member_file.hpp"
+
+#include <fmt/ranges.h>
+
+#include "core/base/checksum.hpp"
+#include "core/node/disk/data_directory.hpp"
+#include "core/node/errc.hpp"
+#include "core/vsr/quorums.hpp"
+
+namespace sluice::node {
+namespace {
+
+constexpr std::uint16_t kMemberVersion = 1;
+constexpr std::uint64_t kMemberBytesMax = 4096;
+
+}  // namespace
+
+ByteVector encode_member(const MemberState& state) {
+  ByteVector out;
+  ByteWriter writer(out);
+  writer.put(kMemberVersion);
+  writer.put_sized(state.seat.cluster);
+  writer.put(narrow<std::uint8_t>(state.seat.members.size()));
+  for (const std::string& name : state.seat.members) writer.put_sized(name);
+  writer.put(state.seat.self);
+  writer.put(state.cluster_id);
+  writer.put(state.origin);
+  writer.put(state.disk);
+  writer.put(state.member_since.value());
+  writer.put(state.life.generation().value());
+  for (std::size_t i = 0; i < vsr::kStartsRemembered; ++i) writer.put(state.life.nonce(vsr::Generation(i)));
+  writer.put<std::uint8_t>(state.life.refused() ? 1 : 0);
+  writer.put<std::uint8_t>(state.start_used ? 1 : 0);
+  for (const KnownStart& peer : state.peers) {
+    writer.put(peer.disk);
+    writer.put(peer.generation.value());
+    writer.put(peer.nonce);
+  }
+  writer.put(xxh3_64(out));
+  return out;
+}
+
+Result<MemberState> decode_member(Bytes bytes) {
+  ByteReader reader(bytes);
+  const auto u8 = [&] { return reader.get<std::uint8_t>().value_or(0); };
+  const auto u64 = [&] { return reader.get<std::uint64_t>().value_or(0); };
+  const auto text = [&] { return std::string(as_text(reader.get_sized().value_or(Bytes{}))); };
+  if (const auto version = reader.get<std::uint16_t>(); version > kMemberVersion) {
+    return fail(Errc::kNewerFormat,
+                fmt::format("the cluster membership has version {}; this release reads up to {}", *version, kMemberVersion));
+  }
+  MemberState state;
+  state.seat.cluster = text();
+  state.seat.members.resize(u8());
+  for (std::string& name : state.seat.members) name = text();
+  state.seat.self = u8();
+  state.cluster_id = reader.get_u128().value_or(U128{});
+  state.origin = u64();
+  state.disk = u64();
+  state.member_since = Op(u64());
+  const vsr::Generation generation(u64());
+  std::array<std::uint64_t, vsr::kStartsRemembered> nonces{};
+  for (std::uint64_t& nonce : nonces) nonce = u64();
+  state.life = vsr::Life(generation, nonces);
+  if (u8() != 0) state.life.refuse();
+  state.start_used = u8() != 0;
+  for (KnownStart& peer : state.peers) peer = {u64(), vsr::Generation(u64()), u64()};
+  const std::uint64_t checksum = xxh3_64(bytes.first(reader.position()));
+  const std::size_t count = state.seat.members.size();
+  if (u64() != checksum || !reader.finished() || !vsr::Quorums::of(count) || state.seat.self >= count) {
+    return fail(Errc::kDamagedDirectory, "the cluster membership is corrupt. Run `sluice cluster replace` on this node");
+  }
+  return state;
+}
+
+Result<std::optional<MemberState>> read_member_file(storage::Storage& storage, const std::string& data_dir) {
+  const std::string path = fmt::format("{}/{}", data_dir, kMemberFileName);
+  const auto bytes = storage::read_file(storage, path, kMemberBytesMax);
+  if (!bytes && storage::is_absent(bytes.error())) return std::nullopt;
+  if (!bytes) return fail(bytes.error());
+  auto state = decode_member(*bytes);
+  if (!state) return fail(std::move(state).error().with("file", path));
+  return *std::move(state);
+}
+
+Result<void> write_member_file(storage::Storage& storage, const std::string& data_dir, const MemberState& state) {
+  return storage::replace_file(storage, data_dir, kMemberFileName, encode_member(state));
+}
+
+std::string to_string(const MemberSeat& seat) {
+  return fmt::format("node '{}' of cluster '{}' with members {}", seat.members.at(seat.self), seat.cluster, fmt::join(seat.members, ", "));
+}
+
+}  // namespace sluice::node

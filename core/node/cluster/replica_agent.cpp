@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "core/node/cluster/replica_agent.hpp"
+
+#include <algorithm>
+
+#include "core/log/errc.hpp"
+#include "core/node/errc.hpp"
+
+namespace sluice::node {
+namespace {
+
+constexpr std::chrono::milliseconds kForwardPoll{10};
+constexpr std::chrono::seconds kRebalanceDelay{3};  // the cluster is unchanged for this long before leadership moves back
+constexpr std::chrono::seconds kRebalanceRetry{15};
+constexpr std::uint64_t kCaughtUpLagMax = 2 * vsr::kPipelineMax;
+constexpr std::uint64_t kTakeoverLagMax = 16;
+
+// The first view from `first` on that is congruent to `residue`.
+View next_congruent(View first, std::uint64_t residue, std::uint64_t modulus) {
+  return first + narrow<std::uint32_t>((residue % modulus + modulus - first.value() % modulus) % modulus);
+}
+
+// The commit that a primary states in the message.
+std::optional<Op> stated_commit(const vsr::Message& message) {
+  if (const auto* prepare = std::get_if<vsr::Prepare>(&message.body)) return prepare->commit;
+  if (const auto* commit = std::get_if<vsr::Commit>(&message.body)) return commit->commit;
+  if (const auto* start = std::get_if<vsr::StartView>(&message.body)) return start->commit;
+  return std::nullopt;
+}
+
+std::string_view state_name(const vsr::Replica& replica) {
+  switch (replica.status()) {
+    case vsr::Status::kNormal:
+      return replica.is_primary() ? "primary" : "backup";
+    case vsr::Status::kViewChange:
+      return "electing";
+    case vsr::Status::kRecovering:
+      return "recovering";
+    case vsr::Status::kAmnesiac:
+      return "rebuilding";
+    case vsr::Status::kFenced:
+      break;
+  }
+  return "failed";
+}
+
+}  // namespace
+
+View initial_view(View created_view, GroupId group) {
+  return next_congruent(created_view, group.value(), 3 * 5);
+}
+
+ReplicaAgent::ReplicaAgent(GroupDirectory group, std::string name, const ShardPeers& peers)
+    : group_(group),
+      name_(std::move(name)),
+      peers_(peers),
+      forwarder_(name_, peers, [this](bus::PeerIndex primary, const PrimaryRequest& request) { return send_request(primary, request); }) {}
+
+void ReplicaAgent::attach(GroupHost& host, Execute execute) {
+  host_ = &host;
+  execute_ = std::move(execute);
+  rebalance_at_ = peers_.clock.monotonic() + kRebalanceDelay;
+  if (!peers_.health.should_lead) host.set_fitness(false);
+}
+
+void ReplicaAgent::detach(const Error& cause) {
+  host_ = nullptr;
+  detached_ = cause;
+  forwarder_.fail_all(cause);
+}
+
+void ReplicaAgent::submit(PrimaryRequest request, bool await_local, Completion<Committed> done) {
+  if (detached_) return done(fail(*detached_));
+  if (request.kind != RequestKind::kBarrier) {
+    if (auto stuck = host_->standstill()) return done(fail(*std::move(stuck)));
+    wake();  // so that a primary that does not respond is replaced
+  }
+  request.group = group_.group;
+  forwarder_.submit(std::move(request), await_local, std::move(done));
+  on_progress();
+}
+
+void ReplicaAgent::barrier(Completion<void> done) {
+  if (host_ != nullptr && host_->leads()) return done({});
+  submit({}, true, [this, done = std::move(done)](Result<Committed> result) mutable {
+    if (result) return done({});
+    if (host_ == nullptr || result.error().is(Errc::kReplicaBehind)) return done(fail(std::move(result).error()));
+    if (replica().status() != vsr::Status::kAmnesiac) return done({});
+    done(fail(Errc::kReplicaBehind, fmt::format("{}: the replica on this node is being rebuilt from the other nodes", name_)));
+  });
+}
+
+bool ReplicaAgent::send_request(bus::PeerIndex primary, const PrimaryRequest& request) {
+  if (primary != peers_.self) {
+    const bus::Lane lane = request.kind == RequestKind::kBarrier ? bus::Lane::kControl : bus::Lane::kBulk;
+    return peers_.transport(primary, lane, FrameType::kRequest, encode_frame(request), request.body);
+  }
+  peers_.shard.post([self = shared_from_this(), primary, request] {
+    if (self->host_ != nullptr) self->on_request(primary, request);
+  });
+  return true;
+}
+
+void ReplicaAgent::on_request(bus::PeerIndex from, const PrimaryRequest& request) {
+  auto reply = [this, from, attempt = request.attempt](Result<Committed> result) {
+    PrimaryReply out{group_.group, attempt, std::move(result)};
+    if (from == peers_.self) return on_reply(std::move(out));
+    peers_.send(from, FrameType::kReply, encode_frame(out));
+  };
+  if (!host_->leads()) return reply(fail(host_->refusal()));
+  if (request.kind == RequestKind::kBarrier) return reply(Committed{.entry = {host_->commit(), {}, {}}});
+  if (request.view != host_->view()) return reply(fail(Errc::kNotPrimary, "the request is for another view"));
+  if (request.kind == RequestKind::kAppend && !peers_.health.quorum_has_space) {
+    return reply(fail(log::Errc::kStorageFull, "too few nodes have free disk space to store new records. See `sluice cluster status`"));
+  }
+  wake();
+  execute_(request, reply);
+}
+
+void ReplicaAgent::on_reply(PrimaryReply reply) {
+  forwarder_.on_reply(std::move(reply));
+  on_progress();
+}
+
+// The work is posted because the host calls this from inside its own methods.
+void ReplicaAgent::on_progress() {
+  if (host_ == nullptr || advance_posted_) return;
+  if (forwarder_.empty() && !(replica().leads() && replica().commit() > announced_commit_)) return;
+  advance_posted_ = true;
+  peers_.shard.post([self = shared_from_this()] {
+    self->advance_posted_ = false;
+    self->advance();
+  });
+}
+
+void ReplicaAgent::advance() {
+  if (host_ == nullptr) return;
+  announce_commit();
+  forwarder_.advance(host_->view(), host_->commit());
+  if (forwarder_.empty() || std::exchange(timer_set_, true)) return;
+  peers_.shard.after(kForwardPoll, [self = shared_from_this()] {
+    self->timer_set_ = false;
+    self->advance();
+  });
+}
+
+// Sends the next heartbeat early, so that readers on backups do not wait for it. An earlier message of this view has passed the same
+// durability gate.
+void ReplicaAgent::announce_commit() {
+  if (!host_->leads() || announced_view_ != host_->view() || replica().commit() <= announced_commit_) return;
+  const vsr::Message message{vsr::ReplicaIndex(peers_.self), host_->view(), vsr::Commit{replica().commit()}};
+  announced_commit_ = replica().commit();
+  peers_.broadcast(FrameType::kReplication, bus::encode_vsr(group_.group, group_.incarnation, message));
+}
+
+void ReplicaAgent::send(vsr::ReplicaIndex to, const vsr::Message& message, const Cargo& cargo) {
+  if (const auto commit = stated_commit(message)) {
+    announced_view_ = message.view;
+    announced_commit_ = *commit;
+  }
+  peers_.transport(to.value(), bus::lane_of(message), FrameType::kReplication, bus::encode_vsr(group_.group, group_.incarnation, message),
+                   {cargo.bytes, cargo.owner});
+}
+
+void ReplicaAgent::on_message(const bus::VsrEnvelope& envelope) {
+  if (envelope.incarnation != group_.incarnation) return;
+  wake();
+  heard_commit_ = std::max(heard_commit_, stated_commit(envelope.message).value_or(Op(0)));
+  host_->receive(envelope.message, {envelope.payload.bytes, envelope.payload.owner});
+}
+
+void ReplicaAgent::sleep_if_idle() {
+  if (std::exchange(active_, false) || host_->is_paused() || !host_->leads() || !peers_.health.should_lead) return;
+  if (host_->pause_if_idle()) peers_.broadcast(FrameType::kSleep, encode_frame(GroupMark{group_.group, host_->view(), host_->commit()}));
+}
+
+void ReplicaAgent::on_sleep(const GroupMark& mark) {
+  const bus::PeerIndex primary = narrow<bus::PeerIndex>(mark.view.value() % peers_.names.size());
+  const bool current = mark.view == host_->view() && mark.commit == host_->commit();
+  // A backup sleeps only while the failure detector can wake it.
+  if (current && peers_.health.members.at(primary).reachable && host_->pause_if_idle()) return;
+  peers_.send(primary, FrameType::kWake, encode_frame(mark));
+}
+
+void ReplicaAgent::wake() {
+  active_ = true;
+  if (!host_->is_paused()) return;
+  const vsr::ReplicaIndex primary = replica().primary();
+  if (replica().is_primary() || !peers_.health.members.at(primary.value()).reachable) return host_->tick();
+  // Node heartbeats have stood in for the group's. Repeating the primary's last heartbeat restarts the election timeout.
+  host_->receive({primary, host_->view(), vsr::Commit{replica().commit()}}, {});
+  peers_.send(primary.value(), FrameType::kWake, encode_frame(GroupMark{.group = group_.group}));
+}
+
+void ReplicaAgent::on_health_change(const ClusterHealth& before) {
+  const ClusterHealth& now = peers_.health;
+  rebalance_at_ = peers_.clock.monotonic() + kRebalanceDelay;
+  for (std::size_t i = 0; i < peers_.names.size(); ++i) {
+    if (before.members[i].reachable == now.members[i].reachable && before.members[i].link == now.members[i].link) continue;
+    // A backup checks on its primary. A primary brings a returning backup up to date.
+    if (replica().is_primary() ? now.members[i].reachable : i == replica().primary().value()) wake();
+  }
+  if (before.should_lead != now.should_lead) {
+    wake();
+    host_->set_fitness(now.should_lead);
+  }
+  on_progress();
+}
+
+bool ReplicaAgent::rebalance() {
+  const ClusterHealth& health = peers_.health;
+  const std::size_t count = peers_.names.size();
+  if (replica().status() != vsr::Status::kNormal || !health.has_quorum) return false;
+  if (replica().is_primary()) {
+    for (std::size_t i = 0; health.members.at(peers_.self).draining && i < count; ++i) {
+      const std::size_t successor = (group_.group.value() / count + i) % count;
+      if (!health.members.at(successor).can_lead() || !health.members.at(successor).caught_up) continue;
+      begin_view_led_by(successor);
+      return true;
+    }
+    return false;
+  }
+  if (group_.group.value() % count != peers_.self || peers_.clock.monotonic() < rebalance_at_) return false;
+  const bool connected = health.members.at(replica().primary().value()).reachable;
+  if (!connected || !health.members.at(peers_.self).can_lead() || !health.should_lead || lag() > kTakeoverLagMax) return false;
+  rebalance_at_ = peers_.clock.monotonic() + kRebalanceRetry;
+  begin_view_led_by(peers_.self);
+  return true;
+}
+
+// A replica that receives a request for view v + 1 follows its sender into view v. An ordinary view change then decides the log.
+void ReplicaAgent::begin_view_led_by(std::size_t member) {
+  const std::size_t count = peers_.names.size();
+  vsr::Message message{vsr::ReplicaIndex(peers_.self), next_congruent(host_->view().next(), member, count).next(), vsr::StartViewChange{}};
+  peers_.broadcast(FrameType::kReplication, bus::encode_vsr(group_.group, group_.incarnation, message));
+  message.from = vsr::ReplicaIndex(narrow<std::uint8_t>((peers_.self + 1U) % count));  // the replica ignores its own messages
+  host_->receive(message, {});
+}
+
+std::uint64_t ReplicaAgent::lag() const {
+  return std::max(heard_commit_, host_->commit()) - host_->commit();
+}
+
+ReplicaStatus ReplicaAgent::status() const {
+  return {.name = name_,
+          .state = state_name(replica()),
+          .view = host_->view(),
+          .primary = replica().primary().value(),
+          .applied = host_->commit(),
+          .lag = lag(),
+          .idle = host_->is_paused(),
+          .caught_up = replica().status() != vsr::Status::kAmnesiac && lag() <= kCaughtUpLagMax,
+          .problem = host_->standstill()};
+}
+
+}  // namespace sluice::node

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "core/bus/vsr_codec.hpp"
+#include "core/node/cluster/forwarder.hpp"
+#include "core/node/cluster/status.hpp"
+#include "core/node/group/group_host.hpp"
+#include "core/node/replication/group_peers.hpp"
+
+namespace sluice::node {
+
+// The view in which a partition's replicas begin. It depends on committed values only, so it is the same on every node, and it spreads the
+// primaries evenly in clusters of three and of five.
+[[nodiscard]] View initial_view(View created_view, GroupId group);
+
+// Connects one local replica to the other nodes. It passes messages and forwarded requests, pauses the replica while the group is idle,
+// and moves leadership to the group's preferred node. Runs on the group's shard and outlives the host.
+class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_this<ReplicaAgent> {
+ public:
+  using Execute = std::function<void(const PrimaryRequest&, Completion<Committed>)>;
+
+  ReplicaAgent(GroupDirectory group, std::string name, const ShardPeers& peers);
+
+  void attach(GroupHost& host, Execute execute);
+  // Fails current and later requests with `cause`. Call before closing the host.
+  void detach(const Error& cause);
+
+  // See Forwarder::submit.
+  void submit(PrimaryRequest request, bool await_local, Completion<Committed> done);
+  // Completes when the local replica has applied all that was committed before the call. If no primary can be reached, it completes with
+  // the committed prefix that is here. Errors: node.replica_behind.
+  void barrier(Completion<void> done);
+
+  // The remaining calls require an attached host.
+  void on_message(const bus::VsrEnvelope& envelope);
+  void on_request(bus::PeerIndex from, const PrimaryRequest& request);
+  void on_reply(PrimaryReply reply);
+  void on_sleep(const GroupMark& mark);
+  void wake();
+  void on_health_change(const ClusterHealth& before);
+
+  // Called regularly. The first returns whether it began a view change.
+  bool rebalance();
+  void sleep_if_idle();
+  [[nodiscard]] ReplicaStatus status() const;
+  [[nodiscard]] const vsr::Replica& replica() const { return host_->replica(); }
+
+ private:
+  void send(vsr::ReplicaIndex to, const vsr::Message& message, const Cargo& cargo) override;
+  void on_progress() override;
+
+  bool send_request(bus::PeerIndex primary, const PrimaryRequest& request);
+  void advance();
+  void announce_commit();
+  void begin_view_led_by(std::size_t member);
+  [[nodiscard]] std::uint64_t lag() const;
+
+  const GroupDirectory group_;
+  const std::string name_;
+  const ShardPeers& peers_;
+  GroupHost* host_ = nullptr;
+  Execute execute_;
+  std::optional<Error> detached_;
+  Forwarder forwarder_;
+  bool advance_posted_ = false;
+  bool timer_set_ = false;
+
+  std::optional<View> announced_view_;  // of the newest Prepare or Commit sent
+  Op announced_commit_;
+  Op heard_commit_;
+  bool active_ = true;  // since the last sleep_if_idle()
+  Clock::Monotonic rebalance_at_{};
+};
+
+}  // namespace sluice::node

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/error.hpp"
+#include "core/base/ids.hpp"
+#include "core/bus/bus.hpp"
+
+namespace sluice::node {
+
+// One group as the local replica sees it.
+struct ReplicaStatus {
+  std::string name{};        // "stream/topic/index" or "catalog"
+  std::string_view state{};  // primary, backup, electing, recovering, rebuilding or failed
+  View view{};
+  std::uint8_t primary = 0;
+  Op applied{};
+  std::uint64_t lag = 0;  // entries known to be committed and not applied here
+  bool idle = false;
+  bool caught_up = false;
+  std::optional<Error> problem{};  // needs an operator
+};
+
+struct MemberStatus {
+  std::string name{};
+  std::string address{};
+  bool reachable = false;
+  bool has_space = true;
+  bool draining = false;
+  bool caught_up = false;
+  bus::PeerStats link{};
+};
+
+struct ClusterStatus {
+  std::string name{};
+  std::uint8_t self = 0;
+  bool has_quorum = false;
+  std::vector<MemberStatus> members{};
+};
+
+}  // namespace sluice::node
