@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "core/base/error_codes.hpp"
+#include "core/bus/errc.hpp"
 #include "core/client/client.hpp"
 #include "core/entry/errc.hpp"
 #include "core/log/errc.hpp"
@@ -21,23 +23,6 @@ namespace sluice::app {
 
 namespace {
 
-// Whether the enum has a name for the value: compilers write an enumerator by its name, and any other value as a cast.
-template <auto Code>
-consteval bool has_name() {
-  const std::string_view text = __PRETTY_FUNCTION__;  // "… [Code = sluice::Errc::kIo]"
-  return text.substr(text.rfind("Code = ")).find('(') == std::string_view::npos;
-}
-
-// Enumerators are dense, from 0.
-template <ErrorEnum E, std::size_t Code = 0>
-consteval std::size_t count_codes() {
-  if constexpr (has_name<static_cast<E>(Code)>()) {
-    return count_codes<E, Code + 1>();
-  } else {
-    return Code;
-  }
-}
-
 template <ErrorEnum E>
 void append_codes(std::vector<const ErrorInfo*>& out) {
   for (std::size_t code = 0; code < count_codes<E>(); ++code) out.push_back(&error_info(static_cast<E>(code)));
@@ -51,6 +36,7 @@ std::vector<const ErrorInfo*> collect() {
   append_codes<log::Errc>(out);
   append_codes<metadata::Errc>(out);
   append_codes<partition::Errc>(out);
+  append_codes<bus::Errc>(out);
   append_codes<node::Errc>(out);
   append_codes<client::Errc>(out);
   append_codes<config::Errc>(out);

@@ -42,6 +42,10 @@ struct Head {
 class Router {
  public:
   void add(Route route);
+  // Lets the caller replace handlers. It must not change patterns.
+  void for_each_route(const std::function<void(Route&)>& visit) {
+    for (Entry& entry : routes_) visit(entry.route);
+  }
   // What a path without a route gets, in place of http.no_such_route.
   void refuse_others(Error why) { refusal_ = std::move(why); }
   // Names beside localhost, 127.0.0.1 and [::1]; compared without port, case-insensitive.

@@ -4,8 +4,7 @@
 #include <array>
 #include <utility>
 
-#include <prometheus/metric_family.h>
-#include <prometheus/text_serializer.h>
+#include "runtime/metrics/families.hpp"
 
 #include "core/client/types.hpp"
 
@@ -14,41 +13,11 @@ namespace sluice::metrics {
 using pipeline::ConnectorStatus;
 using pipeline::PartitionStatus;
 using pipeline::State;
-using prometheus::MetricType;
 
 namespace {
 
-using Labels = std::vector<std::pair<std::string, std::string>>;
-
 constexpr std::array kStates{State::kStarting, State::kConnecting, State::kRunning, State::kRetrying, State::kStalled,
                              State::kPaused,   State::kStopping,   State::kStopped, State::kError};
-
-// The families of one exposition, in the order of their declaration; a family without samples is left out.
-class Families {
- public:
-  std::size_t declare(std::string name, MetricType type, std::string help) {
-    families_.push_back({.name = std::move(name), .help = std::move(help), .type = type, .metric = {}});
-    return families_.size() - 1;
-  }
-  std::size_t counter(std::string name, std::string help) { return declare(std::move(name), MetricType::Counter, std::move(help)); }
-  std::size_t gauge(std::string name, std::string help) { return declare(std::move(name), MetricType::Gauge, std::move(help)); }
-
-  template <typename T>
-  void add(std::size_t family, const Labels& labels, T value) {
-    prometheus::ClientMetric metric;
-    for (const auto& [name, text] : labels) metric.label.push_back({name, text});
-    (families_[family].type == MetricType::Counter ? metric.counter.value : metric.gauge.value) = static_cast<double>(value);
-    families_[family].metric.push_back(std::move(metric));
-  }
-
-  [[nodiscard]] std::string text() {
-    std::erase_if(families_, [](const auto& family) { return family.metric.empty(); });
-    return prometheus::TextSerializer().Serialize(families_);
-  }
-
- private:
-  std::vector<prometheus::MetricFamily> families_;
-};
 
 Labels with(Labels labels, std::string name, std::string value) {
   labels.emplace_back(std::move(name), std::move(value));

@@ -34,6 +34,8 @@
 #include "runtime/app/version.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/base/logging.hpp"
+#include "runtime/cluster/cluster_api.hpp"
+#include "runtime/cluster/options.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/http/api.hpp"
 #include "runtime/http/server.hpp"
@@ -121,6 +123,7 @@ class Daemon {
                                                                                        .shutdown_deadline = connector_deadline,
                                                                                        .crashes = crashes ? *crashes : nullptr,
                                                                                        .check_plugins = options_.check_plugins});
+    if (node_->cluster() != nullptr) coordinator_ = std::make_unique<cluster::Coordinator>(*node_, *supervisor_);
     reloader_ = std::make_unique<Reloader>(config_, schemas_of(plugins_),
                                            [this](const pipeline::DesiredState& desired, bool dry_run) { return apply(desired, dry_run); });
     api_.reset(new http::Api{.store = *store_,
@@ -129,7 +132,9 @@ class Daemon {
                              .clock = system_clock(),
                              .random = system_random(),
                              .reload = [this](bool dry_run) { return reloader_->reload(dry_run); }});
-    server_->replace_routes(http::make_router(*api_, config_.http.allowed_hosts));
+    http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
+    if (coordinator_) cluster_api_ = std::make_unique<cluster::ClusterApi>(*node_->cluster(), *coordinator_, router);
+    server_->replace_routes(std::move(router));
     if (!options_.pid_file.empty()) SLUICE_CHECK(published_.publish(options_.pid_file, getpid()));
     // A plugin that hangs while it is inspected must not keep the daemon from hearing that it is to stop.
     starter_ = std::thread([this] {
@@ -146,7 +151,9 @@ class Daemon {
     tell_service("STOPPING=1");
     // First, so that a load of the connector files that is in progress starts nothing.
     departure_.set_step("drain");
+    if (coordinator_) coordinator_->request_stop();
     if (supervisor_) report = supervisor_->stop();
+    if (coordinator_) node_->cluster()->drain(config_.shutdown_deadline / 20);
     departure_.set_step("start of the connectors");
     if (starter_.joinable()) starter_.join();
     watchdog_.reset();
@@ -154,6 +161,7 @@ class Daemon {
     if (reloader_) reloader_->stop();
     departure_.set_step("http");
     server_.reset();
+    cluster_api_.reset();
     departure_.set_step("log");
     if (node_) {
       const auto left = std::max<std::chrono::nanoseconds>(deadline - std::chrono::steady_clock::now(), std::chrono::milliseconds(100));
@@ -170,6 +178,7 @@ class Daemon {
   // that did not close in time would be waited for here.
   void destroy() {
     reloader_.reset();
+    coordinator_.reset();
     supervisor_.reset();
     plugins_.reset();
     api_.reset();
@@ -199,7 +208,8 @@ class Daemon {
                                         .on_warning = [](const Error& error) { daemon_log().warn("{}", error.to_string()); },
                                         .on_damage = [](const Error& error) { log_damage(error, daemon_log()); },
                                         .scrub_bytes_per_second = config_.recovery.scrub_bytes_per_second,
-                                        .scrub_interval = config_.recovery.scrub_interval}));
+                                        .scrub_interval = config_.recovery.scrub_interval,
+                                        .cluster = cluster::options_of(config_)}));
     return {};
   }
 
@@ -223,6 +233,7 @@ class Daemon {
   }
 
   std::vector<pipeline::Change> apply(const pipeline::DesiredState& desired, bool dry_run) {
+    if (coordinator_) return coordinator_->apply(desired, dry_run);
     return dry_run ? supervisor_->plan(desired) : supervisor_->reconcile(desired);
   }
 
@@ -253,8 +264,10 @@ class Daemon {
   std::shared_ptr<const store::Store> store_;
   std::shared_ptr<plugin::PluginCatalog> plugins_;
   std::unique_ptr<pipeline::Supervisor> supervisor_;
+  std::unique_ptr<cluster::Coordinator> coordinator_;  // null on a standalone node
   std::unique_ptr<Reloader> reloader_;
   std::unique_ptr<http::Api> api_;
+  std::unique_ptr<cluster::ClusterApi> cluster_api_;
   std::unique_ptr<http::Server> server_;
   std::optional<Watchdog> watchdog_;  // the starter's, until that has ended
   std::thread starter_;

@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 
 #include "runtime/app/commands/cli_commands.hpp"
+#include "runtime/app/commands/cluster.hpp"
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/app/commands/online/online_reload.hpp"
 
@@ -28,6 +29,30 @@ CLI::App& add_group(CLI::App& app, const std::string& name, const std::string& h
   CLI::App* group = app.add_subcommand(name, help);
   group->require_subcommand(1);
   return *group;
+}
+
+void add_cluster_commands(CLI::App& app, CommandLine& line) {
+  CLI::App& group = add_group(app, "cluster", "Create, inspect and repair a cluster");
+  auto& replicas = line.make<bool>();
+  add_remote_command(group, line, "status", "Show the nodes and where connectors run; exit with 1 unless healthy", [&](const Console& c) {
+    return cluster_status(c, line.server, replicas);
+  })->add_flag("--replicas", replicas, "Also list every replica");
+  auto& member = line.make<MemberCommand>();
+  const auto offline = [&](const char* name, MemberAction action, const char* help) {
+    CLI::App* command = group.add_subcommand(name, help);
+    add_json_option(*command, line);
+    command->add_option("--config", member.config, "Config file of the stopped node")->capture_default_str();
+    command->callback(
+        [&line, &member, action] { line.run = [&member, action](const Console& c) { return change_member(c, action, member); }; });
+    return command;
+  };
+  offline("init", MemberAction::kInit, "Prepare an empty data directory for a new cluster");
+  offline("join", MemberAction::kJoin, "Prepare an empty data directory for a member of an existing cluster");
+  offline("replace", MemberAction::kReplace, "Move this node's data aside and rebuild it from the other nodes")
+      ->add_flag("--yes", member.confirmed, "Confirm the replacement");
+  offline("grow", MemberAction::kGrow, "Convert a data directory from 1 node to 3 or 5, or from 3 to 5");
+  offline("recover", MemberAction::kRecover, "Make this node standalone after a majority of the disks is lost")
+      ->add_flag("--accept-loss", member.confirmed, "Give up records that only other nodes hold");
 }
 
 void add_topic_commands(CLI::App& app, CommandLine& line) {
@@ -167,6 +192,7 @@ void add_reload_commands(CLI::App& app, CommandLine& line) {
 
 void add_online_commands(CLI::App& app, CommandLine& line) {
   add_topic_commands(app, line);
+  add_cluster_commands(app, line);
   add_record_commands(app, line);
   add_connector_commands(app, line);
   add_dead_letter_commands(app, line);

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/cluster/coordinator.hpp"
+
+#include <pthread.h>
+#include <algorithm>
+#include <condition_variable>
+
+#include "core/client/answer.hpp"
+#include "runtime/base/logging.hpp"
+
+namespace sluice::cluster {
+namespace {
+
+using pipeline::Change;
+
+constexpr std::chrono::milliseconds kRoundInterval{200};
+constexpr std::chrono::seconds kCatalogTimeout{15};
+constexpr std::chrono::seconds kIsolationGrace{2};  // without a quorum for this long, a node stops the connectors that others may take
+
+std::map<std::string, Change> diff_files(const pipeline::DesiredState& before, const pipeline::DesiredState& after) {
+  std::map<std::string, Change> changes;
+  std::map<std::string, const pipeline::DesiredConnector*> old;
+  for (const auto& connector : before.connectors) {
+    old[connector.config.key] = &connector;
+    changes[connector.config.key] = {connector.config.key, Change::Action::kRemoved};
+  }
+  for (const auto& connector : after.connectors) {
+    const std::string& key = connector.config.key;
+    Change& change = changes[key] = {key, Change::Action::kAdded, connector.config_rejected};
+    if (old.contains(key))
+      change.action = pipeline::needs_restart(*old[key], connector) ? Change::Action::kChanged : Change::Action::kUnchanged;
+  }
+  for (const auto& rejected : after.rejected) changes[rejected.key] = {rejected.key, Change::Action::kRejected, rejected.message};
+  return changes;
+}
+
+// The catalog commands that are this node's to propose. A claim defines first, which fails if another node claimed in the meantime.
+std::vector<metadata::Command> commands_for(std::size_t self, const Assignments& assignments, const std::vector<NodeState>& nodes) {
+  const Inventory& own = *nodes[self].inventory;
+  std::vector<metadata::Command> commands;
+  for (const auto& [key, owner] : plan_moves(assignments, nodes)) {
+    if (owner != self) continue;
+    commands.emplace_back(
+        metadata::DefineConnector{key, assignments.contains(key) ? assignments.at(key).revision : Op(0), encode(own.at(key))});
+    commands.emplace_back(metadata::PlaceConnector{key, {self + 1, 0}});
+  }
+  for (const auto& [key, assignment] : assignments) {
+    if (assignment.owner != self) continue;
+    const auto has_file = [&name = key](const NodeState& node) { return node.inventory && node.inventory->contains(name); };
+    if (std::ranges::none_of(nodes, has_file)) {
+      commands.emplace_back(metadata::RemoveConnector{key});
+    } else if (own.contains(key) && own.at(key) != assignment.definition) {
+      commands.emplace_back(metadata::DefineConnector{key, assignment.revision, encode(own.at(key))});
+    }
+  }
+  return commands;
+}
+
+}  // namespace
+
+Coordinator::Coordinator(node::Node& node, pipeline::Supervisor& supervisor)
+    : node_(node), supervisor_(supervisor), survey_(*node.cluster()), thread_([this](const std::stop_token& stop) { run(stop); }) {}
+
+std::vector<Change> Coordinator::apply(const pipeline::DesiredState& loaded, bool dry_run) {
+  const node::ClusterStatus status = node_.cluster()->status();
+  const std::lock_guard reconciling(reconcile_mutex_);
+  LocalConnectors next = LocalConnectors::of(loaded, status.members[status.self].name, local_.inventory);
+  std::map<std::string, Change> changes = diff_files(local_.files, next.files);
+  if (!dry_run) {
+    local_ = std::move(next);
+    for (const Change& change : supervisor_.reconcile(local_.select(owned_))) {
+      if (change.action != Change::Action::kFailed) continue;
+      changes[change.key] = change;
+      retry_reconcile_ = true;
+    }
+    // Published last, so that a removed connector has drained before another node takes it.
+    const std::lock_guard lock(mutex_);
+    inventory_ = local_.inventory;
+  }
+  std::vector<Change> out;
+  out.reserve(changes.size());
+  for (auto& [key, change] : changes) out.push_back(std::move(change));
+  return out;
+}
+
+std::optional<NodeReport> Coordinator::report() const {
+  const std::uint32_t reaches = reachable_members(node_.cluster()->status());
+  const std::lock_guard lock(mutex_);
+  if (!inventory_) return std::nullopt;
+  return NodeReport{*inventory_, reaches};
+}
+
+Coordinator::Overview Coordinator::overview() const {
+  const std::lock_guard lock(mutex_);
+  Overview out = overview_;
+  const auto add_unplaced = [&](const std::optional<Inventory>& inventory) {
+    if (!inventory) return;
+    for (const auto& [key, definition] : *inventory) out.assignments.try_emplace(key, Assignment{.definition = definition});
+  };
+  add_unplaced(inventory_);
+  for (const NodeState& node : out.nodes) add_unplaced(node.inventory);
+  return out;
+}
+
+void Coordinator::run(const std::stop_token& stop) {
+  pthread_setname_np(pthread_self(), "sluice-placer");
+  std::condition_variable_any interval;
+  while (!stop.stop_requested()) {
+    if (const auto own = report()) {
+      // Elections and competing claims are expected. The next round starts from the catalog again.
+      const auto round = run_round(own->inventory, stop);
+      const bool expected = round || round.error().kind() == ErrorKind::kRetry || round.error().kind() == ErrorKind::kConflict;
+      if (!expected && !stop.stop_requested()) logging::Logger().warn("cannot place connectors: {}", round.error().to_string());
+    }
+    std::unique_lock lock(mutex_);
+    interval.wait_for(lock, stop, kRoundInterval, [] { return false; });
+  }
+}
+
+Result<void> Coordinator::run_round(const Inventory& own, const std::stop_token& stop) {
+  const node::ClusterStatus status = node_.cluster()->status();
+  const std::vector<NodeState> nodes = survey_.take(status, own);
+  SLUICE_TRY(const Assignments assignments, read_assignments(nodes.size()));
+  {
+    const std::lock_guard lock(mutex_);
+    overview_ = {assignments, nodes};
+  }
+  if (stop.stop_requested()) return {};
+  run_owned(assignments, status);
+  if (!status.has_quorum) return {};
+  for (const metadata::Command& command : commands_for(status.self, assignments, nodes)) {
+    if (stop.stop_requested()) break;
+    SLUICE_CHECK(client::Answer<void>::wait(kCatalogTimeout, [&](auto done) { node_.propose(command, std::move(done)); }));
+  }
+  return {};
+}
+
+Result<Assignments> Coordinator::read_assignments(std::size_t members) {
+  const auto read = [&](auto done) {
+    node_.inspect_catalog([done = std::move(done)](Result<const metadata::Catalog*> catalog) mutable {
+      if (!catalog) return done(fail(std::move(catalog).error()));
+      done((*catalog)->connectors());
+    });
+  };
+  SLUICE_TRY(const auto connectors, client::Answer<metadata::Connectors::Map>::wait(kCatalogTimeout, read));
+  Assignments out;
+  for (const auto& [key, connector] : connectors) {
+    Assignment& assignment =
+        out[key] = {.definition = decode_definition(connector.definition).value_or(Definition{}), .revision = connector.revision};
+    // A placement from before `cluster recover` may name a member that no longer exists.
+    if (!connector.placement || connector.placement->node.low - 1 >= members) continue;
+    assignment.owner = connector.placement->node.low - 1;
+    assignment.epoch = connector.placement->epoch;
+  }
+  return out;
+}
+
+void Coordinator::run_owned(const Assignments& assignments, const node::ClusterStatus& status) {
+  const Clock::Monotonic now = system_clock().monotonic();
+  if (status.has_quorum) quorum_seen_at_ = now;
+  if (!quorum_seen_at_) return;
+  const bool isolated = now - *quorum_seen_at_ > kIsolationGrace;
+  std::map<std::string, Epoch> owned;
+  for (const auto& [key, assignment] : assignments) {
+    if (assignment.owner == status.self && (assignment.definition.pinned || !isolated)) owned[key] = assignment.epoch;
+  }
+  const std::lock_guard reconciling(reconcile_mutex_);
+  if (!std::exchange(retry_reconcile_, false) && owned == owned_) return;
+  owned_ = std::move(owned);
+  for (const Change& change : supervisor_.reconcile(local_.select(owned_))) {
+    const logging::Logger log(change.key);
+    if (change.action == Change::Action::kAdded) log.info("assigned to this node");
+    if (change.action == Change::Action::kRemoved)
+      log.info("stopped: {}", isolated ? "this node has no quorum" : "assigned to another node");
+    if (change.action == Change::Action::kFailed) log.warn("cannot apply the assignment: {}", change.error);
+    retry_reconcile_ = retry_reconcile_ || change.action == Change::Action::kFailed;
+  }
+}
+
+}  // namespace sluice::cluster

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/cluster/local_connectors.hpp"
+
+#include "core/base/checksum.hpp"
+#include "core/partition/position.hpp"
+#include "core/storage/posix_storage.hpp"
+#include "runtime/config/cluster_rules.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+
+namespace sluice::cluster {
+namespace {
+
+constexpr std::uint64_t kDigestedBytesMax = 16U << 20;
+
+Definition definition_of(const config::ConnectorConfig& config) {
+  Definition out{.pinned = !config.node.empty(), .is_sink = config.type == config::ConnectorType::kSink, .plugin = config.plugin};
+  if (const auto text = storage::read_file(storage::posix_storage(), config.origin.file, kDigestedBytesMax))
+    out.digest = to_hex(xxh3_128(*text));
+  for (const config::StreamConfig& stream : config.streams) out.topics.push_back(client::to_string(stream.name));
+  out.topics.push_back(client::to_string(pipeline::dead_letter_topic(config.key)));
+  return out;
+}
+
+}  // namespace
+
+LocalConnectors LocalConnectors::of(pipeline::DesiredState loaded, const std::string& node, const Inventory& previous) {
+  LocalConnectors out{.files = {.rejected = std::move(loaded.rejected)}};
+  for (pipeline::DesiredConnector& connector : loaded.connectors) {
+    config::ConnectorConfig& config = connector.config;
+    if (config.node == config::kEveryNode) {
+      config.key = config::key_on_node(config.key, node);
+    } else if (!config.node.empty() && config.node != node) {
+      continue;
+    }
+    if (out.inventory.contains(config.key)) {
+      out.files.rejected.push_back(
+          {config.key, config.origin.file,
+           fmt::format("{}: key '{}' is also the key of a connector with node = \"*\" on this node", config.origin.file, config.key)});
+      continue;
+    }
+    const bool keeps_previous = !connector.config_rejected.empty() && previous.contains(config.key);
+    out.inventory[config.key] = keeps_previous ? previous.at(config.key) : definition_of(config);
+    out.files.connectors.push_back(std::move(connector));
+  }
+  return out;
+}
+
+pipeline::DesiredState LocalConnectors::select(const std::map<std::string, Epoch>& owned) const {
+  pipeline::DesiredState out{.rejected = files.rejected};
+  for (const pipeline::DesiredConnector& connector : files.connectors) {
+    if (const auto found = owned.find(connector.config.key); found != owned.end())
+      out.connectors.emplace_back(connector).placement = found->second;
+  }
+  return out;
+}
+
+}  // namespace sluice::cluster
