@@ -61,22 +61,6 @@ void write_configuration(const std::filesystem::path& directory, const std::vect
   }
 }
 
-Result<pid_t> spawn_daemon(const std::filesystem::path& program, const std::filesystem::path& directory) {
-  const std::string config = (directory / "sluice.toml").string();
-  const std::string log = (directory / "daemon.log").string();
-  std::array<const char*, 5> arguments{program.c_str(), "run", "--config", config.c_str(), nullptr};
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, log.c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600);
-  posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO);
-  pid_t pid = 0;
-  const int error = ::posix_spawn(&pid, program.c_str(), &actions, nullptr, const_cast<char* const*>(arguments.data()), environ);
-  posix_spawn_file_actions_destroy(&actions);
-  if (error != 0) return fail(errno_error(error, fmt::format("start {}", program.string())));
-  return pid;
-}
-
 // What GET /ready answers, with its status line; empty if the daemon does not listen yet.
 std::string ask_ready(const std::filesystem::path& port_file) {
   int port = 0;
@@ -117,6 +101,22 @@ double resident_mib(pid_t pid) {
 }
 
 }  // namespace
+
+Result<pid_t> spawn_daemon(const std::filesystem::path& program, const std::filesystem::path& directory) {
+  const std::string config = (directory / "sluice.toml").string();
+  const std::string log = (directory / "daemon.log").string();
+  std::array<const char*, 5> arguments{program.c_str(), "run", "--config", config.c_str(), nullptr};
+  posix_spawn_file_actions_t actions;
+  posix_spawn_file_actions_init(&actions);
+  posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, log.c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600);
+  posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO);
+  pid_t pid = 0;
+  const int error = ::posix_spawn(&pid, program.c_str(), &actions, nullptr, const_cast<char* const*>(arguments.data()), environ);
+  posix_spawn_file_actions_destroy(&actions);
+  if (error != 0) return fail(errno_error(error, fmt::format("start {}", program.string())));
+  return pid;
+}
 
 Result<DaemonStart> measure_daemon_start(const std::filesystem::path& program, const std::filesystem::path& directory,
                                          const std::vector<std::filesystem::path>& plugin_path) {

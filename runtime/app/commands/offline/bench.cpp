@@ -5,6 +5,7 @@
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/files.hpp"
+#include "runtime/bench/cluster_bench.hpp"
 #include "runtime/bench/log_bench.hpp"
 #include "runtime/bench/pipe_bench.hpp"
 #include "runtime/bench/scale_bench.hpp"
@@ -67,6 +68,17 @@ Result<ExitCode> bench_log(const Console& console, const BenchOptions& options) 
   SLUICE_TRY(const auto figures,
              bench::run_log_bench({.scratch = scratch.path() / "log", .seed = seed, .scale = options.scale, .only = options.only}));
   if (figures.empty()) return fail(Errc::kInvalidArgument, fmt::format("no case has '{}' in its name", options.only));
+  console.print(console.json() ? bench::to_json_lines(figures) : bench::to_table(figures));
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> bench_cluster(const Console& console, const BenchOptions& options) {
+  const ScratchDirectory scratch(options.scratch);
+  SLUICE_CHECK(scratch.create("cluster"));
+  bench::LocalCluster::Options cluster{.root = scratch.path() / "cluster"};
+  SLUICE_TRY(cluster.program, files::own_program());
+  for (const auto& place : options.places.search) cluster.plugin_path.push_back(std::filesystem::absolute(place));
+  SLUICE_TRY(const auto figures, bench::run_cluster_bench(cluster));
   console.print(console.json() ? bench::to_json_lines(figures) : bench::to_table(figures));
   return ExitCode::kOk;
 }

@@ -128,7 +128,10 @@ void add_other_commands(CLI::App& app, CommandLine& line) {
   log_alone->add_option("--only", options.only, "Run only cases whose name contains this text");
   CLI::App* scale = add_command(*bench, line, "scale", "Measure 10,000 idle partitions and the opening of a 100 GiB partition",
                                 [&options](const Console& console) { return bench_scale(console, options); });
-  for (CLI::App* command : {pipe, log_alone, scale}) {
+  CLI::App* cluster = add_command(*bench, line, "cluster", "Measure failover, throughput and idle cost of three local nodes",
+                                  [&options](const Console& console) { return bench_cluster(console, options); });
+  cluster->add_option("--plugin-path", options.places.search, "Directory to search first; may be repeated");
+  for (CLI::App* command : {pipe, log_alone, scale, cluster}) {
     command->add_option("--scratch", options.scratch, "Directory for temporary benchmark data")->capture_default_str();
   }
   for (CLI::App* command : {pipe, log_alone}) {
