@@ -2,8 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # Hours of crashes against the release build: kill loops and fault loops with new seeds until KILLS random kills were done.
 #   scripts/soak.sh [KILLS]   default 2000; stops at the first failure, whose seed and directory are printed
+#   scripts/soak.sh --cluster [FAULTS]   default 500, on three nodes in network namespaces; needs root
 set -euo pipefail
 cd "$(dirname "$0")/.."
+if [ "${1:-}" = --cluster ]; then
+  exec python3 tests/integration/cluster/fault_loop.py --build build/release --faults "${2:-500}"
+fi
 kills=${1:-2000}
 per_loop=200
 done_kills=0

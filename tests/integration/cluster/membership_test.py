@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: Apache-2.0
+import json
+import shutil
+import subprocess
+from pathlib import Path
+
+from cluster_fixture import ClusterTest, connector, main, wait_for
+
+RELEASED = Path(__file__).resolve().parents[2] / "compat/c36166b"
+
+
+class Membership(ClusterTest):
+    def grow_from(self, first):
+        self.cluster.configure()
+        first.cli("cluster", "grow")
+        for node in self.nodes:
+            if node is not first:
+                shutil.rmtree(node.data, ignore_errors=True)
+                shutil.copytree(first.data, node.data)
+                shutil.copytree(first.root / "connectors.d", node.root / "connectors.d", dirs_exist_ok=True)
+                node.cli("cluster", "grow")
+        self.cluster.start()
+
+    def test_a_directory_that_does_not_match_the_configuration_is_refused(self):
+        n1 = self.nodes[0]
+        self.cluster.configure()
+        self.assertIn("sluice cluster init", n1.cli("run", code=1))
+        n1.cli("cluster", "init")
+        self.assertIn("already initialized", n1.cli("cluster", "init", code=1))
+        n1.configure(self.nodes[::-1])
+        self.assertIn("n3, n2, n1", n1.cli("run", code=1))
+        n1.configure([])
+        self.assertIn("Restore the [cluster] table", n1.cli("run", code=1))
+
+    def test_a_restored_or_reinitialized_directory_is_refused_until_replaced(self):
+        self.cluster.form()
+        n1, _, n3 = self.nodes
+        n1.create_topic("s/t")
+        n3.stop()
+        shutil.copytree(n3.data, n3.root / "copy")
+        self.cluster.start()
+        n3.produce("s/t", ["after the copy"])
+        n3.stop()
+        for restore in (lambda: shutil.copytree(n3.root / "copy", n3.data, dirs_exist_ok=True), lambda: n3.cli("cluster", "init")):
+            n3.wipe()
+            restore()
+            self.assertIn("node.stale_directory", n3.cli("run", code=6))
+            self.assertIn("sluice cluster replace", n3.cli("run", code=1))
+        self.assertIn("Nothing was changed", n3.cli("cluster", "replace", code=1))
+        n3.cli("cluster", "replace", "--yes")
+        self.cluster.start()
+        n1.kill()
+        n3.produce("s/t", ["after the replacement"])
+        self.assert_everywhere("s/t", ["after the copy", "after the replacement"])
+
+    def test_a_released_data_directory_grows_to_three_and_five_nodes(self):
+        n1 = self.nodes[0]
+        subprocess.run(["tar", "-x", "--no-same-owner", "-f", RELEASED / "data-killed.tar.xz", "-C", n1.root], check=True)
+        expected = [json.loads(line) for line in (n1.root / "expected.ndjson").read_text().splitlines()]
+
+        def check(node):
+            wait_for(lambda: node.delivered("drain") == len(expected), "the sink's offsets")
+            wait_for(lambda: node.get("connectors/idle")["state"] == "paused", "the paused sink")
+            wait_for(lambda: node.get("connectors/generate")["state"] == "running", "the source")
+            self.assertEqual([json.loads(line) for line in node.cli("consume", "s/t").splitlines()], expected)
+            self.assertTrue(wait_for(lambda: node.get("connectors/drain/audit"), "the audit")["consistent"])
+        self.grow_from(n1)
+        check(self.nodes[2])
+        self.cluster.stop()
+        self.cluster.add(2)
+        self.cluster.configure()
+        for index, node in enumerate(self.nodes):
+            node.cli("cluster", "grow" if index < 3 else "join")
+        self.cluster.start()
+        n1.kill()
+        self.nodes[1].kill()
+        check(self.nodes[4])
+
+    def test_a_log_that_was_trimmed_before_growing_can_rebuild_a_node(self):
+        n1, n2, n3 = self.nodes
+        n1.deploy("drain", connector("drain", "null_sink", "s/t"))
+        n1.start()
+        wait_for(lambda: n1.get("connectors/drain")["state"] == "running", "the sink")
+        n1.produce("s/t", ["trimmed"])
+        wait_for(lambda: n1.delivered("drain") == 1, "the first delivery")
+        segments = set(n1.data.glob("groups/*/*.log"))
+        n1.post("topics/s/t/purge")
+        n1.produce("s/t", ["kept"])
+        wait_for(lambda: n1.delivered("drain") == 2 and segments - set(n1.data.glob("groups/*/*.log")), "the removal of a segment")
+        n1.stop()
+        self.grow_from(n1)
+        n3.kill()
+        n3.wipe()
+        n3.cli("cluster", "join")
+        self.cluster.start()
+        self.assert_everywhere("s/t", ["kept"])
+
+        # Recovery from the rebuilt node shows that it has the sink's offsets too.
+        n3.stop()
+        self.cluster.kill_all()
+        self.assertIn("Nothing was changed", n3.cli("cluster", "recover", code=1))
+        n3.cli("cluster", "recover", "--accept-loss")
+        self.grow_from(n3)
+        self.assertEqual(n2.produce("s/t", ["recovered"]), 2)
+        wait_for(lambda: n2.delivered("drain") == 3, "the delivery after recovery")
+        self.assert_everywhere("s/t", ["kept", "recovered"])
+
+
+if __name__ == "__main__":
+    main()
