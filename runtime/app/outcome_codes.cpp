@@ -19,6 +19,7 @@ std::span<const ErrorInfo> outcome_codes() {
        "previous configuration or use a new connector key."},
       {"pipeline.newer_state", kGiveUp,
        "The source's state in the log was written by a newer version of the plugin. Install that version again."},
+      {"pipeline.no_matching_topic", kRetry, "No topic matches the sink's topic_pattern. The sink starts when one is created."},
       {"pipeline.one_worker_only", kInvalidInput, "This connector supports only one worker. Remove `workers` from its file."},
       {"pipeline.position_beyond_log", kConflict,
        "The offset stored in the sink's back end is past the end of the log, usually because the data directory was rolled back. The sink "

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/config/bind.hpp"
 
+#include <algorithm>
 #include <initializer_list>
 #include <set>
 
@@ -100,8 +101,26 @@ BatchingConfig bind_batching(const Reader& reader) {
           .unacked_bytes_max = reader.size({"batching", "max_unacked_bytes"})};
 }
 
+std::string topic_or_pattern(const Reader& stream) {
+  return stream.maybe<std::string>({"topic"}).value_or(stream.text({"topic_pattern"}));
+}
+
+std::optional<std::string_view> topic_choice_fault(const Reader& connector, const Reader& stream) {
+  const auto pattern = stream.maybe<std::string>({"topic_pattern"});
+  if ((stream.find({"topic"}) != nullptr) == pattern.has_value()) return "needs either a valid `topic` or, for a sink, a `topic_pattern`";
+  if (!pattern) return std::nullopt;
+  if (connector.text({"type"}) == "source") return "has a `topic_pattern`, which is only for sinks";
+  if (connector.text({"start_from"}) != "earliest")
+    return "has a `topic_pattern`, which requires start_from = \"earliest\" so that no record of a new topic is skipped";
+  std::string example = *pattern;
+  std::ranges::replace_if(example, [](char c) { return c == '*' || c == '?'; }, 'x');
+  if (example == *pattern || !client::parse_topic_name("s/" + example))
+    return "has an invalid `topic_pattern`: use a topic name with at least one * or ?, not a regular expression";
+  return std::nullopt;
+}
+
 StreamConfig bind_stream(const Reader& reader) {
-  return {.name = {.stream = reader.text({"stream"}), .topic = reader.text({"topic"})},
+  return {.name = {.stream = reader.text({"stream"}), .topic = topic_or_pattern(reader)},
           .topic = {.partitions = reader.count<std::uint32_t>({"partitions"}),
                     .enforce_fsync = reader.flag({"enforce_fsync"}),
                     .flush_interval = reader.duration({"flush_interval"}),
@@ -229,7 +248,9 @@ void check_relations(const Tree& tree, std::vector<Finding>& findings) {
   const auto& items = *streams->get<Tree::Array>();
   for (std::size_t i = 0; i < items.size(); ++i) {
     const Reader stream(items[i]);
-    const std::string name = fmt::format("{}/{}", stream.text({"stream"}), stream.text({"topic"}));
+    const std::string name = fmt::format("{}/{}", stream.text({"stream"}), topic_or_pattern(stream));
+    if (const auto fault = topic_choice_fault(reader, stream))
+      findings.push_back(error_at(items[i].origin, fmt::format("`{}` {}", item_path("streams", i), *fault)));
     if (!names.insert(name).second) {
       findings.push_back(error_at(items[i].origin, fmt::format("`{}` names the topic {} a second time", item_path("streams", i), name)));
     }

@@ -18,19 +18,21 @@ std::vector<std::string> dispositions() {
 }
 
 Schema streams_schema() {
-  Schema stream{
-      .kind = Kind::kTable,
-      .members = {
-          {.name = "stream",
-           .kind = Kind::kString,
-           .description = "Namespace of the topic. The full topic name is `stream/topic`.",
-           .is_required = true,
-           .judge = judge_topic_name},
-          {.name = "topic",
-           .kind = Kind::kString,
-           .description = "Topic that a source writes or a sink reads. If it does not exist, it is created with the options in this table.",
-           .is_required = true,
-           .judge = judge_topic_name}}};
+  Schema stream{.kind = Kind::kTable,
+                .members = {{.name = "stream",
+                             .kind = Kind::kString,
+                             .description = "Namespace of the topic. The full topic name is `stream/topic`.",
+                             .is_required = true,
+                             .judge = judge_topic_name},
+                            {.name = "topic",
+                             .kind = Kind::kString,
+                             .description = "Topic that a source writes or a sink reads. If it does not exist, it is created with the "
+                                            "options in this table. Required unless `topic_pattern` is set.",
+                             .judge = judge_topic_name},
+                            {.name = "topic_pattern",
+                             .kind = Kind::kString,
+                             .description = "Sinks, instead of `topic`: read every topic of the stream that matches this glob (`*`, `?`), "
+                                            "including topics created later."}}};
   for (Schema& member : topic_members()) stream.members.push_back(std::move(member));
   return {.name = "streams",
           .kind = Kind::kArray,

@@ -7,6 +7,7 @@
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
+#include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::pipeline {
 
@@ -68,11 +69,17 @@ plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(Sink
   });
   std::optional<std::vector<PartitionClaim>> claims;
   const config::ConnectorConfig& config = session.config();
-  for (std::size_t i = 0; i < config.streams.size(); ++i) {
-    const auto topic = session.store().topics.describe_topic(config.streams[i].name);
+  const auto names = sink_topics(session.store().topics, config);
+  if (!names) return std::unexpected(to_outcome(names.error()));
+  for (const client::TopicName& name : *names) {
+    const auto topic = session.store().topics.describe_topic(name);
     if (!topic) return std::unexpected(to_outcome(topic.error()));
+    // A matched topic must stay with its worker when other topics come and go.
+    const auto named = std::ranges::find(config.streams, name, &config::StreamConfig::name);
+    const std::size_t place =
+        named == config.streams.end() ? topic->incarnation.value() : static_cast<std::size_t>(named - config.streams.begin());
     for (const client::PartitionInfo& partition : topic->partitions) {
-      if (!session.context().share.has(i, partition.index)) continue;
+      if (!session.context().share.has(place, partition.index)) continue;
       if (!claims) claims.emplace();
       auto claim = claim_partition(session, *topic, partition, config.start_from);
       if (claim) {

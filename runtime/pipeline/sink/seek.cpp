@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "core/base/overload.hpp"
+#include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::pipeline {
 namespace {
@@ -33,9 +34,10 @@ Result<void> seek(const store::Store& store, const config::ConnectorConfig& conf
                 fmt::format("{} is a source and has no offsets; use `sluice state import` to move it", config.key));
   }
   std::vector<std::pair<client::PartitionRef, Offset>> places;
-  for (const config::StreamConfig& stream : config.streams) {
-    if (target.topic && *target.topic != stream.name) continue;
-    SLUICE_TRY(const client::TopicInfo topic, store.topics.describe_topic(stream.name));
+  SLUICE_TRY(const auto names, sink_topics(store.topics, config));
+  for (const client::TopicName& name : names) {
+    if (target.topic && *target.topic != name) continue;
+    SLUICE_TRY(const client::TopicInfo topic, store.topics.describe_topic(name));
     for (const client::PartitionInfo& partition : topic.partitions) {
       if (target.partition && *target.partition != partition.index) continue;
       if (partition.refused) return fail(*partition.refused);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/pipeline/sink/sink_lag.hpp"
+#include "runtime/pipeline/topic_set.hpp"
 
 #include <algorithm>
 
@@ -38,8 +39,9 @@ PartitionStatus* find_or_add(const store::Store& store, const std::string& key, 
 }  // namespace
 
 void show_lag(const store::Store& store, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status) {
-  for (const config::StreamConfig& stream : config.streams) {
-    const auto topic = store.topics.describe_topic(stream.name);
+  const auto names = sink_topics(store.topics, config).value_or(std::vector<client::TopicName>{});
+  for (const client::TopicName& name : names) {
+    const auto topic = store.topics.describe_topic(name);
     if (!topic) continue;
     for (const client::PartitionInfo& partition : topic->partitions) {
       if (partition.refused) continue;

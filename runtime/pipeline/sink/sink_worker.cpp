@@ -7,6 +7,7 @@
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/sink/position_validator.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
+#include "runtime/pipeline/topic_set.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 
 namespace sluice::pipeline {
@@ -35,6 +36,7 @@ std::optional<Ending> SinkWorker::start(const std::shared_ptr<plugin::LoadedPlug
   // Before the back end is asked for: retention waits for consumers that it knows.
   std::optional<std::vector<PartitionClaim>> claims;
   const auto claim = [&](std::uint32_t) -> std::optional<plugin::Outcome> {
+    if (const auto watched = patterns_.start(); !watched) return to_outcome(watched.error());
     auto claimed = claim_inputs(session_);
     if (!claimed) return claimed.error();
     claims = *std::move(claimed);
@@ -73,6 +75,7 @@ std::optional<Ending> SinkWorker::check_promises() {
 std::optional<Ending> SinkWorker::prepare_topics() {
   return persist([&](std::uint32_t) -> std::optional<plugin::Outcome> {
     for (const config::StreamConfig& stream : config().streams) {
+      if (is_pattern(stream)) continue;
       auto topic = ensure_topic(stream.name, stream.topic);
       if (!topic) return to_outcome(topic.error());
     }
@@ -150,10 +153,10 @@ LaneOptions SinkWorker::lane_options() const {
 
 Ending SinkWorker::rest() {
   log_.info("this worker is idle: there are fewer partitions than workers");
-  while (!stopping()) {
+  while (!stopping() && !patterns_.changed(now())) {
     wait_while_paused();
     context_.board->enter(StateTracker::Phase::kRunning);
-    while (!stopping() && !paused()) wait(now() + kReadWaitMax);
+    if (!stopping() && !paused()) wait(now() + kReadWaitMax);
   }
   return {};
 }
@@ -177,6 +180,7 @@ Ending SinkWorker::serve() {
       partition->dead_letters.send(turn);
       partition->commit(turn);
     }
+    if (!partitions_.back()->reader.is_redrive() && patterns_.changed(turn)) break;
     const bool busy = writer_->step(turn);
     if (partitions_.back()->redrive_done()) end_redrive();
     writer_->show(turn);

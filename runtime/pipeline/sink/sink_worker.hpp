@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "runtime/pipeline/sink/pattern_watch.hpp"
 #include "runtime/pipeline/sink/sink_writer.hpp"
 
 namespace sluice::pipeline {
@@ -42,6 +43,7 @@ class SinkWorker final : public Worker {
   void end_redrive();
 
   SinkSession session_;
+  PatternWatch patterns_{session_};  // a change ends the session, and the next one claims the new topics
   plugin::ConnectorDescriptor descriptor_;
   std::shared_ptr<plugin::SinkInstance> instance_;
   SinkPartitions partitions_;           // during a redrive, the dead-letter partition is the last

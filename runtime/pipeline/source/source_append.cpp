@@ -40,9 +40,10 @@ Result<void> SourceWorker::append_all(Polled& polled) {
   SLUICE_CHECK(append_dead_letters(polled.records.dead_letters));
   std::vector<PolledRecords::Part>& parts = polled.records.parts;
   for (std::size_t i = 0; i + 1 < parts.size(); ++i) {
-    parts[i].batch.set_fence(split.state.connector, split.epochs[parts[i].place]);
-    start_append(parts[i].to, std::move(parts[i].batch));
+    SLUICE_TRY(const Epoch epoch, epoch_for(split, parts[i]));
+    parts[i].batch.set_fence(split.state.connector, epoch);
   }
+  for (std::size_t i = 0; i + 1 < parts.size(); ++i) start_append(parts[i].to, std::move(parts[i].batch));
   SLUICE_CHECK(await_appends());
 
   client::SourceState next = next_state(polled, split);
@@ -56,6 +57,13 @@ Result<void> SourceWorker::append_all(Polled& polled) {
   SLUICE_CHECK(appended);
   split.state = std::move(next);
   return {};
+}
+
+Result<Epoch> SourceWorker::epoch_for(SourceSplit& split, const PolledRecords::Part& part) {
+  if (part.place < split.epochs.size()) return split.epochs[part.place];
+  if (const auto known = split.routed_epochs.find(part.to); known != split.routed_epochs.end()) return known->second;
+  SLUICE_TRY(const auto begun, context_.store->states.begin_source(part.to, {split.state.connector, context_.placement}));
+  return split.routed_epochs[part.to] = begun.epoch;
 }
 
 Result<void> SourceWorker::append_dead_letters(const std::vector<Record>& letters) {

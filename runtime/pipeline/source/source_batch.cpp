@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/pipeline/source/source_batch.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/base/assert.hpp"
 #include "core/base/checksum.hpp"
 #include "core/base/clock.hpp"
 #include "core/entry/limits.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/pipeline/failure.hpp"
 
 namespace sluice::pipeline {
 
@@ -14,6 +17,7 @@ namespace {
 
 // What an entry must still have room for when a record has been added: the state, which is never split from the records it stands for.
 constexpr std::size_t kEntryRoom = entry::kEntryBytesMax - entry::kStateSectionBytesMax;
+constexpr std::size_t kRouteErrorBytesMax = 1024;
 
 std::size_t stored_bytes(const RecordView& record) {
   return round_up(entry::kMessageHeaderBytes + record.headers.encoded().size() + (record.key ? record.key->size() : 0) +
@@ -24,6 +28,41 @@ std::size_t stored_bytes(const RecordView& record) {
 }  // namespace
 
 void SourceBatch::add_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions) {
+  push_output(topic, partitions);
+  configured_outputs_ = outputs_.size();
+  configured_partitions_ = partitions_;
+}
+
+plugin::CallResult<std::uint32_t> SourceBatch::route(std::uint32_t output, std::string_view topic) {
+  const auto index = open_route(output, topic);
+  if (index) return *index;
+  polled_.stop = to_outcome(index.error());
+  polled_.stop->text = clean_text(fmt::format("cannot route a record to topic '{}': {}", topic, polled_.stop->text), kRouteErrorBytesMax);
+  return std::unexpected(*polled_.stop);
+}
+
+Result<std::uint32_t> SourceBatch::open_route(std::uint32_t output, std::string_view topic) {
+  if (output >= configured_outputs_) return fail(sluice::Errc::kInvalidArgument, fmt::format("there is no [[streams]] entry {}", output));
+  auto& routes = outputs_[output].routes;
+  if (const auto known = routes.find(topic); known != routes.end()) return known->second;
+
+  const client::TopicName name{outputs_[output].topic.stream, std::string(topic)};
+  const auto index = static_cast<std::uint32_t>(std::ranges::find(outputs_, name, &Output::topic) - outputs_.begin());
+  if (index == outputs_.size()) {
+    SLUICE_CHECK(metadata::validate(name));
+    if (name.stream == kDeadLetterStream) return fail(sluice::Errc::kInvalidArgument, "the stream is reserved for dead letters");
+    if (index >= kSourceTopicsMax)
+      return fail(sluice::Errc::kInvalidArgument, fmt::format("a source may write to at most {} topics", kSourceTopicsMax));
+    SLUICE_TRY(const client::TopicInfo opened, options_.open_topic(name, output));
+    std::vector<client::PartitionRef> partitions(opened.partitions.size());
+    std::ranges::transform(opened.partitions, partitions.begin(), &client::PartitionInfo::ref);
+    push_output(name, partitions);
+  }
+  routes.emplace(topic, index);
+  return index;
+}
+
+void SourceBatch::push_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions) {
   SLUICE_ASSERT(!partitions.empty(), "output {} without a partition", client::to_string(topic));
   Output& output = outputs_.emplace_back();
   output.topic = topic;
@@ -34,10 +73,12 @@ PolledRecords SourceBatch::take() {
   const auto move_out = [this](Partition& partition) {
     polled_.parts.push_back({partition.ref, partition.place, std::exchange(partition.batch, {})});
   };
-  if (used_.empty()) {
-    move_out(outputs_.front().partitions[outputs_.front().sticky]);
-  } else {
-    for (Partition* partition : used_) move_out(*partition);
+  // The state goes with the last part, and is recovered only from the configured outputs.
+  const auto configured =
+      std::partition(used_.begin(), used_.end(), [this](const Partition* used) { return used->place >= configured_partitions_; });
+  for (Partition* partition : used_) move_out(*partition);
+  if (configured == used_.end()) move_out(outputs_.front().partitions[outputs_.front().sticky]);
+  if (!used_.empty()) {
     for (Output& output : outputs_) output.sticky = (output.sticky + 1) % output.partitions.size();
   }
   used_.clear();

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <deque>
+#include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <vector>
@@ -13,6 +16,8 @@
 
 namespace sluice::pipeline {
 
+inline constexpr std::size_t kSourceTopicsMax = 4096;  // configured and routed, of one instance
+
 // What one poll of a source handed out, on its way into the log.
 struct PolledRecords {
   struct Part {
@@ -20,7 +25,7 @@ struct PolledRecords {
     std::size_t place;  // of the partition among those of all outputs, in the order in which they were added
     client::AppendBatch batch;
   };
-  std::vector<Part> parts;  // in order of their first record, never none: without records, the one where a state goes
+  std::vector<Part> parts;  // never none; the last is of a configured output and gets the state, so it may have no records
   std::vector<Record> dead_letters;
   std::uint64_t records = 0;  // in `parts`
   std::uint64_t skipped = 0;
@@ -37,6 +42,8 @@ class SourceBatch final : public plugin::RecordSink {
     U128 cluster_id;
     config::Disposition refused = config::Disposition::kDeadLetter;  // what becomes of records that cannot be stored
     std::uint64_t seed = 0;                                          // of record ids
+    // Finds or creates a routed topic, with the options of the configured output.
+    std::function<Result<client::TopicInfo>(const client::TopicName& topic, std::uint32_t output)> open_topic{};
   };
 
   explicit SourceBatch(Options options) : options_(std::move(options)), ids_(options_.seed) {}
@@ -50,6 +57,8 @@ class SourceBatch final : public plugin::RecordSink {
   [[nodiscard]] plugin::AppendAnswer append(const RecordView& record, std::uint32_t output,
                                             std::optional<PartitionIndex> partition) override;
   [[nodiscard]] plugin::AppendAnswer refuse(const RecordView& record, std::uint32_t output, const plugin::Outcome& why) override;
+  // A failure also sets PolledRecords::stop.
+  [[nodiscard]] plugin::CallResult<std::uint32_t> route(std::uint32_t output, std::string_view topic) override;
 
  private:
   struct Partition {
@@ -61,12 +70,18 @@ class SourceBatch final : public plugin::RecordSink {
   struct Output {
     client::TopicName topic;
     std::vector<Partition> partitions;
-    std::size_t sticky = 0;  // of keyless records
+    std::size_t sticky = 0;                                    // of keyless records
+    std::map<std::string, std::uint32_t, std::less<>> routes;  // topic in this output's stream → index in outputs_
   };
+
+  void push_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions);
+  [[nodiscard]] Result<std::uint32_t> open_route(std::uint32_t output, std::string_view topic);
 
   Options options_;
   SeededRandom ids_;
-  std::vector<Output> outputs_;
+  std::deque<Output> outputs_;  // the configured ones, then the routed ones
+  std::size_t configured_outputs_ = 0;
+  std::size_t configured_partitions_ = 0;
   std::size_t partitions_ = 0;    // of all outputs
   std::vector<Partition*> used_;  // that have records, in order of their first one
   PolledRecords polled_;          // its parts are made by take()

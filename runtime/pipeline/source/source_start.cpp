@@ -39,11 +39,15 @@ std::optional<Ending> SourceWorker::prepare_outputs() {
 }
 
 std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
+  const auto open_topic = [this](const client::TopicName& name, std::uint32_t output) {
+    return ensure_topic(name, config().streams[output].topic);
+  };
   batch_ = std::make_unique<SourceBatch>(SourceBatch::Options{.connector = config().key,
                                                               .plugin_version = descriptor_.version,
                                                               .cluster_id = context_.cluster_id,
                                                               .refused = config().failure.record,
-                                                              .seed = system_random().next()});
+                                                              .seed = system_random().next(),
+                                                              .open_topic = open_topic});
   partitions_.clear();
   for (const config::StreamConfig& stream : config().streams) {
     const auto topic = ensure_topic(stream.name, stream.topic);

@@ -63,7 +63,7 @@ void SourceWorker::poll_ahead() {
   if (descriptor_.batches_in_flight_max < 2 || stopping() || paused() || ending_ || splits_are_due()) return;
   // Without waiting: the answer for the batch before it must not wait for input.
   ahead_ = poll(now());
-  const bool empty = ahead_ && ahead_->report.records == 0 && !ahead_->report.state && !ahead_->report.failure && !ahead_->records.stop;
+  const bool empty = ahead_ && !ahead_->report.needs_result() && !ahead_->report.state && !ahead_->report.failure && !ahead_->records.stop;
   if (empty) ahead_.reset();
 }
 
@@ -71,7 +71,8 @@ void SourceWorker::take(Polled polled) {
   plugin::PollReport& report = polled.report;
   if (polled.records.stop) {
     give_back(polled);
-    return fail_session(*std::move(polled.records.stop), /*restartable=*/false);
+    const bool restartable = polled.records.stop->outcome_class == plugin::OutcomeClass::kTransient;
+    return fail_session(*std::move(polled.records.stop), restartable);
   }
   if (report.failure) return poll_failed(*report.failure);
   // A source that says the same at every idle poll must not fill the log with it.
@@ -80,6 +81,7 @@ void SourceWorker::take(Polled polled) {
   if (report.records == 0 && same_state) report.state.reset();
   if (report.records == 0 && !report.state) {
     retry_.succeeded();
+    report_result(polled, /*stored=*/true);
     if (!report.full) idle(polled.wait_until);
     return;
   }
@@ -88,7 +90,7 @@ void SourceWorker::take(Polled polled) {
 }
 
 void SourceWorker::give_back(const Polled& polled) {
-  if (polled.report.failure || polled.report.records == 0) return;
+  if (!polled.report.needs_result()) return;
   std::ignore = gate_.pass([&] { return instance_->on_result(polled.batch_id, /*acknowledged=*/false, call_options()); });
 }
 
@@ -108,6 +110,16 @@ void SourceWorker::poll_failed(const plugin::Outcome& outcome) {
   });
 }
 
+void SourceWorker::report_result(const Polled& polled, bool stored) {
+  if (!polled.report.needs_result()) return;
+  const auto told = call([&] { return instance_->on_result(polled.batch_id, stored, call_options()); });
+  if (!told) {
+    log_.warn("on_result failed, {}: {}", stored ? "the records are in the log" : "the records are not in the log", told.error().text);
+    context_.board->report(told.error());
+    if (stops_connector(told.error()) || ends_session(told.error())) fail_session(told.error(), ends_session(told.error()));
+  }
+}
+
 void SourceWorker::deliver(Polled& polled) {
   const plugin::PollReport& report = polled.report;
   context_.board->update([](ConnectorStatus&, StateTracker& tracker, Instant now) { tracker.set_lagging(true, now); });
@@ -118,14 +130,7 @@ void SourceWorker::deliver(Polled& polled) {
     fail_session(to_outcome(appended.error()), /*restartable=*/true);
   }
   if (uncertain_) return;  // the log knows; on_result would be a guess
-  if (report.records > 0) {
-    const auto told = call([&] { return instance_->on_result(polled.batch_id, appended.has_value(), call_options()); });
-    if (!told) {
-      log_.warn("on_result failed, {}: {}", appended ? "the records are in the log" : "the records are not in the log", told.error().text);
-      context_.board->report(told.error());
-      if (stops_connector(told.error()) || ends_session(told.error())) fail_session(told.error(), ends_session(told.error()));
-    }
-  }
+  report_result(polled, appended.has_value());
   context_.board->update([&](ConnectorStatus& status, StateTracker& tracker, Instant now) {
     tracker.set_lagging(false, now);
     status.bytes_in += report.bytes;

@@ -21,10 +21,11 @@ inline constexpr std::uint64_t kPollBytesMax = 32ULL << 20;    // so that a poll
 
 // One split as its instance reads it.
 struct SourceSplit {
-  client::SourceState state;         // as acknowledged
-  std::uint64_t sequence_tried = 0;  // of the newest append with state, acknowledged or not
-  std::vector<Epoch> epochs;         // by place of the partition, see SourceBatch
-  std::optional<Error> refused;      // why a state of it had no room: from then on, room is looked for first
+  client::SourceState state;                            // as acknowledged
+  std::uint64_t sequence_tried = 0;                     // of the newest append with state, acknowledged or not
+  std::vector<Epoch> epochs;                            // by place of the partition, see SourceBatch
+  std::map<client::PartitionRef, Epoch> routed_epochs;  // of routed partitions, begun on first use
+  std::optional<Error> refused;                         // why a state of it had no room: from then on, room is looked for first
 
   [[nodiscard]] std::optional<plugin::SavedState> saved() const {
     if (state.state_version == 0) return std::nullopt;  // the source has never set one, only the counts are there
@@ -116,6 +117,7 @@ class SourceWorker final : public Worker {
   void idle(Instant until);
   [[nodiscard]] bool pause();
   void deliver(Polled& polled);
+  void report_result(const Polled& polled, bool stored);
   // Not in the log: the source hands the same records out again.
   void give_back(const Polled& polled);
   void wind_down();
@@ -125,6 +127,7 @@ class SourceWorker final : public Worker {
 
   // source_append.cpp
   [[nodiscard]] Result<void> append_all(Polled& polled);
+  [[nodiscard]] Result<Epoch> epoch_for(SourceSplit& split, const PolledRecords::Part& part);
   [[nodiscard]] Result<void> append_dead_letters(const std::vector<Record>& letters);
   [[nodiscard]] client::SourceState next_state(Polled& polled, const SourceSplit& split) const;
   // Whether the partition that gets the state of this poll has room for it.

@@ -7,6 +7,7 @@
 
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::pipeline {
 
@@ -130,8 +131,9 @@ Result<DeadLetterOffsets> find_dead_letters(const store::Store& store, const std
 Result<std::vector<AuditRow>> audit_sink(const store::Store& store, const config::ConnectorConfig& config, const std::stop_token& stop) {
   // Positions are read before the dead letters are: a letter is in the log before its offset is committed.
   std::vector<client::TopicInfo> topics;
-  for (const config::StreamConfig& stream : config.streams) {
-    SLUICE_TRY(auto topic, store.topics.describe_topic(stream.name));
+  SLUICE_TRY(const auto names, sink_topics(store.topics, config));
+  for (const client::TopicName& name : names) {
+    SLUICE_TRY(auto topic, store.topics.describe_topic(name));
     topics.push_back(std::move(topic));
   }
   SLUICE_TRY(auto buried, find_dead_letters(store, config.key, stop));
@@ -176,8 +178,9 @@ Result<SourceStates> newest_source_states(const store::Store& store, const confi
 Result<std::vector<AuditRow>> audit_source(const store::Store& store, const config::ConnectorConfig& config, const std::stop_token& stop) {
   SLUICE_TRY(const SourceStates states, newest_source_states(store, config));
   std::vector<AuditRow> rows;
-  for (const config::StreamConfig& stream : config.streams) {
-    SLUICE_TRY(const auto topic, store.topics.describe_topic(stream.name));
+  SLUICE_TRY(const auto names, source_topics(store, config));
+  for (const client::TopicName& name : names) {
+    SLUICE_TRY(const auto topic, store.topics.describe_topic(name));
     for (const client::PartitionInfo& partition : topic.partitions) {
       AuditRow row;
       row.topic = topic.name;

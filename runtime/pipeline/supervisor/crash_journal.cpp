@@ -67,7 +67,7 @@ std::vector<JournalLine> read_lines(std::string_view journal) {
 std::string where_crashed(const Quarantine& quarantine) {
   if (quarantine.call.empty()) return "outside of a call into its plugin";
   if (quarantine.call == crash::kThreadOfPlugin)
-    return "in a thread of its plugin; another connector that uses the same plugin may be the cause";
+    return "in a thread of its plugin; another connector with the same plugin may be the cause";
   return fmt::format("in `{}`", quarantine.call);
 }
 

@@ -72,6 +72,35 @@ class ListsSource final : public sluice::SplitSource {
   std::filesystem::path folder_;
 };
 
+// Routes each line of the file "routes" to the topic of that name; "-" is only checkpointed. Counts the acknowledgements.
+class RoutingSource final : public sluice::Source {
+ public:
+  using Config = ListsConfig;
+  static constexpr sluice::Descriptor kDescriptor{.id = "routing_source", .summary = "Routes lines to topics"};
+
+  RoutingSource(ListsConfig config, sluice::Context& /*context*/) : folder_(std::move(config.folder)) {}
+
+  void open(std::optional<std::string_view> state) override { next_ = state ? std::stoul(std::string(*state)) : 0; }
+  void poll(const sluice::PollRequest& /*request*/, sluice::SourceWriter& writer) override {
+    std::ifstream file(folder_ / "routes");
+    after_ = 0;
+    for (std::string line; std::getline(file, line); ++after_) {
+      if (after_ >= next_ && line != "-" && writer.append({.payload = line, .topic = line}) == sluice::AppendResult::kFull) break;
+    }
+    writer.checkpoint(std::to_string(after_));
+  }
+  void on_result(std::uint64_t /*batch_id*/, sluice::BatchResult result) override {
+    if (result != sluice::BatchResult::kAcked) return;
+    next_ = after_;
+    std::ofstream(folder_ / "acks", std::ios::app) << '.';
+  }
+
+ private:
+  std::filesystem::path folder_;
+  std::size_t next_ = 0;
+  std::size_t after_ = 0;
+};
+
 }  // namespace
 
-SLUICE_PLUGIN("lists", "1.0.0", ListsSource);
+SLUICE_PLUGIN("lists", "1.0.0", ListsSource, RoutingSource);

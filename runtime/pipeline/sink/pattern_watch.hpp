@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <vector>
+
+#include "runtime/pipeline/sink/sink_session.hpp"
+
+namespace sluice::pipeline {
+
+// Notices when the topics that match a sink's patterns change. Worker thread only.
+class PatternWatch {
+ public:
+  explicit PatternWatch(SinkSession& session) : session_(session) {}
+
+  // Remembers the current matches, and shows in the status if the sink has no topic at all. Call it before claiming partitions.
+  [[nodiscard]] Result<void> start();
+  // Lists the topics if that is due. A listing that fails counts as no change.
+  [[nodiscard]] bool changed(Instant now);
+
+ private:
+  [[nodiscard]] Result<std::vector<Incarnation>> list() const;
+
+  SinkSession& session_;
+  std::vector<Incarnation> matched_;
+  Instant next_listing_{0};
+};
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/topic_set.hpp"
+
+#include <fnmatch.h>
+
+#include <algorithm>
+
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+
+namespace sluice::pipeline {
+namespace {
+
+std::vector<client::TopicName> named_topics(const config::ConnectorConfig& config) {
+  std::vector<client::TopicName> names;
+  for (const config::StreamConfig& stream : config.streams) {
+    if (!is_pattern(stream)) names.push_back(stream.name);
+  }
+  return names;
+}
+
+bool names_topic(const config::ConnectorConfig& config, const client::TopicName& name) {
+  return std::ranges::find(config.streams, name, &config::StreamConfig::name) != config.streams.end();
+}
+
+}  // namespace
+
+bool is_pattern(const config::StreamConfig& stream) {
+  return stream.name.topic.find_first_of("*?") != std::string::npos;
+}
+
+Result<std::vector<client::TopicInfo>> matched_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config) {
+  if (std::ranges::none_of(config.streams, is_pattern)) return {};
+  SLUICE_TRY(auto found, topics.list_topics());
+  std::erase_if(found, [&](const client::TopicInfo& topic) {
+    const auto matches = [&](const config::StreamConfig& stream) {
+      return stream.name.stream == topic.name.stream && ::fnmatch(stream.name.topic.c_str(), topic.name.topic.c_str(), 0) == 0;
+    };
+    return topic.name.stream == kDeadLetterStream || names_topic(config, topic.name) || std::ranges::none_of(config.streams, matches);
+  });
+  return found;
+}
+
+Result<std::vector<client::TopicName>> sink_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config) {
+  std::vector<client::TopicName> names = named_topics(config);
+  SLUICE_TRY(const auto matched, matched_topics(topics, config));
+  for (const client::TopicInfo& topic : matched) names.push_back(topic.name);
+  return names;
+}
+
+Result<std::vector<client::TopicName>> source_topics(const store::Store& store, const config::ConnectorConfig& config) {
+  std::vector<client::TopicName> names = named_topics(config);
+  SLUICE_TRY(const auto topics, store.topics.list_topics());
+  for (const client::TopicInfo& topic : topics) {
+    const auto same_stream = [&](const config::StreamConfig& stream) { return stream.name.stream == topic.name.stream; };
+    if (names_topic(config, topic.name) || std::ranges::none_of(config.streams, same_stream)) continue;
+    for (const client::PartitionInfo& partition : topic.partitions) {
+      if (partition.refused) continue;
+      SLUICE_TRY(const auto sources, store.states.sources(partition.ref, config.key));
+      if (sources.empty()) continue;
+      names.push_back(topic.name);
+      break;
+    }
+  }
+  return names;
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+// The topics of a connector beyond those that its configuration names.
+#pragma once
+
+#include <vector>
+
+#include "runtime/config/connector_config.hpp"
+#include "runtime/store/store.hpp"
+
+namespace sluice::pipeline {
+
+// A `topic_pattern` is kept in place of the topic's name, which cannot contain a wildcard.
+[[nodiscard]] bool is_pattern(const config::StreamConfig& stream);
+
+// The existing topics that a sink reads only because they match a pattern. Dead-letter topics never match.
+[[nodiscard]] Result<std::vector<client::TopicInfo>> matched_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config);
+
+// The named topics, followed by those that match a pattern.
+[[nodiscard]] Result<std::vector<client::TopicName>> sink_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config);
+
+// The named topics, followed by the others of their streams that the source has written to.
+[[nodiscard]] Result<std::vector<client::TopicName>> source_topics(const store::Store& store, const config::ConnectorConfig& config);
+
+}  // namespace sluice::pipeline
