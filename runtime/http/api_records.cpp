@@ -24,6 +24,7 @@
 #include "runtime/http/errc.hpp"
 #include "runtime/http/record_json.hpp"
 #include "runtime/http/server.hpp"
+#include "runtime/pipeline/failure.hpp"
 
 namespace sluice::http {
 
@@ -166,7 +167,9 @@ Result<Response> produce_records(Api& api, const Request& request) {
   for (auto& [index, answer] : answers) {
     auto result = await(answer, deadline, request.stop);
     if (!result) {
-      if (!failure) failure = std::move(result).error().with("partition", std::to_string(index));
+      // An unknown outcome takes precedence: any other error would suggest that sending again is safe.
+      if (!failure || pipeline::outcome_is_unknown(result.error()))
+        failure = std::move(result).error().with("partition", std::to_string(index));
       continue;
     }
     appended += result->next_offset - result->base_offset;

@@ -57,7 +57,10 @@ Result<std::optional<plugin::Outcome>> PositionValidator::find_conflict(Partitio
     if (!harmless) return sink_went_back(session_.config().key, part, sink_next);
   }
   if (sink_next > claim.log_end && session_.context().placement != Epoch{}) {
-    // The previous owner may have delivered records that were appended after the claim.
+    // The previous owner may have delivered records that were appended after the claim. The write comes first because a
+    // description can be stale without a quorum.
+    const std::string marker = partition::source_name(session_.config().key, kRollbackSplit);
+    SLUICE_CHECK(session_.store().states.begin_source(part.ref, {marker, session_.context().placement}));
     SLUICE_TRY(const auto topic, session_.store().topics.describe_topic(part.topic));
     if (topic.incarnation != part.incarnation) return fail(client::Errc::kFenced, "the topic was recreated");
     const client::PartitionInfo& current = topic.partitions.at(part.partition.value());
