@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <libpq-fe.h>
+
+#include <sluice/context.hpp>
+#include <sluice/retry_call.hpp>
+#include <sluice/secret.hpp>
+
+namespace sluice::postgres {
+
+// The settings that all PostgreSQL connectors share.
+struct ConnectionConfig {
+  Secret connection;
+  Secret password;
+  Duration connect_timeout{10'000};
+  RetryKeys connect;
+
+  template <typename C>
+  static void bind_connection(Binding<C>& b) {
+    b.template required<Secret>("connection", &C::connection, "libpq connection string or URI, including TLS options such as `sslmode`.");
+    b.template optional<Secret>("password", &C::password, Secret(), "Password. Overrides the one in `connection`.");
+    b.template optional<Duration>("connect_timeout", &C::connect_timeout, Duration(10'000), {Duration(100), Duration(600'000)},
+                                  "Timeout of one connection attempt.");
+    bind_connect<C>(b, &C::connect);
+  }
+  void validate_connection() const;
+};
+
+// An error response from the server. The daemon retries it unless the connector attributes it to a record.
+class SqlError : public ConnectorError {
+ public:
+  SqlError(std::string sqlstate, std::string text, std::string hint)
+      : ConnectorError("postgres.sql", std::move(text), {.hint = std::move(hint)}), sqlstate_(std::move(sqlstate)) {}
+  [[nodiscard]] const std::string& sqlstate() const { return sqlstate_; }
+
+ private:
+  std::string sqlstate_;
+};
+
+// Owns one PGresult, or none.
+class Rows {
+ public:
+  explicit Rows(PGresult* result = nullptr) : result_(result, PQclear) {}
+
+  explicit operator bool() const { return result_ != nullptr; }
+  [[nodiscard]] PGresult* get() const { return result_.get(); }
+  [[nodiscard]] ExecStatusType status() const { return PQresultStatus(get()); }
+  [[nodiscard]] int size() const { return PQntuples(get()); }
+  [[nodiscard]] bool empty() const { return size() == 0; }
+  [[nodiscard]] bool is_null(int row, int column) const { return PQgetisnull(get(), row, column) != 0; }
+  [[nodiscard]] std::string_view view(int row, int column) const {
+    return {PQgetvalue(get(), row, column), static_cast<std::size_t>(PQgetlength(get(), row, column))};
+  }
+  [[nodiscard]] std::string text(int row, int column) const { return std::string(view(row, column)); }
+  [[nodiscard]] bool flag(int row, int column) const { return view(row, column) == "t"; }
+  [[nodiscard]] std::uint64_t number(int row, int column) const { return std::stoull(text(row, column)); }
+  // Throws if the result is an error.
+  void check() const;
+
+ private:
+  std::unique_ptr<PGresult, void (*)(PGresult*)> result_;
+};
+
+// A non-blocking libpq connection whose waits end when the connector is cancelled. The session's text formats are fixed, so that a value
+// written by one server is read back exactly by another. One thread at a time.
+class Connection {
+ public:
+  enum class Kind : std::uint8_t { kSql, kReplication };
+  using Parameters = std::vector<std::string>;
+
+  Connection(const ConnectionConfig& config, const Context& context, Kind kind = Kind::kSql);
+
+  // Returns the last result. Without parameters, `sql` may hold several statements or a replication command.
+  Rows query(const std::string& sql, const Parameters& parameters = {});
+  // Starts a query whose rows next_row returns one by one. next_row returns no result after the last row.
+  void stream(const std::string& sql, const Parameters& parameters = {});
+  [[nodiscard]] Rows next_row();
+
+  // The next result, unchecked, as PQgetResult returns it.
+  [[nodiscard]] Rows next_result();
+  // Reads all results of the current command, then throws if it failed.
+  Rows finish();
+  void flush();
+  // Waits briefly for poll(2) events on the socket; false on timeout. Does not call libpq.
+  bool wait(short events, std::uint64_t deadline_ns = SLUICE_NO_DEADLINE) const;
+  // Throws the connection's last error unless `ok`.
+  void require(bool ok) const;
+  [[nodiscard]] PGconn* get() const { return connection_.get(); }
+
+ private:
+  void send(const std::string& sql, const Parameters& parameters);
+
+  const Context& context_;
+  std::unique_ptr<PGconn, void (*)(PGconn*)> connection_{nullptr, PQfinish};
+  int socket_ = -1;
+};
+
+inline constexpr std::size_t kIdentifierBytesMax = 63;
+
+// True if PostgreSQL stores the name unchanged.
+[[nodiscard]] bool is_identifier(std::string_view name);
+// Encloses text in `mark` and doubles each `mark` inside it. The default makes an SQL identifier.
+[[nodiscard]] std::string quote(std::string_view text, char mark = '"');
+// Appends `item` to a separated list.
+void append_item(std::string& list, std::string_view item, std::string_view separator = ", ");
+[[nodiscard]] std::uint64_t deadline_after(const Context& context, Duration delay);
+
+}  // namespace sluice::postgres

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <sluice/source.hpp>
+
+namespace sluice::postgres {
+
+// What the records of one table have in common.
+struct Destination {
+  std::string topic = {};
+  Route route = {};
+  std::vector<std::pair<std::string_view, std::string>> headers = {};
+};
+
+struct Event {
+  std::shared_ptr<const Destination> destination = {};  // null: a checkpoint without a record
+  std::optional<std::string> key = {};
+  std::optional<std::string> payload = {};
+  std::int64_t timestamp_us = 0;
+  std::pair<std::string_view, std::string> header = {};  // an additional header, if it has a name
+};
+
+// Holds events from the time they are read until the log acknowledges them. A nack or a lost connection therefore never makes the reader
+// go back. `State` is the position to resume from after an event, and has `std::string encode() const`.
+template <typename State>
+class Outbox {
+ public:
+  void push(Event event, State state) {
+    entries_.push_back({std::move(event), std::move(state)});
+    unsent_bytes_ += entries_.back().bytes();
+  }
+  // Stores `state` together with the last event, or on its own if that has been sent.
+  void checkpoint(State state) {
+    if (has_unsent()) {
+      entries_.back().state = std::move(state);
+    } else {
+      push({}, std::move(state));
+    }
+  }
+
+  [[nodiscard]] bool empty() const { return entries_.empty(); }
+  [[nodiscard]] bool in_flight() const { return sent_ > 0; }
+  [[nodiscard]] bool has_unsent() const { return sent_ < entries_.size(); }
+  [[nodiscard]] bool fills(const PollRequest& request) const {
+    return entries_.size() - sent_ >= request.max_records || unsent_bytes_ >= request.max_bytes;
+  }
+
+  void send(SourceWriter& writer) {
+    std::size_t end = sent_;
+    while (end < entries_.size() && append(entries_[end].event, writer)) ++end;
+    if (end == sent_) return;
+    writer.checkpoint(entries_[end - 1].state.encode());
+    batches_.push_back(end - sent_);
+    for (; sent_ < end; ++sent_) unsent_bytes_ -= entries_[sent_].bytes();
+  }
+
+  // Applies the result of the oldest batch, and returns the state that is now durable, if any.
+  std::optional<State> settle(BatchResult result) {
+    if (result == BatchResult::kNacked) {
+      // The host nacks all later batches too before it polls again.
+      for (; sent_ > 0; --sent_) unsent_bytes_ += entries_[sent_ - 1].bytes();
+      batches_.clear();
+      return std::nullopt;
+    }
+    const std::size_t count = batches_.at(0);
+    batches_.pop_front();
+    State state = std::move(entries_[count - 1].state);
+    entries_.erase(entries_.begin(), entries_.begin() + static_cast<std::ptrdiff_t>(count));
+    sent_ -= count;
+    return state;
+  }
+
+ private:
+  struct Entry {
+    Event event;
+    State state;
+    [[nodiscard]] std::size_t bytes() const { return event.payload ? event.payload->size() : 0; }
+  };
+
+  bool append(const Event& event, SourceWriter& writer) {
+    if (!event.destination) return true;
+    headers_.clear();
+    for (const auto& [name, value] : event.destination->headers) headers_.emplace_back(name, value);
+    if (!event.header.first.empty()) headers_.emplace_back(event.header.first, event.header.second);
+    const SourceRecord record{.key = event.key,
+                              .payload = event.payload,
+                              .headers = headers_,
+                              .origin_timestamp_us = event.timestamp_us,
+                              .format = Format::kJson,
+                              .topic = event.destination->topic};
+    return writer.append(record, event.destination->route) != AppendResult::kFull;
+  }
+
+  std::deque<Entry> entries_;
+  std::deque<std::size_t> batches_;  // number of entries in each unacknowledged batch
+  std::size_t sent_ = 0;
+  std::size_t unsent_bytes_ = 0;
+  std::vector<Header> headers_;
+};
+
+}  // namespace sluice::postgres

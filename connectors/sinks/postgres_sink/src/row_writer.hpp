@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "statement.hpp"
+
+namespace sluice::postgres {
+
+// Sends rows in order without waiting for each: as pipelined prepared statements, and with COPY once many inserts of one shape follow
+// each other. Errors surface in a later write or in finish.
+class RowWriter {
+ public:
+  explicit RowWriter(Connection& sql) : sql_(sql) {}
+
+  void write(const Statement& statement, const Tuple& row, bool may_copy);
+  // Waits for everything written. The connection then takes ordinary queries again, even if a row failed.
+  void finish();
+  // Call after finish, before any statement is destroyed.
+  void forget_statements();
+
+ private:
+  enum class Mode : std::uint8_t { kIdle, kPipeline, kCopy };
+
+  void send_prepared(const Statement& statement, const Tuple& row);
+  void append_copy_row(const Tuple& row);
+  void send_copy_data();
+  void finish_pipeline();
+
+  Connection& sql_;
+  Mode mode_ = Mode::kIdle;
+  const Statement* run_ = nullptr;  // the statement of the current run of inserts
+  std::size_t run_length_ = 0;
+  std::unordered_map<const Statement*, std::string> prepared_;
+  std::vector<bool> needs_row_;  // for each command in the pipeline
+  std::string copy_data_;
+  std::vector<std::string> values_;
+  std::vector<const char*> pointers_;
+};
+
+}  // namespace sluice::postgres

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sink_config.hpp"
+
+namespace sluice::postgres {
+
+void SinkConfig::bind(Binding<SinkConfig>& b) {
+  bind_connection(b);
+  b.optional("mode", &SinkConfig::mode, SinkMode::kInsert, "Insert each record, upsert it by key, or apply it as a change event.");
+  b.optional("schema", &SinkConfig::schema, "",
+             "Target schema, unquoted. Defaults to the event's schema in `cdc` mode, else to the current schema.");
+  b.optional("table", &SinkConfig::table, "",
+             "Target table, unquoted and without schema. Defaults to the event's table in `cdc` mode, else to the topic name.");
+  b.optional("key_columns", &SinkConfig::key_columns, {},
+             "Columns that identify a row. Defaults to the table's primary key. Not for `cdc` mode, which uses the record key.");
+  b.optional("payload_column", &SinkConfig::payload_column, "",
+             "Store the whole payload in this jsonb, text or bytea column instead of mapping fields to columns.");
+  b.optional("create_tables", &SinkConfig::create_tables, false, "Create missing schemas, tables and columns.");
+  b.optional("ignore_unknown_fields", &SinkConfig::ignore_unknown_fields, false, "Drop fields that have no column.");
+  b.optional("apply_truncates", &SinkConfig::apply_truncates, true,
+             "Empty the target table on a truncate event. Every snapshot starts with one.");
+  b.optional("offsets_table", &SinkConfig::offsets_table, "sluice_offsets",
+             "Table on the search path that stores the sink's offsets. Created if missing.");
+}
+
+void SinkConfig::validate() const {
+  validate_connection();
+  const auto check_name = [](const char* pointer, const std::string& name) {
+    if (!is_identifier(name)) throw ConfigError(pointer, "a PostgreSQL name has 1 to 63 bytes");
+  };
+  if (!schema.empty()) check_name("/schema", schema);
+  if (!table.empty()) check_name("/table", table);
+  if (!payload_column.empty()) check_name("/payload_column", payload_column);
+  check_name("/offsets_table", offsets_table);
+  for (const std::string& column : key_columns) check_name("/key_columns", column);
+  if (schema.empty() && table.find('.') != std::string::npos) {
+    throw ConfigError("/table", "`table` does not include the schema", "Set `schema` separately.");
+  }
+  if (mode == SinkMode::kCdc && !payload_column.empty())
+    throw ConfigError("/payload_column", "`payload_column` does not apply in cdc mode");
+  if (mode == SinkMode::kCdc && !key_columns.empty()) throw ConfigError("/key_columns", "`key_columns` does not apply in cdc mode");
+}
+
+}  // namespace sluice::postgres

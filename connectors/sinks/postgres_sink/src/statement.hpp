@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "connectors/postgres/cell.hpp"
+#include "target_table.hpp"
+
+namespace sluice::postgres {
+
+// The SQL for all changes with the same table, operation and field names. Values are always parameters.
+class Statement {
+ public:
+  // With `fields_are_text`, a JSON string holds PostgreSQL's text format even for a json column.
+  Statement(const TargetTable& table, const RowChange& change, bool fields_are_text);
+
+  // Points `row` at the change's parameter values. `scratch` holds those that need conversion.
+  void bind(const RowChange& change, Tuple& row, std::vector<std::string>& scratch) const;
+  [[nodiscard]] const std::string& sql() const { return sql_; }
+  // Empty if COPY cannot replace the statement.
+  [[nodiscard]] const std::string& copy_sql() const { return copy_sql_; }
+  // Whether the change is lost unless the statement finds a row.
+  [[nodiscard]] bool needs_row() const { return needs_row_; }
+
+ private:
+  struct Parameter {
+    bool from_match;
+    std::size_t field;
+    TargetColumn::Kind kind;
+  };
+
+  [[nodiscard]] std::string parameter(bool from_match, std::size_t field, const TargetColumn& column);
+  void build_insert(const TargetTable& table, const RowChange& change);
+  [[nodiscard]] std::string assignments(const TargetTable& table, const RowChange& change);
+  [[nodiscard]] std::string condition(const TargetTable& table, const RowChange& change);
+
+  bool fields_are_text_;
+  bool needs_row_ = false;
+  std::vector<Parameter> parameters_;
+  std::string sql_;
+  std::string copy_sql_;
+};
+
+}  // namespace sluice::postgres

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "target_table.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "connectors/postgres/row_format.hpp"
+
+namespace sluice::postgres {
+namespace {
+
+// An entry of kColumnsHeader is [type, modifier, is key].
+JsonValue element(JsonValue array, int index) {
+  for (const JsonValue item : array) {
+    if (index-- == 0) return item;
+  }
+  return {};
+}
+
+std::string checked_name(std::string_view name) {
+  if (!is_identifier(name)) reject_record(fmt::format("{} is not a PostgreSQL name of 1 to 63 bytes", json_string(name)));
+  return quote(name);
+}
+
+std::string_view inferred_type(JsonValue value) {
+  switch (value.kind()) {
+    case JsonKind::kBool:
+      return "boolean";
+    case JsonKind::kNumber:
+      return "numeric";
+    case JsonKind::kArray:
+    case JsonKind::kObject:
+      return "jsonb";
+    default:
+      return "text";
+  }
+}
+
+}  // namespace
+
+TargetTable::TargetTable(Connection& sql, const SinkConfig& config, std::string_view schema, std::string_view name)
+    : sql_(sql),
+      config_(config),
+      schema_(schema.empty() ? sql.query("SELECT coalesce(current_schema(), 'public')").text(0, 0) : std::string(schema)),
+      name_(name),
+      sql_name_(checked_name(schema_) + '.' + checked_name(name)) {
+  if (schema_.starts_with("pg_") || schema_ == "information_schema" || name == config.offsets_table) {
+    reject_record(fmt::format("records may not change the reserved table {}", sql_name_));
+  }
+  load();
+}
+
+void TargetTable::load() {
+  const Rows table =
+      sql_.query("SELECT oid, relkind IN ('r', 'p') AND NOT relrowsecurity AND NOT relhasrules FROM pg_class WHERE oid = to_regclass($1)",
+                 {sql_name_});
+  exists_ = !table.empty();
+  if (!exists_) return;
+  supports_copy_ = table.flag(0, 1);
+  primary_key_ = key_columns(sql_, static_cast<Oid>(table.number(0, 0)));
+  const Rows rows = sql_.query(R"(
+      SELECT attname, format_type(atttypid, atttypmod),
+        CASE typoutput::text WHEN 'json_out' THEN 'j' WHEN 'jsonb_out' THEN 'j' WHEN 'byteaout' THEN 'b' WHEN 'array_out' THEN 'a'
+          ELSE 'o' END,
+        attgenerated <> '', attidentity = 'a'
+      FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = $1 AND attnum > 0)",
+                               {table.text(0, 0)});
+  columns_.clear();
+  for (int i = 0; i < rows.size(); ++i) {
+    columns_[rows.text(i, 0)] = {.sql = quote(rows.view(i, 0)),
+                                 .type = rows.text(i, 1),
+                                 .kind = static_cast<TargetColumn::Kind>(rows.view(i, 2).front()),
+                                 .generated = rows.flag(i, 3),
+                                 .identity_always = rows.flag(i, 4)};
+  }
+}
+
+const TargetColumn* TargetTable::column(std::string_view name) const {
+  const auto found = columns_.find(name);
+  return found == columns_.end() ? nullptr : &found->second;
+}
+
+void TargetTable::require_exists() const {
+  if (exists_) return;
+  throw ConnectorError("postgres.setup", fmt::format("table {} does not exist", sql_name_),
+                       {.hint = "Create it, or set `create_tables = true`."});
+}
+
+// Type names come from the server, never from the record.
+std::string TargetTable::define(const Field& field, JsonValue source_columns) {
+  std::string type(field.name == config_.payload_column ? "jsonb" : inferred_type(field.value));
+  if (const JsonValue source = source_columns[field.name]; source.exists()) {
+    const Rows known = sql_.query(
+        "SELECT format_type(oid, $2) FROM pg_type WHERE typtype <> 'p' AND $1 IN (oid::text, format('%s.%I', typnamespace::regnamespace, "
+        "typname))",
+        {std::string(element(source, 0).text()), std::string(element(source, 1).text())});
+    type = known.empty() ? "text" : known.view(0, 0);
+  }
+  return fmt::format("{} {}", checked_name(field.name), type);
+}
+
+void TargetTable::create(const RowChange& change, JsonValue source_columns) {
+  std::string columns;
+  std::string key;
+  for (const std::string& name : config_.key_columns) append_item(key, quote(name));
+  const bool derive_key = key.empty() && config_.mode != SinkMode::kInsert;
+  for (const JsonValue source : source_columns) {
+    append_item(columns, define({.name = source.key()}, source_columns));
+    if (derive_key && element(source, 2).as_int64() == 1) append_item(key, quote(source.key()));
+  }
+  if (!source_columns.exists()) {
+    for (const Field& field : change.values.empty() ? change.match : change.values) append_item(columns, define(field, {}));
+    for (const Field& field : change.match) {
+      if (derive_key && !change.match_whole_row) append_item(key, checked_name(field.name));
+    }
+  }
+  if (key.empty() && config_.mode == SinkMode::kUpsert)
+    throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
+  if (!key.empty()) append_item(columns, fmt::format("PRIMARY KEY ({})", key));
+  if (sql_.query("SELECT to_regnamespace($1)", {quote(schema_)}).is_null(0, 0)) sql_.query("CREATE SCHEMA IF NOT EXISTS " + quote(schema_));
+  sql_.query(fmt::format("CREATE TABLE IF NOT EXISTS {} ({})", sql_name_, columns));
+  load();
+}
+
+void TargetTable::adapt(const RowChange& change) {
+  JsonDocument document;
+  const JsonValue source_columns = change.source_columns.empty() ? JsonValue() : document.parse(change.source_columns);
+  const auto missing = [this](const Field& field) { return column(field.name) == nullptr; };
+  if (exists_ && std::ranges::none_of(change.values, missing) && std::ranges::none_of(change.match, missing)) return;
+  // Workers that race to create a table would get a unique violation, which looks like a bad record.
+  if (config_.create_tables) sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
+  load();
+  if (!exists_ && config_.create_tables) create(change, source_columns);
+  require_exists();
+  for (const auto* fields : {&change.values, &change.match}) {
+    for (const Field& field : *fields) {
+      const bool essential = (fields == &change.match && !change.match_whole_row) || !field.value.exists();
+      if (!missing(field) || (config_.ignore_unknown_fields && !essential)) continue;
+      if (!config_.create_tables) {
+        const std::string text = fmt::format("table {} has no column {}", sql_name_, checked_name(field.name));
+        const ErrorDetail detail{.hint = "Add the column, or set `create_tables` or `ignore_unknown_fields`."};
+        // After a schema change at the source, every following record would fail too.
+        if (essential || source_columns.exists() || config_.mode == SinkMode::kCdc) throw ConnectorError("postgres.setup", text, detail);
+        throw RecordError("postgres.record", text, detail);
+      }
+      sql_.query(fmt::format("ALTER TABLE {} ADD COLUMN IF NOT EXISTS {}", sql_name_, define(field, source_columns)));
+      load();
+    }
+  }
+}
+
+void TargetTable::truncate(const RowChange& change) {
+  if (!exists_ && change.source_columns.empty()) return;  // nothing to empty, and nothing to create the table from
+  adapt(change);
+  const Rows facts = sql_.query(R"(
+      SELECT EXISTS (SELECT FROM pg_replication_slots, pg_control_system(), pg_publication_tables
+                     WHERE system_identifier || '/' || slot_name = $2 AND database = current_database()
+                       AND schemaname = $3 AND tablename = $4),
+        EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid) OR NOT has_table_privilege(c.oid, 'TRUNCATE'),
+        CASE relkind WHEN 'p' THEN '' ELSE 'ONLY' END
+      FROM pg_class c WHERE oid = $1::regclass)",
+                                {sql_name_, std::string(change.source_slot), schema_, name_});
+  if (facts.flag(0, 0)) {
+    throw ConfigError("/connection", fmt::format("refusing to overwrite {}: it is a published table of the source database", sql_name_),
+                      "Point the sink at another database, or set `schema`.");
+  }
+  if (config_.apply_truncates)
+    sql_.query(fmt::format("{} {} {}", facts.flag(0, 1) ? "DELETE FROM" : "TRUNCATE", facts.view(0, 2), sql_name_));
+}
+
+}  // namespace sluice::postgres

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "row_change.hpp"
+
+namespace sluice::postgres {
+
+struct TargetColumn {
+  enum class Kind : char { kJson = 'j', kBytea = 'b', kArray = 'a', kOther = 'o' };
+  std::string sql;   // quoted name
+  std::string type;  // as the server formats it
+  Kind kind = Kind::kOther;
+  bool generated = false;
+  bool identity_always = false;
+};
+
+// The definition of one target table, and the DDL that adapts it to records.
+class TargetTable {
+ public:
+  // An empty schema means the current one. The table need not exist.
+  TargetTable(Connection& sql, const SinkConfig& config, std::string_view schema, std::string_view name);
+
+  // Creates the table or its missing columns if the configuration allows. Throws if the change still does not fit.
+  void adapt(const RowChange& change);
+  void require_exists() const;
+  void truncate(const RowChange& change);
+
+  // Null if there is no such column.
+  [[nodiscard]] const TargetColumn* column(std::string_view name) const;
+  [[nodiscard]] const std::string& sql_name() const { return sql_name_; }
+  [[nodiscard]] const std::vector<std::string>& primary_key() const { return primary_key_; }
+  [[nodiscard]] bool supports_copy() const { return supports_copy_; }
+
+ private:
+  void load();
+  void create(const RowChange& change, JsonValue source_columns);
+  [[nodiscard]] std::string define(const Field& field, JsonValue source_columns);
+
+  Connection& sql_;
+  const SinkConfig& config_;
+  std::string schema_;
+  std::string name_;
+  std::string sql_name_;
+  bool exists_ = false;
+  bool supports_copy_ = false;
+  std::map<std::string, TargetColumn, std::less<>> columns_;
+  std::vector<std::string> primary_key_;
+};
+
+}  // namespace sluice::postgres

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "catalog.hpp"
+#include "connectors/postgres/outbox.hpp"
+#include "connectors/postgres/row_format.hpp"
+
+namespace sluice::postgres {
+
+// When and where an event happened.
+struct Stamp {
+  Position position;
+  std::uint64_t lsn = 0;
+  std::int64_t time_us = 0;
+  std::uint32_t xid = 0;  // 0 in a snapshot
+};
+
+struct RowImages {
+  const Tuple* before = nullptr;
+  bool before_is_key = false;  // the other columns of `before` are unknown
+  const Tuple* after = nullptr;
+};
+
+// Builds one table's events in Debezium's JSON envelope.
+class Envelope {
+ public:
+  Envelope(const CdcConfig& config, const Capture& capture, const TableName& table, std::vector<SourceColumn> columns, Connection& catalog);
+
+  [[nodiscard]] Event event(char op, const Stamp& stamp, const RowImages& rows) const;
+  [[nodiscard]] Event truncate(const Stamp& stamp) const;
+  [[nodiscard]] const RowFormat& format() const { return format_; }
+
+ private:
+  RowFormat format_;
+  std::shared_ptr<const Destination> destination_;
+  std::string source_;  // the constant start of the "source" member
+  std::string slot_;
+};
+
+}  // namespace sluice::postgres

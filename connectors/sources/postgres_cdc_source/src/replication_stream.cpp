@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replication_stream.hpp"
+
+#include <poll.h>
+
+#include <algorithm>
+#include <array>
+#include <condition_variable>
+
+#include <fmt/format.h>
+
+#include "cdc_state.hpp"
+#include "pgoutput.hpp"
+
+namespace sluice::postgres {
+
+ReplicationStream::ReplicationStream(const CdcConfig& config, const Context& context, std::uint64_t start_lsn)
+    : context_(context), connection_(config, context, Connection::Kind::kReplication) {
+  const Duration timeout(connection_.query("SELECT setting FROM pg_settings WHERE name = 'wal_sender_timeout'").number(0, 0));
+  const Duration interval = std::clamp(timeout / 4, Duration(100), Duration(5'000));
+  connection_.query(fmt::format("START_REPLICATION SLOT {} LOGICAL {} (proto_version '1', publication_names {})", quote(config.slot),
+                                format_lsn(start_lsn), quote(quote(config.publication), '\'')));
+  heartbeat_ = std::jthread([this, interval](const std::stop_token& stop) {
+    std::condition_variable_any timer;
+    std::unique_lock lock(mutex_);
+    while (!timer.wait_for(lock, stop, interval, [&] { return stop.stop_requested(); })) send_status();
+  });
+}
+
+std::optional<std::string_view> ReplicationStream::read(std::uint64_t deadline_ns) {
+  while (true) {
+    if (const auto message = try_read()) return message;
+    if (context_.monotonic_ns() >= deadline_ns) return std::nullopt;
+    connection_.wait(POLLIN, deadline_ns);
+  }
+}
+
+std::optional<std::string_view> ReplicationStream::try_read() {
+  const std::scoped_lock lock(mutex_);
+  char* data = nullptr;
+  int size = PQgetCopyData(connection_.get(), &data, /*async=*/1);
+  if (size == 0) {
+    // Reading the socket only when libpq has no complete message keeps its buffer small.
+    connection_.require(PQconsumeInput(connection_.get()) == 1);
+    size = PQgetCopyData(connection_.get(), &data, /*async=*/1);
+  }
+  message_.reset(data);
+  if (size == -1) {
+    connection_.next_result().check();
+    throw ConnectorError("postgres.connection", "PostgreSQL ended the replication stream");
+  }
+  connection_.require(size >= 0);
+  if (size == 0) return std::nullopt;
+  return std::string_view(data, static_cast<std::size_t>(size));
+}
+
+void ReplicationStream::confirm(std::uint64_t lsn) {
+  const std::scoped_lock lock(mutex_);
+  if (lsn <= confirmed_) return;
+  confirmed_ = lsn;
+  send_status();
+}
+
+// A failure here surfaces in the next read.
+void ReplicationStream::send_status() {
+  const std::uint64_t now = static_cast<std::uint64_t>(context_.wall_us()) - pgoutput::kPostgresEpochUs;
+  std::array<char, 34> status{'r'};  // written, flushed and applied LSN, clock, reply flag
+  std::size_t at = 1;
+  for (const std::uint64_t field : {confirmed_, confirmed_, confirmed_, now}) {
+    for (unsigned bits = 64; bits > 0; bits -= 8) status[at++] = static_cast<char>(field >> (bits - 8));
+  }
+  if (PQputCopyData(connection_.get(), status.data(), static_cast<int>(status.size())) == 1) PQflush(connection_.get());
+}
+
+}  // namespace sluice::postgres

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string_view>
+#include <thread>
+
+#include "cdc_config.hpp"
+
+namespace sluice::postgres {
+
+// The replication connection. A thread sends status updates, so that the server keeps the connection open while the daemon does not poll.
+class ReplicationStream {
+ public:
+  ReplicationStream(const CdcConfig& config, const Context& context, std::uint64_t start_lsn);
+
+  // The next message, valid until the next call. Nothing if none arrives before the deadline.
+  [[nodiscard]] std::optional<std::string_view> read(std::uint64_t deadline_ns);
+  // Lets the server discard the transactions that commit before `lsn`.
+  void confirm(std::uint64_t lsn);
+
+ private:
+  [[nodiscard]] std::optional<std::string_view> try_read();
+  void send_status();
+
+  const Context& context_;
+  std::mutex mutex_;  // guards libpq calls and confirmed_
+  Connection connection_;
+  std::uint64_t confirmed_ = 0;
+  std::unique_ptr<char, void (*)(void*)> message_{nullptr, PQfreemem};
+  std::jthread heartbeat_;
+};
+
+}  // namespace sluice::postgres

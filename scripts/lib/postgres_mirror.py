@@ -1,0 +1,154 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Mirrors pgbench's tables under load while Sluice is killed and PostgreSQL restarts, then compares them with psql.
+
+This is `scripts/quickstart.sh --postgres`. The PostgreSQL tests and benchmark use its parts.
+"""
+import argparse
+import contextlib
+import json
+import random
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from postgres_server import Postgres, program, wait_until
+
+TABLES = ["pgbench_accounts", "pgbench_branches", "pgbench_history", "pgbench_tellers"]
+ALL_TABLES = 'topic_pattern = "public.*"'
+
+
+def connector_file(key: str, plugin: str, topics: str, options: str = "", **settings: object) -> str:
+    lines = "".join(f"{name} = {json.dumps(value, ensure_ascii=False)}\n" for name, value in settings.items())
+    return (f'key = "{key}"\ntype = "{plugin.rsplit("_", 1)[1]}"\nplugin = "{plugin}"\n{options}\n'
+            f'[[streams]]\nstream = "db"\n{topics}\n\n[plugin_config]\n{lines}')
+
+
+def mirror_files(server: Postgres, tables: list[str], source_options: str = "") -> dict[str, str]:
+    return {"capture": connector_file("capture", "postgres_cdc_source", 'topic = "capture"', source_options,
+                                      connection=server.uri("shop"), tables=tables),
+            "mirror": connector_file("mirror", "postgres_sink", ALL_TABLES, connection=server.uri("mirror"), mode="cdc",
+                                     create_tables=True)}
+
+
+class Sluice:
+    """A daemon in a temporary directory. Use in a `with` statement."""
+
+    def __init__(self, build: Path, connectors: dict[str, str]) -> None:
+        self.binary = build.resolve() / "bin/sluice"
+        self.directory = Path(tempfile.mkdtemp(prefix="sluice-mirror-"))
+        self.config = self.directory / "sluice.toml"
+        self.config.write_text('data_dir = "data"\nruntime_dir = "run"\n[http]\naddress = "127.0.0.1:0"\n'
+                               f'[plugins]\npath = [{json.dumps(str(build.resolve() / "plugins"))}]\n')
+        (self.directory / "connectors.d").mkdir()
+        self.configure(connectors)
+        self.process: subprocess.Popen[bytes] | None = None
+
+    def __enter__(self) -> "Sluice":
+        return self
+
+    def __exit__(self, failure: object, *_: object) -> None:
+        self.kill()
+        if failure and self.process:
+            print(f"end of the daemon's log:\n{self.log()[-4000:]}", file=sys.stderr)
+        shutil.rmtree(self.directory)
+
+    def configure(self, connectors: dict[str, str]) -> None:
+        for key, text in connectors.items():
+            path = self.directory / f"connectors.d/{key}.toml"
+            path.touch(0o600)
+            path.write_text(text, encoding="utf-8")
+
+    def start(self) -> None:
+        with (self.directory / "log").open("wb") as log:
+            self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", self.binary, "run", "--config", self.config], stdout=log,
+                                            stderr=log)
+
+    def kill(self) -> None:
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def log(self) -> str:
+        """The log of the latest start."""
+        return (self.directory / "log").read_text(errors="replace")
+
+    def wait_for_log(self, text: str) -> None:
+        wait_until(lambda: text in self.log(), f"the daemon to log {text!r}", interval=0.01)
+
+    def cli(self, *words: str) -> str:
+        return subprocess.run([self.binary, *words, "--config", self.config], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              encoding="utf-8", check=False).stdout
+
+
+def create_pgbench(server: Postgres, accounts: int) -> None:
+    server.sql("postgres", "CREATE DATABASE shop; CREATE DATABASE mirror")
+    server.run("pgbench", "-iq", "shop")
+    server.sql("shop", f"ALTER TABLE pgbench_history REPLICA IDENTITY FULL; DELETE FROM pgbench_accounts WHERE aid > {accounts}")
+    server.run("pgbench", "-n", "-t", "200", "shop")
+
+
+@contextlib.contextmanager
+def load(server: Postgres, rate: int) -> Iterator[None]:
+    with subprocess.Popen([program("pgbench"), "-n", "-c", "2", "-R", str(rate), "-T", "3600", "shop"], env=server.env,
+                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        try:
+            yield
+        finally:
+            process.kill()
+
+
+def wait_until_equal(server: Postgres, tables: list[str]) -> None:
+    def equal() -> bool:
+        return all(server.digest("shop", table) == server.digest("mirror", table) != "missing" for table in tables)
+
+    try:
+        wait_until(equal, "the mirror to equal the source", interval=0.3)
+    finally:
+        for table in tables:
+            print(f"  {table:18} rows|checksum  source {server.digest('shop', table)}  mirror {server.digest('mirror', table)}")
+
+
+def kill_repeatedly(sluice: Sluice, phase: str, kills: range, chance: random.Random) -> None:
+    for number in kills:
+        sluice.wait_for_log(phase)
+        time.sleep(chance.uniform(0.05, 0.5))
+        sluice.kill()
+        print(f"kill -9 number {number}, {'while streaming' if 'streaming' in sluice.log() else 'during the snapshot'}", flush=True)
+        sluice.start()
+
+
+def demonstrate(build: Path, seed: int, accounts: int, rate: int) -> None:
+    print(f"mirroring database shop to database mirror at {rate} transactions per second (seed {seed})", flush=True)
+    chance = random.Random(seed)
+    # The rate limit makes the snapshot last long enough to be interrupted.
+    slow = f"rate_limit.records_per_second = {accounts // 5}"
+    with Postgres() as server, Sluice(build, mirror_files(server, TABLES, slow)) as sluice:
+        create_pgbench(server, accounts)
+        sluice.start()
+        with load(server, rate):
+            kill_repeatedly(sluice, "reading the snapshot", range(1, 5), chance)
+            sluice.wait_for_log("reading the snapshot")
+            sluice.configure(mirror_files(server, TABLES))
+            kill_repeatedly(sluice, "reading the snapshot", range(5, 6), chance)
+            kill_repeatedly(sluice, "streaming", range(6, 14), chance)
+            sluice.wait_for_log("streaming")
+            print("crashing and restarting PostgreSQL", flush=True)
+            server.restart(crash=True)
+        with load(server, rate):
+            wait_until(lambda: sluice.log().count("streaming") > 1, "the source to reconnect")
+            kill_repeatedly(sluice, "streaming", range(14, 21), chance)
+        wait_until_equal(server, TABLES)
+        print("all four tables are equal, including pgbench_history, which has no primary key")
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=Path, help="build directory with bin/ and plugins/")
+    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="seed of the delays before the kills")
+    parser.add_argument("--accounts", type=int, default=100_000, help="rows in pgbench_accounts, at most 100000")
+    parser.add_argument("--rate", type=int, default=500, help="pgbench transactions per second")
+    demonstrate(**vars(parser.parse_args()))

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "database.hpp"
+#include "postgres_sink.hpp"
+
+namespace sluice::postgres {
+namespace {
+
+using Records = std::vector<testing::TestRecord>;
+
+class TextTable final : public testing::SinkSubjectOf<PostgresSink> {
+ public:
+  [[nodiscard]] std::string config() const override { return settings(R"("table": "t", "payload_column": "body")"); }
+  Lines stored() override { return db_("SELECT body FROM t ORDER BY id"); }
+  void fail_store(std::size_t n) override { db_(fmt::format("ALTER SEQUENCE countdown RESTART -{}", n)); }
+  void refuse(const std::string& payload) override { db_(fmt::format("ALTER TABLE t ADD CHECK (body <> '{}')", payload)); }
+  void hang() override { db_("BEGIN; LOCK t"); }
+  bool wait_until_hanging(std::chrono::milliseconds /*wait_max*/) override { return db_.blocks_somebody(); }
+  void let_go() override { db_("ROLLBACK"); }
+
+ private:
+  Client db_ = fresh_database(
+      "CREATE SEQUENCE countdown MINVALUE -99 START 1; CREATE TABLE t (id serial, body text, "
+      "CHECK (nextval('countdown') <> 0 OR pg_terminate_backend(pg_backend_pid())))");
+};
+SLUICE_SINK_CONFORMANCE(PostgresSinkConformance, TextTable);
+
+// An open sink with one partition.
+struct Writer {
+  explicit Writer(std::string_view members, testing::TestPartition partition = {}) : part(std::move(partition)) {
+    EXPECT_EQ(problem(sink->open(settings(members))), "");
+    next = sink->assign({part}).resume_next.at(0);
+  }
+  // Writes as the daemon does, and returns the rejected payloads.
+  Lines write(Records records) {
+    Lines rejected;
+    for (auto& record : records) record.offset = next++;
+    while (!records.empty()) {
+      const auto report = sink->write(part, records);
+      EXPECT_EQ(problem(report.failure), "");
+      if (report.failed.empty()) break;
+      rejected.push_back(records[report.failed[0].index].payload.value_or("tombstone"));
+      records.erase(records.begin(), records.begin() + report.failed[0].index + 1);
+    }
+    return rejected;
+  }
+
+  testing::TestPartition part;
+  testing::SinkOf<PostgresSink> sink;
+  std::uint64_t next = 0;
+};
+
+testing::TestRecord insert_event(int index, const std::string& generation = "a") {
+  return {.payload = fmt::format(R"({{"op":"c","after":{{"n":{0}}},"source":{{"table":"t","commit_lsn":9,"index":{0}}}}})", index),
+          .headers = {{"postgres.generation", generation}}};
+}
+
+TEST(PostgresSink, MapsJsonFieldsAlikeWithAndWithoutCopy) {
+  const Client db = fresh_database("CREATE TABLE t (n numeric, s text, j jsonb, a text[], z text, d int DEFAULT 7)");
+  const std::string row =
+      "\xEF\xBB\xBF"
+      R"({"n":12345678901234567890.10,"s":"\\N\t1\r\n\\.","j":"x","a":["a,\"b",null,"NULL"],"z":null})"
+      "\r\n";
+  EXPECT_EQ(Writer(R"("table": "t")").write(Records(40, {.payload = row})), Lines{});
+  EXPECT_EQ(db(R"(SELECT count(*) FROM t WHERE n::text = '12345678901234567890.10' AND s = E'\\N\t1\r\n\\.' AND j = '"x"'
+                  AND a = ARRAY['a,"b', NULL, 'NULL'] AND z IS NULL AND d = 7)"),
+            Lines{"40"});
+}
+
+TEST(PostgresSink, RejectsEachBadRecordAlone) {
+  const Client db = fresh_database("CREATE TABLE t (n int NOT NULL, s text)");
+  const Lines bad = {
+      "{", "[]", "{}", "", R"({"n":"x"})", R"({"n":null})", R"({"n":1,"n":2})", R"({"n":1,"other":2})", R"({"n":1,"s":"a\u0000b"})"};
+  Records records;
+  for (const std::string& payload : bad) {
+    records.insert(records.end(), 30, {.payload = R"({"n":1})"});
+    records.push_back({.payload = payload});
+  }
+  EXPECT_EQ(Writer(R"("table": "t")").write(records), bad);
+  EXPECT_EQ(db("SELECT count(*) FROM t"), Lines{"270"});
+}
+
+TEST(PostgresSink, UpsertsDocumentsByRecordKeyAndDeletesOnTombstones) {
+  const Client db = fresh_database("");
+  Writer writer(R"("mode": "upsert", "key_columns": ["id"], "payload_column": "doc", "create_tables": true)");
+  writer.write({{.key = "a", .payload = "[1]"}, {.key = "b", .payload = "[2]"}, {.key = R"({"id":"a"})", .payload = "[3]"}, {.key = "b"}});
+  EXPECT_EQ(db("SELECT id || (doc ->> 0) FROM topic"), Lines{"a3"});
+}
+
+TEST(PostgresSink, NamesAndTypesFromRecordsStayText) {
+  const Client db = fresh_database("");
+  Writer writer(R"("table": "a\"; b", "create_tables": true)");
+  writer.write({{.payload = R"({"x\" int, y":"';"})", .headers = {{"postgres.columns", R"({"x\" int, y":["text, z int",-1,0]})"}}}});
+  EXPECT_EQ(db(R"(SELECT to_json(t) FROM "a""; b" t)"), Lines{R"({"x\" int, y":"';"})"});
+}
+
+TEST(PostgresSink, AMissingTableMovesNoOffset) {
+  const Client db = fresh_database("");
+  Writer writer(R"("mode": "cdc")");
+  const auto report = writer.sink->write(writer.part, {insert_event(1)});
+  EXPECT_THAT(problem(report.failure), HasSubstr("does not exist"));
+  EXPECT_EQ(db("SELECT next_offset FROM sluice_offsets"), Lines{"0"});
+  db("CREATE TABLE t (n int)");
+  writer.write({insert_event(1)});
+  EXPECT_EQ(db("TABLE t"), Lines{"1"});
+}
+
+TEST(PostgresSink, ADeposedInstanceAppliesNothingTwice) {
+  const Client db = fresh_database("CREATE TABLE topic (s text)");
+  Writer deposed(R"("payload_column": "s")");
+  Writer successor(R"("payload_column": "s")", {.epoch = 2});
+  successor.write({{.payload = "a"}, {.payload = "b"}});
+  deposed.write({{.payload = "a"}});
+  deposed.write({{.payload = "b"}, {.payload = "c"}});
+  successor.write({{.payload = "c"}, {.payload = "d"}});
+  EXPECT_EQ(db("TABLE topic"), (Lines{"a", "b", "c", "d"}));
+}
+
+TEST(PostgresSink, SkipsEventsThatTheSourceRepeats) {
+  const Client db = fresh_database("CREATE TABLE t (n int)");
+  Writer(R"("mode": "cdc")").write({insert_event(1), insert_event(2), insert_event(1)});
+  Writer(R"("mode": "cdc")").write({insert_event(2), insert_event(3), insert_event(1, "another source")});
+  EXPECT_EQ(db("TABLE t"), (Lines{"1", "2", "3", "1"}));
+}
+
+TEST(PostgresSink, ARestoredLogResumesAtItsCommittedOffset) {
+  const Client db = fresh_database("CREATE TABLE t (n int)");
+  Writer(R"("mode": "cdc")").write({insert_event(1), insert_event(2), insert_event(3)});
+  Writer restored(R"("mode": "cdc")", {.committed_next = 1, .cluster_id_low = 5});
+  EXPECT_EQ(restored.next, 1U);
+  restored.write({insert_event(2), insert_event(4)});
+  EXPECT_EQ(db("TABLE t"), (Lines{"1", "2", "3", "4"}));
+}
+
+TEST(PostgresSink, StopsIfTheDatabaseLostCommits) {
+  const Client db = fresh_database("CREATE TABLE t (n int)");
+  Writer writer(R"("mode": "cdc")");
+  writer.write({insert_event(1)});
+  db("UPDATE sluice_offsets SET next_offset = 0");
+  EXPECT_THAT(problem(writer.sink->write(writer.part, {insert_event(2)}).failure), HasSubstr("went back from 1 to 0"));
+}
+
+TEST(PostgresSink, SnapshotEventsOverwriteExistingRows) {
+  const Client db = fresh_database("CREATE TABLE t (id int PRIMARY KEY, s text); INSERT INTO t VALUES (30, 'old')");
+  Records records(40);
+  for (std::size_t id = 0; id < records.size(); ++id) {
+    records[id] = {.key = fmt::format(R"({{"id":{}}})", id), .payload = fmt::format(R"({{"op":"r","after":{{"id":{},"s":"new"}}}})", id)};
+  }
+  EXPECT_EQ(Writer(R"("mode": "cdc", "table": "t")").write(records), Lines{});
+  EXPECT_EQ(db("SELECT count(*) FROM t WHERE s = 'new'"), Lines{"40"});
+}
+
+TEST(PostgresSink, ReadmeListsTheSettings) {
+  expect_documented<SinkConfig>("sinks/postgres_sink");
+}
+
+}  // namespace
+}  // namespace sluice::postgres
