@@ -3,7 +3,8 @@
 # Sets everything up on Debian 12, builds the release and runs the main job: FILE → file_source → log → file_sink.
 #   scripts/quickstart.sh [FILE]   default: /var/log/dpkg.log, or a shipped sample if there is none
 #   scripts/quickstart.sh --stop   stops every daemon that it started
-# The daemon stays up. A second run finds what it has and delivers nothing twice.
+#   scripts/quickstart.sh --postgres   mirrors a throw-away PostgreSQL database through 20 kills, then removes it
+# In the main job the daemon stays up. A second run finds what it has and delivers nothing twice.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 root=$(pwd -P)
@@ -35,6 +36,12 @@ build_with() {  # connector folders
   cmake --preset release -DSLUICE_ALL_CONNECTORS=OFF >/dev/null
   cmake --build --preset release --target sluice sluice-plugin-host "${@##*/}"
 }
+
+if [ "${1:-}" = --postgres ]; then
+  scripts/setup.sh --build tests/integration/postgres
+  build_with connectors/sources/postgres_cdc_source connectors/sinks/postgres_sink
+  exec python3 scripts/lib/postgres_mirror.py build/release
+fi
 
 if [ "${1:-}" = --stop ]; then
   found=0
