@@ -11,6 +11,7 @@ foreach(name sink source cdc_source)
   add_test(NAME Postgres.${name} COMMAND Python3::Interpreter ${scripts}/postgres_server.py $<TARGET_FILE:postgres_${name}_test>)
 endforeach()
 add_test(NAME Postgres.daemon COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/daemon_test.py ${CMAKE_BINARY_DIR})
+add_test(NAME Postgres.cluster COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py ${CMAKE_BINARY_DIR})
 add_test(NAME Postgres.mirror COMMAND Python3::Interpreter ${scripts}/postgres_mirror.py ${CMAKE_BINARY_DIR} --accounts 10000 --rate 100)
 
 get_directory_property(tests TESTS)

@@ -26,7 +26,8 @@ class ChangeBacklog final : public testing::SourceSubjectOf<CdcSource, testing::
   }
   Lines rows() override {
     return db_(R"(
-        WITH m AS (SELECT * FROM pg_logical_slot_peek_binary_changes('original', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')),
+        WITH m AS (SELECT * FROM pg_logical_slot_peek_binary_changes(
+                     'original', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')),
           b AS (SELECT ('x' || encode(substr(data, 2, 8), 'hex'))::bit(64)::bigint commit_lsn,
                   ('x' || encode(substr(data, 10, 8), 'hex'))::bit(64)::bigint / 1000 + 946684800000 ms
                 FROM m WHERE get_byte(data, 0) = ascii('B'))

@@ -1,0 +1,37 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The pgbench mirror on three nodes. Usage: cluster_test.py BUILD_DIR"""
+import sys
+from pathlib import Path
+
+sys.path[:0] = [str(Path(__file__).resolve().parents[3] / folder) for folder in ("scripts/lib", "tests/integration/cluster")]
+from cluster_fixture import ClusterTest, main, wait_for
+from postgres_mirror import TABLES, create_pgbench, load, mirror_files, wait_until_equal
+from postgres_server import Postgres
+
+
+def await_new_history(server):
+    """Waits until the mirror has a row that the source does not have yet."""
+    def rows(database):
+        return int(server.digest(database, "pgbench_history").replace("missing", "0").split("|")[0])
+    now = rows("shop")
+    wait_for(lambda: rows("mirror") > now, "new rows in the mirror")
+
+
+class Mirror(ClusterTest):
+    def test_the_mirror_survives_the_loss_of_either_connectors_node(self):
+        server = self.enterContext(Postgres())
+        create_pgbench(server, 2000)
+        for key, text in mirror_files(server, TABLES).items():
+            self.cluster.deploy(key, text)
+        self.cluster.form()
+        with load(server, 30):
+            await_new_history(server)
+            for key in ("capture", "mirror"):
+                self.cluster.start()
+                self.cluster.owner(key).kill()
+                await_new_history(server)
+        wait_until_equal(server, TABLES)
+
+
+if __name__ == "__main__":
+    main()
