@@ -79,6 +79,17 @@ TEST(PostgresSink, RejectsEachBadRecordAlone) {
   EXPECT_EQ(db("SELECT count(*) FROM t"), Lines{"270"});
 }
 
+TEST(PostgresSink, PartsOfOneOffsetCommitTogether) {
+  const Client db = fresh_database("CREATE TABLE topic (n int)");
+  Writer writer(R"("payload_column": "n")");
+  Records parts;
+  for (const char* payload : {"1", "2", "3", "4", "5", "x", "7", "8", "9"}) {
+    parts.push_back({.payload = payload, .offset = parts.size() / 3, .part_index = static_cast<std::uint32_t>(parts.size() % 3)});
+  }
+  EXPECT_EQ(writer.sink->write(writer.part, parts).failed.at(0).index, 3U);
+  EXPECT_EQ(db("TABLE topic"), (Lines{"1", "2", "3"}));
+}
+
 TEST(PostgresSink, UpsertsDocumentsByRecordKeyAndDeletesOnTombstones) {
   const Client db = fresh_database("");
   Writer writer(R"("mode": "upsert", "key_columns": ["id"], "payload_column": "doc", "create_tables": true)");

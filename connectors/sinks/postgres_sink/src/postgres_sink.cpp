@@ -53,9 +53,12 @@ void PostgresSink::write(const Batch& batch, WriteResult& result) {
   while (result.accepted() < batch.size()) {
     const std::uint32_t begin = result.accepted();
     count = std::min(count, batch.size() - begin);
-    const std::optional<Outcome> fault = transact(batch, begin, begin + count, first_attempt);
+    // A transform can split a record into parts with one offset. They commit or fail together.
+    std::uint32_t end = begin + count;
+    while (end < batch.size() && batch[end].offset() == batch[end - 1].offset()) ++end;
+    const std::optional<Outcome> fault = transact(batch, begin, end, first_attempt);
     if (!fault) {
-      result.deliver_until(begin + count);
+      result.deliver_until(end);
     } else if (count == 1 && !first_attempt) {
       // Stop here: the stored offset may pass this record only after the daemon has dead-lettered it.
       result.fail(begin, *fault);
