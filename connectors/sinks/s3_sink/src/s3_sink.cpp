@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "s3_sink.hpp"
+
+#include <algorithm>
+
+namespace sluice::s3 {
+
+void S3Sink::open() { client_.check_access(settings_.state_directory()); }
+
+void S3Sink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
+  std::map<PartitionId, PartitionWriter> added;  // a failed call assigns nothing
+  for (std::size_t i = 0; i < parts.size(); ++i) {
+    resume_next[i] = added.try_emplace(id_of(parts[i]), settings_, client_, context_, parts[i]).first->second.durable_next();
+  }
+  writers_.merge(added);
+}
+
+void S3Sink::write(const Batch& batch, WriteResult& result) {
+  limit_memory();
+  PartitionWriter& writer = writers_.at(id_of(batch));
+  for (const Record record : batch) {
+    const std::uint64_t before = writer.durable_next();
+    writer.append(batch, record);
+    if (writer.durable_next() != before) result.durable_until(writer.durable_next());
+    result.accept_until(result.accepted() + 1);
+  }
+}
+
+void S3Sink::limit_memory() {
+  const auto size_of = [](const auto& entry) { return entry.second.buffered_bytes(); };
+  std::size_t total = 0;
+  for (const auto& entry : writers_) total += size_of(entry);
+  while (total > settings_.buffer_size.bytes) {
+    PartitionWriter& largest = std::ranges::max_element(writers_, {}, size_of)->second;
+    total -= largest.buffered_bytes();
+    largest.upload();
+  }
+}
+
+void S3Sink::flush(FlushResult& /*result*/) {
+  for (auto& [id, writer] : writers_) writer.upload();
+}
+
+void S3Sink::revoke(std::span<const Assignment> parts) {
+  for (const Assignment& part : parts) writers_.erase(id_of(part));
+}
+
+}  // namespace sluice::s3

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <tuple>
+
+#include <sluice/plugin.hpp>
+
+#include "partition_writer.hpp"
+
+namespace sluice::s3 {
+
+// Keeps one open object per assigned partition, within a shared memory limit.
+class S3Sink final : public Sink {
+ public:
+  using Config = SinkSettings;
+  static constexpr Descriptor kDescriptor{.id = "s3_sink", .summary = "Writes records to S3 objects, without duplicates after a replay", .own_positions = true, .parallel = true};
+
+  S3Sink(Config settings, Context& context) : settings_(std::move(settings)), context_(context), client_(settings_, context) {}
+
+  void open() override;
+  void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
+  void write(const Batch& batch, WriteResult& result) override;
+  void flush(FlushResult& result) override;
+  void revoke(std::span<const Assignment> parts) override;
+
+ private:
+  using PartitionId = std::tuple<std::string, std::string, std::uint32_t>;
+
+  template <typename Part>
+  static PartitionId id_of(const Part& part) { return {std::string(part.stream()), std::string(part.topic()), part.partition()}; }
+  void limit_memory();
+
+  Config settings_;
+  Context& context_;
+  Client client_;
+  std::map<PartitionId, PartitionWriter> writers_;
+};
+
+}  // namespace sluice::s3

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "connectors/s3/client_settings.hpp"
+
+namespace sluice::s3 {
+
+enum class LineFormat : std::uint8_t { kNdjson, kRaw };
+enum class Compression : std::uint8_t { kNone, kGzip, kZstd };
+enum class PathTime : std::uint8_t { kLog, kOrigin };
+
+constexpr auto enum_names(LineFormat) {
+  return std::to_array<EnumName<LineFormat>>({{"ndjson", LineFormat::kNdjson}, {"raw", LineFormat::kRaw}});
+}
+constexpr auto enum_names(Compression) {
+  return std::to_array<EnumName<Compression>>({{"none", Compression::kNone}, {"gzip", Compression::kGzip}, {"zstd", Compression::kZstd}});
+}
+constexpr auto enum_names(PathTime) {
+  return std::to_array<EnumName<PathTime>>({{"log", PathTime::kLog}, {"origin", PathTime::kOrigin}});
+}
+
+struct SinkSettings : ClientSettings {
+  std::string path_template{};
+  PathTime path_time = PathTime::kLog;
+  std::string state_prefix{};
+  LineFormat format = LineFormat::kNdjson;
+  Compression compression = Compression::kNone;
+  Size object_size{};
+  Size part_size{};
+  Size buffer_size{};
+
+  static void bind(Binding<SinkSettings>& b);
+  void validate() const;
+  [[nodiscard]] std::string state_directory() const;
+  [[nodiscard]] std::string extension() const;
+  [[nodiscard]] std::string content_type() const;
+};
+
+}  // namespace sluice::s3
