@@ -40,7 +40,8 @@ std::string Client::send(std::string_view method, const std::string& key, const 
   views.reserve(request.headers.size());
   for (const auto& [name, value] : request.headers) views.push_back({name, value});
   const std::string url = address_.scheme + address_.host + escape_dot_segments(request.path) + (query.empty() ? "" : "?") + request.query;
-  const HttpResult& result = http_.perform({.method = method, .url = url, .headers = views, .body = body, .deadline_ns = context_.deadline_ns()});
+  const HttpResult& result =
+      http_.perform({.method = method, .url = url, .headers = views, .body = body, .deadline_ns = context_.deadline_ns()});
   context_.throw_if_cancelled();
 
   const std::string operation = fmt::format("{} s3://{}/{}", method, settings_.bucket, key);
@@ -83,12 +84,16 @@ std::optional<std::string> Client::get(const std::string& key) {
 
 std::string Client::read(const ObjectInfo& object, std::uint64_t offset) {
   const std::uint64_t size = std::min(kRangeSize.bytes, object.size - offset);
-  std::string body = send("GET", object.key, {}, {{"if-match", object.etag}, {"range", fmt::format("bytes={}-{}", offset, offset + size - 1)}});
-  if (body.size() != size) throw S3Error("", fmt::format("S3 returned {} bytes of {} for a range of {} bytes", body.size(), object.key, size));
+  std::string body =
+      send("GET", object.key, {}, {{"if-match", object.etag}, {"range", fmt::format("bytes={}-{}", offset, offset + size - 1)}});
+  if (body.size() != size)
+    throw S3Error("", fmt::format("S3 returned {} bytes of {} for a range of {} bytes", body.size(), object.key, size));
   return body;
 }
 
-void Client::put(const std::string& key, std::string_view body, Fields headers) { send("PUT", key, {}, std::move(headers), body); }
+void Client::put(const std::string& key, std::string_view body, Fields headers) {
+  send("PUT", key, {}, std::move(headers), body);
+}
 
 Upload Client::create_upload(const std::string& key, Fields headers) {
   return {key, parse_upload_id(send("POST", key, {{"uploads", ""}}, std::move(headers)))};
@@ -96,7 +101,8 @@ Upload Client::create_upload(const std::string& key, Fields headers) {
 
 void Client::complete_upload(const Upload& upload, std::string_view body, std::size_t part_bytes) {
   for (std::size_t part = 0; part * part_bytes < body.size(); ++part) {
-    send("PUT", upload.key, {{"partNumber", std::to_string(part + 1)}, {"uploadId", upload.id}}, {}, body.substr(part * part_bytes, part_bytes));
+    send("PUT", upload.key, {{"partNumber", std::to_string(part + 1)}, {"uploadId", upload.id}}, {},
+         body.substr(part * part_bytes, part_bytes));
   }
   // HttpClient does not expose response headers, so the ETags come from ListParts.
   const Fields query{{"uploadId", upload.id}};

@@ -48,7 +48,8 @@ class Client {
   void abort_upload(const Upload& upload);
 
  private:
-  std::string send(std::string_view method, const std::string& key, const Fields& query = {}, Fields headers = {}, std::string_view body = {});
+  std::string send(std::string_view method, const std::string& key, const Fields& query = {}, Fields headers = {},
+                   std::string_view body = {});
 
   const ClientSettings& settings_;
   Context& context_;

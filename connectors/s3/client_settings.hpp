@@ -37,7 +37,8 @@ struct ClientSettings : HttpSettings {
     b.template required<std::string>("bucket", &Config::bucket, {.min = 3, .max = 255}, "Name of an existing bucket.");
     b.template optional<std::string>("region", &Config::region, "us-east-1", {.min = 1, .max = 64}, "Region of the bucket.");
     b.template optional<std::string>("endpoint", &Config::endpoint, "", "URL of an S3-compatible server, without a path. Empty means AWS.");
-    b.template optional<Addressing>("addressing", &Config::addressing, Addressing::kAuto,
+    b.template optional<Addressing>(
+        "addressing", &Config::addressing, Addressing::kAuto,
         "Whether the bucket goes in the URL's path or host. `auto` uses the path with a custom endpoint or a dotted bucket name.");
     b.template section<CredentialSettings>("credentials", &Config::credentials, "Credentials that sign the requests.");
     bind_http(b);

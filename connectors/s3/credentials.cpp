@@ -24,7 +24,8 @@ std::string trimmed(std::string_view text) {
 
 [[noreturn]] void throw_no_credentials(const std::string& reason) {
   throw ConnectorError("s3.no_credentials", "no S3 credentials: " + reason,
-      {.hint = "set credentials.access_key_id and credentials.secret_access_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or fix the profile file"});
+                       {.hint = "set credentials.access_key_id and credentials.secret_access_key, or AWS_ACCESS_KEY_ID and "
+                                "AWS_SECRET_ACCESS_KEY, or fix the profile file"});
 }
 
 Credentials read_profile(const std::string& path, const std::string& profile) {
@@ -36,7 +37,8 @@ Credentials read_profile(const std::string& path, const std::string& profile) {
   if (!std::ifstream(path).read(bytes.data(), static_cast<std::streamsize>(size))) throw_no_credentials(path + " is not readable");
   try {
     Credentials found = parse_profile(bytes, profile);
-    if (!found.complete()) throw_no_credentials(path + " has no profile [" + profile + "] with aws_access_key_id and aws_secret_access_key");
+    if (!found.complete())
+      throw_no_credentials(path + " has no profile [" + profile + "] with aws_access_key_id and aws_secret_access_key");
     return found;
   } catch (const TextError& failure) {
     throw_no_credentials(path + ": " + failure.what());
@@ -63,7 +65,8 @@ void CredentialSettings::validate() const {
 Credentials load_credentials(const CredentialSettings& settings) {
   if (settings.complete()) return {settings.access_key_id, settings.secret_access_key, settings.session_token};
   if (settings.profile.empty() && settings.file.empty()) {
-    Credentials found{environment_or("AWS_ACCESS_KEY_ID"), Secret(environment_or("AWS_SECRET_ACCESS_KEY")), Secret(environment_or("AWS_SESSION_TOKEN"))};
+    Credentials found{environment_or("AWS_ACCESS_KEY_ID"), Secret(environment_or("AWS_SECRET_ACCESS_KEY")),
+                      Secret(environment_or("AWS_SESSION_TOKEN"))};
     if (found.complete()) return found;
     if (!found.access_key_id.empty()) throw_no_credentials("AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not");
   }

@@ -15,7 +15,9 @@ namespace {
 
 using Digest = std::array<unsigned char, SHA256_DIGEST_LENGTH>;
 
-std::string to_hex(const Digest& digest) { return fmt::format("{:02x}", fmt::join(digest, "")); }
+std::string to_hex(const Digest& digest) {
+  return fmt::format("{:02x}", fmt::join(digest, ""));
+}
 
 template <typename Key>
 Digest hmac(const Key& key, std::string_view text) {
@@ -67,12 +69,14 @@ void sign(CanonicalRequest& request, const Credentials& credentials, const std::
     names += (names.empty() ? "" : ";") + name;
     headers += fmt::format("{}:{}\n", name, value);
   }
-  const std::string canonical = fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, request.path, request.query, headers, names, payload_hash);
+  const std::string canonical =
+      fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, request.path, request.query, headers, names, payload_hash);
   const std::string scope = fmt::format("{}/{}/s3/aws4_request", date, region);
   const Digest date_key = hmac(fmt::format("AWS4{}", credentials.secret_access_key.reveal()), date);
   const Digest key = hmac(hmac(hmac(date_key, region), "s3"), "aws4_request");
   const Digest signature = hmac(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope, sha256_hex(canonical)));
-  request.headers["authorization"] = fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}", credentials.access_key_id, scope, names, to_hex(signature));
+  request.headers["authorization"] = fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
+                                                 credentials.access_key_id, scope, names, to_hex(signature));
 }
 
 }  // namespace sluice::s3

@@ -27,7 +27,9 @@ std::string file_stem(const Assignment& part, std::string_view connector) {
 }  // namespace
 
 PartitionWriter::PartitionWriter(const SinkSettings& settings, Client& client, Context& context, const Assignment& part)
-    : settings_(settings), client_(client), context_(context),
+    : settings_(settings),
+      client_(client),
+      context_(context),
       name_{std::string(part.stream()), std::string(part.topic()), part.partition()},
       stem_(file_stem(part, context.connector_key())),
       state_key_(fmt::format("{}{}/{}.json", settings.state_directory(), key_segment(context.connector_key()), stem_)),
@@ -48,7 +50,8 @@ void PartitionWriter::recover() {
   const Upload attempt{std::string(state["key"].text()), std::string(state["upload_id"].text())};
   const std::int64_t from = state["from"].as_int64().value_or(-1);
   const std::int64_t next = state["next"].as_int64().value_or(-1);
-  if (state["version"].as_int64() != 1 || from < 0 || next <= from || attempt.key.empty() || attempt.id.empty()) throw_corrupt_state(state_key_);
+  if (state["version"].as_int64() != 1 || from < 0 || next <= from || attempt.key.empty() || attempt.id.empty())
+    throw_corrupt_state(state_key_);
   if (durable_next_ >= static_cast<std::uint64_t>(next)) return;
   durable_next_ = std::max(durable_next_, static_cast<std::uint64_t>(abort_or_confirm(attempt) ? next : from));
 }
@@ -77,21 +80,28 @@ const std::string& PartitionWriter::directory_of(const Record& record) {
   return directory_;
 }
 
-void PartitionWriter::append(const Batch& batch, const Record& record) {
+std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
   const bool raw = settings_.format == LineFormat::kRaw;
-  if (raw && record.is_tombstone()) {
-    throw RecordError("s3.tombstone", "a tombstone has no payload to write in the raw format", {.hint = "set format = \"ndjson\""});
+  const std::uint64_t offset = batch[first].offset();
+  std::uint32_t end = first;
+  for (; end < batch.size() && batch[end].offset() == offset; ++end) {
+    if (raw && batch[end].is_tombstone()) {
+      throw RecordError("s3.tombstone", "a tombstone has no payload to write in the raw format", {.hint = "set format = \"ndjson\""});
+    }
   }
-  const std::string& directory = directory_of(record);
+  const std::string& directory = directory_of(batch[first]);
   if (object_ && (object_->sealed || object_->directory != directory || object_->body.size() >= settings_.object_size.bytes)) upload();
-  if (!object_) object_ = OpenObject{.directory = directory, .first = record.offset(), .last = 0, .body = {}, .sealed = false, .attempt = {}};
-  if (raw) {
-    object_->body += record.payload_or_empty();
-  } else {
-    append_record_json(batch, record, object_->body);
+  if (!object_) object_ = OpenObject{.directory = directory, .first = offset, .last = offset, .body = {}, .sealed = false, .attempt = {}};
+  for (std::uint32_t i = first; i < end; ++i) {
+    if (raw) {
+      object_->body += batch[i].payload_or_empty();
+    } else {
+      append_record_json(batch, batch[i], object_->body);
+    }
+    object_->body += '\n';
   }
-  object_->body += '\n';
-  object_->last = record.offset();
+  object_->last = offset;
+  return end;
 }
 
 void PartitionWriter::seal(OpenObject& object) const {

@@ -21,8 +21,9 @@ class PartitionWriter {
   // Recovers the partition's position from the bucket.
   PartitionWriter(const SinkSettings& settings, Client& client, Context& context, const Assignment& part);
 
-  // Uploads the open object first if the record does not belong in it. The record is not added if this throws.
-  void append(const Batch& batch, const Record& record);
+  // Adds the record at index `first` and those that share its offset (a transform can split a record), or throws and adds none.
+  // Uploads the open object first if they do not belong in it. Returns the next index.
+  [[nodiscard]] std::uint32_t append(const Batch& batch, std::uint32_t first);
   // Uploads the open object, if any. After a failure, the object takes no more records and the call can be repeated.
   void upload();
 

@@ -5,7 +5,9 @@
 
 namespace sluice::s3 {
 
-void S3Sink::open() { client_.check_access(settings_.state_directory()); }
+void S3Sink::open() {
+  client_.check_access(settings_.state_directory());
+}
 
 void S3Sink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
   std::map<PartitionId, PartitionWriter> added;  // a failed call assigns nothing
@@ -18,11 +20,10 @@ void S3Sink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> 
 void S3Sink::write(const Batch& batch, WriteResult& result) {
   limit_memory();
   PartitionWriter& writer = writers_.at(id_of(batch));
-  for (const Record record : batch) {
-    const std::uint64_t before = writer.durable_next();
-    writer.append(batch, record);
-    if (writer.durable_next() != before) result.durable_until(writer.durable_next());
-    result.accept_until(result.accepted() + 1);
+  const std::uint64_t durable_before = writer.durable_next();
+  while (result.accepted() < batch.size()) {
+    result.accept_until(writer.append(batch, result.accepted()));
+    if (writer.durable_next() != durable_before) result.durable_until(writer.durable_next());
   }
 }
 

@@ -14,7 +14,10 @@ namespace sluice::s3 {
 class S3Sink final : public Sink {
  public:
   using Config = SinkSettings;
-  static constexpr Descriptor kDescriptor{.id = "s3_sink", .summary = "Writes records to S3 objects, without duplicates after a replay", .own_positions = true, .parallel = true};
+  static constexpr Descriptor kDescriptor{.id = "s3_sink",
+                                          .summary = "Writes records to S3 objects, without duplicates after a replay",
+                                          .own_positions = true,
+                                          .parallel = true};
 
   S3Sink(Config settings, Context& context) : settings_(std::move(settings)), context_(context), client_(settings_, context) {}
 
@@ -28,7 +31,9 @@ class S3Sink final : public Sink {
   using PartitionId = std::tuple<std::string, std::string, std::uint32_t>;
 
   template <typename Part>
-  static PartitionId id_of(const Part& part) { return {std::string(part.stream()), std::string(part.topic()), part.partition()}; }
+  static PartitionId id_of(const Part& part) {
+    return {std::string(part.stream()), std::string(part.topic()), part.partition()};
+  }
   void limit_memory();
 
   Config settings_;

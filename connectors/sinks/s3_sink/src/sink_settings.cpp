@@ -6,14 +6,20 @@
 namespace sluice::s3 {
 
 void SinkSettings::bind(Binding<SinkSettings>& b) {
-  b.optional("path_template", &SinkSettings::path_template, "{stream}/{topic}/{date}/{hour}", {.min = 0, .max = 400}, "Directory part of each object key.");
-  b.optional("path_time", &SinkSettings::path_time, PathTime::kLog, "Timestamp for the path: the log append time, or the record's origin time if it has one.");
-  b.optional("state_prefix", &SinkSettings::state_prefix, "_sluice", {.min = 1, .max = 400}, "Directory in the bucket where the sink stores its offsets.");
-  b.optional("format", &SinkSettings::format, LineFormat::kNdjson, "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload.");
+  b.optional("path_template", &SinkSettings::path_template, "{stream}/{topic}/{date}/{hour}", {.min = 0, .max = 400},
+             "Directory part of each object key.");
+  b.optional("path_time", &SinkSettings::path_time, PathTime::kLog,
+             "Timestamp for the path: the log append time, or the record's origin time if it has one.");
+  b.optional("state_prefix", &SinkSettings::state_prefix, "_sluice", {.min = 1, .max = 400},
+             "Directory in the bucket where the sink stores its offsets.");
+  b.optional("format", &SinkSettings::format, LineFormat::kNdjson,
+             "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload.");
   b.optional("compression", &SinkSettings::compression, Compression::kNone, "Compression of each object.");
   b.optional("object_size", &SinkSettings::object_size, 64 * kMiB, {kKiB, kGiB}, "Start a new object after this many uncompressed bytes.");
-  b.optional("part_size", &SinkSettings::part_size, 8 * kMiB, {5 * kMiB, 128 * kMiB}, "Size of a multipart upload part. Each part must upload within `timeout`.");
-  b.optional("buffer_size", &SinkSettings::buffer_size, 128 * kMiB, {kKiB, 16 * kGiB}, "Upload the largest open object early when all of a worker's objects together exceed this size.");
+  b.optional("part_size", &SinkSettings::part_size, 8 * kMiB, {5 * kMiB, 128 * kMiB},
+             "Size of a multipart upload part. Each part must upload within `timeout`.");
+  b.optional("buffer_size", &SinkSettings::buffer_size, 128 * kMiB, {kKiB, 16 * kGiB},
+             "Upload the largest open object early when all of a worker's objects together exceed this size.");
   bind_client(b);
 }
 
@@ -23,7 +29,9 @@ void SinkSettings::validate() const {
   (void)state_directory();
 }
 
-std::string SinkSettings::state_directory() const { return as_directory(state_prefix, "/state_prefix"); }
+std::string SinkSettings::state_directory() const {
+  return as_directory(state_prefix, "/state_prefix");
+}
 
 std::string SinkSettings::extension() const {
   std::string text = format == LineFormat::kNdjson ? ".ndjson" : ".txt";

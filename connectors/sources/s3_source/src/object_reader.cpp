@@ -13,7 +13,10 @@ constexpr std::size_t kLineBytesMax = 33 << 20;
 }  // namespace
 
 ObjectReader::ObjectReader(Client& client, ObjectInfo object, std::uint64_t start, const std::string& encoding)
-    : client_(client), object_(std::move(object)), start_(start), lines_({.max_line_bytes = kLineBytesMax, .cut_long_lines = true, .encoding = encoding}) {}
+    : client_(client),
+      object_(std::move(object)),
+      start_(start),
+      lines_({.max_line_bytes = kLineBytesMax, .cut_long_lines = true, .encoding = encoding}) {}
 
 const DecodedLine* ObjectReader::peek() {
   while (!line_ || line_->end_offset <= start_) {

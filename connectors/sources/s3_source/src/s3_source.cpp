@@ -81,7 +81,8 @@ bool S3Source::step(SourceWriter& writer) {
 }
 
 void S3Source::list_page() {
-  ListPage page = client_.list({.prefix = settings_.prefix, .start_after = state_.after, .token = scan_.token, .max_keys = settings_.page_size});
+  ListPage page =
+      client_.list({.prefix = settings_.prefix, .start_after = state_.after, .token = scan_.token, .max_keys = settings_.page_size});
   if (scan_.token.empty()) {
     scan_.unlisted = state_.done;
     for (const auto& [id, offset] : state_.partial) scan_.unlisted.insert(id);
@@ -108,11 +109,14 @@ void S3Source::finish_scan() {
   const auto show = [&](bool holds, const Condition& condition) {
     holds ? context_.set_condition(condition) : context_.clear_condition(condition.code);
   };
-  show(scan_.over_limit, {.code = "s3.too_many_objects", .severity = Severity::kError,
-        .text = fmt::format("{} has more than {} objects; the rest are waiting", state_.location, settings_.max_objects),
-        .hint = "remove objects that were read, narrow the prefix, or set discovery = \"ascending\""});
-  show(state_.done.empty() && state_.after.empty() && unreadable_.empty(),
-       {.code = "s3.no_objects", .severity = Severity::kInfo, .text = "no object matches under " + state_.location, .hint = "check prefix, include and exclude"});
+  show(scan_.over_limit, {.code = "s3.too_many_objects",
+                          .severity = Severity::kError,
+                          .text = fmt::format("{} has more than {} objects; the rest are waiting", state_.location, settings_.max_objects),
+                          .hint = "remove objects that were read, narrow the prefix, or set discovery = \"ascending\""});
+  show(state_.done.empty() && state_.after.empty() && unreadable_.empty(), {.code = "s3.no_objects",
+                                                                            .severity = Severity::kInfo,
+                                                                            .text = "no object matches under " + state_.location,
+                                                                            .hint = "check prefix, include and exclude"});
   scan_ = {.due_ns = context_.monotonic_ns() + static_cast<std::uint64_t>(std::chrono::nanoseconds(settings_.scan_interval).count())};
 }
 
@@ -125,12 +129,14 @@ bool S3Source::read_object(SourceWriter& writer) {
     return true;
   }
   if (!scan_.reader) {
-    scan_.reader = std::make_unique<ObjectReader>(client_, object, state_.partial.contains(id) ? state_.partial.at(id) : 0, settings_.encoding);
+    scan_.reader =
+        std::make_unique<ObjectReader>(client_, object, state_.partial.contains(id) ? state_.partial.at(id) : 0, settings_.encoding);
   }
   for (; const DecodedLine* line = scan_.reader->peek(); scan_.reader->pop()) {
     const std::string end_offset = std::to_string(line->end_offset);
     const std::array headers{Header("s3.etag", object.etag), Header("s3.end_offset", end_offset)};
-    const SourceRecord record{.key = object.key, .payload = line->text, .headers = headers, .format = static_cast<Format>(settings_.format)};
+    const SourceRecord record{
+        .key = object.key, .payload = line->text, .headers = headers, .format = static_cast<Format>(settings_.format)};
     if (writer.append(record) == AppendResult::kFull) return false;
     state_.partial[id] = line->end_offset;
     state_changed_ = true;
@@ -156,7 +162,8 @@ void S3Source::next_object() {
 void S3Source::skip_unreadable(const std::string& reason, bool retry) {
   const auto& [id, object] = scan_.queue.front();
   const std::string text = fmt::format("cannot read s3://{}/{}: {}", settings_.bucket, object.key, reason);
-  const std::string hint = retry ? "grant s3:GetObject, restore the object if it is archived, or exclude it" : "replace, delete or exclude the object";
+  const std::string hint =
+      retry ? "grant s3:GetObject, restore the object if it is archived, or exclude it" : "replace, delete or exclude the object";
   if (settings_.discovery == Discovery::kAscending) {
     scan_ = {};  // the cursor could never return to a skipped key
     throw ConnectorError("s3.unreadable", text, {.hint = hint});
@@ -171,7 +178,8 @@ void S3Source::clear_unreadable(ObjectId id) {
   if (removed.empty()) return;
   const std::string& key = removed.mapped().key;
   // A newer version of the object may be unreadable too.
-  if (std::ranges::none_of(unreadable_, [&](const auto& entry) { return entry.second.key == key; })) context_.clear_condition("s3.unreadable", key);
+  if (std::ranges::none_of(unreadable_, [&](const auto& entry) { return entry.second.key == key; }))
+    context_.clear_condition("s3.unreadable", key);
 }
 
 }  // namespace sluice::s3

@@ -12,16 +12,16 @@
 
 namespace sluice::s3 {
 
-  // One pass over the listing.
-  struct Scan {
-    std::uint64_t due_ns = 0;
-    std::string token{};
-    bool listed_all = false;
-    bool over_limit = false;
-    std::set<ObjectId> unlisted{};  // tracked objects that this pass has not come across yet
-    std::deque<std::pair<ObjectId, ObjectInfo>> queue{};
-    std::unique_ptr<ObjectReader> reader{};  // of the queue's front
-  };
+// One pass over the listing.
+struct Scan {
+  std::uint64_t due_ns = 0;
+  std::string token{};
+  bool listed_all = false;
+  bool over_limit = false;
+  std::set<ObjectId> unlisted{};  // tracked objects that this pass has not come across yet
+  std::deque<std::pair<ObjectId, ObjectInfo>> queue{};
+  std::unique_ptr<ObjectReader> reader{};  // of the queue's front
+};
 
 // Lists a prefix page by page and emits the lines of each object that its state does not cover.
 class S3Source final : public Source {

@@ -16,7 +16,8 @@ constexpr auto enum_names(Discovery) {
   return std::to_array<EnumName<Discovery>>({{"rescan", Discovery::kRescan}, {"ascending", Discovery::kAscending}});
 }
 constexpr auto enum_names(PayloadFormat) {
-  return std::to_array<EnumName<PayloadFormat>>({{"text", PayloadFormat::kText}, {"json", PayloadFormat::kJson}, {"raw", PayloadFormat::kRaw}});
+  return std::to_array<EnumName<PayloadFormat>>(
+      {{"text", PayloadFormat::kText}, {"json", PayloadFormat::kJson}, {"raw", PayloadFormat::kRaw}});
 }
 
 struct SourceSettings : ClientSettings {

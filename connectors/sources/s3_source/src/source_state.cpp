@@ -12,7 +12,9 @@ namespace sluice::s3 {
 namespace {
 
 void require_valid(bool valid) {
-  if (!valid) throw FatalError("s3.corrupt_state", "the stored state of s3_source is corrupt", {.hint = "reset the connector's state to read all objects again"});
+  if (!valid)
+    throw FatalError("s3.corrupt_state", "the stored state of s3_source is corrupt",
+                     {.hint = "reset the connector's state to read all objects again"});
 }
 
 std::uint64_t state_number(std::string_view text) {

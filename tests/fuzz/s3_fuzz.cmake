@@ -1,0 +1,6 @@
+# SPDX-License-Identifier: Apache-2.0
+if(TARGET sluice_s3)
+  sluice_fuzzer(s3_fuzz DEPS sluice_s3)
+  target_sources(s3_fuzz PRIVATE
+    ${CMAKE_SOURCE_DIR}/connectors/sinks/s3_sink/src/key_template.cpp ${CMAKE_SOURCE_DIR}/connectors/sources/s3_source/src/source_state.cpp)
+endif()

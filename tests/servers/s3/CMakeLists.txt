@@ -1,0 +1,14 @@
+# SPDX-License-Identifier: Apache-2.0
+sluice_require_libraries(libcrypto libzstd pugixml)
+foreach(name sink source)
+  add_executable(s3_${name}_test ${name}_test.cpp)
+  target_link_libraries(s3_${name}_test PRIVATE s3_${name}_objects sluice::sdk_testing GTest::gmock GTest::gtest_main)
+  target_compile_definitions(s3_${name}_test PRIVATE SLUICE_CONNECTOR_DIR="${CMAKE_SOURCE_DIR}/connectors/${name}s/s3_${name}")
+  sluice_use_pch(s3_${name}_test sluice_test_pch)
+  add_test(NAME S3.${name}_offline COMMAND s3_${name}_test --gtest_filter=Offline.*)
+  set_tests_properties(S3.${name}_offline PROPERTIES LABELS integration)
+endforeach()
+
+# One CTest test, so that all cases share one server. Only Debian's interpreter is sure to find python3-boto3.
+add_test(NAME S3.server COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/s3_test.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+set_tests_properties(S3.server PROPERTIES LABELS servers TIMEOUT 900)

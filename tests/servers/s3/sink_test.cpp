@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gmock/gmock.h>
+
+#include "s3_sink.hpp"
+#include "tests/servers/s3/test_bucket.hpp"
+
+namespace sluice::s3 {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+using Fault = TestBucket::Fault;
+
+constexpr std::size_t kCompleteRequest = 4;  // after create, announce, one part and list
+
+struct Subject : WithBucket<testing::SinkSubjectOf<S3Sink, testing::kNoRefusals>> {
+  [[nodiscard]] std::string config() const override { return bucket.config(R"("format":"raw",)" + options); }
+  void fail_store(std::size_t n) override { bucket.fail(n); }
+  Lines stored() override {
+    std::stringstream text;
+    for (const ObjectInfo& object : bucket.client().list({.prefix = "data/"}).objects) {
+      std::string body;
+      while (body.size() < object.size) body += bucket.client().read(object, body.size());
+      text << body;
+    }
+    Lines lines;
+    for (std::string line; std::getline(text, line);) lines.push_back(line);
+    return lines;
+  }
+  Lines keys(const std::string& prefix) {
+    Lines found;
+    for (const ObjectInfo& object : bucket.client().list({.prefix = prefix}).objects) found.push_back(object.key);
+    return found;
+  }
+  // Starts a new instance with nothing committed, and returns the offset at which it resumes.
+  std::uint64_t restart() {
+    sink = &make();
+    EXPECT_FALSE(sink->open(config()));
+    return sink->assign({part}).resume_next.at(0);
+  }
+  std::optional<Outcome> store(const Lines& lines) const {
+    sink->write(part, lines);
+    return sink->flush();
+  }
+
+  std::string options = R"("path_template":"data")";
+  testing::TestPartition part;
+  testing::SinkDriver* sink = nullptr;
+};
+SLUICE_SINK_CONFORMANCE(S3SinkConformance, Subject);
+
+struct S3SinkTest : ::testing::Test, Subject {};
+
+TEST_F(S3SinkTest, ResumesExactlyAfterACrashAtEachRequest) {
+  Lines expected;
+  restart();
+  for (std::size_t request = 0; request <= kCompleteRequest; ++request) {
+    bucket.fail(request, Fault::kLostResponse);
+    ASSERT_TRUE(store({"interrupted"}));
+    if (request == kCompleteRequest) expected.emplace_back("interrupted");
+    EXPECT_EQ(restart(), expected.size());
+    ASSERT_FALSE(store({expected.emplace_back(std::to_string(request))}));
+  }
+  EXPECT_EQ(stored(), expected);
+}
+
+TEST_F(S3SinkTest, ADelayedCompletionHasNoEffectAfterRecovery) {
+  restart();
+  bucket.fail(kCompleteRequest);
+  ASSERT_TRUE(store({"a"}));
+  const testing::HttpSeen delayed = bucket.proxy().seen().back();
+  ASSERT_EQ(restart(), 0U);
+  ASSERT_FALSE(store({"a", "b"}));
+  EXPECT_EQ(bucket.forward(delayed).status, 404);
+  EXPECT_THAT(stored(), ElementsAre("a", "b"));
+}
+
+TEST_F(S3SinkTest, RetriesAFailedCompletionWithoutDuplicates) {
+  restart();
+  for (const Fault fault : {Fault::kLostResponse, Fault::kErrorWithStatus200}) {
+    bucket.fail(kCompleteRequest, fault);
+    ASSERT_TRUE(store({"a"}));
+    ASSERT_FALSE(store({"b"}));
+  }
+  EXPECT_THAT(stored(), ElementsAre("a", "b", "a", "b"));
+}
+
+TEST_F(S3SinkTest, KeepsARecreatedTopicAndARestoredLogApart) {
+  restart();
+  ASSERT_FALSE(store({"first"}));
+  for (std::uint64_t* identity : {&part.incarnation, &part.cluster_id_low}) {
+    ++*identity;
+    EXPECT_EQ(restart(), 0U);
+    ASSERT_FALSE(store({"other"}));
+  }
+  EXPECT_THAT(stored(), ::testing::UnorderedElementsAre("first", "other", "other"));
+}
+
+TEST_F(S3SinkTest, RollsBySizeAndByPath) {
+  options = R"("path_template":"data/{date}/{hour}","path_time":"origin","object_size":"1KiB")";
+  restart();
+  sink->write(part, {{.payload = std::string(1024, 'x'), .origin_timestamp_us = 1},
+                     {.payload = "a", .origin_timestamp_us = 2},
+                     {.payload = "b", .origin_timestamp_us = 3'599'999'999},
+                     {.payload = "c", .origin_timestamp_us = 3'600'000'000}});
+  EXPECT_EQ(sink->durable_next(part), 3U);
+  ASSERT_FALSE(sink->flush());
+  EXPECT_THAT(keys("data/"),
+              ElementsAre(StartsWith("data/1970-01-01/00/topic-0-"), HasSubstr("01-2.txt"), StartsWith("data/1970-01-01/01/")));
+}
+
+TEST_F(S3SinkTest, KeepsThePartsOfOneOffsetInOneObject) {
+  options += R"(,"object_size":"1KiB")";
+  restart();
+  const std::string large(1024, 'x');
+  sink->write(
+      part,
+      {{.payload = large, .offset = 0, .part_index = 0}, {.payload = "a", .offset = 0, .part_index = 1}, {.payload = "b", .offset = 1}});
+  EXPECT_THAT(stored(), ElementsAre(large, "a"));
+}
+
+TEST_F(S3SinkTest, UploadsEarlyWhenTheBufferIsFull) {
+  options += R"(,"buffer_size":"1KiB")";
+  restart();
+  sink->write(part, Lines(600, "a"));
+  sink->write(part, Lines{"b"});
+  EXPECT_EQ(stored(), Lines(600, "a"));
+}
+
+TEST_F(S3SinkTest, RejectsOnlyTheTombstone) {
+  restart();
+  const auto report = sink->write(part, {{.payload = "a"}, {.key = "deleted"}});
+  ASSERT_EQ(report.failed.size(), 1U);
+  EXPECT_EQ(report.failed[0].index, 1U);
+  ASSERT_FALSE(store({"b"}));
+  EXPECT_THAT(stored(), ElementsAre("a", "b"));
+}
+
+TEST_F(S3SinkTest, RejectsACorruptStateObject) {
+  restart();
+  ASSERT_FALSE(store({"a"}));
+  ASSERT_FALSE(sink->revoke({part}));
+  bucket.client().put(keys("_sluice/").at(0), "{");
+  EXPECT_EQ(sink->assign({part}).failure.value_or(Outcome{}).code, "s3.corrupt_state");
+}
+
+TEST(Offline, NamesStayOneSegment) {
+  EXPECT_EQ(expand_path("{stream}/{topic}/p={partition}/{year}{month}{day}{minute}", {"..", "a/{date}", 7}, 86'580),
+            "%2E./a%2F%7Bdate%7D/p=7/1970010203/");
+}
+
+TEST(Offline, SettingsNameTheMistake) {
+  const Fields cases = {{R"("path_template":"{table}")", "unknown placeholder"},
+                        {R"("path_template":"{date")", "closing brace"},
+                        {R"("path_template":"a/../b")", "segment"},
+                        {R"("state_prefix":"/a")", "slash"},
+                        {R"("region":"a/b")", "not a region"},
+                        {R"("credentials":{"access_key_id":"a"})", "need both"}};
+  for (const auto& mistake : cases) {
+    EXPECT_THAT([&] { (void)parse_config<SinkSettings>(R"({"endpoint":"http://127.0.0.1:1","bucket":"abc",)" + mistake.first + "}"); },
+                ::testing::ThrowsMessage<ConfigError>(HasSubstr(mistake.second)));
+  }
+}
+
+TEST(Offline, VirtualAddressingPutsTheBucketInTheHost) {
+  const auto address = parse_config<SinkSettings>(R"({"endpoint":"http://localhost:1/","bucket":"abc","addressing":"virtual"})").address();
+  EXPECT_EQ(address.scheme + address.host + address.path, "http://abc.localhost:1/");
+}
+
+TEST(Offline, SettingsAreInTheReadme) {
+  EXPECT_TRUE(readme().contains(config_table<SinkSettings>())) << config_table<SinkSettings>();
+}
+
+}  // namespace
+}  // namespace sluice::s3

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/ranges.h>
+#include <gmock/gmock.h>
+
+#include "s3_source.hpp"
+#include "tests/servers/s3/test_bucket.hpp"
+
+namespace sluice::s3 {
+namespace {
+
+using ::testing::ElementsAre;
+
+template <Discovery kDiscovery>
+struct Subject : WithBucket<testing::SourceSubjectOf<S3Source, testing::kNoUnreadable>> {
+  Subject() {
+    bucket.client().put("a b+ü", "a\nb\nc\nd\ne\nf\n");
+    bucket.client().put("b.gz", gzip_compress("g\nh\ni\n") + gzip_compress("j\nk\nl\n"));
+    bucket.client().put("c", "m\r\nn");
+  }
+  [[nodiscard]] std::string config() const override {
+    return bucket.config(fmt::format(R"("page_size":2,"discovery":"{}")", kDiscovery == Discovery::kRescan ? "rescan" : "ascending"));
+  }
+  Lines rows() override { return {"a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l", "m", "n"}; }
+  void fail_request(std::size_t n) override { bucket.fail(n); }
+};
+SLUICE_SOURCE_CONFORMANCE(RescanConformance, Subject<Discovery::kRescan>);
+SLUICE_SOURCE_CONFORMANCE(AscendingConformance, Subject<Discovery::kAscending>);
+
+struct S3SourceTest : ::testing::Test {
+  void restart(const std::string& options = R"("prefix":"")") {
+    const auto state = source ? driver().stored_state() : std::nullopt;
+    source = std::make_unique<testing::SourceOf<S3Source>>();
+    ASSERT_FALSE(driver().open(bucket.config(options), state));
+  }
+  Lines take(std::uint32_t count = 1000) {
+    Lines lines;
+    for (const auto& record : driver().poll({.max_records = count, .max_bytes = 16 << 20}).records)
+      lines.push_back(record.payload.value_or(""));
+    if (!lines.empty()) {
+      EXPECT_FALSE(driver().ack());
+    }
+    return lines;
+  }
+  [[nodiscard]] testing::SourceDriver& driver() const { return **source; }
+
+  TestBucket bucket;
+  std::unique_ptr<testing::SourceOf<S3Source>> source;
+};
+
+TEST_F(S3SourceTest, ResumesBeyondTheFirstRange) {
+  bucket.client().put("large", fmt::format("{}\nlast", fmt::join(Lines(100, std::string(50'000, 'x')), "\n")));
+  restart();
+  ASSERT_EQ(take(100).size(), 100U);
+  restart();
+  EXPECT_THAT(take(), ElementsAre("last"));
+}
+
+TEST_F(S3SourceTest, DoesNotSkipAnObjectReplacedAfterTheListing) {
+  for (const char* key : {"a", "b", "c"}) bucket.client().put(key, "1\n2\n");
+  restart(R"("discovery":"ascending")");
+  ASSERT_THAT(take(1), ElementsAre("1"));
+  bucket.client().put("b", "replacement\n");
+  EXPECT_THAT(take(), ElementsAre("2", "replacement", "1", "2"));
+}
+
+TEST_F(S3SourceTest, ReportsATruncatedObjectAndDoesNotRepeatItsLines) {
+  const std::string whole = gzip_compress("a\npart");
+  bucket.client().put("a.gz", whole.substr(0, whole.size() - 4));
+  bucket.client().put("b", "b\n");
+  restart(R"("discovery":"ascending")");
+  EXPECT_THAT(take(), ElementsAre("a"));
+  EXPECT_EQ(driver().poll({}).failure.value_or(Outcome{}).code, "s3.unreadable");
+  restart();
+  EXPECT_THAT(take(), ElementsAre("b"));
+  EXPECT_EQ(source->host().conditions().at(0).subject, "a.gz");
+}
+
+TEST_F(S3SourceTest, ReportsTheObjectLimitAndSkipsNothing) {
+  for (const char* key : {"a", "b"}) bucket.client().put(key, key);
+  restart(R"("max_objects":1)");
+  EXPECT_THAT(take(), ElementsAre("a"));
+  EXPECT_EQ(source->host().conditions().at(0).code, "s3.too_many_objects");
+  restart();
+  EXPECT_THAT(take(), ElementsAre("b"));
+}
+
+TEST(Offline, DotSegmentsInAKeyAreNotResolved) {
+  // MinIO cannot store such keys; AWS can.
+  const testing::LoopbackServer server([](const testing::HttpSeen& request) { return testing::HttpReply{.body = request.target}; });
+  const auto settings = parse_config<SourceSettings>(
+      R"({"bucket":"abc","credentials":{"access_key_id":"a","secret_access_key":"b"},"endpoint":")" + server.url() + "\"}");
+  testing::TestHost host;
+  Context context(host.table());
+  EXPECT_EQ(Client(settings, context).get("../.././a?/.."), "/abc/%2E./%2E./%2E/a%3F/%2E.");
+}
+
+TEST(Offline, AnIncompleteListingIsAnError) {
+  for (const char* xml : {"", "<html/>", "<ListBucketResult>", "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>",
+                          "<ListBucketResult><Contents><Key>a</Key><ETag>e</ETag><Size>-1</Size></Contents></ListBucketResult>"}) {
+    EXPECT_THROW((void)parse_listing(xml), S3Error) << xml;
+  }
+}
+
+TEST(Offline, SettingsAreInTheReadme) {
+  EXPECT_TRUE(readme().contains(config_table<SourceSettings>())) << config_table<SourceSettings>();
+}
+
+}  // namespace
+}  // namespace sluice::s3
