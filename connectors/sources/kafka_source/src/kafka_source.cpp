@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "kafka_source.hpp"
+
+namespace sluice::kafka {
+
+void KafkaSource::open(std::optional<std::string_view> state) {
+  if (state) positions_.load(*state);
+  has_stored_state_ = state.has_value();
+  check_connectivity(context_, settings_.connect.policy(), [this] {
+    consumer_ = std::make_unique<Consumer>(settings_, positions_, context_);
+    if (!has_stored_state_ && settings_.start_from == StartFrom::kLatest) consumer_->skip_to_latest();
+  });
+}
+
+void KafkaSource::poll(const PollRequest& request, SourceWriter& writer) {
+  if (emitted_ == unacked_.size()) fetch(request);
+  std::size_t end = emitted_;
+  while (end < unacked_.size() && append(unacked_[end], request.partitions, writer) != AppendResult::kFull) ++end;
+  if (end == emitted_) {
+    // The start offsets are stored even without records. Otherwise a restart with start_from = "latest" would skip ahead again.
+    if (!has_stored_state_ && in_flight_.empty()) writer.set_state(positions_.encode());
+    return;
+  }
+  in_flight_.push_back({request.batch_id, end - emitted_});
+  for (; emitted_ < end; ++emitted_) unacked_[emitted_].position->emitted = unacked_[emitted_].offset + 1;
+  writer.set_state(positions_.encode());
+}
+
+void KafkaSource::on_result(std::uint64_t batch_id, BatchResult result) {
+  if (in_flight_.empty() || in_flight_.front().batch_id != batch_id) return;  // already rewound by an earlier nack
+  if (result == BatchResult::kNacked) {
+    in_flight_.clear();
+    emitted_ = 0;
+    positions_.rewind_to_acked();
+    return;
+  }
+  for (std::size_t i = 0; i < in_flight_.front().messages; ++i) {
+    unacked_.front().position->acked = unacked_.front().offset + 1;
+    unacked_.pop_front();
+    --emitted_;
+  }
+  in_flight_.pop_front();
+  has_stored_state_ = true;
+}
+
+void KafkaSource::fetch(const PollRequest& request) {
+  if (!consumer_) consumer_ = std::make_unique<Consumer>(settings_, positions_, context_);
+  try {
+    consumer_->fetch(request, unacked_);
+  } catch (const CancelledError&) {
+    throw;  // close follows, and may block
+  } catch (...) {
+    consumer_.reset();
+    throw;
+  }
+}
+
+AppendResult KafkaSource::append(const Message& message, std::uint32_t partitions, SourceWriter& writer) {
+  headers_.clear();
+  for (const auto& [name, value] : message.headers) headers_.emplace_back(name, value);
+  Route route;
+  if (settings_.partitioning == Partitioning::kPreserve && partitions > 0) {
+    route.partition = message.position->partition % static_cast<std::int32_t>(partitions);
+  }
+  return writer.append({.key = message.key,
+                        .payload = message.value,
+                        .headers = headers_,
+                        .origin_timestamp_us = message.timestamp_us,
+                        .format = static_cast<Format>(settings_.format),
+                        .topic = settings_.route_by_topic ? std::string_view(message.position->sluice_topic) : std::string_view()},
+                       route);
+}
+
+}  // namespace sluice::kafka

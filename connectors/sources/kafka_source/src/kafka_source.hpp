@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include <sluice/plugin.hpp>
+
+#include "consumer.hpp"
+
+namespace sluice::kafka {
+
+// Emits Kafka records with their offsets as the state, and keeps each record until the log acknowledges it.
+class KafkaSource final : public Source {
+ public:
+  using Config = SourceSettings;
+  static constexpr Descriptor kDescriptor{
+      .id = "kafka_source", .summary = "Reads records from Apache Kafka topics.", .max_batches_in_flight = 4};
+
+  KafkaSource(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
+
+  void open(std::optional<std::string_view> state) override;
+  void poll(const PollRequest& request, SourceWriter& writer) override;
+  void on_result(std::uint64_t batch_id, BatchResult result) override;
+  // Disconnects, so that other members of the group take over. The next poll reconnects.
+  void pause() override { consumer_.reset(); }
+  void close() override { consumer_.reset(); }
+
+ private:
+  struct InFlight {
+    std::uint64_t batch_id;
+    std::size_t messages;
+  };
+
+  void fetch(const PollRequest& request);
+  AppendResult append(const Message& message, std::uint32_t partitions, SourceWriter& writer);
+
+  Config settings_;
+  Context& context_;
+  Positions positions_;
+  std::unique_ptr<Consumer> consumer_;
+  std::deque<Message> unacked_;
+  std::size_t emitted_ = 0;  // length of the prefix of unacked_ that is in flight
+  std::deque<InFlight> in_flight_;
+  bool has_stored_state_ = false;
+  std::vector<Header> headers_;  // reused by append
+};
+
+}  // namespace sluice::kafka

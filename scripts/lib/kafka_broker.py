@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A throw-away Apache Kafka broker in KRaft mode, on loopback. tests/servers/kafka/install.sh provides its jars."""
+import contextlib
+import os
+import socket
+import subprocess
+import time
+from pathlib import Path
+
+JARS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/kafka-4.1.1"
+USER = "sluice"
+PASSWORD = "test-password"
+PARTITIONS = 3  # of automatically created topics
+QUICK_START = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
+
+
+class Broker:
+    """Has the listeners PLAINTEXT, SSL (requires a client certificate) and SASL_SSL (PLAIN and SCRAM)."""
+
+    def __init__(self, root: Path, jvm_options: tuple[str, ...] = QUICK_START) -> None:
+        if not JARS.is_dir():
+            raise SystemExit("Apache Kafka is not installed; run tests/servers/kafka/install.sh")
+        self.root = root
+        self.certificate, self.key, self.config = root / "cert.pem", root / "key.pem", root / "server.properties"
+        self.java = ["java", *jvm_options, "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{JARS}/*"]
+        with contextlib.ExitStack() as stack:
+            self.ports = {name: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+                          for name in ("PLAINTEXT", "SSL", "SASL_SSL", "CONTROLLER")}
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=127.0.0.1",
+                        "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", self.key, "-out", self.certificate], check=True, capture_output=True)
+        (root / "keystore.pem").write_bytes(self.key.read_bytes() + self.certificate.read_bytes())
+        self.config.write_text(self.properties())
+        subprocess.run([*self.java, "kafka.tools.StorageTool", "format", "-t", "c2x1aWNlLXRlc3QtMDAwMQ", "-c", self.config,
+                        "--add-scram", f"SCRAM-SHA-256=[name={USER},password={PASSWORD}]"], check=True, stdout=subprocess.DEVNULL)
+        self.start()
+
+    def address(self, listener: str = "PLAINTEXT") -> str:
+        return f"127.0.0.1:{self.ports[listener]}"
+
+    def properties(self) -> str:
+        security = "org.apache.kafka.common.security"
+        return f"""process.roles=broker,controller
+node.id=1
+controller.quorum.voters=1@{self.address("CONTROLLER")}
+controller.listener.names=CONTROLLER
+listeners={",".join(f"{name}://{self.address(name)}" for name in self.ports)}
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT
+log.dirs={self.root}/data
+num.partitions={PARTITIONS}
+num.network.threads=1
+log.retention.ms=-1
+log.cleaner.dedupe.buffer.size=2097152
+broker.heartbeat.interval.ms=500
+broker.session.timeout.ms=4000
+offsets.topic.num.partitions=1
+offsets.topic.replication.factor=1
+transaction.state.log.num.partitions=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+group.initial.rebalance.delay.ms=0
+group.min.session.timeout.ms=1000
+ssl.keystore.type=PEM
+ssl.keystore.location={self.root}/keystore.pem
+ssl.truststore.type=PEM
+ssl.truststore.location={self.certificate}
+listener.name.ssl.ssl.client.auth=required
+sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256
+listener.name.sasl_ssl.plain.sasl.jaas.config={security}.plain.PlainLoginModule required user_{USER}="{PASSWORD}";
+listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config={security}.scram.ScramLoginModule required;
+"""
+
+    def start(self) -> None:
+        log = self.root / "broker.log"
+        with log.open("ab") as output:
+            self.process = subprocess.Popen([*self.java, "kafka.Kafka", self.config], stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+        deadline = time.monotonic() + 180
+        while self.process.poll() is None and time.monotonic() < deadline:
+            with contextlib.suppress(OSError, subprocess.CalledProcessError):
+                socket.create_connection(("127.0.0.1", self.ports["PLAINTEXT"])).close()
+                self.kcat("-L")
+                return
+            time.sleep(0.1)
+        self.kill()
+        raise RuntimeError(f"Kafka did not start:\n{log.read_text()}")
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def kcat(self, *arguments: str, stdin: bytes = b"") -> bytes:
+        command = ["kcat", "-q", "-b", self.address(), *arguments]
+        return subprocess.run(command, input=stdin, stdout=subprocess.PIPE, check=True, timeout=120).stdout
+
+    def count(self, topic: str) -> int:
+        """The sum of the topic's end offsets."""
+        lines = self.kcat("-Q", *(f"-t{topic}:{partition}:-1" for partition in range(PARTITIONS))).splitlines()
+        return sum(int(line.split()[-1]) for line in lines)

@@ -1,0 +1,14 @@
+# SPDX-License-Identifier: Apache-2.0
+sluice_require_libraries(rdkafka re2)
+foreach(name sink source)
+  add_executable(kafka_${name}_test ${name}_test.cpp)
+  target_link_libraries(kafka_${name}_test PRIVATE kafka_${name}_objects sluice::sdk_testing fmt::fmt GTest::gmock GTest::gtest_main)
+  target_compile_definitions(kafka_${name}_test PRIVATE SLUICE_CONNECTOR_DIR="${CMAKE_SOURCE_DIR}/connectors/${name}s/kafka_${name}")
+  sluice_use_pch(kafka_${name}_test sluice_test_pch)
+  add_test(NAME Kafka.${name}_settings COMMAND kafka_${name}_test --gtest_filter=Settings.*)
+  set_tests_properties(Kafka.${name}_settings PROPERTIES LABELS integration)
+endforeach()
+
+# One CTest test, so that all cases share one broker.
+add_test(NAME Kafka.broker COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/kafka_test.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+set_tests_properties(Kafka.broker PROPERTIES LABELS servers TIMEOUT 900)

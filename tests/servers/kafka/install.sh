@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Installs Apache Kafka from Maven Central into the user's cache, and the Debian packages that its tests need. Safe to run again.
+set -euo pipefail
+
+here=$(cd "$(dirname "$0")" && pwd)
+target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/kafka-4.1.1 # also named in kafka_broker.py
+
+missing=()
+command -v java >/dev/null || missing+=(default-jre-headless)
+command -v kcat >/dev/null || missing+=(kcat)
+command -v openssl >/dev/null || missing+=(openssl)
+[[ -d $target ]] || command -v mvn >/dev/null || missing+=(maven)
+if ((${#missing[@]})); then
+  as_root=()
+  ((EUID == 0)) || as_root=(sudo)
+  "${as_root[@]}" apt-get update -qq
+  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
+fi
+
+if [[ ! -d $target ]]; then
+  mkdir -p "$(dirname "$target")"
+  staging=$(mktemp -d "$target.XXXXXX")
+  trap 'rm -rf "$staging"' EXIT
+  cp "$here/pom.xml" "$staging"
+  MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn --batch-mode --quiet --strict-checksums --file "$staging/pom.xml" \
+    org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies -DoutputDirectory="$staging/libs"
+  mv -T "$staging/libs" "$target"
+fi
+echo "Apache Kafka is in $target"

@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gmock/gmock.h>
+
+#include <sluice/testing/conformance.hpp>
+
+#include "kafka_source.hpp"
+#include "tests/servers/kafka/test_topic.hpp"
+
+namespace sluice::kafka {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+constexpr int kRows = 14;
+
+template <typename Predicate>
+bool eventually(Predicate done) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(kTestTimeoutMs);
+  while (std::chrono::steady_clock::now() < deadline) {
+    if (done()) return true;
+  }
+  return false;
+}
+
+std::string reading(const std::string& topic, const std::string& options = "") {
+  return broker_config(R"("topics":[")" + topic + R"("])" + options);
+}
+
+// The suite polls without waiting, but librdkafka fetches in the background. This adapter repeats a poll while rows remain.
+class WaitingSource final : public Source {
+ public:
+  using Config = SourceSettings;
+  static constexpr Descriptor kDescriptor = KafkaSource::kDescriptor;
+  WaitingSource(const Config& settings, Context& context) : topic_(settings.topics.at(0)), context_(context), source_(settings, context) {}
+
+  void open(std::optional<std::string_view> state) override {
+    source_.open(state);
+    Positions positions;
+    if (state) positions.load(*state);
+    acked_ = std::max<std::int64_t>(0, positions.at(topic_, 0).acked);
+  }
+  void poll(const PollRequest& request, SourceWriter& writer) override {
+    eventually([&] {
+      PollRequest waiting = request;
+      waiting.wait_until_ns = context_.monotonic_ns() + 3'000'000;
+      source_.poll(waiting, writer);
+      polled_ = writer.handed_out();
+      return polled_ > 0 || acked_ >= kRows;
+    });
+  }
+  void on_result(std::uint64_t batch_id, BatchResult result) override {
+    source_.on_result(batch_id, result);
+    if (result == BatchResult::kAcked) acked_ += polled_;
+  }
+
+ private:
+  std::string topic_;
+  Context& context_;
+  KafkaSource source_;
+  std::int64_t acked_ = 0;
+  std::int64_t polled_ = 0;
+};
+
+class Subject final : public WithStoppableBroker<testing::SourceSubjectOf<WaitingSource, testing::kNoFailures | testing::kNoUnreadable>> {
+ public:
+  Subject() { topic_.produce(numbered(0, kRows)); }
+  [[nodiscard]] std::string config() const override { return reading(topic_.name()); }
+  Values rows() override { return numbered(0, kRows); }
+
+ private:
+  TestTopic topic_;
+};
+SLUICE_SOURCE_CONFORMANCE(KafkaSourceConformance, Subject);
+
+// An open source that acknowledges every poll.
+struct Reader {
+  explicit Reader(const std::string& config, std::optional<std::string> state = {}) {
+    if (const auto failure = source->open(config, std::move(state))) throw OutcomeError(*failure);
+  }
+  void step() {
+    last = source->poll({.wait = 20ms});
+    if (last.failure) throw OutcomeError(*last.failure);
+    for (const auto& record : last.records) values.push_back(record.payload.value_or("null"));
+    if (source->batches_in_flight() == 0) return;
+    EXPECT_FALSE(source->ack());
+  }
+  Values take(std::size_t count) {
+    eventually([&] {
+      step();
+      return values.size() >= count;
+    });
+    return std::exchange(values, {});
+  }
+  bool logged(std::string_view text) {
+    return std::ranges::any_of(source.host().logs(), [&](const auto& line) { return line.text.contains(text); });
+  }
+
+  testing::SourceOf<KafkaSource> source;
+  testing::PollReport last;
+  Values values;
+};
+
+TEST(KafkaSource, SkipsAbortedTransactions) {
+  const TestTopic topic;
+  const auto producer = test_producer({{"transactional.id", topic.name()}});
+  ASSERT_EQ(rd_kafka_init_transactions(producer.get(), kTestTimeoutMs), nullptr);
+  for (const bool commit : {false, true}) {
+    ASSERT_EQ(rd_kafka_begin_transaction(producer.get()), nullptr);
+    topic.produce_with(producer.get(), {commit ? "committed" : "aborted"});
+    ASSERT_EQ((commit ? rd_kafka_commit_transaction : rd_kafka_abort_transaction)(producer.get(), -1), nullptr);
+  }
+  EXPECT_EQ(Reader(reading(topic.name())).take(1), Values{"committed"});
+}
+
+TEST(KafkaSource, LatestAppliesOnlyToTheFirstRun) {
+  const TestTopic topic;
+  topic.produce({"old"});
+  const std::string config = reading(topic.name(), R"(,"start_from":"latest")");
+  Reader first(config);
+  first.step();
+  topic.produce({"new"});
+  EXPECT_EQ(Reader(config, first.last.state).take(1), Values{"new"});
+}
+
+TEST(KafkaSource, FindsNewTopicsAndPartitions) {
+  const std::string prefix = TestTopic::unique_name();
+  TestTopic(1, {}, "not-" + prefix + "1").produce({"unwanted"});
+  Reader reader(broker_config(R"("refresh_interval":"200ms","route_by_topic":true,"topic_pattern":")" + prefix + R"(\\d+")"));
+  EXPECT_EQ(reader.source.host().conditions().size(), 1U);
+  TestTopic topic(1, {}, prefix + "1");
+  topic.produce({"first"});
+  ASSERT_EQ(reader.take(1), Values{"first"});
+  EXPECT_TRUE(reader.source.host().conditions().empty());
+  topic.grow_to(2);
+  topic.produce({"second"}, 1);
+  ASSERT_EQ(reader.take(1), Values{"second"});
+  EXPECT_EQ(reader.last.records[0].topic, topic.name());
+  EXPECT_EQ(reader.last.records[0].partition, 1);
+}
+
+TEST(KafkaSource, WaitsForAMissingTopic) {
+  const std::string name = TestTopic::unique_name();
+  Reader reader(reading(name, R"(,"refresh_interval":"200ms")"));
+  EXPECT_EQ(reader.source.host().conditions().at(0).subject, name);
+  TestTopic(1, {}, name).produce({"first"});
+  EXPECT_EQ(reader.take(1), Values{"first"});
+}
+
+TEST(KafkaSource, ReportsRecordsDeletedBeforeTheyWereRead) {
+  TestTopic topic;
+  topic.produce({"read"});
+  Reader first(reading(topic.name()));
+  first.take(1);
+  topic.produce({"deleted", "kept"});
+  topic.delete_before(2);
+  Reader strict(reading(topic.name()), first.last.state);
+  EXPECT_THROW(strict.take(1), OutcomeError);
+  EXPECT_EQ(strict.last.failure.value_or(Outcome{}).code, "kafka.offset_out_of_range");
+  EXPECT_EQ(Reader(reading(topic.name(), R"(,"on_out_of_range":"earliest")"), first.last.state).take(1), Values{"kept"});
+}
+
+TEST(KafkaSource, RejectsTheOffsetsOfAnotherCluster) {
+  testing::SourceOf<KafkaSource> source;
+  EXPECT_THAT(source->open(reading("any"), R"({"cluster_id":"other","offsets":{}})").value_or(Outcome{}).text, HasSubstr("cluster other"));
+}
+
+TEST(KafkaSource, CommitsOnlyAcknowledgedRecordsAndRepeatsNackedOnes) {
+  const TestTopic topic;
+  const std::string config = reading(topic.name(), R"(,"group_id":")" + topic.name() + '"');
+  topic.produce({"acked"});
+  Reader first(config);
+  first.take(1);
+  topic.produce(numbered(0, 2));
+  ASSERT_TRUE(eventually([&] {
+    first.source->poll({.max_records = 1, .wait = 20ms});
+    return first.source->batches_in_flight() == 2;
+  }));
+  ASSERT_FALSE(first.source->nack());
+  ASSERT_FALSE(first.source->pause());
+  EXPECT_EQ(Reader(config).take(2), numbered(0, 2));
+  ASSERT_FALSE(first.source->resume());
+  EXPECT_EQ(first.take(2), numbered(0, 2));
+}
+
+TEST(KafkaSource, HandsPartitionsOverInARebalance) {
+  for (const char* strategy : {"range", "cooperative-sticky"}) {
+    SCOPED_TRACE(strategy);
+    const TestTopic topic(2);
+    const std::string config = reading(
+        topic.name(), R"(,"group_id":")" + topic.name() +
+                          R"(","properties":{"heartbeat.interval.ms":"100","partition.assignment.strategy":")" + strategy + R"("})");
+    const auto produce_to_both = [&](const std::string& value) {
+      for (const int partition : {0, 1}) topic.produce({value}, partition);
+    };
+    produce_to_both("alone");
+    Reader first(config);
+    EXPECT_EQ(first.take(2), Values(2, "alone"));
+    Reader second(config);
+    ASSERT_TRUE(eventually([&] {
+      first.step();
+      second.step();
+      return second.logged(": 1 partitions assigned");
+    }));
+    produce_to_both("shared");
+    EXPECT_EQ(first.take(1), Values{"shared"});
+    EXPECT_EQ(second.take(1), Values{"shared"});
+    ASSERT_FALSE(second.source->close());
+    produce_to_both("alone again");
+    EXPECT_EQ(first.take(2), Values(2, "alone again"));
+  }
+}
+
+TEST(Settings, NameTheMistake) {
+  const Properties cases = {
+      {R"("topics":[])", "exactly one"},
+      {R"("topics":["a"],"topic_pattern":"b")", "exactly one"},
+      {R"("topics":["a,b"])", "not a valid Kafka topic name"},
+      {R"("topic_pattern":"*")", "not a valid regular expression"},
+      {R"("topics":["a"],"properties":{"enable.auto.commit":"true"})", "cannot be set"},
+  };
+  for (const auto& mistake : cases) {
+    EXPECT_THAT([&] { (void)parse_config<SourceSettings>(R"({"brokers":["127.0.0.1:1"],)" + mistake.first + "}"); },
+                ::testing::ThrowsMessage<ConfigError>(HasSubstr(mistake.second)));
+  }
+}
+
+TEST(Settings, AreInTheReadme) {
+  EXPECT_TRUE(readme().contains(config_table<SourceSettings>())) << config_table<SourceSettings>();
+}
+
+}  // namespace
+}  // namespace sluice::kafka
