@@ -22,6 +22,16 @@ std::string trimmed(std::string_view text) {
   return first == std::string_view::npos ? "" : std::string(text.substr(first, text.find_last_not_of(" \t") - first + 1));
 }
 
+// Drops a trailing comment, pasted no-break spaces and enclosing quotes.
+std::string profile_value(std::string_view text) {
+  text = text.substr(0, std::min({text.find(" #"), text.find(" ;"), text.find("\t#"), text.find("\t;")}));
+  std::string value(text);
+  for (std::size_t at = 0; (at = value.find("\u00A0", at)) != std::string::npos;) value.replace(at, 2, "  ");
+  value = trimmed(value);
+  const bool quoted = value.size() >= 2 && value.front() == value.back() && (value.front() == '"' || value.front() == '\'');
+  return quoted ? value.substr(1, value.size() - 2) : value;
+}
+
 [[noreturn]] void throw_no_credentials(const std::string& reason) {
   throw ConnectorError("s3.no_credentials", "no S3 credentials: " + reason,
                        {.hint = "set credentials.access_key_id and credentials.secret_access_key, or AWS_ACCESS_KEY_ID and "
@@ -76,8 +86,10 @@ Credentials load_credentials(const CredentialSettings& settings) {
 }
 
 Credentials parse_profile(std::string_view bytes, const std::string& profile) {
+  std::string text = decode_text(bytes);
+  std::ranges::replace(text, '\r', '\n');
   LineDecoder lines;
-  lines.feed(bytes);
+  lines.feed(text);
   lines.finish();
   Credentials found;
   bool selected = false;
@@ -89,7 +101,7 @@ Credentials parse_profile(std::string_view bytes, const std::string& profile) {
     } else if (const std::size_t equals = line.find('='); selected && equals != std::string::npos) {
       std::string name = trimmed(line.substr(0, equals));
       std::ranges::transform(name, name.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-      const std::string value = trimmed(line.substr(equals + 1));
+      const std::string value = profile_value(line.substr(equals + 1));
       if (name == "aws_access_key_id") found.access_key_id = value;
       if (name == "aws_secret_access_key") found.secret_access_key = Secret(value);
       if (name == "aws_session_token") found.session_token = Secret(value);

@@ -94,6 +94,12 @@ TEST(Offline, DotSegmentsInAKeyAreNotResolved) {
   EXPECT_EQ(Client(settings, context).get("../.././a?/.."), "/abc/%2E./%2E./%2E/a%3F/%2E.");
 }
 
+TEST(Offline, ReadsAnUntidyProfile) {
+  for (const std::string value : {"a#b", "\"a#b\"", "'a#b' ; note", "a#b  # note", "\u00A0a#b"}) {
+    EXPECT_EQ(parse_profile("[profile p]\raws_access_key_id = " + value, "p").access_key_id, "a#b") << value;
+  }
+}
+
 TEST(Offline, AnIncompleteListingIsAnError) {
   for (const char* xml : {"", "<html/>", "<ListBucketResult>", "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>",
                           "<ListBucketResult><Contents><Key>a</Key><ETag>e</ETag><Size>-1</Size></Contents></ListBucketResult>"}) {
