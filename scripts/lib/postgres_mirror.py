@@ -112,9 +112,18 @@ def wait_until_equal(server: Postgres, tables: list[str]) -> None:
             print(f"  {table:18} rows|checksum  source {server.digest('shop', table)}  mirror {server.digest('mirror', table)}")
 
 
-def kill_repeatedly(sluice: Sluice, phase: str, kills: range, chance: random.Random) -> None:
+def wait_for_confirmation(server: Postgres) -> None:
+    """Waits until the source confirms new changes, so that a kill hits a stream that is flowing."""
+    query = "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'sluice_capture'"
+    before = server.sql("shop", query)
+    wait_until(lambda: server.sql("shop", query) != before, "the slot to advance")
+
+
+def kill_repeatedly(server: Postgres, sluice: Sluice, phase: str, kills: range, chance: random.Random) -> None:
     for number in kills:
         sluice.wait_for_log(phase)
+        if phase == "streaming":
+            wait_for_confirmation(server)
         time.sleep(chance.uniform(0.05, 0.5))
         sluice.kill()
         print(f"kill -9 number {number}, {'while streaming' if 'streaming' in sluice.log() else 'during the snapshot'}", flush=True)
@@ -130,17 +139,17 @@ def demonstrate(build: Path, seed: int, accounts: int, rate: int) -> None:
         create_pgbench(server, accounts)
         sluice.start()
         with load(server, rate):
-            kill_repeatedly(sluice, "reading the snapshot", range(1, 5), chance)
+            kill_repeatedly(server, sluice, "reading the snapshot", range(1, 5), chance)
             sluice.wait_for_log("reading the snapshot")
             sluice.configure(mirror_files(server, TABLES))
-            kill_repeatedly(sluice, "reading the snapshot", range(5, 6), chance)
-            kill_repeatedly(sluice, "streaming", range(6, 14), chance)
+            kill_repeatedly(server, sluice, "reading the snapshot", range(5, 6), chance)
+            kill_repeatedly(server, sluice, "streaming", range(6, 14), chance)
             sluice.wait_for_log("streaming")
             print("crashing and restarting PostgreSQL", flush=True)
             server.restart(crash=True)
         with load(server, rate):
             wait_until(lambda: sluice.log().count("streaming") > 1, "the source to reconnect")
-            kill_repeatedly(sluice, "streaming", range(14, 21), chance)
+            kill_repeatedly(server, sluice, "streaming", range(14, 21), chance)
         wait_until_equal(server, TABLES)
         print("all four tables are equal, including pgbench_history, which has no primary key")
 
