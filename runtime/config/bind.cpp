@@ -98,7 +98,8 @@ BatchingConfig bind_batching(const Reader& reader) {
           .bytes_max = reader.size({"batching", "max_bytes"}),
           .linger = reader.duration({"batching", "linger"}),
           .unacked_records_max = reader.count<std::uint64_t>({"batching", "max_unacked_records"}),
-          .unacked_bytes_max = reader.size({"batching", "max_unacked_bytes"})};
+          .unacked_bytes_max = reader.size({"batching", "max_unacked_bytes"}),
+          .flush_interval = reader.duration({"batching", "flush_interval"})};
 }
 
 std::string topic_or_pattern(const Reader& stream) {

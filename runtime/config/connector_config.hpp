@@ -60,6 +60,7 @@ struct BatchingConfig {
   std::chrono::milliseconds linger{0};
   std::uint64_t unacked_records_max = 10'000;  // sinks: accepted but not yet durable, per partition
   std::uint64_t unacked_bytes_max = 64ULL << 20;
+  std::chrono::milliseconds flush_interval{0};  // synchronous sinks; 0 = when idle, and every second
   friend bool operator==(const BatchingConfig&, const BatchingConfig&) = default;
 };
 

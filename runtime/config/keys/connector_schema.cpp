@@ -187,6 +187,13 @@ Schema batching_schema() {
                .default_toml = "\"0ms\"",
                .minimum = 0,
                .maximum = 60 * kSecondMs},
+              {.name = "flush_interval",
+               .kind = Kind::kDuration,
+               .description = "Sinks that buffer, such as those that write objects: how long accepted records may wait for a flush. 0 "
+                              "flushes when idle and at least every second. The unacked limits, a pause and a shutdown flush earlier.",
+               .default_toml = "\"0s\"",
+               .minimum = 0,
+               .maximum = 3600 * kSecondMs},
               {.name = "max_unacked_records",
                .kind = Kind::kInteger,
                .description = "Reading pauses when a sink has accepted this many records of a partition without making them durable.",

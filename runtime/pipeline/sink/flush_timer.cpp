@@ -17,6 +17,7 @@ void FlushTimer::progressed(Instant now, bool in_flight) {
 
 std::optional<Instant> FlushTimer::due_at() const {
   if (!quiet_since_) return std::nullopt;
+  if (holds_when_idle()) return *quiet_since_ + interval_;
   return std::min(*quiet_since_ + kInterval, in_flight_since_.value_or(*quiet_since_) + kBusyInterval);
 }
 

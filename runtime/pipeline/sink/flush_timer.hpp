@@ -14,17 +14,22 @@ class FlushTimer {
   static constexpr std::chrono::seconds kInterval{1};       // accepted records are flushed by then, also under load
   static constexpr std::chrono::seconds kBusyInterval{60};  // for an asynchronous sink that keeps making progress
 
+  // An `interval` other than 0 replaces kInterval, and lets the sink hold records while it is idle.
+  explicit FlushTimer(std::chrono::milliseconds interval) : interval_(interval) {}
+  [[nodiscard]] bool holds_when_idle() const { return interval_.count() > 0; }
+
   // A synchronous sink accepted records that are not durable yet.
   void accepted(Instant now);
   // An asynchronous sink took or completed records, and still holds some if `in_flight`.
   void progressed(Instant now, bool in_flight);
-  void flushed() { *this = {}; }
+  void flushed() { *this = FlushTimer(interval_); }
   void flush_failed(Instant now) { quiet_since_ = now; }
 
   // Returns nothing if there is nothing to flush.
   [[nodiscard]] std::optional<Instant> due_at() const;
 
  private:
+  std::chrono::milliseconds interval_;
   std::optional<Instant> quiet_since_;
   std::optional<Instant> in_flight_since_;
 };

@@ -10,11 +10,11 @@ void SinkSession::fail(plugin::Outcome outcome, bool restartable) {
 }
 
 void SinkSession::store_failed(RetrySchedule& retry, const Error& error) {
+  retry.failed(now(), random().next());  // also if the session ends, so that its shutdown does not wait for this operation
   const plugin::Outcome outcome = to_outcome(error);
   // A newer assignment owns the partition, or the core is going down: nothing that this session does can count any more.
   if (stops_connector(outcome)) return fail(outcome, /*restartable=*/false);
   if (partition_is_gone(error)) return fail(outcome, /*restartable=*/true);
-  retry.failed(now(), random().next());
   board().update([&](ConnectorStatus& status, StateTracker&, Instant) {
     ++status.retries;
     status.last_error = to_problem(outcome, context().clock->wall());

@@ -182,11 +182,13 @@ bool SinkWriter::flush_due(Instant now) const {
   if (now >= *due_at) return true;
   if (instance_.completes_later()) return false;
   bool idle = true;
+  bool blocked = false;
   for (const auto& partition : partitions_) {
     if (partition->lane.must_flush()) return true;
     idle = idle && (partition->caught_up() || partition->lane.holdup());
+    blocked = blocked || partition->lane.holdup();
   }
-  return idle;
+  return idle && (blocked || !flush_timer_.holds_when_idle());
 }
 
 std::optional<plugin::Outcome> SinkWriter::flush_instance() {
@@ -257,7 +259,9 @@ void SinkWriter::show(Instant now) {
         shown.next_retry_at = wall_at(*session_.context().clock, all->due_at());
         shown.problem = connector_problem_;
       }
-      lagging = lagging || shown.lag_records > 0;
+      // Records that only wait for the configured flush interval are not a stall.
+      const bool held = flush_timer_.holds_when_idle() && partition->lane.unflushed();
+      lagging = lagging || (shown.lag_records > 0 && !held);
       status.queue_records += partition->lane.queued_records();
       status.queue_bytes += partition->lane.queued_bytes();
     }

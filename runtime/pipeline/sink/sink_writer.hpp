@@ -25,6 +25,7 @@ class SinkWriter {
         partitions_(partitions),
         sink_batch_(session.context().cluster_id),
         rate_(rate_of(session.context()), session.now()),
+        flush_timer_(instance.completes_later() ? std::chrono::milliseconds(0) : session.config().batching.flush_interval),
         retry_(session.context().retries.connector),
         flush_retry_(session.context().retries.connector) {}
 

@@ -252,7 +252,9 @@ class Judged {
 };
 
 // What no single value can tell, such as limits the wrong way round, is in no schema: only the binding knows it.
-bool is_about_one_value(const plugin::Outcome& refusal) {
+bool is_about_one_value(const plugin::Outcome& refusal, const Property& property) {
+  // A plain string has no grammar in the schema, though its connector may read it as a duration or "never".
+  if (refusal.text.contains("is not a duration") && !Values::is_measured(property.schema)) return false;
   return std::ranges::any_of(std::array{"expected ", "out of range", "must be one of", "must not be empty", ": it must have from",
                                         "unknown key", "required key", "is not a duration", "is not a size"},
                              [&](const char* part) { return refusal.text.find(part) != std::string::npos; });
@@ -313,14 +315,15 @@ TEST_P(SchemaAgreement, SchemaHostAndBindingSayTheSame) {
     EXPECT_TRUE(connector.passes_schema(*base) && connector.passes_host(*base)) << json::serialize(*base);
     if (connector.properties().empty()) continue;
     for (int round = 0; round < kRounds; ++round) {
-      const auto generated = change(*base, connector.properties()[random.below(connector.properties().size())], random);
+      const Property& property = connector.properties()[random.below(connector.properties().size())];
+      const auto generated = change(*base, property, random);
       if (!generated) continue;
       const std::string shown = json::serialize(generated->config).substr(0, 500);
       EXPECT_EQ(connector.passes_host(generated->config), generated->is_valid) << "the host, of " << shown;
       EXPECT_EQ(connector.passes_schema(generated->config), generated->is_valid || generated->only_measured) << "valijson, of " << shown;
       const auto refusal = connector.refused_by_binding(generated->config);
       if (generated->is_valid) {
-        EXPECT_FALSE(refusal && is_about_one_value(*refusal)) << refusal->text << ": the binding, of " << shown;
+        EXPECT_FALSE(refusal && is_about_one_value(*refusal, property)) << refusal->text << ": the binding, of " << shown;
       } else {
         EXPECT_TRUE(refusal) << "the binding takes " << shown;
       }
