@@ -6,6 +6,7 @@ import signal
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 from daemon_fixture import Daemon, main, wait_for
@@ -15,6 +16,12 @@ type = "sink"
 plugin = "file_sink"
 streams = [{{stream = "s", topic = "t"}}]
 plugin_config = {{path = "{path}", flush_interval = "10ms"}}
+"""
+HTTP_SINK = """key = "out"
+type = "sink"
+plugin = "http_sink"
+streams = [{{stream = "s", topic = "t"}}]
+plugin_config = {{url = "http://127.0.0.1:{port}/"}}
 """
 
 
@@ -94,6 +101,42 @@ class DedupKeys(BackupCase):
         self.daemon.start()
         self.deliver("D0")
         self.expect_output("A0 A1 A2 B0 B1 B2 C0 C1 C2 C3 C4 D0")
+
+
+class Receiver(BaseHTTPRequestHandler):
+    def do_POST(self):
+        payload = self.rfile.read(int(self.headers["Content-Length"])).decode()
+        self.server.requests.append((self.headers["Idempotency-Key"], payload))
+        self.send_response(204)
+        self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+
+class IdempotencyKeys(BackupCase):
+    def test_http_sink_sends_new_records_under_new_keys_after_a_restore(self):
+        server = ThreadingHTTPServer(("127.0.0.1", 0), Receiver)
+        server.requests = []
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        self.daemon.write("connectors.d/out.toml", HTTP_SINK.format(port=server.server_port))
+
+        def deliver(*payloads):
+            wait_for(lambda: self.daemon.get("/api/v1/connectors/out")["state"] == "running", 60, "running sink")
+            self.produce(*payloads)
+            wait_for(lambda: set(payloads) <= {payload for _, payload in server.requests}, 60, "delivery")
+
+        self.daemon.start()
+        deliver("A0", "A1", "A2")
+        self.daemon.stop()
+        shutil.copytree(self.daemon.data, self.backup)
+        self.daemon.start()
+        deliver("B0", "B1", "B2")
+        self.restore(self.backup)
+        deliver("C0", "C1", "C2", "C3", "C4")
+        self.assertEqual(" ".join(sorted(dict(server.requests).values())), "A0 A1 A2 B0 B1 B2 C0 C1 C2 C3 C4")
 
 
 class Copies(BackupCase):
