@@ -92,6 +92,7 @@ std::span<const ErrorInfo> outcome_codes() {
        "The output file does not match file_sink's position file, or belongs to another data directory. The message gives the difference."},
       {"file.no_payload", kInvalidInput, "A record without payload cannot be written in this format."},
       {"file.no_match", kNotFound, "A pattern in `paths` matches no file. Check its spelling; files that appear later are read."},
+      {"file.unread_archive", kInvalidInput, "A rotated file was compressed before it was read. Set `gzip = true` to read it."},
       {"file.unreadable", kRetry, "A file or directory cannot be read and is retried every second. Give the daemon's user read access."},
       {"file.partial_line", kRetry,
        "The last line of a file has no newline yet. It is delivered when the file is rotated or unmodified for `partial_line_wait`."},

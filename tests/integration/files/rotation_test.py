@@ -76,6 +76,46 @@ class Rotation(FilesTest):
         self.daemon.start()
         write_and_check(8)
 
+    def test_source_finds_rotations_of_a_log_last_seen_empty(self):
+        modes = [mode for mode in MODES if mode not in ("copy", "olddir")]
+        for mode in modes:
+            self.append(f"{mode}/app.log", "")
+            self.append(f"{mode}/other.log", "started\n")
+            self.source(mode, f"{mode}/*.log", gzip=True)
+        self.daemon.start()
+        for mode in modes:
+            self.payloads_until(mode, "started")
+        self.daemon.stop(signal.SIGKILL)
+        for round_number in range(4):
+            self.write_all(round_number, rotate=round_number < 3)
+        self.daemon.start()
+        wanted = ["started"] + [line for n in range(4) for line in lines(n)]
+        for mode in modes:
+            self.assertEqual(self.payloads_until(mode, wanted[-1]), wanted, mode)
+
+    def test_source_reports_an_unread_archive_until_gzip_is_set(self):
+        for key in ("behind", "current"):
+            self.append(f"{key}/app.log", "A\n")
+            self.source(key, f"{key}/*.log")
+        self.daemon.start()
+        for key in ("behind", "current"):
+            self.payloads_until(key, "A")
+        self.daemon.stop()
+        self.append("behind/app.log", "B\n")
+        for key in ("behind", "current"):
+            self.logrotate(f"{key}/app.log", MODES["compress"])
+            self.append(f"{key}/app.log", "C\n")
+        self.daemon.start()
+        for key in ("behind", "current"):
+            self.assertEqual(self.payloads_until(key, "C"), ["A", "C"])
+        warning = "behind/app.log.1.gz has 2 bytes"
+        wait_for(lambda: warning in self.daemon.run("connector", "why", "behind")[1], 60, "condition")
+        self.assertIn(warning, self.daemon.read("daemon.log"))
+        self.assertNotIn("current/app.log.1.gz", self.daemon.read("daemon.log"))
+        self.source("behind", "behind/*.log", gzip=True)
+        self.daemon.run_json("reload")
+        self.assertEqual(self.payloads_until("behind", "B"), ["A", "C", "B"])
+
     def test_source_follows_the_kubernetes_layout(self):
         target = self.append("pods/shop_1/web/0.log", "1\n")
         (self.root / "containers").mkdir()

@@ -41,8 +41,10 @@ FileSet::FileSet(FileSetOptions options, const SourceState& state, const Context
       patterns_(options_.paths, options_.exclude),
       context_(context),
       open_(options_.max_open_files),
+      watermarks_(state.watermarks),
       next_serial_(state.next_serial) {
   for (const FilePosition& position : state.files) history_.add(position, /*missing=*/true);
+  for (const auto& [family, time] : state.watermarks) watched_families_.insert(family);
 }
 
 FileSet::Rescan FileSet::rescan(const Now& now) {
@@ -54,29 +56,16 @@ FileSet::Rescan FileSet::rescan(const Now& now) {
   // Files with a position of their own come first, so that no copy can claim that position.
   std::vector<FoundFile> matches = untracked_matches();
   admit_all(matches, Accept::kOwnPosition);
-  std::vector<FoundFile> rotations;
-  if (searches_due_ > 0 || !scan_.vacated_paths.empty()) {
-    searches_due_ = std::max(0, searches_due_ - 1);
-    std::set<std::uint32_t> families = history_.missing_families();
-    // A log can be rotated several times between two scans, for example while the connector is paused.
-    for (const auto& [path, file] : scan_.vacated_paths) families.insert(file->position().family);
-    rotations = unmatched_rotations(families);
-    admit_all(rotations, Accept::kOwnPosition);
-    admit_all(rotations, Accept::kCopy);
-    // What remains is unread only if it is newer than the last generation that was read.
-    const std::map<std::uint32_t, std::int64_t> last_read = last_read_times();
-    std::erase_if(rotations, [&](const FoundFile& file) {
-      const auto time = last_read.find(file.name.family);
-      return !file.name.numbered || time == last_read.end() || file.status.modified_ns <= time->second || patterns_.is_excluded(file.path);
-    });
-  }
+  std::vector<FoundFile> rotations = search_rotations();
   admit_all(rotations, Accept::kAny);
   admit_all(matches, Accept::kAny);
 
   order_generations();
   collect_conditions();
   const bool all_seen = scan_.all_seen && scan_.listing.problems.empty();
-  history_.trim(scan_.listing.devices, all_seen ? 0 : kMaxTrackedFiles - std::min(kMaxTrackedFiles, files_.size()));
+  update_watermarks(all_seen);
+  history_.trim(scan_.listing.devices, all_seen ? 0 : kMaxTrackedFiles - std::min(kMaxTrackedFiles, files_.size()), active_families_,
+                watermarks_.families_with_unread_archives());
   copies_.end_scan();
   open_.remove_closed();
   options_.start_at_end = false;
@@ -137,8 +126,13 @@ void FileSet::remove(const TrackedFilePtr& file, bool missing) {
   } else if (!file->content().is_gzip() && file->has_undelivered_data() && file->status().size > position.point.offset) {
     scan_.vanished.push_back(file);
   }
+  if (file->is_rotated() && !file->has_undelivered_data() && watermarks_.times().contains(position.family)) {
+    watermarks_.propose(position.family, file->status().modified_ns);
+    if (!missing) watermarks_.set_examined(file->status(), position.family, file->path());
+  }
   file->retire();
-  history_.add(position, missing);
+  // A finished empty file has no fingerprint, so a later generation that reuses its inode would inherit its place in the order.
+  if (missing || position.point.offset > 0) history_.add(position, missing);
   if (!missing) return;
   searches_due_ = kSearchAttempts;
   scan_.listing.directories.insert(directory_of(file->content().path()));
@@ -205,6 +199,116 @@ std::map<std::uint32_t, std::int64_t> FileSet::last_read_times() const {
   return times;
 }
 
+std::vector<FoundFile> FileSet::search_rotations() {
+  std::set<std::uint32_t> rotated;
+  if (searches_due_ > 0 || !scan_.vacated_paths.empty()) rotated = history_.missing_families();
+  searches_due_ = std::max(0, searches_due_ - 1);
+  // A log can be rotated several times between two scans, for example while the connector is paused.
+  for (const auto& [path, file] : scan_.vacated_paths) rotated.insert(file->position().family);
+  std::set<std::uint32_t> resumed;
+  for (const TrackedFilePtr& file : scan_.added) {
+    if (!file->is_rotated() && !file->name().rotated) resumed.insert(file->position().family);
+  }
+  watched_families_.insert(rotated.begin(), rotated.end());
+  std::vector<FoundFile> found = unmatched_rotations(watched_families_);
+  std::erase_if(found, [&](const FoundFile& file) {
+    if (watermarks_.is_examined(file)) return true;
+    if (rotated.contains(file.name.family) || (!rotated.empty() && history_.is_inode_missing(file.status.id.inode))) return false;
+    // A log that continues at its stored position was not rotated. Only an archive can be left over, from when gzip was off.
+    if (resumed.contains(file.name.family) && !file.path.ends_with(".gz")) return true;
+    return !watermarks_.is_newer(file) || copies_.is_ignored(file.status);
+  });
+  std::vector<FoundFile> archives;
+  for (const FoundFile& file : found) {
+    if (!options_.gzip && file.path.ends_with(".gz") && watermarks_.is_newer(file))
+      archives.push_back(found_file(file.path, file.status, false));
+  }
+  admit_all(found, Accept::kOwnPosition);
+  admit_all(found, Accept::kCopy);
+  for (FoundFile& archive : archives) {
+    examine_archive(archive);
+    archive.content = {archive.status.id, archive.path};
+  }
+  // What remains is unread only if it is newer than the watermark or than the last generation that was read.
+  const FamilyTimes last_read = last_read_times();
+  std::erase_if(found, [&](const FoundFile& file) {
+    const auto time = last_read.find(file.name.family);
+    const bool follows_last_read = file.name.numbered && time != last_read.end() && file.status.modified_ns > time->second;
+    if (!follows_last_read && !watermarks_.is_newer(file)) return true;
+    if (!patterns_.is_excluded(file.path)) return !options_.gzip && file.path.ends_with(".gz");
+    if (options_.gzip) watermarks_.set_examined(file.status, file.name.family, file.path);
+    return true;
+  });
+  return found;
+}
+
+void FileSet::examine_archive(FoundFile& file) {
+  // While its input exists, the archive is still being written.
+  if (try_status_of_path(file.path.substr(0, file.path.rfind('.')))) return;
+  if (const auto family = families_.find(file.name.family); family != families_.end()) {
+    // The usual case needs no decompression: the deleted input is still open, and the archive has its modification time.
+    for (const auto& [id, input] : family->second) {
+      if (!input->status().linked && input->status().modified_ns == file.status.modified_ns) return;
+    }
+  }
+  std::uint64_t unread = 0;
+  try {
+    if (!file.content.open()) return;
+    const Point compressed_end = file.content.end_point();
+    file.content.use_gzip(context_.stop());
+    const Point end = file.content.end_point();
+    if (end.offset > 0 && !history_.has_point(file.name.family, compressed_end)) {
+      if (copies_tracked_file(file, end)) return;
+      if (!copies_.was_delivered(file, end.offset))
+        unread = end.offset - history_.find_original(file).value_or(FilePosition{}).point.offset;
+    }
+  } catch (const GzipError& e) {
+    context_.log(LogLevel::kWarn, fmt::format("cannot check {} for unread lines: {}", file.path, e.what()));
+  } catch (const std::system_error& e) {
+    context_.log(LogLevel::kWarn, fmt::format("cannot check {} for unread lines: {}", file.path, e.what()));
+  }
+  watermarks_.set_examined(file.status, file.name.family, file.path, unread);
+  if (unread == 0) watermarks_.propose(file.name.family, file.status.modified_ns);
+}
+
+bool FileSet::is_anchored(std::uint32_t family) const {
+  const auto members = families_.find(family);
+  return members != families_.end() && std::any_of(members->second.begin(), members->second.end(), [](const auto& member) {
+           return !member.second->is_rotated() && !member.second->name().rotated && member.second->position().point.offset > 0;
+         });
+}
+
+void FileSet::update_watermarks(bool all_seen) {
+  std::set<std::uint32_t> new_families;
+  for (const auto& [id, file] : files_) {
+    const FilePosition& position = file->position();
+    const std::int64_t modified_ns = file->status().modified_ns;
+    if (file->is_rotated() || file->name().rotated) {
+      if (file->has_undelivered_data() && file->status().size != position.point.offset)
+        watermarks_.hold_below(position.family, modified_ns);
+      continue;
+    }
+    const bool is_new = !watermarks_.times().contains(position.family);
+    if (is_new) new_families.insert(position.family);
+    const bool caught_up = position.point.offset > 0 && !file->has_undelivered_data() && !watched_families_.contains(position.family);
+    // The file itself stays above the watermark, because it can grow within one tick of the file system's clock.
+    if (is_new || (caught_up && all_seen)) watermarks_.propose(position.family, modified_ns - 1);
+  }
+  // Generations from before a log was first seen are not read.
+  for (const FoundFile& file : unmatched_rotations(new_families)) {
+    if (new_families.contains(file.name.family)) watermarks_.propose(file.name.family, file.status.modified_ns);
+  }
+  scan_.result.must_save = scan_.result.must_save || !new_families.empty();
+  watched_families_ = watermarks_.families_with_unread_archives();
+  watermarks_.end_scan(scan_.conditions);
+  std::set<std::uint32_t> gone;
+  for (const auto& [family, time] : watermarks_.times()) {
+    if (!is_anchored(family)) watched_families_.insert(family);
+    if (!families_.contains(family) && !history_.has_family(family)) gone.insert(family);
+  }
+  if (all_seen || gone.size() > kMaxTrackedFiles) watermarks_.trim(gone);
+}
+
 void FileSet::admit_all(std::vector<FoundFile>& found, Accept accept) {
   const std::uint64_t first_serial = next_serial_;
   std::vector<bool> settled(found.size(), true);
@@ -218,9 +322,10 @@ void FileSet::admit_all(std::vector<FoundFile>& found, Accept accept) {
         settled[i] = admit(file, accept, first_serial + i);
       } catch (const GzipError& e) {
         skip(file, bad_gzip_condition(file.path, e));
+        if (!file.matched) watermarks_.set_examined(file.status, file.name.family, file.path);
       } catch (const std::runtime_error& e) {
         scan_.all_seen = false;
-        if (file.matched) scan_.conditions.add_unreadable(file.path, e.what());
+        if (file.matched || watermarks_.is_newer(file)) scan_.conditions.add_unreadable(file.path, e.what());
       }
       file.content = {file.status.id, file.content.path()};
     }
@@ -308,7 +413,8 @@ bool FileSet::copies_tracked_file(FoundFile& file, const Point& end) {
       remove(original, /*missing=*/true);
       scan_.result.incomplete = true;
     } else if (is_copy) {
-      copies_.add_copy(file.status, original);
+      // Without a fingerprint, a truncation of the original would go unnoticed. The next scan compares again.
+      if (original->position().point.offset > 0) copies_.add_copy(file.status, original);
       return true;
     }
   }
@@ -331,7 +437,8 @@ void FileSet::order_generations() {
   std::set<std::uint32_t> ordered;
   for (const TrackedFilePtr& file : scan_.added) {
     const std::uint32_t family = file->position().family;
-    if (!active_families_.contains(family) || !ordered.insert(family).second) continue;
+    const bool is_log = active_families_.contains(family) || watermarks_.times().contains(family);
+    if (!is_log || !families_.contains(family) || !ordered.insert(family).second) continue;
     std::map<std::pair<bool, std::uint64_t>, TrackedFilePtr> generations;
     for (const auto& [id, member] : families_.at(family)) {
       generations.emplace(std::pair(!member->is_rotated() && !member->name().rotated, member->position().serial), member);
@@ -367,7 +474,7 @@ void FileSet::collect_conditions() {
 }
 
 SourceState FileSet::state() const {
-  SourceState state{.next_serial = next_serial_, .files = history_.positions()};
+  SourceState state{.next_serial = next_serial_, .files = history_.positions(), .watermarks = watermarks_.times()};
   for (const auto& [id, file] : files_) {
     if (file->position().point.offset > 0) state.files.push_back(file->position());
   }

@@ -16,6 +16,7 @@
 #include "path_patterns.hpp"
 #include "rotation/copy_detector.hpp"
 #include "rotation/position_history.hpp"
+#include "rotation/watermarks.hpp"
 #include "tracked_file.hpp"
 
 namespace sluice::file_source {
@@ -81,6 +82,13 @@ class FileSet {
   [[nodiscard]] std::vector<FoundFile> untracked_matches();
   [[nodiscard]] std::vector<FoundFile> unmatched_rotations(const std::set<std::uint32_t>& families) const;
   [[nodiscard]] std::map<std::uint32_t, std::int64_t> last_read_times() const;
+  // Tracks the unmatched rotations that continue a position, and returns those to be read from their beginning.
+  [[nodiscard]] std::vector<FoundFile> search_rotations();
+  // True if the family's active file has a fingerprint, so that no rotation can go unnoticed.
+  [[nodiscard]] bool is_anchored(std::uint32_t family) const;
+  // Reports an archive with unread lines while gzip is off.
+  void examine_archive(FoundFile& file);
+  void update_watermarks(bool all_seen);
   // Removes the files that need no further attempt from `found`.
   void admit_all(std::vector<FoundFile>& found, Accept accept);
   [[nodiscard]] bool admit(FoundFile& file, Accept accept, std::uint64_t new_serial);
@@ -102,6 +110,8 @@ class FileSet {
   OpenFiles open_;
   PositionHistory history_;
   CopyDetector copies_;
+  Watermarks watermarks_;
+  std::set<std::uint32_t> watched_families_;  // searched by the next scan even without a sign of rotation
   std::uint64_t next_serial_;
   std::set<std::string> directories_;
   int searches_due_ = 0;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "file_source.hpp"
 
-SLUICE_PLUGIN("file_source", SLUICE_SDK_VERSION, sluice::file_source::FileSource);
+// Raise the version with kStateVersion: a daemon that refuses a newer state names the plugin version that wrote it.
+SLUICE_PLUGIN("file_source", "0.2.0", sluice::file_source::FileSource);

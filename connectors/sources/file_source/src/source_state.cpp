@@ -3,7 +3,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
+#include <utility>
 
 namespace sluice::file_source {
 namespace {
@@ -11,6 +13,8 @@ namespace {
 constexpr std::uint64_t kWasActiveFlag = 1;
 constexpr std::uint64_t kNewDeviceFlag = 2;
 constexpr int kStateFlagBits = 2;
+constexpr std::size_t kHostStateLimitBytes = std::size_t{1} << 20;
+constexpr std::size_t kLongestWatermarkBytes = 14;
 
 void put_state_integer(std::string& out, std::uint64_t value, int width) {
   for (int i = 0; i < width; ++i) out.push_back(static_cast<char>(value >> (8 * i)));
@@ -60,6 +64,31 @@ FilePosition take_position(std::string_view& in, const FileId& previous) {
   return file;
 }
 
+// Newest first. If the state is full, positions take precedence and the oldest watermarks are left out.
+void put_watermarks(std::string& out, const FamilyTimes& watermarks) {
+  std::vector<std::pair<std::int64_t, std::uint32_t>> by_time;
+  by_time.reserve(watermarks.size());
+  for (const auto& [family, time] : watermarks) by_time.emplace_back(time, family);
+  std::sort(by_time.rbegin(), by_time.rend());
+  std::uint64_t previous = 0;
+  for (const auto& [time, family] : by_time) {
+    if (out.size() + kLongestWatermarkBytes > kHostStateLimitBytes) break;
+    put_state_integer(out, family, 4);
+    put_varint(out, static_cast<std::uint64_t>(time) ^ previous);
+    previous = static_cast<std::uint64_t>(time);
+  }
+}
+
+FamilyTimes take_watermarks(std::string_view& in) {
+  FamilyTimes watermarks;
+  for (std::uint64_t time = 0; !in.empty();) {
+    const auto family = static_cast<std::uint32_t>(take_state_integer(in, 4));
+    time ^= take_varint(in);
+    watermarks[family] = static_cast<std::int64_t>(time);
+  }
+  return watermarks;
+}
+
 }  // namespace
 
 std::string encode_state(const SourceState& state) {
@@ -77,6 +106,7 @@ std::string encode_state(const SourceState& state) {
     put_state_integer(out, file.family, 4);
     previous = file.id;
   }
+  put_watermarks(out, state.watermarks);
   return out;
 }
 
@@ -99,6 +129,7 @@ SourceState decode_state(std::string_view bytes, std::uint32_t version) {
     }
     previous = file.id;
   }
+  if (version > 1) state.watermarks = take_watermarks(bytes);
   if (!bytes.empty()) throw CorruptState(fmt::format("the stored state has {} unexpected bytes at its end", bytes.size()));
   return state;
 }

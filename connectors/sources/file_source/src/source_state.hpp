@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -25,9 +26,13 @@ struct FilePosition {
   friend bool operator==(const FilePosition&, const FilePosition&) = default;
 };
 
+// Modification times in nanoseconds, by LogName::family.
+using FamilyTimes = std::map<std::uint32_t, std::int64_t>;
+
 struct SourceState {
   std::uint64_t next_serial = 1;
   std::vector<FilePosition> files;
+  FamilyTimes watermarks = {};
 
   friend bool operator==(const SourceState&, const SourceState&) = default;
 };

@@ -9,6 +9,7 @@ namespace {
 constexpr std::size_t kMaxGone = 32;
 // For files whose file system is absent and may be mounted later.
 constexpr std::size_t kMaxGoneElsewhere = 1024;
+constexpr std::size_t kMaxKeptForArchives = 1024;
 
 // The position of a finished gzip file refers to its compressed bytes. If members were appended since, it is translated.
 std::optional<Point> locate(FoundFile& file, const Point& point) {
@@ -55,6 +56,11 @@ bool PositionHistory::has_family(std::uint32_t family) const {
   return first != by_family_.end() && first->first == family;
 }
 
+bool PositionHistory::has_point(std::uint32_t family, const Point& point) const {
+  const std::vector<std::uint64_t> members = serials(by_family_, family);
+  return std::any_of(members.begin(), members.end(), [&](std::uint64_t serial) { return by_serial_.at(serial).point == point; });
+}
+
 std::set<std::uint32_t> PositionHistory::missing_families() const {
   std::set<std::uint32_t> families;
   for (const std::uint64_t serial : missing_) families.insert(by_serial_.at(serial).family);
@@ -97,6 +103,12 @@ std::optional<FilePosition> PositionHistory::take_own(FoundFile& file, const std
 }
 
 std::optional<FilePosition> PositionHistory::take_original(FoundFile& copy) {
+  const std::optional<FilePosition> original = find_original(copy);
+  if (original) take(original->serial);
+  return original;
+}
+
+std::optional<FilePosition> PositionHistory::find_original(FoundFile& copy) const {
   Index by_offset;  // ascending, so that a gzip file is decompressed in one pass
   for (const std::uint64_t serial : serials(by_family_, copy.name.family)) {
     const FilePosition& position = by_serial_.at(serial);
@@ -107,14 +119,18 @@ std::optional<FilePosition> PositionHistory::take_original(FoundFile& copy) {
   for (const auto& [offset, serial] : by_offset) {
     if (copy.content.contains(by_serial_.at(serial).point)) furthest = serial;
   }
-  return furthest ? std::optional(take(*furthest)) : std::nullopt;
+  return furthest ? std::optional(by_serial_.at(*furthest)) : std::nullopt;
 }
 
-void PositionHistory::trim(const std::set<std::uint64_t>& devices, std::size_t unseen_limit) {
+void PositionHistory::trim(const std::set<std::uint64_t>& devices, std::size_t unseen_limit, std::set<std::uint32_t> active,
+                           const std::set<std::uint32_t>& pinned) {
+  std::size_t kept = 0;
   std::size_t here = 0;
   std::size_t elsewhere = 0;
   std::vector<std::uint64_t> forgotten;
   for (auto it = by_serial_.rbegin(); it != by_serial_.rend(); ++it) {
+    const bool wanted = it->second.point.offset > 0 && (active.erase(it->second.family) > 0 || pinned.contains(it->second.family));
+    if (wanted && ++kept <= kMaxKeptForArchives) continue;
     const bool surplus = devices.contains(it->second.id.device) ? ++here > kMaxGone : ++elsewhere > kMaxGoneElsewhere;
     if (surplus && here + elsewhere > unseen_limit) forgotten.push_back(it->first);
   }

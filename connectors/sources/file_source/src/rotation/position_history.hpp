@@ -22,6 +22,7 @@ class PositionHistory {
   [[nodiscard]] bool has_inode(std::uint64_t inode) const { return !serials(by_inode_, inode).empty(); }
   [[nodiscard]] bool is_inode_missing(std::uint64_t inode) const { return any_missing(serials(by_inode_, inode)); }
   [[nodiscard]] bool has_family(std::uint32_t family) const;
+  [[nodiscard]] bool has_point(std::uint32_t family, const Point& point) const;
   [[nodiscard]] std::set<std::uint32_t> missing_families() const;
   // The highest serial among the family's files that have delivered data, or 0.
   [[nodiscard]] std::uint64_t newest_serial(std::uint32_t family) const;
@@ -31,9 +32,13 @@ class PositionHistory {
   [[nodiscard]] std::optional<FilePosition> take_own(FoundFile& file, const std::set<std::uint64_t>& devices);
   // Removes and returns the furthest position in the open file's family whose content the file contains.
   [[nodiscard]] std::optional<FilePosition> take_original(FoundFile& copy);
+  // The same, but the position stays.
+  [[nodiscard]] std::optional<FilePosition> find_original(FoundFile& copy) const;
 
   // Forgets the oldest positions. At least `unseen_limit` stay, for files that could not be opened or listed.
-  void trim(const std::set<std::uint64_t>& devices, std::size_t unseen_limit);
+  // Up to a limit, so do the newest position of each `active` family, which may yet be compressed, and all of the `pinned` families.
+  void trim(const std::set<std::uint64_t>& devices, std::size_t unseen_limit, std::set<std::uint32_t> active,
+            const std::set<std::uint32_t>& pinned);
   [[nodiscard]] std::vector<FilePosition> positions() const;
 
  private:
