@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The entry: the replicated operation. The bytes acknowledged, shipped, stored and served are the same bytes, and they never change.
-// docs/reference/log-format.md, "Entry".
+// docs/internals/log-format.md, "Entry".
 #pragma once
 
 #include <cstdint>

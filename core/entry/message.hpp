@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The message frame: one record inside a batch. docs/reference/log-format.md, "Message frame".
+// The message frame: one record inside a batch. docs/internals/log-format.md, "Message frame".
 #pragma once
 
 #include <cstdint>

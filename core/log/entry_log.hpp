@@ -124,7 +124,7 @@ struct OpenedLog {
 // or later. Destroying it drops work in flight: its waiters get log.stopped. Call close() first.
 class EntryLog {
  public:
-  // Judges the directory (docs/reference/log-format.md, "Recovery"), and only then changes it. An absent or empty directory becomes an
+  // Judges the directory (docs/internals/log-format.md, "Recovery"), and only then changes it. An absent or empty directory becomes an
   // empty log, unless it must exist. Errors: refusals (is_refusal), which are recorded in the directory and stand until an operator removes
   // them; I/O errors, which are not. `storage` and `queue` must outlive the log.
   [[nodiscard]] static Result<OpenedLog> open(storage::Storage& storage, storage::IoQueue& queue, LogOptions options);

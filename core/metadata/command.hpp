@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The commands of the metadata group: bodies of its log's entries. Byte layout: docs/reference/catalog-format.md.
+// The commands of the metadata group: bodies of its log's entries. Byte layout: docs/internals/catalog-format.md.
 #pragma once
 
 #include <cstdint>

@@ -5,6 +5,10 @@
 namespace sluice::node {
 
 Result<void> Node::Impl::open_cluster(std::unique_ptr<Membership> membership) {
+  // A node that has met a peer has a record of the catalog. Without its records it would vote as if it had acknowledged nothing.
+  const MemberState member = membership->state();
+  if (member.start_used && member.life.generation() != vsr::Generation(0) && !state_log->find(kCatalogDirectory))
+    return fail(membership->mark_stale());
   Cluster::Host host{
       {}, *options.clock, room, [this](Error error) { warn(std::move(error)); }, [this](Error error) { fatal(std::move(error)); }};
   for (const auto& shard : shards) host.shards.push_back(shard.get());

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The witness of a node: docs/reference/data-directory.md. Order is everything: the new run's file is whole before the data directory names
+// The witness of a node: docs/internals/data-directory.md. Order is everything: the new run's file is whole before the data directory names
 // it, and the data directory names it before anything is acknowledged. Until then the old run's file is the true one.
 #include <utility>
 
@@ -39,7 +39,10 @@ Result<void> Node::Impl::switch_witness() {
     recovery.no_witness = std::move(why_not);
     witness_file->remove();
   }
-  if (options.runtime_dir) storage::WitnessFile::remove_others(*options.runtime_dir, {directory.cluster_id(), generation_});
+  // Members on one machine share the cluster id and may share the directory.
+  const U128 own = generation_before_.value_or(generation_);
+  if (options.runtime_dir)
+    storage::WitnessFile::remove_others(*options.runtime_dir, {directory.cluster_id(), generation_}, cluster ? &own : nullptr);
   return {};
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The bytes of a checkpoint. docs/reference/partition-format.md, "Checkpoint".
+// The bytes of a checkpoint. docs/internals/partition-format.md, "Checkpoint".
 #include <algorithm>
 
 #include <fmt/format.h>

@@ -39,7 +39,7 @@ struct RequestOutcome {
 [[nodiscard]] Errc refusal_of(const Error& error);
 
 // The producers of one partition and their last requests: what makes a repeated request harmless. judge() is asked before a request
-// enters the log, record() is told of every one that is in it, so equal logs give equal tables. docs/reference/partition-format.md,
+// enters the log, record() is told of every one that is in it, so equal logs give equal tables. docs/internals/partition-format.md,
 // "Client table".
 class ClientTable {
  public:

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The operations of a partition group other than messages: bodies of its kPartitionOp entries, and the state section of a batch.
-// Byte layout: docs/reference/partition-format.md.
+// Byte layout: docs/internals/partition-format.md.
 #pragma once
 
 #include <cstdint>

@@ -166,12 +166,12 @@ Result<std::vector<WitnessRecord>> WitnessFile::read(const std::string& runtime_
   return decode_witness_file(Bytes(bytes).first(done), header);
 }
 
-void WitnessFile::remove_others(const std::string& runtime_dir, const WitnessHeader& header) {
+void WitnessFile::remove_others(const std::string& runtime_dir, const WitnessHeader& header, const U128* only) {
   if (!check_runtime_dir(runtime_dir)) return;
   std::error_code error;
   for (std::filesystem::directory_iterator it(runtime_dir, error), end; !error && it != end; it.increment(error)) {
     const auto generation = generation_in_name(it->path().filename().string(), header.cluster);
-    if (!generation || *generation == header.generation) continue;
+    if (!generation || *generation == header.generation || (only != nullptr && *generation != *only)) continue;
     const Descriptor file(::open(it->path().c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
     if (file.get() < 0 || ::flock(file.get(), LOCK_EX | LOCK_NB) != 0) continue;
     ::unlink(it->path().c_str());

@@ -49,7 +49,8 @@ class WitnessFile {
   [[nodiscard]] static Result<std::vector<WitnessRecord>> read(const std::string& runtime_dir, const WitnessHeader& header);
   // Removes the files of all other runs of the cluster whose process is gone: that of the run before, and those of starts that were killed
   // before they counted.
-  static void remove_others(const std::string& runtime_dir, const WitnessHeader& header);
+  // With `only`, removes just the file of that generation.
+  static void remove_others(const std::string& runtime_dir, const WitnessHeader& header, const U128* only = nullptr);
 
   // The group's cell, empty at first; the same one until it is released. Null if kWitnessGroupsMax groups have one, or the tmpfs is full.
   [[nodiscard]] WitnessCell* claim(GroupId group, Incarnation incarnation);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The bytes of a witness file: docs/reference/data-directory.md, "The witness".
+// The bytes of a witness file: docs/internals/data-directory.md, "The witness".
 #pragma once
 
 #include <array>

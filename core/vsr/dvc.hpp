@@ -34,7 +34,7 @@ struct Dvc {
   [[nodiscard]] const Header& header(Op at) const { return headers[index_of(at)]; }
 };
 
-// The rule of docs/reference/replication.md that a report from outside breaks; empty if it is well formed.
+// The rule of docs/internals/replication.md that a report from outside breaks; empty if it is well formed.
 [[nodiscard]] std::string_view malformed(const Dvc& dvc, Quorums quorums);
 
 }  // namespace sluice::vsr

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What replicas say to each other. docs/reference/replication.md, "Messages".
+// What replicas say to each other. docs/internals/replication.md, "Messages".
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The durable replication state of a group, as bytes: docs/reference/data-directory.md, "The state log".
+// The durable replication state of a group, as bytes: docs/internals/data-directory.md, "The state log".
 #pragma once
 
 #include <cstddef>

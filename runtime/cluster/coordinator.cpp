@@ -6,6 +6,7 @@
 #include <condition_variable>
 
 #include "core/client/answer.hpp"
+#include "core/client/types.hpp"
 #include "runtime/base/logging.hpp"
 
 namespace sluice::cluster {
@@ -35,21 +36,29 @@ std::map<std::string, Change> diff_files(const pipeline::DesiredState& before, c
 }
 
 // The catalog commands that are this node's to propose. A claim defines first, which fails if another node claimed in the meantime.
-std::vector<metadata::Command> commands_for(std::size_t self, const Assignments& assignments, const std::vector<NodeState>& nodes) {
+std::vector<metadata::Command> commands_for(std::size_t self, const Assignments& assignments, const std::vector<NodeState>& nodes,
+                                            const std::vector<pipeline::ConnectorStatus>& running) {
   const Inventory& own = *nodes[self].inventory;
   std::vector<metadata::Command> commands;
-  for (const auto& [key, owner] : plan_moves(assignments, nodes)) {
+  auto moves = plan_moves(assignments, nodes);
+  // After `cluster recover`, a partition may have seen a newer placement than the catalog has. Each new claim raises the epoch.
+  for (const pipeline::ConnectorStatus& connector : running) {
+    const bool fenced = connector.last_error && connector.last_error->code == error_info(client::Errc::kFenced).name;
+    const bool owned = own.contains(connector.key) && assignments.contains(connector.key) && assignments.at(connector.key).owner == self;
+    if (fenced && owned) moves.try_emplace(connector.key, self);
+  }
+  for (const auto& [key, owner] : moves) {
     if (owner != self) continue;
     commands.emplace_back(
         metadata::DefineConnector{key, assignments.contains(key) ? assignments.at(key).revision : Op(0), encode(own.at(key))});
     commands.emplace_back(metadata::PlaceConnector{key, {self + 1, 0}});
   }
   for (const auto& [key, assignment] : assignments) {
-    if (assignment.owner != self) continue;
+    if (assignment.owner.value_or(self) != self) continue;
     const auto has_file = [&name = key](const NodeState& node) { return node.inventory && node.inventory->contains(name); };
     if (std::ranges::none_of(nodes, has_file)) {
       commands.emplace_back(metadata::RemoveConnector{key});
-    } else if (own.contains(key) && own.at(key) != assignment.definition) {
+    } else if (assignment.owner && own.contains(key) && own.at(key) != assignment.definition) {
       commands.emplace_back(metadata::DefineConnector{key, assignment.revision, encode(own.at(key))});
     }
   }
@@ -109,7 +118,8 @@ void Coordinator::run(const std::stop_token& stop) {
     if (const auto own = report()) {
       // Elections and competing claims are expected. The next round starts from the catalog again.
       const auto round = run_round(own->inventory, stop);
-      const bool expected = round || round.error().kind() == ErrorKind::kRetry || round.error().kind() == ErrorKind::kConflict;
+      const bool expected = round || round.error().kind() == ErrorKind::kRetry || round.error().kind() == ErrorKind::kConflict ||
+                            round.error().kind() == ErrorKind::kNotFound;
       if (!expected && !stop.stop_requested()) logging::Logger().warn("cannot place connectors: {}", round.error().to_string());
     }
     std::unique_lock lock(mutex_);
@@ -128,7 +138,7 @@ Result<void> Coordinator::run_round(const Inventory& own, const std::stop_token&
   if (stop.stop_requested()) return {};
   run_owned(assignments, status);
   if (!status.has_quorum) return {};
-  for (const metadata::Command& command : commands_for(status.self, assignments, nodes)) {
+  for (const metadata::Command& command : commands_for(status.self, assignments, nodes, supervisor_.glance())) {
     if (stop.stop_requested()) break;
     SLUICE_CHECK(client::Answer<void>::wait(kCatalogTimeout, [&](auto done) { node_.propose(command, std::move(done)); }));
   }

@@ -2,7 +2,6 @@
 #include "runtime/cluster/local_connectors.hpp"
 
 #include "core/base/checksum.hpp"
-#include "core/partition/position.hpp"
 #include "core/storage/posix_storage.hpp"
 #include "runtime/config/cluster_rules.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"

@@ -35,12 +35,15 @@ std::vector<NodeState> NodeSurvey::take(const node::ClusterStatus& status, const
       views.push_back(report->reaches & ~(1U << i));
     }
   }
+  // When most disks are full, sinks must still fail over: their commits let retention free the space.
+  const auto with_space = std::ranges::count_if(status.members, [](const auto& member) { return member.reachable && member.has_space; });
+  const bool ignore_space = static_cast<std::size_t>(with_space) <= nodes.size() / 2;
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     const node::MemberStatus& member = status.members[i];
     // A node that forms a quorum with others is not down. Otherwise two nodes that cannot reach each other would trade connectors forever.
     const auto witnesses = std::ranges::count_if(views, [i](std::uint32_t view) { return (view & 1U << i) != 0; });
     const bool in_quorum = i == status.self || static_cast<std::size_t>(witnesses) >= nodes.size() / 2;
-    nodes[i].healthy = in_quorum && nodes[i].inventory && member.has_space && member.caught_up && !member.draining;
+    nodes[i].healthy = in_quorum && nodes[i].inventory && (member.has_space || ignore_space) && member.caught_up && !member.draining;
     const bool down = has_held(status.has_quorum && !in_quorum, history_.at(i).down_since, kDownGrace);
     const bool unhealthy = has_held(member.reachable && !nodes[i].healthy, history_.at(i).unhealthy_since, kUnhealthyGrace);
     nodes[i].evicted = down || unhealthy || (member.draining && (member.reachable || !in_quorum));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The checkpoint of a group's state beside its log. docs/reference/log-format.md, "Checkpoint file".
+// The checkpoint of a group's state beside its log. docs/internals/log-format.md, "Checkpoint file".
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The frontier: what is known to be durable and what may have been acknowledged. docs/reference/log-format.md, "Frontier".
+// The frontier: what is known to be durable and what may have been acknowledged. docs/internals/log-format.md, "Frontier".
 #pragma once
 
 #include <cstdint>

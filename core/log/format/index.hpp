@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The sparse index of a segment: derived from the log, never evidence. docs/reference/log-format.md, "Index file".
+// The sparse index of a segment: derived from the log, never evidence. docs/internals/log-format.md, "Index file".
 #pragma once
 
 #include <cstdint>

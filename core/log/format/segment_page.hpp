@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The first 4 KiB of a segment file. docs/reference/log-format.md, "Segment header page".
+// The first 4 KiB of a segment file. docs/internals/log-format.md, "Segment header page".
 #pragma once
 
 #include <cstdint>

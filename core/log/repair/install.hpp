@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The log of a replica that is too far behind. docs/reference/log-format.md, "Order of writes".
+// The log of a replica that is too far behind. docs/internals/log-format.md, "Order of writes".
 #pragma once
 
 #include <cstdint>

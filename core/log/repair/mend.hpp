@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Damage in a complete segment, overwritten in place with what was there. docs/reference/log-format.md, "Mending".
+// Damage in a complete segment, overwritten in place with what was there. docs/internals/log-format.md, "Mending".
 #pragma once
 
 #include <optional>

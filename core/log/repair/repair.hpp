@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The repair of a refused log, on an operator's explicit command: docs/reference/log-format.md, "Repair".
+// The repair of a refused log, on an operator's explicit command: docs/internals/log-format.md, "Repair".
 #pragma once
 
 #include <cstdint>

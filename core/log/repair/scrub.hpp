@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What a start believes by the seal is looked at later, a little at a time. docs/reference/log-format.md, "Scrub".
+// What a start believes by the seal is looked at later, a little at a time. docs/internals/log-format.md, "Scrub".
 #pragma once
 
 #include <cstdint>

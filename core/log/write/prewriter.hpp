@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Zeros ahead of the entries: docs/reference/log-format.md, "Zeros ahead".
+// Zeros ahead of the entries: docs/internals/log-format.md, "Zeros ahead".
 #pragma once
 
 #include <cstdint>

@@ -12,7 +12,7 @@
 namespace sluice::node {
 
 inline constexpr std::chrono::seconds kWriteDeadline{10};
-inline constexpr std::chrono::seconds kBarrierDeadline{2};
+inline constexpr std::chrono::seconds kBarrierDeadline{4};
 
 // Carries the requests of local clients to the primary of one group, which may be this node, and repeats them across a failover.
 //

@@ -39,9 +39,7 @@ Result<void> check_seat(const DataDirectory& directory, const std::optional<Memb
     return refuse(fmt::format("belongs to {}, but [cluster] describes {}. Correct [cluster], or run `sluice cluster grow` to add members",
                               to_string(state->seat), to_string(options->seat())));
   }
-  // A node that has started before has a catalog. Without it, the node would vote as if it had never acknowledged anything.
-  const bool lost_logs = directory.is_new() && state->start_used && state->life.generation() != vsr::Generation(0);
-  if (state->life.refused() || lost_logs) return fail(stale_directory(state->seat.members[state->seat.self]));
+  if (state->life.refused()) return fail(stale_directory(state->seat.members[state->seat.self]));
   return {};
 }
 

@@ -39,7 +39,7 @@ Result<void> settle_standalone(storage::Storage& storage, const std::string& dat
 Result<Growth> convert_standalone(storage::Storage& storage, const std::string& data_dir, const std::string& runtime_dir,
                                   const MemberSeat& seat) {
   if (const auto id = read_cluster_id(storage, data_dir); !id && storage::is_absent(id.error())) {
-    return refuse_directory(data_dir, "holds no data. Copy the grown directory here first, or use `sluice cluster join`");
+    return refuse_directory(data_dir, "holds no data. Copy the grown directory here first");
   }
   SLUICE_CHECK(settle_standalone(storage, data_dir, runtime_dir));
   SLUICE_TRY(DataDirectory directory, DataDirectory::open(storage, data_dir, system_random()));
@@ -50,14 +50,15 @@ Result<Growth> convert_standalone(storage::Storage& storage, const std::string& 
   return Growth::kConverted;
 }
 
-Result<std::vector<std::string>> list_incomplete(storage::Storage& storage, const DataDirectory& directory) {
+Result<LogViews> log_views_of(storage::Storage& storage, const DataDirectory& directory) {
   if (directory.is_new() || !directory.has_member_file()) return refuse_directory(directory.path(), "holds no data of a cluster member");
   SLUICE_TRY(const auto states, StateLog::open(storage, directory.path()));
   SLUICE_TRY(const auto groups, directory.list_groups());
-  std::vector<std::string> out;
+  LogViews out;
   for (const GroupDirectory group : groups) {
     const auto record = states->find(group);
-    if (record && (record->doubtful_to == vsr::kEverything || record->installing)) out.push_back(directory.group_path(group));
+    const bool incomplete = record && (record->doubtful_to == vsr::kEverything || record->installing);
+    out[directory.group_path(group)] = incomplete ? std::nullopt : std::optional(record ? record->log_view : View(0));
   }
   return out;
 }
@@ -98,7 +99,7 @@ Result<Growth> grow_member(storage::Storage& storage, const std::string& data_di
   SLUICE_TRY(std::optional<MemberState> state, read_member_file(storage, data_dir));
   if (!state) return convert_standalone(storage, data_dir, runtime_dir, seat);
   SLUICE_TRY(const DataDirectory directory, DataDirectory::open(storage, data_dir, system_random()));
-  SLUICE_TRY(const auto incomplete, list_incomplete(storage, directory));
+  SLUICE_TRY(LogViews views, log_views_of(storage, directory));
   const MemberSeat before = std::exchange(state->seat, seat);
   const bool unused_copy = state->life.generation() == vsr::Generation(0);
   if (!unused_copy) {
@@ -110,7 +111,7 @@ Result<Growth> grow_member(storage::Storage& storage, const std::string& data_di
                                           "for another node must be made before the first start",
                                           to_string(before)));
     }
-    if (!incomplete.empty())
+    if (std::ranges::any_of(views, [](const auto& log) { return !log.second; }))
       return refuse_directory(data_dir, "is still being rebuilt. Run the old cluster until it is healthy, then grow it");
     state->origin |= 1U;
   }
@@ -118,15 +119,15 @@ Result<Growth> grow_member(storage::Storage& storage, const std::string& data_di
   return unused_copy ? Growth::kAssigned : Growth::kExtended;
 }
 
-Result<std::vector<std::string>> incomplete_groups(storage::Storage& storage, const std::string& data_dir) {
+Result<LogViews> read_log_views(storage::Storage& storage, const std::string& data_dir) {
   SLUICE_TRY(const DataDirectory directory, DataDirectory::open(storage, data_dir, system_random()));
-  return list_incomplete(storage, directory);
+  return log_views_of(storage, directory);
 }
 
 Result<void> leave_cluster(storage::Storage& storage, const std::string& data_dir) {
   SLUICE_TRY(DataDirectory directory, DataDirectory::open(storage, data_dir, system_random()));
-  SLUICE_TRY(const auto incomplete, list_incomplete(storage, directory));
-  if (std::ranges::count(incomplete, directory.group_path(kCatalogDirectory)) != 0) {
+  SLUICE_TRY(LogViews views, log_views_of(storage, directory));
+  if (!views[directory.group_path(kCatalogDirectory)]) {
     return refuse_directory(data_dir, "has no complete catalog. Recover another node, or restore a backup");
   }
   SLUICE_CHECK(directory.reformat({system_random().next(), directory.cluster_id().high}, false));

@@ -2,9 +2,9 @@
 // Offline changes of a node's membership. Each call locks the data directory and blocks. See docs/guides/cluster.md.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "core/node/cluster/member_file.hpp"
 
@@ -29,7 +29,8 @@ enum class Growth : std::uint8_t {
 // restore, because offsets that only other nodes held will be used again.
 [[nodiscard]] Result<void> leave_cluster(storage::Storage& storage, const std::string& data_dir);
 
-// The groups of a stopped member that it had not finished copying from its peers.
-[[nodiscard]] Result<std::vector<std::string>> incomplete_groups(storage::Storage& storage, const std::string& data_dir);
+// By directory: the newest view whose log the replica has adopted, or nothing if it has not finished copying from its peers.
+using LogViews = std::map<std::string, std::optional<View>>;
+[[nodiscard]] Result<LogViews> read_log_views(storage::Storage& storage, const std::string& data_dir);
 
 }  // namespace sluice::node

@@ -85,6 +85,7 @@ void ReplicaAgent::barrier(Completion<void> done) {
   submit({}, true, [this, done = std::move(done)](Result<Committed> result) mutable {
     if (result) return done({});
     if (host_ == nullptr || result.error().is(Errc::kReplicaBehind)) return done(fail(std::move(result).error()));
+    if (peers_.health.has_quorum && !host_->standstill()) return done(fail(std::move(result).error()));
     if (replica().status() != vsr::Status::kAmnesiac) return done({});
     done(fail(Errc::kReplicaBehind, fmt::format("{}: the replica on this node is being rebuilt from the other nodes", name_)));
   });

@@ -31,8 +31,8 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
 
   // See Forwarder::submit.
   void submit(PrimaryRequest request, bool await_local, Completion<Committed> done);
-  // Completes when the local replica has applied all that was committed before the call. If no primary can be reached, it completes with
-  // the committed prefix that is here. Errors: node.replica_behind.
+  // Completes when the local replica has applied all that was committed before the call. If the node has no quorum, it completes with
+  // the committed prefix that is here. Errors: node.replica_behind, node.no_quorum.
   void barrier(Completion<void> done);
 
   // The remaining calls require an attached host.

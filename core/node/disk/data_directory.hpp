@@ -15,7 +15,7 @@
 
 namespace sluice::node {
 
-// Version of the layout as a whole: docs/reference/data-directory.md.
+// Version of the layout as a whole: docs/internals/data-directory.md.
 inline constexpr std::uint32_t kDirectoryFormat = 1;
 // A cluster member's logs may end in uncommitted entries, so releases without clustering must refuse its directory.
 inline constexpr std::uint32_t kReplicatedDirectoryFormat = 2;

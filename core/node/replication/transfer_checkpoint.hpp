@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A checkpoint as the replicas of a group send it to each other. docs/reference/log-format.md, "Transfer checkpoint".
+// A checkpoint as the replicas of a group send it to each other. docs/internals/log-format.md, "Transfer checkpoint".
 #pragma once
 
 #include <cstddef>

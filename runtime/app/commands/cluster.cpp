@@ -18,16 +18,17 @@ namespace sluice::app {
 namespace {
 
 Result<std::string> recover_member(const std::string& data_dir, const std::string& runtime_dir, bool confirmed) {
-  SLUICE_TRY(const auto incomplete, node::incomplete_groups(storage::posix_storage(), data_dir));
+  SLUICE_TRY(node::LogViews views, node::read_log_views(storage::posix_storage(), data_dir));
   SLUICE_TRY(const LogsAt place, logs_at(data_dir, runtime_dir));
-  Table table({"LOG", "LAST OP", "NEXT OFFSET", "NOTE"});
+  Table table({"LOG", "VIEW", "LAST OP", "NEXT OFFSET", "NOTE"});
   for (log::LogOptions options : place.logs) {
     options.verify_sealed = false;
     SLUICE_TRY(const log::Verdict log, log::verify(storage::posix_storage(), options));
-    std::string note = std::ranges::count(incomplete, options.directory) != 0 ? "incomplete copy" : "";
+    const std::optional<View> view = views[options.directory];
+    std::string note = view ? "" : "incomplete copy";
     if (log.refusal) note = printable(log.refusal->message());
-    table.add(
-        {std::filesystem::path(options.directory).filename(), fmt::to_string(log.head.op), fmt::to_string(log.head.next_offset), note});
+    table.add({std::filesystem::path(options.directory).filename(), view ? fmt::to_string(*view) : "-", fmt::to_string(log.head.op),
+               fmt::to_string(log.head.next_offset), note});
   }
   if (!confirmed) {
     return table.text() +

@@ -55,7 +55,7 @@ class Node:
         self.configure([])
 
     def configure(self, members, cluster="test", secret="a secret for the tests"):
-        text = (f'data_dir = "data"\nruntime_dir = "run"\nshards = 2\n[http]\naddress = "127.0.0.1:0"\nsocket = "api.sock"\n'
+        text = (f'data_dir = "data"\nruntime_dir = "../run"\nshards = 2\n[http]\naddress = "127.0.0.1:0"\nsocket = "api.sock"\n'
                 f'[plugins]\npath = ["{self.build}/plugins"]\n')
         if members:
             listed = ", ".join(f'{{ name = "{node.name}", address = "{node.address}" }}' for node in members)

@@ -53,6 +53,34 @@ class Membership(ClusterTest):
         n3.produce("s/t", ["after the replacement"])
         self.assert_everywhere("s/t", ["after the copy", "after the replacement"])
 
+    def test_a_member_that_lost_its_logs_does_not_start(self):
+        self.cluster.form()
+        n1 = self.nodes[0]
+        n1.stop()
+        shutil.rmtree(n1.data / "groups")
+        (n1.data / "states").unlink()
+        self.assertIn("node.stale_directory", n1.cli("run", code=1))
+
+    def test_a_connector_runs_after_recovery_from_an_older_catalog(self):
+        self.cluster.deploy("drain", connector("drain", "null_sink", "s/t"))
+        self.cluster.form()
+        owner = self.cluster.owner("drain")
+        survivor = self.cluster.others(owner)[0]
+        wait_for(lambda: owner.get("connectors/drain")["state"] == "running" and survivor.get("topics"), "the sink")
+        survivor.stop()
+        shutil.copytree(survivor.data / "groups/0-0", survivor.root / "catalog")
+        self.cluster.start()
+        owner.stop()
+        survivor.produce("s/t", ["before"])
+        wait_for(lambda: survivor.delivered("drain") == 1 and survivor.payloads("s/t"), "the new owner")
+        self.cluster.stop()
+        shutil.rmtree(survivor.data / "groups/0-0")
+        shutil.copytree(survivor.root / "catalog", survivor.data / "groups/0-0")
+        self.assertNotIn("incomplete", survivor.cli("cluster", "recover", "--accept-loss"))
+        self.grow_from(survivor)
+        survivor.produce("s/t", ["after"])
+        wait_for(lambda: survivor.delivered("drain") == 2, "the delivery after recovery")
+
     def test_a_released_data_directory_grows_to_three_and_five_nodes(self):
         n1 = self.nodes[0]
         subprocess.run(["tar", "-x", "--no-same-owner", "-f", RELEASED / "data-killed.tar.xz", "-C", n1.root], check=True)

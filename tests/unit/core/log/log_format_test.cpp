@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The worked example of docs/reference/log-format.md is made here, and the page must show it byte for byte.
+// The worked example of docs/internals/log-format.md is made here, and the page must show it byte for byte.
 #include <fstream>
 #include <sstream>
 

@@ -17,7 +17,7 @@ std::string hex(Bytes bytes) {
   return out;
 }
 
-// The worked examples of docs/reference/catalog-format.md.
+// The worked examples of docs/internals/catalog-format.md.
 TEST(Command, CreateTopicHasTheDocumentedBytes) {
   const CreateTopic create{{"s", "t"}, {.partitions = 4, .retention = {.bytes = 1ULL << 20, .age = std::chrono::hours(24)}}, View(0)};
   EXPECT_EQ(hex(encode(create)),

@@ -27,7 +27,7 @@ const std::vector<PartitionOp> kEveryOp{
     ForgetConnector{"orders"},
 };
 
-// The worked example of docs/reference/partition-format.md.
+// The worked example of docs/internals/partition-format.md.
 TEST(PartitionOp, CommitOffsetHasTheDocumentedBytes) {
   const CommitOffset commit{"g", Epoch(2), Offset(300), {.delivered = 298, .dead_lettered = 2}};
   EXPECT_EQ(op_hex(encode(PartitionOp(commit))),
@@ -62,7 +62,7 @@ TEST(PartitionOp, RefusesANewerVersionNamingBoth) {
   EXPECT_NE(refused.error().message().find("up to 5"), std::string::npos);
 }
 
-// The worked example of docs/reference/partition-format.md.
+// The worked example of docs/internals/partition-format.md.
 TEST(PartitionOp, ForgetSplitHasTheDocumentedBytes) {
   EXPECT_EQ(op_hex(encode(PartitionOp(ForgetSplit{"in/a", Epoch(7), true}))),
             "03 00 06 00 04 00 00 00 69 6e 2f 61 07 00 00 00 00 00 00 00 01");

@@ -313,7 +313,7 @@ ByteVector from_hex(std::string_view text) {
   return out;
 }
 
-// The worked example of docs/reference/partition-format.md, without its version and its clients.
+// The worked example of docs/internals/partition-format.md, without its version and its clients.
 constexpr std::string_view kExample =
     "01 00 00 00 00 00 00 00 d9 d3 4a 23 38 31 e2 a4 e0 14 d2 06 82 dc 21 df 02 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 "
     "40 82 2d 18 24 0a 06 00 00 00 00 00 00 00 00 00 ";
@@ -382,7 +382,7 @@ TEST(PartitionCheckpoint, OneOfVersionFourKnowsOfForgottenSplits) {
 }
 
 // Written only while an outcome is remembered that says more than where its entry went. Its last section is the worked example of
-// docs/reference/partition-format.md.
+// docs/internals/partition-format.md.
 TEST(PartitionCheckpoint, OneOfVersionFiveKnowsWhatCameOfOps) {
   PartitionHistory history;
   const auto send = [&](std::uint64_t number, const PartitionOp& op) {
