@@ -4,7 +4,7 @@
 #   quickstart_cluster.sh BUILD WORK
 set -euo pipefail
 build=$(realpath "$1")
-records=8000
+records=1500
 mkdir -p "$2"
 cd "$(mktemp -d "$2/cluster-XXXX")"
 declare -A pids
@@ -30,7 +30,7 @@ connector() { printf 'key = "%s"\ntype = "%s"\nplugin = "%s"\n[[streams]]\nstrea
 
 mkdir connectors.d n1 n2 n3 reference
 connector drain sink null_sink >connectors.d/drain.toml
-{ connector generate source random_source; printf '[plugin_config]\ncount = %d\nrate = 1000\n' "$records"; } >connectors.d/generate.toml
+{ connector generate source random_source; printf '[plugin_config]\ncount = %d\nrate = 100\n' "$records"; } >connectors.d/generate.toml
 (umask 077; od -An -N32 -tx1 /dev/urandom | tr -d ' \n' >cluster.key)
 cat >reference/sluice.toml <<TOML
 data_dir = "data"
@@ -51,7 +51,7 @@ TOML
   start $node
 done
 
-await has_records n1 1000
+await has_records n1 100
 await on n1 cluster status
 { on n1 cluster status || true; } | tee status.txt
 owner=$(awk '$1 == "generate" { print $2 }' status.txt)
