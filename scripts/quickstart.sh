@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Sets everything up on Debian 12, builds the release and runs the main job: FILE → file_source → log → file_sink.
 #   scripts/quickstart.sh [FILE]   default: /var/log/dpkg.log, or a shipped sample if there is none
+#   scripts/quickstart.sh --cluster   runs a job on three local nodes and kills one of them
 #   scripts/quickstart.sh --stop   stops every daemon that it started
 #   scripts/quickstart.sh --postgres   mirrors a throw-away PostgreSQL database through 20 kills, then removes it
 # In the main job the daemon stays up. A second run finds what it has and delivers nothing twice.
@@ -41,6 +42,11 @@ if [ "${1:-}" = --postgres ]; then
   scripts/setup.sh --build tests/integration/postgres
   build_with connectors/sources/postgres_cdc_source connectors/sinks/postgres_sink
   exec python3 scripts/lib/postgres_mirror.py build/release
+fi
+
+if [ "${1:-}" = --cluster ]; then
+  build_with connectors/sources/random_source connectors/sinks/null_sink
+  exec scripts/lib/quickstart_cluster.sh build/release "$work"
 fi
 
 if [ "${1:-}" = --stop ]; then
