@@ -41,7 +41,7 @@ std::string to_table(const std::vector<LogFigure>& figures) {
                     optional_number(figure.batches_per_flush), optional_number(figure.floor_p50_us), optional_number(figure.floor_mb_per_s),
                     figure.ratio, figure.aim ? fmt::format("{} {}", figure.better == Better::kHigher ? ">=" : "<=", *figure.aim) : "",
                     figure.spread ? fmt::format("  ({:.3g} to {:.3g})", figure.spread->lowest, figure.spread->highest) : "",
-                    figure.holds() ? "" : "  BELOW ITS AIM");
+                    figure.holds() ? "" : "  TARGET MISSED");
   }
   return out;
 }

@@ -40,7 +40,7 @@ std::string to_table(const std::vector<Figure>& figures) {
     const char* sign = figure.better == Better::kHigher ? ">=" : "<=";
     out += fmt::format("{:<{}}  {:<14}  {:>10}  {:>10}  {:>7}  {:>8}{}\n", figure.name, width, figure.metric, number(figure.value),
                        figure.floor ? number(*figure.floor) : "", figure.ratio() ? fmt::format("{:.2f}", *figure.ratio()) : "",
-                       figure.aim ? fmt::format("{} {}", sign, number(*figure.aim)) : "", figure.holds() ? "" : "  BELOW ITS AIM");
+                       figure.aim ? fmt::format("{} {}", sign, number(*figure.aim)) : "", figure.holds() ? "" : "  TARGET MISSED");
   }
   return out;
 }

@@ -101,7 +101,7 @@ void reject_doubles(std::vector<ConnectorReading>& readings) {
       }
       reading->findings.push_back(
           error_at(reading->tree->find("key")->origin,
-                   fmt::format("the key `{}` is also used at {}; neither is started: give each connector its own key",
+                   fmt::format("the key `{}` is also used at {}; both files are rejected: give each connector its own key",
                                clean_text(key, kConnectorKeyBytesMax), fmt::join(others, ", "))));
     }
   }

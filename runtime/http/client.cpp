@@ -39,7 +39,8 @@ asio::awaitable<Result<Response>> exchange(Stream::endpoint peer, const Endpoint
     co_return fail(errno_error(connect_error.value(), fmt::format("cannot connect to {}", to_string(endpoint))));
   }
   if (connect_error) {
-    co_return fail(Error(Errc::kNoDaemon, fmt::format("no daemon answers at {}: {}", to_string(endpoint), connect_error.message())));
+    co_return fail(
+        Error(Errc::kNoDaemon, fmt::format("cannot connect to the daemon at {}: {}", to_string(endpoint), connect_error.message())));
   }
   bhttp::request<bhttp::string_body> message(bhttp::string_to_verb(request.method), request.target, 11);
   message.set(bhttp::field::host, "localhost");

@@ -184,23 +184,23 @@ plugin::Outcome PluginProcess::ended_during(CallKind kind) {
   end();
   const bool out_of_memory = exit_->si_code == CLD_EXITED && exit_->si_status == kOutOfMemoryExit;
   const std::string how =
-      out_of_memory ? fmt::format("ended during {}: it had used up process.memory_max ({} bytes)", name_of(kind), options_.memory_bytes_max)
+      out_of_memory ? fmt::format("ended during {}: it exceeded process.memory_max ({} bytes)", name_of(kind), options_.memory_bytes_max)
                     : fmt::format("{} during {}", plugin::how_it_ended(*exit_), name_of(kind));
-  ended_ = lost(plugin::kProcessEndedCode, fmt::format("the process of the plugin {}; {}", how, plugin::last_words(stderr_tail_)));
+  ended_ = lost(plugin::kProcessEndedCode, fmt::format("the plugin process {}; {}", how, plugin::last_words(stderr_tail_)));
   return *ended_;
 }
 
 plugin::Outcome PluginProcess::hung_in(CallKind kind, std::chrono::milliseconds time) {
   end();
-  ended_ = lost(plugin::kProcessHungCode, fmt::format("{} did not return within {} ms, so the process of the plugin was ended; {}",
-                                                      name_of(kind), time.count(), plugin::last_words(stderr_tail_)));
+  ended_ = lost(plugin::kProcessHungCode, fmt::format("{} did not return within {} ms, so the plugin process was killed; {}", name_of(kind),
+                                                      time.count(), plugin::last_words(stderr_tail_)));
   return *ended_;
 }
 
 plugin::Outcome PluginProcess::distrust(CallKind kind) {
   end();
-  ended_ = plugin::contract_violation(fmt::format("the process of the plugin sent an invalid response to {} and was killed; {}",
-                                                  name_of(kind), plugin::last_words(stderr_tail_)));
+  ended_ = plugin::contract_violation(
+      fmt::format("the plugin process sent an invalid response to {} and was killed; {}", name_of(kind), plugin::last_words(stderr_tail_)));
   return *ended_;
 }
 

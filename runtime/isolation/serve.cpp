@@ -215,7 +215,7 @@ class Server {
 };
 
 [[noreturn]] void out_of_memory() {
-  constexpr std::string_view kText = "the plugin has used up process.memory_max\n";
+  constexpr std::string_view kText = "the plugin exceeded process.memory_max\n";
   (void)!::write(STDERR_FILENO, kText.data(), kText.size());
   std::_Exit(kOutOfMemoryExit);
 }

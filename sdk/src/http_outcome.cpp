@@ -56,7 +56,7 @@ Outcome outcome_of_failure(const HttpResult& result, TransportFailure failure, b
   outcome.outcome_class = verdict.outcome_class;
   outcome.scope = verdict.scope;
   outcome.code = failure == TransportFailure::kNotSent ? "http.not_sent" : "http.no_answer";
-  outcome.text = failure == TransportFailure::kNotSent ? "the request could not be sent: " : "no answer to the request: ";
+  outcome.text = failure == TransportFailure::kNotSent ? "the request could not be sent: " : "no response to the request: ";
   outcome.text += result.problem;
   outcome.hint = result.hint;
   return outcome;

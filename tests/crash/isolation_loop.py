@@ -17,7 +17,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 WHY = {
     "segfault": ("plugin.process_ended", "was killed by SIGSEGV"),
-    "leak": ("plugin.process_ended", "it had used up process.memory_max"),
+    "leak": ("plugin.process_ended", "it exceeded process.memory_max"),
     "spin": ("plugin.process_hung", "write did not return within "),
 }
 TOPIC = """[[streams]]

@@ -62,7 +62,7 @@ std::unexpected<Error> StateLog::damaged(std::uint64_t position) const {
   return fail(Error(Errc::kDamagedDirectory,
                     fmt::format("'{}' is damaged at byte {}: the replication state of this node is lost. "
                                 "Restore the file. If this node is the only one of its cluster, move the file away instead: the next start "
-                                "makes it anew from the logs, and no record depends on it",
+                                "rebuilds it from the logs, and no record depends on it",
                                 path(), position))
                   .with("file", path()));
 }

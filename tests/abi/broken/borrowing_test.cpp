@@ -66,19 +66,19 @@ TEST_F(BorrowingPlugin, AKeptPointerIsNamedWithBothCalls) {
   ASSERT_TRUE(failure);
   EXPECT_EQ(failure->outcome_class, OutcomeClass::kFatal);
   EXPECT_EQ(failure->code, kContractCode);
-  EXPECT_THAT(failure->text, HasSubstr("in `flush` it used memory that was lent to `write` alone"));
+  EXPECT_THAT(failure->text, HasSubstr("in `flush` the plugin used a buffer borrowed by `write`"));
 }
 
 TEST_F(BorrowingPlugin, AKeptWriterIsNamed) {
   const auto failure = write_and_flush("writer");
   ASSERT_TRUE(failure);
-  EXPECT_THAT(failure->text, HasSubstr("lent to `write` alone"));
+  EXPECT_THAT(failure->text, HasSubstr("borrowed by `write`"));
 }
 
 TEST_F(BorrowingPlugin, AHostFunctionOnTheWrongThreadIsNamed) {
   const auto failure = write_and_flush("elsewhere");
   ASSERT_TRUE(failure);
-  EXPECT_THAT(failure->text, HasSubstr("in a thread of its own it called the host's `retrying`"));
+  EXPECT_THAT(failure->text, HasSubstr("in a background thread the plugin called the host's `retrying`"));
 }
 
 TEST_F(BorrowingPlugin, AThreadThatOutlivesCloseIsToldToTheNextInstance) {
@@ -90,7 +90,7 @@ TEST_F(BorrowingPlugin, AThreadThatOutlivesCloseIsToldToTheNextInstance) {
   sink.reset();
   const auto next = create();
   ASSERT_FALSE(next.has_value());
-  EXPECT_THAT(next.error().text, HasSubstr("it called the host's `log` after `close` had returned"));
+  EXPECT_THAT(next.error().text, HasSubstr("the plugin called the host's `log` after `close` had returned"));
   EXPECT_TRUE(create().has_value());
   ::close(gate[0]);
   ::close(gate[1]);

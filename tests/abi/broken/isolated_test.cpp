@@ -148,7 +148,7 @@ TEST_F(IsolatedPlugin, DeathIsToldWithItsSignalAndLastWordsButNoSecret) {
   EXPECT_EQ(report.failure->outcome_class, OutcomeClass::kTransient);
   EXPECT_EQ(report.failure->scope, Scope::kConnector);
   EXPECT_EQ(report.failure->code, kProcessEndedCode);
-  EXPECT_THAT(report.failure->text, AllOf(HasSubstr("the process of the plugin was killed by SIGABRT"), HasSubstr(" during write"),
+  EXPECT_THAT(report.failure->text, AllOf(HasSubstr("the plugin process was killed by SIGABRT"), HasSubstr(" during write"),
                                           HasSubstr("these are my last words, and ***"), Not(HasSubstr("hunter2"))));
   // Whatever comes after it is told the same.
   EXPECT_EQ(sink->flush({}).failure.value_or(Outcome{}).code, kProcessEndedCode);

@@ -18,7 +18,7 @@ class CheckPluginsTest(unittest.TestCase):
 
         wait_for(lambda: connector("borrower")["state"] == "error", 60, "error of the borrower")
         code, out, _ = daemon.run("connector", "why", "borrower")
-        self.assertIn("in `flush` it used memory that was lent to `write` alone", out)
+        self.assertIn("in `flush` the plugin used a buffer borrowed by `write`", out)
         wait_for(lambda: sum(p["accounting"]["delivered"] for p in connector("drain")["partitions"]) == 500, 60, "500 delivered records")
         for key in ("numbers", "drain"):
             self.assertEqual((connector(key)["state"], connector(key)["last_error"]), ("running", None))

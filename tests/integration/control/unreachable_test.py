@@ -22,7 +22,7 @@ CASES = {
     "wrong_host": (r"could not be sent: Could not resolve host: no-such-host\.invalid", r"check the host in the URL.*name server"),
     "refused_port": (r"could not be sent: .*Connection refused", r"nothing listens there: check host and port"),
     "hanging_port": (r"could not be sent: .*(Timeout was reached|timed out)", r"check host and port in the URL, a firewall that drops packets"),
-    "silent_server": (r"no answer to the request: .*timed out", r"whether the server hangs"),
+    "silent_server": (r"no response to the request: .*timed out", r"whether the server hangs"),
     "unauthorized": (r"the server answered 401", r"check the credentials in the configuration"),
     "not_found": (r"the server answered 404", r"check the path of the URL.*set probe to"),
     "self_signed": (r"could not be sent: .*self[- ]signed certificate", r"name the file of .* in ca_file"),

@@ -53,9 +53,9 @@ TEST(LogReport, IsOneJsonObjectALineWithoutWhatACaseDoesNotHave) {
 
 TEST(LogReport, NamesWhatIsBelowItsAim) {
   LogFigure slow = figure();
-  EXPECT_THAT(to_table({slow}), Not(HasSubstr("BELOW ITS AIM")));
+  EXPECT_THAT(to_table({slow}), Not(HasSubstr("TARGET MISSED")));
   slow.ratio = 2.1;
-  EXPECT_THAT(to_table({slow}), HasSubstr("BELOW ITS AIM"));
+  EXPECT_THAT(to_table({slow}), HasSubstr("TARGET MISSED"));
 }
 
 TEST(LogReport, SaysHowFarSeveralRatiosLieApart) {
