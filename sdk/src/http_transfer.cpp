@@ -169,6 +169,8 @@ bool HttpTransfer::set_request(const HttpRequest& request) {
   curl_easy_setopt(easy_, CURLOPT_NOBODY, request.method == "HEAD" ? 1L : 0L);
   url_.assign(request.url);
   method_.assign(request.method);
+  // Newer libcurl resolves even percent-encoded dot segments, which a caller encodes to keep them literal.
+  curl_easy_setopt(easy_, CURLOPT_PATH_AS_IS, url_.find("/%2E") < url_.find('?') ? 1L : 0L);
   if (curl_easy_setopt(easy_, CURLOPT_URL, url_.c_str()) != CURLE_OK) return refuse("the URL is too long");
   curl_easy_setopt(easy_, CURLOPT_CUSTOMREQUEST, method_.c_str());
   curl_easy_setopt(easy_, CURLOPT_HTTPHEADER, headers_.get());

@@ -129,10 +129,10 @@ credentials = {{ {credentials} }}
             self.assertTrue(self.lines(name, 120) == lines, name)
         self.assertEqual([entry["ETag"][-3:] for entry in self.objects("none")], ['-3"'])
 
-    def test_linger_rolls_a_slow_topic_by_time(self):
+    def test_flush_interval_rolls_a_slow_topic_by_time(self):
         self.put("slow", b"line\n" * 10)
         self.source(options="rate_limit.records_per_second = 5\nbatching.max_records = 1")
-        self.sink("out", options='batching.linger = "3s"')
+        self.sink("out", options='batching.flush_interval = "3s"')
         self.daemon.start()
         self.assertEqual(self.lines("out", 10), [b"line"] * 10)
         self.assertLess(len(self.objects("out")), 4)

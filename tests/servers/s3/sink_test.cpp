@@ -120,6 +120,14 @@ TEST_F(S3SinkTest, KeepsThePartsOfOneOffsetInOneObject) {
   EXPECT_THAT(stored(), ElementsAre(large, "a"));
 }
 
+TEST_F(S3SinkTest, PutsARetriedDeadLetterUnderItsOriginalTopic) {
+  options = R"("path_template":"data/{topic}")";
+  restart();
+  sink->write(part, {{.payload = "a"}, {.payload = "b", .origin = testing::TestPartition{.topic = "orders"}}, {.payload = "c"}});
+  ASSERT_FALSE(sink->flush());
+  EXPECT_THAT(keys("data/orders/"), ElementsAre(HasSubstr("01-1.txt")));
+}
+
 TEST_F(S3SinkTest, UploadsEarlyWhenTheBufferIsFull) {
   options += R"(,"buffer_size":"1KiB")";
   restart();

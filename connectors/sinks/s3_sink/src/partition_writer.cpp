@@ -73,7 +73,12 @@ const std::string& PartitionWriter::directory_of(const Record& record) {
   const bool use_origin = settings_.path_time == PathTime::kOrigin && record.origin_timestamp_us() != 0;
   const std::chrono::microseconds time(use_origin ? record.origin_timestamp_us() : record.timestamp_us());
   const auto minute = std::chrono::floor<std::chrono::minutes>(time);
-  if (directory_time_ != minute) {
+  if (const auto* origin = record.abi().origin) {
+    // A retried dead letter belongs with the topic it came from.
+    const PartitionName name{std::string(view(origin->stream)), std::string(view(origin->topic)), origin->partition};
+    directory_ = expand_path(settings_.path_template, name, std::chrono::seconds(minute).count());
+    directory_time_.reset();
+  } else if (directory_time_ != minute) {
     directory_ = expand_path(settings_.path_template, name_, std::chrono::seconds(minute).count());
     directory_time_ = minute;
   }
