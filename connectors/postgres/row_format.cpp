@@ -17,8 +17,6 @@ constexpr Oid kInt2 = 21;
 constexpr Oid kInt4 = 23;
 constexpr Oid kFloat4 = 700;
 constexpr Oid kFloat8 = 701;
-constexpr Oid kTimestamp = 1114;
-constexpr Oid kTimestampTz = 1184;
 constexpr Oid kFirstUnstableOid = 10000;
 constexpr std::size_t kDateLength = 10;
 

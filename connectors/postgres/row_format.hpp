@@ -20,6 +20,9 @@ inline constexpr std::string_view kNewKeyHeader = "__debezium.newkey";
 inline constexpr std::string_view kOldKeyHeader = "__debezium.oldkey";
 inline constexpr std::string_view kUnavailableValue = "__debezium_unavailable_value";
 
+inline constexpr Oid kTimestamp = 1114;
+inline constexpr Oid kTimestampTz = 1184;
+
 struct SourceColumn {
   std::string name;
   Oid type = 0;

@@ -119,6 +119,7 @@ std::span<const ErrorInfo> outcome_codes() {
       {"http.item", kInvalidInput, "The back end rejected one record of a batch. The message gives its reason."},
       {"http.no_payload", kInvalidInput, "A record without payload cannot be sent in this mode."},
       {"http.unreadable_items", kRetry, "The per-item results in the response could not be parsed as configured."},
+      {"postgres.coarse_cursor", kRetry, "The cursor is a date or a rounded timestamp. Later rows with the same value are skipped."},
       {"postgres.connection", kRetry, "The connection to PostgreSQL failed. Check the server, `connection`, `password` and pg_hba.conf."},
       {"postgres.nullable_cursor", kRetry, "Rows whose cursor column is NULL are never read. Make the column NOT NULL."},
       {"postgres.offsets", kConflict,

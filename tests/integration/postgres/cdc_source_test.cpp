@@ -151,6 +151,16 @@ TEST_F(Cdc, BackpressureKeepsTheConnectionAndConfirmsNothing) {
   EXPECT_EQ(catch_up(), Lines{});
 }
 
+TEST_F(Cdc, ATableThatLeftThePublicationIsReadAgain) {
+  ASSERT_EQ(open(), "");
+  take(3);
+  db_("CREATE TABLE other ()");
+  catch_up();
+  db_("ALTER PUBLICATION p DROP TABLE t");
+  db_("INSERT INTO t VALUES (3)");
+  EXPECT_EQ(take(4).back(), R"(public.t r {"n":3})");
+}
+
 TEST_F(Cdc, AnIdleSlotAdvances) {
   ASSERT_EQ(open(), "");
   take(3);

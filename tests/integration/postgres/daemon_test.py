@@ -77,6 +77,8 @@ class Daemon(unittest.TestCase):
                 BEGIN; INSERT INTO emptied VALUES (1); TRUNCATE emptied; INSERT INTO emptied VALUES (2); COMMIT;
                 BEGIN; DELETE FROM docs; ROLLBACK""")
             wait_until_equal(self.server, tables)
+            self.shop("ALTER TABLE twins ADD id serial PRIMARY KEY; UPDATE twins SET n = 5 WHERE id = 1")
+            wait_until_equal(self.server, tables)
 
     def test_polling_into_inserts_is_exact_across_kills_and_a_server_crash(self):
         self.shop("CREATE TABLE polled (id serial PRIMARY KEY, n int)")

@@ -160,6 +160,17 @@ TEST(PostgresSink, SnapshotEventsOverwriteExistingRows) {
   EXPECT_EQ(db("SELECT count(*) FROM t WHERE s = 'new'"), Lines{"40"});
 }
 
+TEST(PostgresSink, AKeyChangeLeavesIdentityColumnsAndChildTablesAlone) {
+  const Client db = fresh_database(
+      "CREATE TABLE t (k int, a int GENERATED ALWAYS AS IDENTITY, b int GENERATED ALWAYS AS IDENTITY);"
+      "CREATE TABLE child () INHERITS (t); INSERT INTO t VALUES (1); INSERT INTO child TABLE t");
+  Writer writer(R"("mode": "cdc", "table": "t")");
+  writer.write({{.key = R"({"k":2,"a":1})",
+                 .payload = R"({"op":"c","after":{"k":2,"a":1,"b":1}})",
+                 .headers = {{"postgres.columns", "{}"}, {"__debezium.oldkey", R"({"k":1,"a":1})"}}}});
+  EXPECT_EQ(db("SELECT k FROM t ORDER BY k"), (Lines{"1", "2"}));
+}
+
 TEST(PostgresSink, ReadmeListsTheSettings) {
   expect_documented<SinkConfig>("sinks/postgres_sink");
 }

@@ -71,6 +71,13 @@ TEST(PollingSource, ReportsUnusableCursors) {
   EXPECT_EQ(source.host().conditions().at(0).code, "postgres.nullable_cursor");
 }
 
+TEST(PollingSource, WarnsAboutARoundedCursor) {
+  const Client db = fresh_database("CREATE TABLE t (n timestamp(0) NOT NULL)");
+  testing::SourceOf<PollingSource> source;
+  ASSERT_EQ(problem(source->open(by_n())), "");
+  EXPECT_EQ(source.host().conditions().at(0).code, "postgres.coarse_cursor");
+}
+
 TEST(PollingSource, ReadmeListsTheSettings) {
   expect_documented<PollingConfig>("sources/postgres_source");
 }

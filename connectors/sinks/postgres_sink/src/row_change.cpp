@@ -122,6 +122,12 @@ void RecordDecoder::decode_row_event(const Record& record, JsonValue event, RowC
   const std::size_t width = change.values.size();
   for (const JsonValue name : event["unchanged"])
     std::erase_if(change.values, [&](const Field& field) { return field.name == name.text(); });
+  if (change.changes_key) {
+    // An identity column cannot be assigned even its own value.
+    for (const Field& old : change.match) {
+      std::erase_if(change.values, [&](const Field& field) { return field.name == old.name && field.value.text() == old.value.text(); });
+    }
+  }
   if (!native) std::erase_if(change.values, [](const Field& field) { return field.value.text() == kUnavailableValue; });
   if (record.has_key()) {
     change.operation = change.changes_key || change.values.size() != width ? Operation::kUpdate : Operation::kUpsert;

@@ -66,11 +66,11 @@ const TargetColumn* writable_column(const TargetTable& table, const Field& field
 
 Statement::Statement(const TargetTable& table, const RowChange& change, bool fields_are_text) : fields_are_text_(fields_are_text) {
   if (change.operation == Operation::kDelete) {
-    sql_ = fmt::format("DELETE FROM {} WHERE {}", table.sql_name(), condition(table, change));
+    sql_ = fmt::format("DELETE FROM {} WHERE {}", table.own_rows(), condition(table, change));
     needs_row_ = change.match_whole_row;
   } else if (change.operation == Operation::kUpdate) {
     const std::string set = assignments(table, change);
-    sql_ = set.empty() ? fmt::format("SELECT FROM {}", table.sql_name()) : fmt::format("UPDATE {} SET {}", table.sql_name(), set);
+    sql_ = set.empty() ? fmt::format("SELECT FROM {}", table.own_rows()) : fmt::format("UPDATE {} SET {}", table.own_rows(), set);
     sql_.append(" WHERE ").append(condition(table, change));
     needs_row_ = true;
   } else {
@@ -108,7 +108,8 @@ std::string Statement::assignments(const TargetTable& table, const RowChange& ch
   std::string list;
   for (std::size_t i = 0; i < change.values.size(); ++i) {
     const TargetColumn* const column = writable_column(table, change.values[i]);
-    if (column == nullptr || (column->identity_always && !change.changes_key)) continue;
+    const bool new_key = change.changes_key && std::ranges::count(change.match, change.values[i].name, &Field::name) > 0;
+    if (column == nullptr || (column->identity_always && !new_key)) continue;
     append_item(list, fmt::format("{} = {}", column->sql, parameter(/*from_match=*/false, i, *column)));
   }
   return list;
@@ -129,7 +130,7 @@ std::string Statement::condition(const TargetTable& table, const RowChange& chan
   if (terms.empty()) reject_record("the record has no fields that identify a row");
   if (!change.match_whole_row) return terms;
   // One event changes only one of several identical rows.
-  return fmt::format("(tableoid, ctid) = (SELECT tableoid, ctid FROM {} WHERE {} LIMIT 1)", table.sql_name(), terms);
+  return fmt::format("(tableoid, ctid) = (SELECT tableoid, ctid FROM {} WHERE {} LIMIT 1)", table.own_rows(), terms);
 }
 
 void Statement::bind(const RowChange& change, Tuple& row, std::vector<std::string>& scratch) const {

@@ -52,11 +52,13 @@ TargetTable::TargetTable(Connection& sql, const SinkConfig& config, std::string_
 }
 
 void TargetTable::load() {
-  const Rows table =
-      sql_.query("SELECT oid, relkind IN ('r', 'p') AND NOT relrowsecurity AND NOT relhasrules FROM pg_class WHERE oid = to_regclass($1)",
-                 {sql_name_});
+  const Rows table = sql_.query(
+      "SELECT oid, relkind IN ('r', 'p') AND NOT relrowsecurity AND NOT relhasrules, relkind = 'r' FROM pg_class WHERE oid = "
+      "to_regclass($1)",
+      {sql_name_});
   exists_ = !table.empty();
   if (!exists_) return;
+  own_rows_ = (table.flag(0, 2) ? "ONLY " : "") + sql_name_;
   supports_copy_ = table.flag(0, 1);
   primary_key_ = key_columns(sql_, static_cast<Oid>(table.number(0, 0)));
   const Rows rows = sql_.query(R"(
@@ -157,16 +159,32 @@ void TargetTable::truncate(const RowChange& change) {
       SELECT EXISTS (SELECT FROM pg_replication_slots, pg_control_system(), pg_publication_tables
                      WHERE system_identifier || '/' || slot_name = $2 AND database = current_database()
                        AND schemaname = $3 AND tablename = $4),
-        EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid) OR NOT has_table_privilege(c.oid, 'TRUNCATE'),
-        CASE relkind WHEN 'p' THEN '' ELSE 'ONLY' END
+        EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid) OR NOT has_table_privilege(c.oid, 'TRUNCATE')
       FROM pg_class c WHERE oid = $1::regclass)",
                                 {sql_name_, std::string(change.source_slot), schema_, name_});
   if (facts.flag(0, 0)) {
     throw ConfigError("/connection", fmt::format("refusing to overwrite {}: it is a published table of the source database", sql_name_),
                       "Point the sink at another database, or set `schema`.");
   }
-  if (config_.apply_truncates)
-    sql_.query(fmt::format("{} {} {}", facts.flag(0, 1) ? "DELETE FROM" : "TRUNCATE", facts.view(0, 2), sql_name_));
+  if (!config_.apply_truncates) return;
+  sql_.query(fmt::format("{} {}", facts.flag(0, 1) ? "DELETE FROM" : "TRUNCATE", own_rows_));
+  if (config_.create_tables && primary_key_.empty() && !change.source_columns.empty()) add_source_key(change);
+}
+
+// A source table that gains a key is sent again, starting with a truncate.
+void TargetTable::add_source_key(const RowChange& change) {
+  JsonDocument document;
+  const JsonValue source_columns = document.parse(change.source_columns);
+  std::string actions;
+  std::string key;
+  for (const JsonValue source : source_columns) {
+    if (element(source, 2).as_int64() != 1) continue;
+    append_item(actions, "ADD COLUMN IF NOT EXISTS " + define({.name = source.key()}, source_columns));
+    append_item(key, quote(source.key()));
+  }
+  if (key.empty()) return;
+  sql_.query(fmt::format("ALTER TABLE {} {}, ADD PRIMARY KEY ({})", sql_name_, actions, key));
+  load();
 }
 
 }  // namespace sluice::postgres

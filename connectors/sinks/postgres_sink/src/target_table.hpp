@@ -33,10 +33,13 @@ class TargetTable {
   [[nodiscard]] const TargetColumn* column(std::string_view name) const;
   [[nodiscard]] const std::string& sql_name() const { return sql_name_; }
   [[nodiscard]] const std::vector<std::string>& primary_key() const { return primary_key_; }
+  // The name for UPDATE, DELETE and TRUNCATE. It covers partitions, but not tables that inherit from this one.
+  [[nodiscard]] const std::string& own_rows() const { return own_rows_; }
   [[nodiscard]] bool supports_copy() const { return supports_copy_; }
 
  private:
   void load();
+  void add_source_key(const RowChange& change);
   void create(const RowChange& change, JsonValue source_columns);
   [[nodiscard]] std::string define(const Field& field, JsonValue source_columns);
 
@@ -45,6 +48,7 @@ class TargetTable {
   std::string schema_;
   std::string name_;
   std::string sql_name_;
+  std::string own_rows_;
   bool exists_ = false;
   bool supports_copy_ = false;
   std::map<std::string, TargetColumn, std::less<>> columns_;

@@ -125,14 +125,31 @@ std::vector<TableName> Catalog::unpublished() {
   return tables;
 }
 
+std::string Catalog::version(Oid table) {
+  const Rows rows = sql_.query(R"(
+      SELECT format('%s/%s',
+        (SELECT r.oid FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid WHERE prrelid = $1 AND pubname = $2),
+        (SELECT indkey FROM pg_index WHERE indrelid = $1 AND indimmediate AND (indisprimary OR indisreplident)
+         ORDER BY indisreplident DESC LIMIT 1)))",
+                               {std::to_string(table), config_.publication});
+  return rows.text(0, 0);
+}
+
 std::vector<TableName> Catalog::publish() {
+  add_to_publication();
+  std::vector<TableName> tables = published();
+  for (TableName& table : tables) table.version = version(table.oid);
+  return tables;
+}
+
+void Catalog::add_to_publication() {
   const bool exists = check_publication();
   std::string list;
   for (const TableName& table : unpublished()) {
     check_table(table, /*is_published=*/false);
     append_item(list, "ONLY " + table.sql());
   }
-  if (list.empty()) return published();
+  if (list.empty()) return;
   const std::string name = quote(config_.publication);
   sql_.query(exists ? fmt::format("BEGIN; ALTER PUBLICATION {} ADD TABLE {}", name, list)
                     : fmt::format("BEGIN; CREATE PUBLICATION {} FOR TABLE {} WITH (publish_via_partition_root)", name, list));
@@ -141,7 +158,6 @@ std::vector<TableName> Catalog::publish() {
                 "List a partitioned table without its partitions, and set publish_via_partition_root on the publication.");
   }
   sql_.query("COMMIT");
-  return published();
 }
 
 std::optional<std::uint64_t> Catalog::slot_lsn() {

@@ -15,6 +15,7 @@ struct TableName {
   Oid oid = 0;
   std::string schema;
   std::string name;
+  std::string version = {};  // set by Catalog::publish
 
   [[nodiscard]] std::string sql() const { return quote(schema) + '.' + quote(name); }
   [[nodiscard]] std::string topic(const CdcConfig& config) const;
@@ -37,6 +38,8 @@ class Catalog {
   // Creates the slot if it is missing, and returns its confirmed LSN.
   [[nodiscard]] std::uint64_t ensure_slot();
 
+  // Changes when the table's key changes or it rejoins the publication. Either makes its snapshot obsolete.
+  [[nodiscard]] std::string version(Oid table);
   [[nodiscard]] bool selects(Oid table) const { return config_.tables.empty() || selected_.contains(table); }
   [[nodiscard]] std::string system_id();
   [[nodiscard]] std::uint64_t wal_end();
@@ -46,6 +49,7 @@ class Catalog {
   [[nodiscard]] bool check_publication();
   [[nodiscard]] std::vector<TableName> published();
   [[nodiscard]] std::vector<TableName> unpublished();
+  void add_to_publication();
   void check_table(const TableName& table, bool is_published);
   [[nodiscard]] std::optional<std::uint64_t> slot_lsn();
 

@@ -78,7 +78,7 @@ void CdcSource::prepare() {
   auto known = std::exchange(capture.snapshots, {});
   std::vector<TableName> missing;
   for (const TableName& table : tables_) {
-    if (auto entry = known.extract(table.id(config_))) {
+    if (auto entry = known.extract(table.id(config_)); entry && entry.mapped().version == table.version) {
       capture.snapshots.insert(std::move(entry));
     } else if (config_.snapshot) {
       missing.push_back(table);

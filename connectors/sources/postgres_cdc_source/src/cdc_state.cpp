@@ -35,7 +35,9 @@ Capture& CdcState::edit() {
 
 std::string CdcState::encode() const {
   std::string snapshots;
-  for (const auto& [table, lsn] : capture->snapshots) append_item(snapshots, fmt::format("{}:{}", json_string(table), lsn), ",");
+  for (const auto& [table, done] : capture->snapshots) {
+    append_item(snapshots, fmt::format(R"({}:{{"lsn":{},"version":{}}})", json_string(table), done.lsn, json_string(done.version)), ",");
+  }
   return fmt::format(R"({{"slot":{},"system_id":{},"generation":{},"lsn":{},"index":{},"last_snapshot_lsn":{},"snapshots":{{{}}}}})",
                      json_string(capture->slot), json_string(capture->system_id), json_string(capture->generation), position.lsn,
                      position.index, capture->last_snapshot_lsn, snapshots);
@@ -56,7 +58,9 @@ CdcState CdcState::decode(std::string_view text) {
   stored.system_id = state_text(root["system_id"]);
   stored.generation = state_text(root["generation"]);
   stored.last_snapshot_lsn = state_number(root["last_snapshot_lsn"]);
-  for (const JsonValue table : root["snapshots"]) stored.snapshots.emplace(table.key(), state_number(table));
+  for (const JsonValue table : root["snapshots"]) {
+    stored.snapshots[std::string(table.key())] = {.lsn = state_number(table["lsn"]), .version = state_text(table["version"])};
+  }
   return state;
 }
 

@@ -18,13 +18,18 @@ struct Position {
   friend auto operator<=>(const Position&, const Position&) = default;
 };
 
+struct CompletedSnapshot {
+  std::uint64_t lsn = 0;
+  std::string version = {};  // see Catalog::version
+};
+
 // The part of the state that rarely changes.
 struct Capture {
   std::string slot = {};
   std::string system_id = {};
   std::string generation = {};  // random; positions are comparable only within one generation
   std::uint64_t last_snapshot_lsn = 0;
-  std::map<std::string, std::uint64_t> snapshots = {};  // table id -> LSN of its completed snapshot
+  std::map<std::string, CompletedSnapshot> snapshots = {};  // by table id
 };
 
 struct CdcState {

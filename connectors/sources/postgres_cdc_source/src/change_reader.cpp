@@ -33,7 +33,8 @@ void ChangeReader::operator()(const pgoutput::Relation& relation) {
   table.envelope = std::make_unique<Envelope>(config_, *state_.capture, name, std::move(columns), catalog_.sql());
   const auto snapshot = state_.capture->snapshots.find(name.id(config_));
   table.is_new = snapshot == state_.capture->snapshots.end();
-  table.snapshot_lsn = table.is_new ? 0 : snapshot->second;
+  table.snapshot_lsn = table.is_new ? 0 : snapshot->second.lsn;
+  if (!table.is_new && snapshot->second.version != catalog_.version(relation.oid)) needs_snapshot_ = true;
 }
 
 // Returns null if the change produces no event.

@@ -24,7 +24,7 @@ class ChangeReader {
   void operator()(const pgoutput::Change& change);
   void operator()(const pgoutput::Truncate& truncate);
 
-  // True once the stream has reached a new table. The caller must stop and take a snapshot of it.
+  // True once the stream has reached a new or redefined table. The caller must stop and take a snapshot of it.
   [[nodiscard]] bool needs_snapshot() const { return needs_snapshot_; }
 
  private:

@@ -70,7 +70,7 @@ void Snapshot::step(CdcState& state, Outbox<CdcState>& outbox) {
     read_tuple(row, tuple_);
     outbox.push(envelope_->event('r', stamp_, {.after = &tuple_}), state);
   } else {
-    state.edit().snapshots[table.id(config_)] = lsn();
+    state.edit().snapshots[table.id(config_)] = {.lsn = lsn(), .version = table.version};
     outbox.checkpoint(state);
     envelope_.reset();
     ++current_;

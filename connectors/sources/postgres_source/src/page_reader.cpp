@@ -39,6 +39,14 @@ int field_index(const std::vector<SourceColumn>& columns, const std::string& nam
   return static_cast<int>(found - columns.begin());
 }
 
+// A later transaction can get a value of such a type that has already been read.
+bool is_coarse_time(const SourceColumn& column) {
+  constexpr Oid kDate = 1082;
+  constexpr int kFullPrecision = 6;
+  const bool rounded = column.modifier >= 0 && column.modifier < kFullPrecision;
+  return column.type == kDate || (rounded && (column.type == kTimestamp || column.type == kTimestampTz));
+}
+
 }  // namespace
 
 std::string Cursor::encode() const {
@@ -96,6 +104,13 @@ void PageReader::describe() {
                               .text = fmt::format("cursor column {} allows NULL, and such rows are never read", quote(name)),
                               .hint = "Make the column NOT NULL."});
     }
+  }
+  const SourceColumn& first = columns[static_cast<std::size_t>(cursor_fields_.front())];
+  if (config_.query.empty() && is_coarse_time(first)) {
+    context_.set_condition(
+        {.code = "postgres.coarse_cursor",
+         .text = fmt::format("cursor column {} is rounded, so rows written later with the same value are skipped", quote(first.name)),
+         .hint = "Use a full-precision timestamp, or a `query` that excludes the current second or day."});
   }
   mark_key(columns, key);
   format_ = std::make_unique<RowFormat>(std::move(columns), sql_);
