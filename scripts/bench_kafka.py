@@ -45,10 +45,11 @@ def time_sluice(broker: Broker, options: argparse.Namespace, kind: str, settings
     (root / "data/http.port").unlink(missing_ok=True)
     (root / "sluice.toml").write_text(
         f'data_dir = "data"\nlog.level = "warn"\nhttp.address = "127.0.0.1:0"\nplugins.path = ["{options.build.resolve()}/plugins"]\n')
+    batching = "" if options.batch is None else f"batching.max_records = {options.batch}"
     (root / "connectors.d/bench.toml").write_text(f"""key = "{kind}"
 type = "{kind}"
 plugin = "kafka_{kind}"
-batching.max_records = {options.batch}
+{batching}
 streams = [{{ stream = "bench", topic = "records", partitions = {PARTITIONS} }}]
 plugin_config = {{ brokers = ["{broker.address()}"], {settings} }}
 """)
@@ -89,7 +90,7 @@ def main() -> None:
     parser.add_argument("build", type=Path, help="build directory")
     parser.add_argument("--records", type=int, default=2_000_000)
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--batch", type=int, default=10_000, help="batching.max_records; the default equals kcat's batch size")
+    parser.add_argument("--batch", type=int, help="override Sluice's default batching.max_records; kcat uses 10000")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="sluice-bench-kafka-") as directory:
         with Path(directory, "input").open("w") as lines:
@@ -99,7 +100,8 @@ def main() -> None:
             rounds = [run_round(broker, options, number) for number in range(options.rounds)]
         finally:
             broker.kill()
-    print(f"{options.records} keyed records of {VALUE_BYTES} bytes, {PARTITIONS} partitions, batches of {options.batch}")
+    settings = "default settings" if options.batch is None else f"batches of {options.batch}"
+    print(f"{options.records} keyed records of {VALUE_BYTES} bytes, {PARTITIONS} partitions, {settings}")
     for kind in ("source", "sink"):
         ours, theirs = (options.records / statistics.median(seconds[name] for seconds in rounds) for name in (kind, f"kcat {kind}"))
         print(f"kafka_{kind}: {ours:,.0f} records/s, kcat: {theirs:,.0f} records/s, ratio {ours / theirs:.2f} (aim {AIM})")

@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <future>
@@ -12,8 +13,8 @@
 namespace sluice::kafka {
 namespace {
 
-// librdkafka's requests cannot be interrupted, and a cancelled call must return within a second.
-constexpr int kRequestSliceMs = 900;
+// librdkafka's requests cannot be interrupted, so attempts start short enough to notice a cancellation within a second.
+constexpr std::chrono::milliseconds kFirstRequestSlice{900};
 constexpr int kRetryPauseMs = 20;
 constexpr std::chrono::seconds kDestroyWait{2};
 
@@ -115,13 +116,17 @@ Handle<const rd_kafka_metadata_t> Client::metadata(bool all_topics) {
 
 void Client::request(const std::string& action, const std::function<rd_kafka_resp_err_t(int)>& call) {
   const auto deadline = std::chrono::steady_clock::now() + settings_.timeout;
+  auto slice = kFirstRequestSlice;
   for (;;) {
     context_.throw_if_cancelled();
-    const rd_kafka_resp_err_t error = call(kRequestSliceMs);
+    const rd_kafka_resp_err_t error = call(static_cast<int>(slice.count()));
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) break;
     rd_kafka_poll(get(), kRetryPauseMs);
     const bool rejected = connection_error_ == RD_KAFKA_RESP_ERR__AUTHENTICATION || connection_error_ == RD_KAFKA_RESP_ERR__SSL;
-    if (rejected || !is_unavailable(error) || std::chrono::steady_clock::now() >= deadline) fail(action, error);
+    const auto remaining = std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+    if (rejected || !is_unavailable(error) || remaining.count() <= 0) fail(action, error);
+    if (error == RD_KAFKA_RESP_ERR__TIMED_OUT || error == RD_KAFKA_RESP_ERR__TIMED_OUT_QUEUE) slice *= 2;
+    slice = std::min(slice, remaining);
   }
   connection_error_ = RD_KAFKA_RESP_ERR_NO_ERROR;
   connection_error_text_.clear();

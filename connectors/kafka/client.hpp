@@ -31,7 +31,7 @@ class Client {
   rd_kafka_topic_t* topic(const std::string& name);
   // Describes all topics, or those passed to topic().
   Handle<const rd_kafka_metadata_t> metadata(bool all_topics);
-  // Repeats a blocking call with short timeouts until it succeeds, is cancelled, or the `timeout` setting expires.
+  // Repeats a blocking call with growing timeouts until it succeeds, is cancelled, or the `timeout` setting expires.
   void request(const std::string& action, const std::function<rd_kafka_resp_err_t(int timeout_ms)>& call);
   // Throws the ConnectorError "cannot <action>", with the latest connection error if that is the cause.
   [[noreturn]] void fail(const std::string& action, rd_kafka_resp_err_t error) const;

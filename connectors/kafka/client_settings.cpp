@@ -12,6 +12,8 @@ constexpr std::string_view kGuarantee = "remove it; the delivery guarantee depen
 constexpr std::pair<std::string_view, std::string_view> kReservedProperties[] = {
     {"acks", kGuarantee},
     {"request.required.acks", kGuarantee},
+    {"enable.idempotence", kGuarantee},
+    {"enable.partition.eof", kGuarantee},
     {"delivery.report.only.error", kGuarantee},
     {"transactional.id", kGuarantee},
     {"enable.gapless.guarantee", kGuarantee},

@@ -104,6 +104,19 @@ properties."reconnect.backoff.max.ms" = "500"
         self.produce("shop.users", b"d|4\n", "-K|")
         self.assert_mirrored("shop.users", "copy.shop.users")
 
+    def test_a_retried_dead_letter_keeps_its_topic_and_partition(self):
+        self.produce("large", b"x" * 5000, "-p2", "-Xtransactional.id=large")
+        sink = self.connector("sink", "out", 'topic = "retried.{topic}"\npartitioning = "preserve"')["out"]
+        self.start(self.connector("source", "in", 'topics = ["large"]') | {"out": sink + 'properties."message.max.bytes" = "1000"'})
+        self.wait(lambda: "kafka.record_rejected" in self.daemon.run("dlq", "list", "out", "--json")[1], "dead letter")
+        self.assertEqual(self.daemon.stop(), 0)
+        self.daemon.write("connectors.d/out.toml", sink)
+        self.daemon.start()
+        self.wait_for_status("out", '"running"')
+        code, _, error = self.daemon.run("dlq", "retry", "out")
+        self.assertEqual(code, 0, error)
+        self.assert_mirrored("large", "retried.records")
+
     def test_tls_and_sasl(self):
         self.produce("secure", b"key|value\n", "-K|")
         tls = f'tls.enabled = true\ntls.ca_file = "{self.broker.certificate}"\n'

@@ -52,6 +52,28 @@ TEST(KafkaSink, PartitionsLikeTheJavaClient) {
   EXPECT_THAT(topic.read("%k=%p"), ::testing::UnorderedElementsAre("=2", "a=5", "order-17=6", "Zürich=2", "customer/42=5"));
 }
 
+TEST(KafkaSink, RoutesRedrivenDeadLettersByTheirOrigin) {
+  const std::string name = TestTopic::unique_name();
+  const TestTopic orders(3, {}, name + ".orders");
+  const TestTopic users(3, {}, name + ".users");
+  const auto from = [&](const std::string& topic, std::uint32_t partition, const std::string& value) {
+    return testing::TestRecord{.payload = value, .origin = testing::TestPartition{.stream = name, .topic = topic, .partition = partition}};
+  };
+  const auto report = write("dead", {from("orders", 1, "a"), from("orders", 2, "b"), from("users", 2, "c"), from("orders", 0, "d")},
+                            R"("topic":"{stream}.{topic}","partitioning":"preserve")");
+  EXPECT_EQ(report.accepted_next, 4U);
+  EXPECT_THAT(orders.read("%s=%p"), ::testing::UnorderedElementsAre("a=1", "b=2", "d=0"));
+  EXPECT_EQ(users.read("%s=%p"), Values{"c=2"});
+}
+
+TEST(KafkaSink, DoesNotLingerAtTheEndOfABatch) {
+  const TestTopic topic;
+  const auto start = std::chrono::steady_clock::now();
+  write(topic.name(), keyed(3), R"("properties":{"linger.ms":"25000"})");
+  EXPECT_LT(std::chrono::steady_clock::now() - start, std::chrono::seconds(20));
+  EXPECT_EQ(topic.read(), numbered(0, 3));
+}
+
 TEST(KafkaSink, FailsOnlyTheRecordThatTheBrokerRejects) {
   const TestTopic topic(1, {{"cleanup.policy", "compact"}});
   auto records = keyed(100);
@@ -100,7 +122,7 @@ TEST(Settings, NameTheMistake) {
       {R"("topic":"{table}")", "not a valid Kafka topic name"},       {R"("properties":{"acks":"0"})", "cannot be set"},
       {R"("secret_properties":{"topic.acks":"0"})", "cannot be set"}, {R"("properties":{"lingr.ms":"1"})", "lingr.ms"},
       {R"("tls":{"ca_file":"ca.pem"})", "TLS is disabled"},           {R"("sasl":{"mechanism":"PLAIN"})", "needs a username"},
-      {R"("sasl":{"username":"u"})", "need the mechanism"},
+      {R"("sasl":{"username":"u"})", "need the mechanism"},           {R"("properties":{"enable.idempotence":"false"})", "cannot be set"},
   };
   for (const auto& mistake : cases) {
     EXPECT_THAT([&] { (void)parse_config<SinkSettings>(R"({"brokers":["127.0.0.1:1"],)" + mistake.first + "}"); },

@@ -112,6 +112,80 @@ TEST(KafkaSource, SkipsAbortedTransactions) {
   EXPECT_EQ(Reader(reading(topic.name())).take(1), Values{"committed"});
 }
 
+TEST(KafkaSource, CheckpointsPastTransactionMarkersAfterEarlierRecords) {
+  TestTopic topic;
+  const auto producer = test_producer({{"transactional.id", topic.name()}});
+  ASSERT_EQ(rd_kafka_init_transactions(producer.get(), kTestTimeoutMs), nullptr);
+  ASSERT_EQ(rd_kafka_begin_transaction(producer.get()), nullptr);
+  topic.produce_with(producer.get(), {"committed"});
+  ASSERT_EQ(rd_kafka_commit_transaction(producer.get(), -1), nullptr);
+  const std::string in_group = reading(topic.name(), R"(,"group_id":")" + topic.name() + '"');
+  Reader first(in_group);
+  ASSERT_TRUE(eventually([&] { return !first.source->poll({.max_records = 1, .wait = 20ms}).records.empty(); }));
+  for (int i = 0; i < 5; ++i) EXPECT_FALSE(first.source->poll({.wait = 100ms}).state);
+  ASSERT_FALSE(first.source->ack());
+  ASSERT_TRUE(eventually([&] { return first.source->poll({.wait = 20ms}).result_requested; }));
+  ASSERT_FALSE(first.source->nack());
+  first.step();
+  EXPECT_THAT(first.last.state.value_or(""), HasSubstr(R"({"0":2})"));
+  ASSERT_FALSE(first.source->close());
+
+  topic.delete_before(2);
+  ASSERT_EQ(rd_kafka_begin_transaction(producer.get()), nullptr);
+  topic.produce_with(producer.get(), {"open"});
+  Reader restarted(reading(topic.name()), first.last.state);
+  for (int i = 0; i < 5; ++i) EXPECT_FALSE(restarted.source->poll({.wait = 100ms}).state) << "passed an open transaction";
+  ASSERT_EQ(rd_kafka_commit_transaction(producer.get(), -1), nullptr);
+  EXPECT_EQ(restarted.take(1), Values{"open"});
+  EXPECT_EQ(Reader(in_group).take(1), Values{"open"});
+}
+
+// Each fetch returns one record and fills the queue. A back-off of a second per fetch would exceed the deadline.
+TEST(KafkaSource, FetchesAgainAsSoonAsAFullQueueDrains) {
+  const TestTopic topic;
+  const Values values = numbered(0, 150);
+  topic.produce_with(test_producer({{"batch.num.messages", "1"}}).get(), values);
+  Reader reader(reading(topic.name(), R"(,"properties":{"queued.min.messages":"1","max.partition.fetch.bytes":"100"})"));
+  EXPECT_EQ(reader.take(values.size()), values);
+}
+
+// Opens with a lookup, and suspends the broker for the first 1.2 s of every attempt.
+class SlowLookup final : public Source {
+ public:
+  using Config = SourceSettings;
+  static constexpr Descriptor kDescriptor = KafkaSource::kDescriptor;
+  SlowLookup(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
+
+  void open(std::optional<std::string_view> /*state*/) override {
+    Client client(RD_KAFKA_PRODUCER, settings_, {}, context_, {});
+    client.metadata(false);
+    const pid_t broker = std::stoi(environment("SLUICE_TEST_KAFKA_PID"));
+    client.request("fetch metadata", [&](int timeout_ms) {
+      EXPECT_EQ(::kill(broker, SIGSTOP), 0);
+      std::this_thread::sleep_for(200ms);  // the signal is asynchronous
+      const std::jthread resume([broker] {
+        std::this_thread::sleep_for(1200ms);
+        ::kill(broker, SIGCONT);
+      });
+      const rd_kafka_metadata_t* metadata = nullptr;
+      const rd_kafka_resp_err_t error = rd_kafka_metadata(client.get(), 1, nullptr, &metadata, timeout_ms);
+      const Handle<const rd_kafka_metadata_t> owned(metadata);
+      return error;
+    });
+  }
+  void poll(const PollRequest& /*request*/, SourceWriter& /*writer*/) override {}
+  void on_result(std::uint64_t /*batch_id*/, BatchResult /*result*/) override {}
+
+ private:
+  Config settings_;
+  Context& context_;
+};
+
+TEST(KafkaClient, WaitsLongerForASlowBroker) {
+  testing::SourceOf<SlowLookup> source;
+  EXPECT_EQ(source->open(reading("any", R"(,"timeout":"30s")")).value_or(Outcome{}).text, "");
+}
+
 TEST(KafkaSource, LatestAppliesOnlyToTheFirstRun) {
   const TestTopic topic;
   topic.produce({"old"});
@@ -217,6 +291,7 @@ TEST(Settings, NameTheMistake) {
       {R"("topics":["a,b"])", "not a valid Kafka topic name"},
       {R"("topic_pattern":"*")", "not a valid regular expression"},
       {R"("topics":["a"],"properties":{"enable.auto.commit":"true"})", "cannot be set"},
+      {R"("topics":["a"],"properties":{"enable.partition.eof":"false"})", "cannot be set"},
   };
   for (const auto& mistake : cases) {
     EXPECT_THAT([&] { (void)parse_config<SourceSettings>(R"({"brokers":["127.0.0.1:1"],)" + mistake.first + "}"); },

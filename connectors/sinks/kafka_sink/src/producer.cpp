@@ -35,6 +35,11 @@ rd_kafka_headers_t* copy_headers(std::span<const Header> headers) {
   return copy;
 }
 
+std::int32_t origin_partition(const Batch& batch, const Record& record) {
+  const sluice_origin* origin = record.abi().origin;  // set for a redriven dead letter
+  return static_cast<std::int32_t>(origin != nullptr ? origin->partition : batch.partition());
+}
+
 void store_report(const rd_kafka_message_t& message) {
   *static_cast<DeliveryReport*>(message._private) = {.error = message.err, .partition = message.partition};
 }
@@ -50,14 +55,15 @@ Producer::Producer(const SinkSettings& settings, const Context& context)
 
 std::span<const DeliveryReport> Producer::send(const std::string& topic, const Batch& batch, std::span<const std::uint32_t> indexes) {
   rd_kafka_topic_t* handle = client_.topic(topic);
-  const std::int32_t partition =
-      settings_.partitioning == Partitioning::kPreserve ? static_cast<std::int32_t>(batch.partition()) : RD_KAFKA_PARTITION_UA;
   reports_.assign(indexes.size(), {});
   for (std::size_t i = 0; i < indexes.size(); ++i) {
-    rd_kafka_resp_err_t error = enqueue(handle, partition, batch[indexes[i]], reports_[i]);
+    const Record record = batch[indexes[i]];
+    const std::int32_t partition =
+        settings_.partitioning == Partitioning::kPreserve ? origin_partition(batch, record) : RD_KAFKA_PARTITION_UA;
+    rd_kafka_resp_err_t error = enqueue(handle, partition, record, reports_[i]);
     if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
       wait_for_reports();
-      error = enqueue(handle, partition, batch[indexes[i]], reports_[i]);
+      error = enqueue(handle, partition, record, reports_[i]);
     }
     if (error != RD_KAFKA_RESP_ERR_NO_ERROR) reports_[i].error = error;
   }

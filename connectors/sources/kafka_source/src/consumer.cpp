@@ -21,6 +21,7 @@ Properties consumer_defaults(const SourceSettings& settings) {
       {"enable.auto.offset.store", "false"},
       {"auto.offset.reset", settings.on_out_of_range == OutOfRange::kError ? "error" : "earliest"},
       {"isolation.level", "read_committed"},
+      {"enable.partition.eof", "true"},
       {"check.crcs", "true"},
       {"fetch.wait.max.ms", "100"},  // metadata requests queue behind an idle fetch
       {"queued.min.messages", "20000"},
@@ -225,14 +226,20 @@ void Consumer::fetch(const PollRequest& request, std::deque<Message>& out) {
       if (wait_ms > kPollWaitMaxMs) context_.wake();  // else the daemon sleeps for the rest of the wait
       break;
     }
-    if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
+    const bool at_end = message->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
+    if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR && !at_end) {
       handle_error(*message);
       continue;
     }
     Position& position = positions_.at(rd_kafka_topic_name(message->rkt), message->partition);
-    bytes += out.emplace_back(*message, position, settings_.metadata_headers).bytes();
+    if (at_end) {
+      if (message->offset == std::max<std::int64_t>(position.fetched, 0)) continue;
+      out.emplace_back(position, message->offset);
+    } else {
+      bytes += out.emplace_back(*message, position, settings_.metadata_headers).bytes();
+    }
     if (message->offset < position.fetched) owned_[&position] = kNoOffset;  // reset by on_out_of_range: the group must go back too
-    position.fetched = message->offset + 1;
+    position.fetched = out.back().offset + 1;
     ++count;
   }
   if (count > 0) wake_fetchers();
@@ -244,8 +251,6 @@ void Consumer::handle_error(const rd_kafka_message_t& message) {
                                   : std::string(rd_kafka_topic_name(message.rkt)) + " partition " + std::to_string(message.partition);
   const std::string text = "cannot read " + subject + ": " + rd_kafka_message_errstr(&message);
   switch (message.err) {
-    case RD_KAFKA_RESP_ERR__PARTITION_EOF:
-      return;
     case RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED:
       if (!in_group()) return;
       break;

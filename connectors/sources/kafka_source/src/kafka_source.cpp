@@ -15,15 +15,23 @@ void KafkaSource::open(std::optional<std::string_view> state) {
 void KafkaSource::poll(const PollRequest& request, SourceWriter& writer) {
   if (emitted_ == unacked_.size()) fetch(request);
   std::size_t end = emitted_;
-  while (end < unacked_.size() && append(unacked_[end], request.partitions, writer) != AppendResult::kFull) ++end;
+  for (; end < unacked_.size(); ++end) {
+    if (unacked_[end].is_record && append(unacked_[end], request.partitions, writer) == AppendResult::kFull) break;
+  }
   if (end == emitted_) {
     // The start offsets are stored even without records. Otherwise a restart with start_from = "latest" would skip ahead again.
     if (!has_stored_state_ && in_flight_.empty()) writer.set_state(positions_.encode());
     return;
   }
+  const bool has_records = writer.expects_result();
+  if (!has_records && !in_flight_.empty()) return;  // a checkpoint waits until the earlier records are acknowledged
   in_flight_.push_back({request.batch_id, end - emitted_});
   for (; emitted_ < end; ++emitted_) unacked_[emitted_].position->emitted = unacked_[emitted_].offset + 1;
-  writer.set_state(positions_.encode());
+  if (has_records) {
+    writer.set_state(positions_.encode());
+  } else {
+    writer.checkpoint(positions_.encode());
+  }
 }
 
 void KafkaSource::on_result(std::uint64_t batch_id, BatchResult result) {
@@ -41,6 +49,7 @@ void KafkaSource::on_result(std::uint64_t batch_id, BatchResult result) {
   }
   in_flight_.pop_front();
   has_stored_state_ = true;
+  if (in_flight_.empty() && !unacked_.empty()) context_.wake();
 }
 
 void KafkaSource::fetch(const PollRequest& request) {
