@@ -47,6 +47,7 @@ INCLUDES.update({
     "runtime/bench": RUNTIME + ["core/log", "core/storage", "core/node", "core/entry"],
     "runtime/store": ["core/base", "core/client/types.hpp", "core/client/answer.hpp"],
     "runtime/store/native": RUNTIME,
+    "runtime/transform": ["core/base", "core/entry", "runtime/base"] + PURE_SDK,
     "runtime/pipeline": STORE_USER,
     "runtime/metrics": STORE_USER + ["runtime/pipeline"],
     "runtime/http": STORE_USER + ["runtime/pipeline", "runtime/metrics"],

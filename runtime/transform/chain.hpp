@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+// A connector's transforms: decode once, apply each step in order, encode once.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/entry/record.hpp"
+#include "runtime/transform/codec.hpp"
+
+namespace sluice::transform {
+
+struct ChainOptions {
+  CodecFactory codecs{};
+  std::string jq_worker{};  // path of sluice-jq; empty means beside the running program
+};
+
+struct Output {
+  RecordView record{};       // the first output keeps the input's id; later ones get ids derived from it and their position
+  std::string_view topic{};  // the input's topic unless a step changed it
+};
+
+struct Failure {
+  std::string step;  // "input_format", "output_format", or such as "transforms[2] (mask)"
+  Error error;       // kind kRetry: run the record again later; otherwise apply the failure policy
+};
+
+// The records after one step, for preview.
+struct StepTrace {
+  std::string step{};
+  std::vector<std::string> records{};  // each is JSON: {"value", "key", "headers", "timestamp", "topic"}
+};
+
+// What became of one record. A failed record has no outputs. No outputs and no failure means that it was filtered out.
+struct Transformed {
+  std::span<const Output> outputs{};
+  std::optional<Failure> failure{};
+  std::vector<StepTrace> trace{};
+};
+
+struct RunOptions {
+  std::string_view topic{};
+  bool trace = false;
+};
+
+// One thread uses a chain at a time; make one per worker.
+class Chain {
+ public:
+  // Views in the result are valid only during the call.
+  using Receiver = std::function<void(std::size_t index, const Transformed& result)>;
+
+  // `config_json` is {"input_format": F, "transforms": [{"type": ...}, ...], "output_format": F}. Each key is optional.
+  // F is a type name or {"type": ..., options}. Compiles every pattern and program.
+  [[nodiscard]] static Configured<std::unique_ptr<Chain>> create(std::string_view config_json, const ChainOptions& options = {});
+
+  virtual ~Chain() = default;
+  // Calls `receive` once per record, in order. Blocks. Pass whole batches: a jq step costs a process round trip per call.
+  virtual void run(std::span<const RecordView> records, const RunOptions& options, const Receiver& receive) = 0;
+  // True if a step can change the topic.
+  [[nodiscard]] virtual bool routes() const = 0;
+  // Makes the running jq step and all later ones fail with a kRetry error. [any thread]
+  virtual void cancel() = 0;
+};
+
+}  // namespace sluice::transform

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+// Converts between payload bytes and values.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "core/entry/record.hpp"
+#include "runtime/transform/options.hpp"
+#include "runtime/transform/value.hpp"
+
+namespace sluice::transform {
+
+struct FormatLabel {
+  std::uint16_t format = 0;  // SLUICE_FORMAT_*
+  std::uint32_t schema_id = 0;
+};
+
+// One thread uses a codec at a time. An error of kind kRetry (a registry is down) is not the record's fault; any other fails the record.
+// A codec never sees a tombstone, and it may see the same record again.
+class Codec {
+ public:
+  virtual ~Codec() = default;
+  // The value may point into the payload, the arena or the codec, and nests at most kDepthMax deep. An empty result filters the record out.
+  [[nodiscard]] virtual Result<std::optional<Value>> decode(const RecordView& record, Arena& arena) = 0;
+  // Writes the payload into `out`, which is empty.
+  [[nodiscard]] virtual Result<FormatLabel> encode(const Value& value, std::string& out) = 0;
+};
+
+enum class Direction : std::uint8_t { kDecode, kEncode };
+
+// Makes the codec for a format other than json, text and raw, without network access. Reports errors through options.reject(); the
+// caller calls finish(). Null without an error means that the type is unknown.
+using CodecFactory = std::function<std::unique_ptr<Codec>(std::string_view type, Options& options, Direction direction)>;
+
+// json, text, raw or auto; null for any other type.
+[[nodiscard]] std::unique_ptr<Codec> make_builtin_codec(std::string_view type);
+
+}  // namespace sluice::transform
