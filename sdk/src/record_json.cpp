@@ -7,6 +7,7 @@
 
 #include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/outcome.hpp>
 #include <sluice/utf8.hpp>
 
 namespace sluice {
@@ -42,6 +43,27 @@ void append_json_bytes(const std::string& name, std::string_view bytes, std::str
   out.append("\"").append(base64_encode(bytes)).append("\"");
 }
 
+bool append_nested_payload(const Record& record, std::string& out) {
+  const std::string_view payload = record.payload_or_empty();
+  if (record.format() != Format::kJson) {
+    if (record.format() != Format::kText && record.format() != Format::kRaw) return false;
+    // Plain log lines should not cost an exception each.
+    const std::size_t last = payload.find_last_not_of(" \t\r\n");
+    if (last == std::string_view::npos || (payload[last] != '}' && payload[last] != ']')) return false;
+  }
+  try {
+    JsonDocument document;
+    const JsonValue value = document.parse(payload);
+    // A nested null would read as a tombstone.
+    if (value.is_null()) return false;
+    append_json_name("payload", out);
+    value.append_json(out);
+    return true;
+  } catch (const RecordError&) {
+    return false;
+  }
+}
+
 std::string record_id_hex(const Record& record) {
   static constexpr std::string_view kDigits = "0123456789abcdef";
   std::string hex;
@@ -60,6 +82,10 @@ std::string format_name(Format format) {
 }
 
 void append_record_json(const Batch& batch, const Record& record, std::string& out) {
+  append_record_json(batch, record, false, out);
+}
+
+void append_record_json(const Batch& batch, const Record& record, bool nested_payload, std::string& out) {
   out.push_back('{');
   append_json_text("id", dedup_key(batch, record), out);
   append_json_text("record_id", record_id_hex(record), out);
@@ -89,7 +115,7 @@ void append_record_json(const Batch& batch, const Record& record, std::string& o
   if (record.is_tombstone()) {
     append_json_name("payload", out);
     out.append("null");
-  } else {
+  } else if (!nested_payload || !append_nested_payload(record, out)) {
     append_json_bytes("payload", record.payload_or_empty(), out);
   }
   out.push_back('}');

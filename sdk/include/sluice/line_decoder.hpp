@@ -56,6 +56,7 @@ class Transcoder;
 }
 
 // Yields lines without their LF or CRLF, and without a BOM or NUL bytes (a hole in a truncated file) at their start. Empty lines count.
+// If the first line ends in a lone CR, every lone CR ends a line too; otherwise it is data, as in a progress bar.
 // The result does not depend on how the input is divided into chunks. Memory is bounded by one chunk and one line. Not thread-safe.
 //
 //   decoder.feed(chunk);                             // for each chunk; decoder.finish() at the end of the input
@@ -69,8 +70,9 @@ class LineDecoder {
   LineDecoder& operator=(const LineDecoder&) = delete;
   ~LineDecoder();
 
-  // Before the first feed: continues an input at an earlier end_offset. `head` is the start of that input; 16 bytes are enough.
-  void resume(std::string_view head, std::uint64_t offset);
+  // Before the first feed: continues an input at an earlier end_offset. `head` is the start of that input; 16 bytes tell the encoding.
+  // `after_return` says that a CR precedes the offset. It tells the kind of line end if `head` does not reach the second line.
+  void resume(std::string_view head, std::uint64_t offset, bool after_return = false);
   // `chunk` must stay valid, and feed must not be called again, until next() has returned nothing.
   void feed(std::string_view chunk);
   // Marks the end of the input, so that next() also returns an unterminated last line. May directly follow feed.
@@ -79,11 +81,17 @@ class LineDecoder {
 
   // Length of the unterminated line held back, once next() has returned nothing.
   [[nodiscard]] std::uint64_t pending_bytes() const;
+  [[nodiscard]] bool splits_at_return() const { return lone_return_ == LoneReturn::kLineEnd; }
 
  private:
+  enum class LoneReturn : std::uint8_t { kUnknown, kData, kLineEnd };
+
   void detect(std::string_view head);
   void skip_hole();
   [[nodiscard]] std::size_t find_newline() const;
+  // The first LF or lone CR. A CR at the very end is not yet known to be either.
+  [[nodiscard]] std::size_t find_any_line_end(std::string_view text) const;
+  void learn_line_end(std::string_view from_line_end);
   [[nodiscard]] std::string_view take(std::size_t bytes);
   void hold(std::string_view part);
   [[nodiscard]] DecodedLine make_line(std::string_view kept, std::uint64_t length, bool ends_with_return, bool terminated);
@@ -101,6 +109,7 @@ class LineDecoder {
   std::uint64_t offset_ = 0;
   std::uint64_t lines_ = 0;
   bool finished_ = false;
+  LoneReturn lone_return_ = LoneReturn::kUnknown;
 };
 
 }  // namespace sluice

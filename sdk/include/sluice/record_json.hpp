@@ -12,6 +12,10 @@ namespace sluice {
 // `id` is the dedup key: the same for every attempt at the record. [any thread]
 void append_record_json(const Batch& batch, const Record& record, std::string& out);
 
+// With `nested_payload`, a valid payload of format json, or a text or raw payload that holds a JSON object or array, is written as JSON
+// instead of as a string. Numbers keep their exact text.
+void append_record_json(const Batch& batch, const Record& record, bool nested_payload, std::string& out);
+
 // "raw", "json", "text", …; a format that this SDK does not know is "format-<number>".
 [[nodiscard]] std::string format_name(Format format);
 

@@ -54,12 +54,15 @@ LineDecoder::~LineDecoder() = default;
 
 void LineDecoder::detect(std::string_view head) {
   transcoder_ = std::make_unique<detail::Transcoder>(options_.encoding, head);
+  if (transcoder_->binary()) lone_return_ = LoneReturn::kData;
 }
 
-void LineDecoder::resume(std::string_view head, std::uint64_t offset) {
+void LineDecoder::resume(std::string_view head, std::uint64_t offset, bool after_return) {
   offset_ = offset;
   if (offset == 0) return;
   detect(head);
+  if (const std::size_t end = find_any_line_end(head); end != std::string_view::npos) learn_line_end(head.substr(end));
+  learn_line_end(after_return ? transcoder_->layout().carriage_return : transcoder_->layout().newline);
   // An offset inside a code unit follows an LF byte. Padded, the rest of that unit is a NUL and is skipped.
   carry_.assign(offset % transcoder_->unit_bytes(), '\0');
   offset_ -= carry_.size();
@@ -86,9 +89,18 @@ std::uint64_t LineDecoder::pending_bytes() const {
 std::optional<DecodedLine> LineDecoder::next() {
   if (!transcoder_) return std::nullopt;
   if (held_length_ == 0 && input_.starts_with('\0') && !transcoder_->binary()) skip_hole();
-  const std::size_t newline = find_newline();
+  const bool any_line_end = lone_return_ != LoneReturn::kData;
+  if (any_line_end && held_length_ > 0 && held_ends_with_return_) {
+    const bool is_lone = !input_.empty() && !input_.starts_with(transcoder_->layout().newline);
+    if (is_lone) {
+      lone_return_ = LoneReturn::kLineEnd;
+      return make_line(held_, std::exchange(held_length_, 0), true, true);
+    }
+  }
+  const std::size_t newline = any_line_end ? find_any_line_end(input_) : find_newline();
   const bool terminated = newline != std::string_view::npos;
   if (terminated) {
+    learn_line_end(input_.substr(newline));
     const std::string_view part = take(newline + transcoder_->unit_bytes()).substr(0, newline);
     if (held_length_ == 0) return make_line(part, part.size(), part.ends_with(transcoder_->layout().carriage_return), true);
     hold(part);
@@ -98,7 +110,26 @@ std::optional<DecodedLine> LineDecoder::next() {
     offset_ += carry_.size();
     hold(std::exchange(carry_, {}));
   }
-  return make_line(held_, std::exchange(held_length_, 0), held_ends_with_return_, terminated);
+  return make_line(held_, std::exchange(held_length_, 0), held_ends_with_return_,
+                   terminated || (splits_at_return() && held_ends_with_return_));
+}
+
+void LineDecoder::learn_line_end(std::string_view from_line_end) {
+  if (lone_return_ != LoneReturn::kUnknown) return;
+  lone_return_ = from_line_end.starts_with(transcoder_->layout().newline) ? LoneReturn::kData : LoneReturn::kLineEnd;
+}
+
+std::size_t LineDecoder::find_any_line_end(std::string_view text) const {
+  const detail::TextLayout& layout = transcoder_->layout();
+  const std::size_t unit = layout.newline.size();
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] != '\n' && text[at] != '\r') continue;
+    const std::string_view rest = text.substr(at - at % unit);
+    const bool lone_return =
+        rest.size() >= 2 * unit && rest.starts_with(layout.carriage_return) && !rest.substr(unit).starts_with(layout.newline);
+    if (lone_return || rest.starts_with(layout.newline)) return text.size() - rest.size();
+  }
+  return std::string_view::npos;
 }
 
 std::string_view LineDecoder::take(std::size_t bytes) {

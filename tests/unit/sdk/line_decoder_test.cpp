@@ -34,6 +34,13 @@ DecodedTexts decoded_lines(std::string_view input, const LineOptions& options = 
   return whole;
 }
 
+TEST(LineDecoder, SplitsAtLoneReturnsIfTheFirstLineEndsInOne) {
+  EXPECT_EQ(decoded_lines("the first line\rb\r\rc\r\nd\ne\r"), (DecodedTexts{"the first line", "b", "", "c", "d", "e"}));
+  EXPECT_EQ(decoded_lines("\xFF\xFEx\0\r\0\x0D\x4E\r\0y\0\r\0z\0"sv), (DecodedTexts{"x", "\u4E0D", "y", "z"}));
+  EXPECT_EQ(decoded_lines("the first line\r\n1%\r2%\n"), (DecodedTexts{"the first line", "1%\r2%"}));
+  EXPECT_EQ(decoded_lines("a\rb\n", {.encoding = "binary"}), DecodedTexts{"a\rb"});
+}
+
 TEST(LineDecoder, DropsLineEndsBomsAndHoles) {
   EXPECT_EQ(decoded_lines("\xEF\xBB\xBFone\r\n\n\0\0\0t\0o\n\xEF\xBB\xBFx\ry\xFF"sv),
             (DecodedTexts{"one", "", std::string("t\0o"sv), "x\ry\xFF"}));

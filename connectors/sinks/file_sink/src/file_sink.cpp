@@ -12,6 +12,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include <sluice/csv_writer.hpp>
 #include <sluice/record_json.hpp>
 
 namespace sluice::file_sink {
@@ -72,15 +73,23 @@ void FileSinkConfig::bind(Binding<FileSinkConfig>& b) {
              "Output file, absolute or relative to the connector file. Its directory must exist.");
   b.path("path");
   b.optional("format", &FileSinkConfig::format, LineFormat::kNdjson,
-             "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload.");
+             "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload; `csv` writes its fields.");
+  b.optional("nested_payload", &FileSinkConfig::nested_payload, false,
+             "Write a JSON payload as a nested value instead of an escaped string.");
   b.optional("flush_interval", &FileSinkConfig::flush_interval, Duration(1000), {Duration(1), hours(1)},
              "Maximum time between syncs to disk while records arrive.");
   b.optional("flush_bytes", &FileSinkConfig::flush_bytes, 4 * kMiB, {Size{1}, 256 * kMiB},
              "Write and sync as soon as this many bytes are buffered.");
   b.section("rotate", &FileSinkConfig::rotate, "When to rename the output file to <path>.000001, <path>.000002, …");
+  b.section("csv", &FileSinkConfig::csv, "How to write CSV.");
 }
 
 void FileSinkConfig::validate() const {
+  if ((format == LineFormat::kCsv) == csv.columns.empty())
+    throw ConfigError("/format", "format = \"csv\" and csv.columns must be set together");
+  if (!is_csv_delimiter(csv.delimiter)) {
+    throw ConfigError("/csv/delimiter", "the delimiter must be \"\\t\" or one punctuation character other than a quote");
+  }
   if (!path.starts_with('/') || path.ends_with('/')) {
     throw ConfigError("/path", fmt::format("\"{}\" is not an absolute file path", path),
                       "Name a file, not a directory. Relative paths work only in a connector file.");
@@ -147,7 +156,10 @@ void FileSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t
   with_output_errors([&] {
     if (!output_) {
       const auto interval_us = std::chrono::microseconds(config_.rotate.interval).count();
-      output_.emplace(OutputOptions{.path = config_.path, .rotate_bytes = config_.rotate.size.bytes, .rotate_interval_us = interval_us},
+      output_.emplace(OutputOptions{.path = config_.path,
+                                    .rotate_bytes = config_.rotate.size.bytes,
+                                    .rotate_interval_us = interval_us,
+                                    .header = csv_header(config_.csv)},
                       parts.front().cluster_id(), context_);
       flushed_ns_ = context_.monotonic_ns();
     }
@@ -167,15 +179,18 @@ void FileSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t
   }
 }
 
-bool FileSink::encode(const Batch& batch, const Record& record, std::string& out) const {
-  if (config_.format == LineFormat::kRaw) {
-    if (record.is_tombstone()) return false;
-    out.append(record.payload_or_empty());
+void FileSink::encode(const Batch& batch, const Record& record, std::string& out) const {
+  if (config_.format == LineFormat::kNdjson) {
+    append_record_json(batch, record, config_.nested_payload, out);
+  } else if (record.is_tombstone()) {
+    throw RecordError("file.no_payload", "the record is a tombstone (it has no payload), which the raw and csv formats cannot write",
+                      {.hint = "Use format = \"ndjson\", or keep tombstones out of the topic."});
+  } else if (config_.format == LineFormat::kCsv) {
+    out.append(csv_row(config_.csv, record.payload_or_empty()));
   } else {
-    append_record_json(batch, record, out);
+    out.append(record.payload_or_empty());
   }
   out.push_back('\n');
-  return true;
 }
 
 bool FileSink::flush_due() {
@@ -194,14 +209,19 @@ void FileSink::write(const Batch& batch, WriteResult& result) {
 
   PartitionPosition& position = position_of(batch.stream(), batch.topic(), batch.partition());
   const std::uint64_t had_next = position.next;
+  std::size_t bytes_before_offset = output_->pending().size();
   for (std::uint32_t i = 0; i < batch.size(); ++i) {
     const Record record = batch[i];
     // The host may not know yet that it was taken.
     if (record.offset() >= had_next) {
-      if (!encode(batch, record, output_->pending())) {
-        result.fail(i, RecordError("file.no_payload", "the record is a tombstone (it has no payload), which the raw format cannot write",
-                                   {.hint = "Use format = \"ndjson\", or keep tombstones out of the topic."})
-                           .outcome());
+      if (record.offset() >= position.next) bytes_before_offset = output_->pending().size();
+      try {
+        encode(batch, record, output_->pending());
+      } catch (const RecordError& e) {
+        // The parts of a split record share one offset, so they are written together or not at all.
+        output_->pending().resize(bytes_before_offset);
+        position.next = std::min(position.next, record.offset());
+        result.fail(i, e.outcome());
         return;
       }
       position.next = record.offset() + 1;

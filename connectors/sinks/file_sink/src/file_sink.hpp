@@ -12,14 +12,15 @@
 #include <sluice/plugin.hpp>
 #include <sluice/sink.hpp>
 
+#include "csv_output.hpp"
 #include "output.hpp"
 
 namespace sluice::file_sink {
 
-enum class LineFormat : std::uint8_t { kNdjson, kRaw };
+enum class LineFormat : std::uint8_t { kNdjson, kRaw, kCsv };
 
 constexpr auto enum_names(LineFormat) {
-  return std::to_array<EnumName<LineFormat>>({{"ndjson", LineFormat::kNdjson}, {"raw", LineFormat::kRaw}});
+  return std::to_array<EnumName<LineFormat>>({{"ndjson", LineFormat::kNdjson}, {"raw", LineFormat::kRaw}, {"csv", LineFormat::kCsv}});
 }
 
 struct RotateConfig {
@@ -35,6 +36,8 @@ struct FileSinkConfig {
   Duration flush_interval{0};
   Size flush_bytes;
   RotateConfig rotate;
+  CsvConfig csv;
+  bool nested_payload = false;
 
   static void bind(Binding<FileSinkConfig>& b);
   void validate() const;
@@ -72,8 +75,8 @@ class FileSink final : public Sink {
 
   [[nodiscard]] PartitionPosition& position_of(std::string_view stream, std::string_view topic, std::uint32_t partition);
   [[nodiscard]] std::uint64_t take_over(const Assignment& part);
-  // False: the record cannot be a line.
-  [[nodiscard]] bool encode(const Batch& batch, const Record& record, std::string& out) const;
+  // Throws RecordError, with `out` unchanged, if the record cannot be a line.
+  void encode(const Batch& batch, const Record& record, std::string& out) const;
   [[nodiscard]] bool flush_due();
   void flush_output();
 

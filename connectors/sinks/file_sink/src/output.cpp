@@ -118,15 +118,21 @@ void Output::restart_empty() {
   position_.begun_us = 0;
 }
 
-void Output::append_pending() {
+std::size_t Output::append_pending() {
   for (int attempt = 0; attempt < kAppendAttempts; ++attempt) {
     has_unrecorded_bytes_ = true;
-    if (file_->append_after(position_.length, pending_)) {
+    const bool needs_header = position_.length == 0 && !pending_.empty() && !options_.header.empty();
+    const std::string with_header = needs_header ? options_.header + pending_ : std::string();
+    const std::string& bytes = needs_header ? with_header : pending_;
+    if (file_->append_after(position_.length, bytes)) {
       wait_for_other_writer();
       const std::uint64_t size = file_->status().size;
-      if (size >= position_.length + pending_.size()) return file_->sync();
+      if (size >= position_.length + bytes.size()) {
+        file_->sync();
+        return bytes.size();
+      }
       // The file was truncated around the write, and its copy may lack these lines.
-      if (size <= pending_.size()) restart_empty();
+      if (size <= bytes.size()) restart_empty();
     }
     follow_external_rotation();
   }
@@ -137,9 +143,9 @@ void Output::flush(std::int64_t now_us) {
   if (position_.rotating_inode != 0) finish_rotation();
   follow_external_rotation();
   if (!pending_.empty() || position_ != stored_) {
-    append_pending();
+    const std::size_t appended = append_pending();
     Position next = position_;
-    next.length += pending_.size();
+    next.length += appended;
     if (next.begun_us == 0 && !pending_.empty()) next.begun_us = now_us;
     replace_file(position_path(), encode_position(next));
     pending_.clear();

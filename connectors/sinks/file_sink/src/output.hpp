@@ -19,6 +19,7 @@ struct OutputOptions {
   std::string path;
   std::uint64_t rotate_bytes = 0;       // 0 = never
   std::int64_t rotate_interval_us = 0;  // 0 = never
+  std::string header = {};              // written before the first line of each file
 };
 
 // What lies on the disk is not what the position file says, or is not ours; nothing was changed.
@@ -58,7 +59,8 @@ class Output {
   void begin_rotation();
   void finish_rotation();
   void open_active();
-  void append_pending();
+  // Returns the number of bytes appended.
+  [[nodiscard]] std::size_t append_pending();
   // Continues in the new or emptied file after another program has rotated the output.
   void follow_external_rotation();
   void wait_for_other_writer() const;

@@ -57,6 +57,8 @@ void HttpSinkConfig::bind(Binding<HttpSinkConfig>& b) {
   b.optional("mode", &HttpSinkConfig::mode, Mode::kIndividual, "individual sends one request per record. The other modes send batches.");
   b.optional("payload_only", &HttpSinkConfig::payload_only, false,
              "In modes ndjson and json_array, send each payload without the envelope that holds its id, key, offset and headers.");
+  b.optional("nested_payload", &HttpSinkConfig::nested_payload, false,
+             "Write a JSON payload as a nested value instead of an escaped string.");
   b.optional("compression", &HttpSinkConfig::compression, Compression::kNone, "Compression of request bodies. Sets Content-Encoding.");
   b.optional("headers", &HttpSinkConfig::headers, {}, {.min = 0, .max = 64},
              "Headers added to every request, such as Authorization. Values are masked in logs.");

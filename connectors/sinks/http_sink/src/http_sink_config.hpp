@@ -55,6 +55,7 @@ struct HttpSinkConfig : HttpSettings {
   Method method = Method::kPost;
   Mode mode = Mode::kIndividual;
   bool payload_only = false;
+  bool nested_payload = false;
   Compression compression = Compression::kNone;
   std::map<std::string, Secret> headers;
   bool idempotent = false;

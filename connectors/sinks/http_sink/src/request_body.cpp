@@ -44,7 +44,7 @@ void append_payload_json(std::string_view payload, std::string& body) {
 }
 
 void append_batch_element(const HttpSinkConfig& config, const Batch& batch, const Record& record, std::string& body) {
-  if (config.mode != Mode::kText && !config.payload_only) return append_record_json(batch, record, body);
+  if (config.mode != Mode::kText && !config.payload_only) return append_record_json(batch, record, config.nested_payload, body);
   std::string_view payload = required_payload(record);
   if (!is_utf8(payload)) throw_unrepresentable("http.bad_payload", "the payload is not UTF-8 text");
   if (config.mode != Mode::kText) return append_payload_json(payload, body);

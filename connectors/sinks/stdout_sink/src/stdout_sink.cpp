@@ -12,6 +12,8 @@ namespace sluice::stdout_sink {
 void StdoutSinkConfig::bind(Binding<StdoutSinkConfig>& b) {
   b.optional("format", &StdoutSinkConfig::format, LineFormat::kNdjson,
              "Output format: `ndjson` prints the whole record as JSON, `raw` only the payload.");
+  b.optional("nested_payload", &StdoutSinkConfig::nested_payload, false,
+             "Write a JSON payload as a nested value instead of an escaped string.");
 }
 
 StdoutSink::StdoutSink(Config config, Context& context) : config_(config), context_(context), out_(STDOUT_FILENO, context.stop()) {}
@@ -34,7 +36,7 @@ void StdoutSink::write(const Batch& batch, WriteResult& result) {
     const Record record = batch[i];
     line.clear();
     if (config_.format == LineFormat::kNdjson) {
-      append_record_json(batch, record, line);
+      append_record_json(batch, record, config_.nested_payload, line);
     } else {
       line.append(record.payload_or_empty());
     }

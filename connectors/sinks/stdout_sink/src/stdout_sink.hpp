@@ -21,6 +21,7 @@ constexpr auto enum_names(LineFormat) {
 
 struct StdoutSinkConfig {
   LineFormat format = LineFormat::kNdjson;
+  bool nested_payload = false;
 
   static void bind(Binding<StdoutSinkConfig>& b);
 };

@@ -35,6 +35,12 @@ void Conditions::add_unreadable(const std::string& path, const std::string& reas
   add({"file.unreadable", path, Severity::kError, reason, "Check that the daemon's user can read it, or add it to `exclude`."});
 }
 
+void Conditions::add_read_error(const TrackedFile& file) {
+  if (!file.is_csv_error()) return add_unreadable(file.path(), file.error());
+  add({"file.unreadable", file.path(), Severity::kError, file.error(),
+       "Correct the file or the csv settings. With csv.keep_bad_rows = true, malformed rows are delivered as text."});
+}
+
 void Conditions::add_problems(const Listing& listing) {
   for (const auto& [path, reason] : listing.problems) add_unreadable(path, reason);
 }

@@ -19,6 +19,7 @@ namespace sluice::file_source {
 class Conditions {
  public:
   void add(Condition condition);
+  void add_read_error(const TrackedFile& file);
   void add_unreadable(const std::string& path, const std::string& reason);
   void add_problems(const Listing& listing);
   void add_unmatched(const Listing& listing);

@@ -356,7 +356,7 @@ void FileSet::collect_conditions() {
   }
   for (const FileId& id : sink_outputs_) conditions.add(sink_output_condition(files_.at(id)->path()));
   for (const auto& [id, file] : files_) {
-    if (!file->error().empty()) conditions.add_unreadable(file->path(), file->error());
+    if (!file->error().empty()) conditions.add_read_error(*file);
     if (file->partial_line_bytes() > 0) conditions.add_partial_line(*file, options_.tail);
   }
   for (const TrackedFilePtr& file : scan_.vanished) {

@@ -9,8 +9,10 @@
 #include <algorithm>
 #include <cerrno>
 #include <iterator>
+#include <set>
 #include <system_error>
 
+#include <sluice/csv_writer.hpp>
 #include <sluice/split_name.hpp>
 
 #include "file_reader.hpp"
@@ -50,6 +52,21 @@ void validate_patterns(const std::string& pointer, const std::vector<std::string
   }
 }
 
+std::optional<CsvOptions> csv_options(const FileSourceConfig& config) {
+  const CsvConfig& csv = config.csv;
+  if (config.format != FileFormat::kCsv) {
+    if (csv != CsvConfig{}) throw ConfigError("/csv", "the csv settings need format = \"csv\"");
+    return std::nullopt;
+  }
+  if (MultilineRule(config.multiline).enabled()) throw ConfigError("/multiline", "multiline cannot be combined with format = \"csv\"");
+  if (csv.delimiter != "auto" && !is_csv_delimiter(csv.delimiter)) {
+    throw ConfigError("/csv/delimiter", "the delimiter must be \"auto\", \"\\t\" or one punctuation character other than a quote");
+  }
+  if (std::set(csv.columns.begin(), csv.columns.end()).size() < csv.columns.size())
+    throw ConfigError("/csv/columns", "a column is listed twice");
+  return CsvOptions{.delimiter = csv.delimiter, .header_line = csv.header_line, .columns = csv.columns, .keep_bad_rows = csv.keep_bad_rows};
+}
+
 // Throws ConfigError.
 TailOptions tail_options(const FileSourceConfig& config) {
   try {
@@ -63,7 +80,7 @@ TailOptions tail_options(const FileSourceConfig& config) {
                       "Use a value such as \"30s\" or \"5m\", or \"never\".");
   }
   const LineOptions lines{.max_line_bytes = config.max_line_bytes.bytes, .cut_long_lines = true, .encoding = config.encoding};
-  return {.scan = {.lines = lines, .long_line = config.long_line, .multiline = MultilineRule(config.multiline)},
+  return {.scan = {.lines = lines, .long_line = config.long_line, .multiline = MultilineRule(config.multiline), .csv = csv_options(config)},
           .rotated_wait_ns = time_after_ns(0, config.rotated_wait),
           .partial_line_wait_ns = wait ? std::optional(time_after_ns(0, *wait)) : std::nullopt,
           .multiline_timeout_ns = time_after_ns(0, config.multiline.timeout)};
@@ -76,6 +93,17 @@ FileSetOptions file_set_options(const FileSourceConfig& config) {
 }
 
 }  // namespace
+
+void CsvConfig::bind(Binding<CsvConfig>& b) {
+  b.optional("delimiter", &CsvConfig::delimiter, "auto", {.min = 1, .max = 16},
+             "One character, or `auto` to detect a comma, semicolon, tab or vertical bar in each file's header.");
+  b.optional("header_line", &CsvConfig::header_line, 0, {0, 10'000},
+             "Line number of the header. 0 takes the first row with two or more values.");
+  b.optional("columns", &CsvConfig::columns, std::vector<std::string>{}, {.min = 0, .max = 16'384},
+             "Column names for files without a header. With header_line, they replace the header's names.");
+  b.optional("keep_bad_rows", &CsvConfig::keep_bad_rows, false,
+             "Deliver a malformed row as text with the header `file.csv_error`, instead of stopping the file there.");
+}
 
 void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.required("paths", &FileSourceConfig::paths, {.min = 1, .max = 256},
@@ -101,6 +129,9 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.optional("split_by_folder", &FileSourceConfig::split_by_folder, false,
              "Read each directory independently, so that several `workers` can share the work.");
   b.section("multiline", &FileSourceConfig::multiline, "Joins related lines, such as a stack trace, into one record.");
+  b.optional("format", &FileSourceConfig::format, FileFormat::kLines,
+             "`lines` delivers each line as text; `csv` delivers each row as a JSON object.");
+  b.section("csv", &FileSourceConfig::csv, "How to read CSV files.");
 }
 
 void FileSourceConfig::validate() const {

@@ -32,6 +32,22 @@ constexpr auto enum_names(StartAt) {
   return std::to_array<EnumName<StartAt>>({{"beginning", StartAt::kBeginning}, {"end", StartAt::kEnd}});
 }
 
+enum class FileFormat : std::uint8_t { kLines, kCsv };
+
+constexpr auto enum_names(FileFormat) {
+  return std::to_array<EnumName<FileFormat>>({{"lines", FileFormat::kLines}, {"csv", FileFormat::kCsv}});
+}
+
+struct CsvConfig {
+  std::string delimiter = "auto";
+  std::uint32_t header_line = 0;
+  std::vector<std::string> columns;
+  bool keep_bad_rows = false;
+
+  static void bind(Binding<CsvConfig>& b);
+  bool operator==(const CsvConfig&) const = default;
+};
+
 struct FileSourceConfig {
   std::vector<std::string> paths;
   std::vector<std::string> exclude;
@@ -40,6 +56,8 @@ struct FileSourceConfig {
   bool gzip = false;
   std::string partial_line_wait;
   MultilineConfig multiline;
+  FileFormat format = FileFormat::kLines;
+  CsvConfig csv;
   Size max_line_bytes;
   LongLine long_line = LongLine::kCut;
   Duration rotated_wait{0};

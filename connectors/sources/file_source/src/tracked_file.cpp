@@ -76,6 +76,9 @@ ScanResult TrackedFile::read(const Now& now, RecordConsumer& consumer) {
     fail(e.what());
   } catch (const GzipError& e) {
     fail(fmt::format("cannot read {}: {}", path_, e.what()));
+  } catch (const CsvError& e) {
+    fail(fmt::format("cannot read {} as CSV: {}", path_, e.what()));
+    bad_csv_ = true;
   } catch (const TextError& e) {
     fail(fmt::format("cannot read {}: {}", path_, e.what()));
     // The file was empty when it was found, and has to be classified again.
@@ -112,6 +115,7 @@ void TrackedFile::verify() {
 void TrackedFile::fail(std::string error) {
   state_ = State::kFailed;
   error_ = std::move(error);
+  bad_csv_ = false;
   scanner_.reset();
   unread_ = true;
 }

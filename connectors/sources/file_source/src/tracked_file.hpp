@@ -79,6 +79,7 @@ class TrackedFile {
 
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] const std::string& error() const { return error_; }
+  [[nodiscard]] bool is_csv_error() const { return bad_csv_; }
   [[nodiscard]] const FilePosition& position() const { return position_; }
   [[nodiscard]] const FileStatus& status() const { return status_; }
   [[nodiscard]] const std::string& path() const { return path_; }
@@ -112,6 +113,7 @@ class TrackedFile {
   State state_ = State::kReadable;
   bool matched_;
   bool renamed_ = false;
+  bool bad_csv_ = false;
   bool unread_ = true;
   bool drained_ = false;  // reached its end since a successor began to wait
 };

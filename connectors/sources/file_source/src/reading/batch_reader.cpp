@@ -111,7 +111,9 @@ bool BatchReader::consume(const FileRecord& record) {
   }
   if (record.partial) headers_.emplace_back("file.partial", "true");
   if (record.continued) headers_.emplace_back("file.continued", "true");
-  const Format format = is_utf8(record.text) ? Format::kText : Format::kRaw;
+  if (!record.csv_error.empty()) headers_.emplace_back("file.csv_error", record.csv_error);
+  Format format = Format::kJson;
+  if (!record.json) format = is_utf8(record.text) ? Format::kText : Format::kRaw;
   const AppendResult result = writer_->append({.key = file_->key(), .payload = record.text, .headers = headers_, .format = format}, route_);
   while (headers_.size() > 1) headers_.pop_back();
   if (record.uncut_bytes > 0 && result == AppendResult::kOk) cut_lines_.add();

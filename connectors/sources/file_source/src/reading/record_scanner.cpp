@@ -12,23 +12,30 @@ constexpr std::size_t kWidestCodeUnit = 4;
 // A line can end up to one incomplete code unit before the chunk that completes it.
 constexpr std::size_t kOverlapBytes = kFingerprintBytes + kWidestCodeUnit;
 
-// In UTF-16LE and UTF-32LE, NUL bytes follow the LF byte.
-bool ends_inside_line(std::string_view bytes) {
+// In UTF-16LE and UTF-32LE, NUL bytes follow the LF or CR byte. The start of a file counts as a line end.
+char last_character(std::string_view bytes) {
   const std::size_t last = bytes.find_last_not_of('\0');
-  return last != std::string_view::npos && bytes[last] != '\n';
+  return last == std::string_view::npos ? '\n' : bytes[last];
 }
 
 }  // namespace
 
 bool RecordScanner::start() {
+  if (options_.csv) {
+    if (!content_.is_gzip() && !content_.contains(point_)) return false;
+    reread_csv_header();
+  }
   window_end_ = point_.offset;
   if (window_end_ == 0 && !content_.is_gzip() && options_.lines.encoding != "binary") window_end_ = leading_hole_bytes(content_.handle());
   const std::size_t edge = std::min<std::uint64_t>(window_end_, kFingerprintBytes);
   head_ = content_.read(0, edge);
   window_ = content_.read(window_end_ - edge, edge);
   if (head_.size() < edge || window_.size() < edge || make_point(point_.offset, head_, window_) != point_) return false;
-  mid_line_ = ends_inside_line(window_);
-  decoder_.resume(head_, window_end_);
+  const char last = last_character(window_);
+  // After a CR that an LF has followed since, the line end is a CRLF.
+  const bool after_return = last == '\r' && (content_.is_gzip() || content_.read(window_end_, 1) != "\n");
+  decoder_.resume(head_, window_end_, after_return);
+  mid_line_ = last != '\n' && !(after_return && decoder_.splits_at_return());
   started_ = true;
   return true;
 }
@@ -72,6 +79,7 @@ ScanResult RecordScanner::finish(const Flush& flush, RecordConsumer& consumer) {
     decoder_.finish();
     if (const ScanResult result = drain(consumer); result != ScanResult::kMore) return result;
   }
+  if (csv_ && !finish_csv(consumer)) return ScanResult::kFull;
   if ((finished_ || (unchanged && flush.multiline)) && !emit_group(consumer)) return ScanResult::kFull;
   keep_only_tail();
   window_.shrink_to_fit();
@@ -84,7 +92,7 @@ ScanResult RecordScanner::drain(RecordConsumer& consumer) {
   while (result == ScanResult::kMore) {
     const std::optional<DecodedLine> line = refused_ ? std::exchange(refused_, std::nullopt) : decoder_.next();
     if (!line) break;
-    result = offer(*line, consumer);
+    result = csv_ ? offer_csv(*line, consumer) : offer(*line, consumer);
     if (result != ScanResult::kMore) refused_ = line;
   }
   update_points();

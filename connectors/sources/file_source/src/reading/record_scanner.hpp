@@ -8,6 +8,7 @@
 
 #include <sluice/line_decoder.hpp>
 
+#include "reading/csv_rows.hpp"
 #include "reading/file_content.hpp"
 #include "reading/multiline.hpp"
 
@@ -20,6 +21,7 @@ struct ScanOptions {
   LineOptions lines = {.cut_long_lines = true};
   LongLine long_line = LongLine::kCut;
   MultilineRule multiline = {};
+  std::optional<CsvOptions> csv = {};
 };
 
 struct FileRecord {
@@ -27,6 +29,8 @@ struct FileRecord {
   std::uint64_t uncut_bytes = 0;  // 0 unless the line was cut
   bool partial = false;           // no newline follows it
   bool continued = false;         // the rest of a line that was delivered as partial
+  bool json = false;
+  std::string_view csv_error = {};
 };
 
 class RecordConsumer {
@@ -53,7 +57,7 @@ enum class ScanResult : std::uint8_t {
 };
 
 // Turns a file into records, starting at a Point. Every read also rereads the preceding bytes and the file's head, so a file that is
-// truncated meanwhile never yields a mixture of old and new content. Throws TextError and what FileContent throws.
+// truncated meanwhile never yields a mixture of old and new content. Throws TextError, CsvError and what FileContent throws.
 class RecordScanner {
  public:
   // The scanner moves `point` past each consumed record. All three arguments must outlive it.
@@ -63,7 +67,7 @@ class RecordScanner {
   [[nodiscard]] ScanResult scan(const Flush& flush, RecordConsumer& consumer);
 
   // After kEnd: what is held back. A scanner that holds nothing back must be discarded.
-  [[nodiscard]] std::uint64_t partial_line_bytes() const { return decoder_.pending_bytes(); }
+  [[nodiscard]] std::uint64_t partial_line_bytes() const { return decoder_.pending_bytes() + (csv_ ? csv_->open_row_bytes() : 0); }
   [[nodiscard]] bool has_multiline() const { return group_.lines > 0; }
   [[nodiscard]] const std::string& head() const { return head_; }
 
@@ -87,6 +91,12 @@ class RecordScanner {
   void update_points();
   void keep_only_tail();
 
+  void reread_csv_header();
+  [[nodiscard]] ScanResult offer_csv(const DecodedLine& line, RecordConsumer& consumer);
+  [[nodiscard]] bool emit_csv(std::uint64_t end_offset, bool partial, RecordConsumer& consumer);
+  [[nodiscard]] bool finish_csv(RecordConsumer& consumer);
+  [[noreturn]] void stop_at_csv_row(std::string_view problem);
+
   FileContent& content_;
   const ScanOptions& options_;
   Point& point_;
@@ -97,6 +107,8 @@ class RecordScanner {
   std::uint64_t window_end_ = 0;
   std::optional<DecodedLine> refused_;
   Group group_;
+  std::optional<CsvRows> csv_;
+  std::optional<CsvRows::Step> csv_step_;  // kept while the consumer refuses the row
   bool started_ = false;
   bool mid_line_ = false;
   bool finished_ = false;

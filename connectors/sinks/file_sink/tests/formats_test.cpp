@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "sink_fixture.hpp"
+
+namespace sluice::file_sink {
+namespace {
+
+TEST_F(FileSinkTest, CsvHasOneHeaderPerFileAndNoFormulas) {
+  const std::string config = R"(, "format": "csv", "csv": {"columns": ["a", "b"]}, "rotate": {"size": "40B"})";
+  start_and_assign(config);
+  write({R"({"b":"=1+1","a":-1e3})"});
+  flush();
+  write({R"({"a":"-2+3","b":"-2.5"})", R"({"a":"@x,\"y\"\n","b":[9007199254740993]})"});
+  flush();
+  write({R"({"b":true})"});
+  EXPECT_EQ(sink().write(partition_, std::vector<std::string>{R"({"c":1})"}).failed.size(), 1U);
+  flush();
+  EXPECT_EQ(folder_.read("out.log.000001"), "a,b\n-1e3,'=1+1\n'-2+3,-2.5\n\"'@x,\"\"y\"\"\n\",[9007199254740993]\n");
+  start_and_assign(config);
+  flush();
+  EXPECT_EQ(folder_.read("out.log"), "a,b\n,true\n");
+}
+
+TEST_F(FileSinkTest, NestsOnlyValidJsonPayloads) {
+  start_and_assign(R"(, "nested_payload": true)");
+  write({"{\n\"n\": 1.10}", "{}, {}"});
+  flush();
+  const std::string output = folder_.read("out.log");
+  EXPECT_NE(output.find("\"payload\":{\"n\":1.10}}\n"), std::string::npos) << output;
+  EXPECT_NE(output.find("\"payload\":\"{}, {}\"}\n"), std::string::npos) << output;
+}
+
+}  // namespace
+}  // namespace sluice::file_sink

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "reading/csv_rows.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <span>
+
+#include <sluice/csv_writer.hpp>
+#include <sluice/json_document.hpp>
+#include <sluice/utf8.hpp>
+
+namespace sluice::file_source {
+namespace {
+
+constexpr std::uint32_t kHeaderSearchLines = 20;
+constexpr const char* kNotUtf8 = "is not valid UTF-8; set `encoding`, for example to \"windows-1252\"";
+
+std::string_view trim_cell(std::string_view cell) {
+  const std::size_t first = cell.find_first_not_of(" \t");
+  return first == std::string_view::npos ? std::string_view() : cell.substr(first, cell.find_last_not_of(" \t") - first + 1);
+}
+
+std::ptrdiff_t count_filled(std::span<const std::string> cells) {
+  return std::ranges::count_if(cells, [](const std::string& cell) { return !trim_cell(cell).empty(); });
+}
+
+bool is_number_or_date(std::string_view cell) {
+  return cell.find_first_of("0123456789") != std::string_view::npos &&
+         cell.find_first_not_of("0123456789.,+-/: ") == std::string_view::npos;
+}
+
+}  // namespace
+
+CsvRows::CsvRows(const CsvOptions& options) : options_(options), delimiters_(options.delimiter == "auto" ? ",;\t|" : options.delimiter) {
+  if (options.columns.empty() || options.header_line > 0) return;
+  names_ = options.columns;
+  parser_.emplace(delimiters_.front());
+}
+
+CsvRows::Step CsvRows::add_line(std::string_view line) {
+  problem_.clear();
+  if (open_) {
+    row_.append("\n").append(line);
+  } else {
+    row_.assign(line);
+  }
+  if (!has_header()) return find_header();
+  const CsvParser::Row row = parser_->parse(line);
+  open_ = row == CsvParser::Row::kOpenQuote;
+  if (open_) return Step::kPending;
+  if (row == CsvParser::Row::kMalformed) return reject("has a misplaced quote or more than 16384 fields");
+  return convert(parser_->fields());
+}
+
+CsvRows::Step CsvRows::find_header() {
+  if (++lines_ < options_.header_line) return Step::kPending;
+  // Excel's way to name the delimiter.
+  if (lines_ == 1 && row_.starts_with("sep=") && is_csv_delimiter(row_.substr(4))) {
+    delimiters_ = row_.substr(4);
+    return Step::kPending;
+  }
+  if (row_.find_first_not_of(" \t,;|") == std::string::npos) return Step::kPending;
+  if (++lines_searched_ > kHeaderSearchLines) require_header();
+  std::string fitting;
+  open_ = false;
+  for (const char delimiter : delimiters_) {
+    CsvParser parser(delimiter);
+    const CsvParser::Row row = parser.parse(row_);
+    open_ = open_ || row == CsvParser::Row::kOpenQuote;
+    const auto is_torn = [&](const std::string& cell) { return delimiters_.size() > 1 && cell.find('"') != std::string::npos; };
+    if (row != CsvParser::Row::kComplete || count_filled(parser.fields()) < 2) continue;
+    // Splitting inside another delimiter's quoted field leaves a quote in two cells.
+    const bool splits_quotes = std::ranges::count_if(parser.fields(), is_torn) > 1 && std::ranges::any_of(delimiters_, [&](char other) {
+                                 return other != delimiter && row_.find(std::string{other, '"'}) != std::string::npos;
+                               });
+    if (!splits_quotes) fitting += delimiter;
+  }
+  if (open_ || (fitting.empty() && options_.header_line == 0)) return Step::kPending;
+  if (fitting.size() > 1) {
+    throw CsvError(fmt::format("line {} can be split at {:?} or at {:?}; set csv.delimiter, or csv.header_line if it is not the header",
+                               lines_, fitting[0], fitting[1]));
+  }
+  const char delimiter = (fitting.empty() ? delimiters_ : fitting).front();
+  CsvParser parser(delimiter);
+  if (parser.parse(row_) != CsvParser::Row::kComplete) throw CsvError(fmt::format("the header in line {} has a misplaced quote", lines_));
+  set_header(parser.fields(), delimiter);
+  return Step::kSkip;
+}
+
+void CsvRows::set_header(const std::vector<std::string>& cells, char delimiter) {
+  if (!is_utf8(row_)) throw CsvError(fmt::format("the header in line {} {}", lines_, kNotUtf8));
+  header_cells_ = cells;
+  names_ = options_.columns.empty() ? cells : options_.columns;
+  while (!names_.empty() && trim_cell(names_.back()).empty()) names_.pop_back();
+  std::set<std::string> seen;
+  for (std::string& name : names_) {
+    name = std::string(trim_cell(name));
+    if (name.empty()) name = fmt::format("column_{}", seen.size() + 1);
+    if (options_.header_line == 0 && is_number_or_date(name)) {
+      throw CsvError(fmt::format(
+          "line {} may not be the header, because it contains \"{:.60}\"; set csv.header_line, or csv.columns if there is no header",
+          lines_, name));
+    }
+    if (!seen.insert(name).second) {
+      throw CsvError(
+          fmt::format("the header in line {} has the column \"{:.60}\" twice; set csv.header_line and csv.columns to rename the columns",
+                      lines_, name));
+    }
+  }
+  parser_.emplace(delimiter);
+}
+
+void CsvRows::require_header() const {
+  if (has_header() || lines_searched_ == 0) return;
+  throw CsvError(fmt::format(
+      "no header with two or more columns in the first {} lines; set csv.delimiter, or csv.header_line for a single column", lines_));
+}
+
+CsvRows::Step CsvRows::convert(const std::vector<std::string>& cells) {
+  // Concatenated files repeat their header.
+  if (count_filled(cells) == 0 || (names_.size() > 1 && cells == header_cells_)) return Step::kSkip;
+  if (!is_utf8(row_)) return reject(kNotUtf8);
+  if (cells.size() < names_.size() || count_filled(std::span(cells).subspan(names_.size())) > 0) {
+    if (lines_ == 0) return reject(fmt::format("has {} fields, but csv.columns has {}; check csv.delimiter", cells.size(), names_.size()));
+    return reject(fmt::format("has {} fields, but the header in line {} has {}; if that line is not the header, set csv.header_line",
+                              cells.size(), lines_, names_.size()));
+  }
+  json_ = "{";
+  for (std::size_t i = 0; i < names_.size(); ++i) {
+    if (i > 0) json_ += ',';
+    append_json_string(names_[i], json_);
+    json_ += ':';
+    append_json_string(cells[i], json_);
+  }
+  json_ += '}';
+  return Step::kRow;
+}
+
+CsvRows::Step CsvRows::abandon_row() {
+  require_header();
+  open_ = false;
+  return reject("has a quote that is never closed");
+}
+
+CsvRows::Step CsvRows::reject(std::string problem) {
+  problem_ = std::move(problem);
+  return Step::kBadRow;
+}
+
+}  // namespace sluice::file_source

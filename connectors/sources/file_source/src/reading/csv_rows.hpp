@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/csv_parser.hpp>
+
+namespace sluice::file_source {
+
+struct CsvOptions {
+  std::string delimiter = "auto";
+  std::uint32_t header_line = 0;  // 0 = detect
+  std::vector<std::string> columns = {};
+  bool keep_bad_rows = false;
+};
+
+// The file cannot be read further as CSV. what() names the cause and the setting that helps.
+struct CsvError : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+// Turns the lines of one CSV file into JSON objects of strings. The choice of header never depends on later lines, so rereading the
+// start of the file finds the same header however much has been appended.
+class CsvRows {
+ public:
+  enum class Step : std::uint8_t { kPending, kSkip, kRow, kBadRow };
+
+  // `options` must outlive this object.
+  explicit CsvRows(const CsvOptions& options);
+
+  // Throws CsvError if the header is missing or ambiguous.
+  [[nodiscard]] Step add_line(std::string_view line);
+  // Ends a row whose quote is still open as a bad row.
+  [[nodiscard]] Step abandon_row();
+  // Throws CsvError if there was text, but no header.
+  void require_header() const;
+
+  [[nodiscard]] bool has_header() const { return parser_.has_value(); }
+  [[nodiscard]] std::size_t open_row_bytes() const { return open_ ? row_.size() : 0; }
+  // After kRow, the JSON object. After kBadRow, the row as it was written.
+  [[nodiscard]] std::string_view text() const { return problem_.empty() ? json_ : row_; }
+  [[nodiscard]] const std::string& problem() const { return problem_; }
+
+ private:
+  [[nodiscard]] Step find_header();
+  void set_header(const std::vector<std::string>& cells, char delimiter);
+  [[nodiscard]] Step convert(const std::vector<std::string>& cells);
+  [[nodiscard]] Step reject(std::string problem);
+
+  const CsvOptions& options_;
+  std::string delimiters_;  // the candidates
+  std::optional<CsvParser> parser_;
+  std::vector<std::string> header_cells_;
+  std::vector<std::string> names_;
+  std::string row_;
+  std::string json_;
+  std::string problem_;
+  std::uint64_t lines_ = 0;
+  std::uint32_t lines_searched_ = 0;
+  bool open_ = false;
+};
+
+}  // namespace sluice::file_source
