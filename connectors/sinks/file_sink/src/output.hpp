@@ -60,7 +60,7 @@ class Output {
   void finish_rotation();
   void open_active();
   // Returns the number of bytes appended.
-  [[nodiscard]] std::size_t append_pending();
+  std::size_t append_pending();
   // Continues in the new or emptied file after another program has rotated the output.
   void follow_external_rotation();
   void wait_for_other_writer() const;

@@ -73,9 +73,12 @@ TEST_F(FileSourceCsv, NamesWhatIsAmbiguous) {
   }
 }
 
-TEST_F(FileSourceCsv, StopsAtABadRowOrKeepsIt) {
+TEST_F(FileSourceCsv, StopsAtABadRow) {
   EXPECT_EQ(read("a,b\n1,2\n3\n4,5\n"), Lines{R"({"a":"1","b":"2"})"});
   expect_problem("the row at byte 8 has 1 fields");
+}
+
+TEST_F(FileSourceCsv, KeepsBadRowsOnRequest) {
   EXPECT_EQ(read("c,d\n3\n4,5\n\"6\n", R"("keep_bad_rows": true)"), (Lines{"3", R"({"c":"4","d":"5"})", "\"6"}));
 }
 

@@ -1,0 +1,8 @@
+# SPDX-License-Identifier: Apache-2.0
+add_executable(format_convert format_convert.cpp)
+target_link_libraries(format_convert PRIVATE sluice::runtime_format sluice::sdk_pure)
+sluice_use_pch(format_convert sluice_pch)
+
+# Debian's Python packages are visible only to Debian's interpreter.
+add_test(NAME Formats.interop COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/interop_test.py $<TARGET_FILE:format_convert>)
+set_tests_properties(Formats.interop PROPERTIES LABELS "integration" TIMEOUT 180)
