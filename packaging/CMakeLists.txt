@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # `cmake --install BUILD --component daemon`: programs, plugins and the unit; `--component sdk` is in sdk/ and templates/.
-install(TARGETS sluice sluice-plugin-host RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT daemon)
+install(TARGETS sluice sluice-plugin-host sluice-jq RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT daemon)
 # The unit names the prefix that is installed to, which may be given only then.
 install(CODE "set(CMAKE_INSTALL_BINDIR \"${CMAKE_INSTALL_BINDIR}\")
 configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/sluice.service.in\"

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/transform/chain.hpp"
+
+#include <fmt/format.h>
+#include <sluice/abi/record.h>
+
+#include <array>
+
+#include "core/base/checksum.hpp"
+#include "core/entry/limits.hpp"
+#include "runtime/transform/json.hpp"
+#include "runtime/transform/plan.hpp"
+
+namespace sluice::transform {
+namespace {
+
+// A batch is processed in chunks, which keeps memory flat and the decoded values in the CPU cache.
+constexpr std::size_t kChunkRecords = 256;
+constexpr std::size_t kChunkBytes = 64U << 10;
+// The outputs of one record must fit in one log entry, with their framing.
+constexpr std::size_t kOutputBytesMax = entry::kEntryBytesMax / 2;
+
+std::size_t stored_bytes(const RecordView& record) {
+  return record.key.value_or(Bytes()).size() + record.payload.value_or(Bytes()).size() + record.headers.encoded().size();
+}
+
+// An unset id stays unset.
+U128 derived_id(U128 id, std::uint64_t position) {
+  if (position == 0 || id == U128{}) return id;
+  const std::array<std::uint64_t, 3> words{id.low, id.high, position};
+  return xxh3_128(std::as_bytes(std::span(words)));
+}
+
+class PlannedChain final : public Chain {
+ public:
+  explicit PlannedChain(Plan plan) : plan_(std::move(plan)) {}
+
+  void run(std::span<const RecordView> records, const RunOptions& options, const Receiver& receive) override {
+    options_ = options;
+    std::size_t alone_until = 0;
+    for (std::size_t start = 0; start < records.size();) {
+      const std::size_t count_max = start < alone_until ? 1 : std::min(kChunkRecords, records.size() - start);
+      std::size_t count = 0;
+      for (std::size_t bytes = 0; count < count_max && bytes < kChunkBytes; ++count) bytes += stored_bytes(records[start + count]);
+      chunk_ = records.subspan(start, count);
+      if (transform_chunk()) {
+        deliver_chunk(start, receive);
+        start += count;
+      } else {
+        alone_until = start + count;
+      }
+      arena_.reset();
+    }
+  }
+
+  [[nodiscard]] bool routes() const override { return plan_.routes; }
+
+  void cancel() override {
+    for (const Stage& stage : plan_.stages) stage.step->cancel();
+  }
+
+ private:
+  Transformed& result_of(const Event& event) { return results_[static_cast<std::size_t>(event.source - chunk_.data())]; }
+
+  // Returns false if several records together exceed a limit. The caller then runs each alone, so that a record's result never
+  // depends on its neighbours.
+  bool transform_chunk() {
+    results_.clear();
+    results_.resize(chunk_.size());
+    events_.clear();
+    for (const RecordView& record : chunk_) {
+      decode(record);
+      if (arena_.over_limit() && chunk_.size() > 1) return false;
+    }
+    trace("input_format");
+    for (const Stage& stage : plan_.stages) {
+      if (!apply(stage)) return false;
+      trace(stage.name);
+    }
+    return true;
+  }
+
+  void decode(const RecordView& record) {
+    Event event{.source = &record, .source_topic = options_.topic, .tombstone = !record.payload, .builtin_input = plan_.builtin_input};
+    if (record.payload && (!plan_.is_identity || options_.trace)) {
+      const auto value = plan_.decoder->decode(record, arena_);
+      if (!value) result_of(event).failure = Failure{"input_format", value.error()};
+      if (!value || !*value) return;
+      event.value = **value;
+    }
+    events_.push_back(event);
+  }
+
+  bool apply(const Stage& stage) {
+    selected_.clear();
+    for (Event& event : events_) {
+      if (!stage.when || (!arena_.over_limit() && stage.when->holds(event, arena_))) selected_.push_back(&event);
+    }
+    stage.step->prepare(selected_);
+    next_.clear();
+    auto pending = selected_.begin();
+    for (Event& event : events_) {
+      const bool is_selected = pending != selected_.end() && *pending == &event;
+      if (is_selected) ++pending;
+      auto& failure = result_of(event).failure;
+      if (failure) continue;
+      if (!is_selected) next_.push_back(event);
+      const auto applied = is_selected ? stage.step->apply(event, arena_, next_) : Result<void>();
+      const auto within_limits = check_limits();
+      if (!within_limits && chunk_.size() > 1) return false;
+      if (applied && within_limits) continue;
+      failure = Failure{stage.name, applied ? within_limits.error() : applied.error()};
+      while (!next_.empty() && next_.back().source == event.source) next_.pop_back();
+    }
+    events_.swap(next_);
+    return true;
+  }
+
+  [[nodiscard]] Result<void> check_limits() const {
+    if (next_.size() > kFanOutMax) return fail(Errc::kLimit, fmt::format("one record became more than {} records", kFanOutMax));
+    return check_memory(arena_);
+  }
+
+  void trace(std::string_view step) {
+    if (!options_.trace) return;
+    for (Transformed& result : results_) {
+      const bool ended = result.failure || (!result.trace.empty() && result.trace.back().records.empty());
+      if (!ended) result.trace.push_back({.step = std::string(step)});
+    }
+    std::size_t bytes = 0;
+    for (Event event : events_) {
+      Value shown = Value::object();
+      shown.append(output_arena_, "value", event.value);
+      for (const Field& field : event.metadata(output_arena_).fields()) shown.append(output_arena_, field.name, field.value);
+      std::string& json = result_of(event).trace.back().records.emplace_back();
+      const bool written = bytes <= kOutputBytesMax && write_json(shown, json).has_value();
+      bytes += json.size();
+      if (!written) json = R"({"value":"too large to show"})";
+      output_arena_.reset();
+    }
+  }
+
+  void deliver_chunk(std::size_t start, const Receiver& receive) {
+    auto event = events_.begin();
+    for (std::size_t i = 0; i < chunk_.size(); ++i) {
+      Transformed& result = results_[i];
+      outputs_.clear();
+      std::size_t bytes = 0;
+      for (; event != events_.end() && event->source == &chunk_[i]; ++event) {
+        if (result.failure) continue;
+        if (const auto encoded = encode(*event, bytes); !encoded) result.failure = Failure{"output_format", encoded.error()};
+      }
+      if (!result.failure) result.outputs = outputs_;
+      receive(start + i, result);
+      output_arena_.reset();
+    }
+  }
+
+  Result<void> encode(const Event& event, std::size_t& total_bytes) {
+    Output& output = outputs_.emplace_back(Output{*event.source, event.source_topic});
+    RecordView& record = output.record;
+    record.id = derived_id(record.id, outputs_.size() - 1);
+    SLUICE_CHECK(event.store_metadata(output, output_arena_));
+    if (event.tombstone) {
+      record.payload.reset();
+    } else if (event.modified || !plan_.keeps_unmodified) {
+      encoded_.clear();
+      SLUICE_TRY(const FormatLabel label, plan_.encoder->encode(event.value, encoded_));
+      record.payload = as_bytes(output_arena_.copy(encoded_));
+      record.format = label.format;
+      record.schema_id = label.schema_id;
+    } else if (event.value.is_container() && !plan_.is_identity) {
+      if (as_text(*record.payload).starts_with("\xEF\xBB\xBF")) record.payload = record.payload->subspan(3);
+      record.format = SLUICE_FORMAT_JSON;
+    }
+    const std::size_t bytes = stored_bytes(record);
+    if (bytes > entry::kRecordBytesMax) {
+      return fail(Errc::kLimit,
+                  fmt::format("the transformed record has {} bytes; the limit is {} MiB", bytes, entry::kRecordBytesMax >> 20));
+    }
+    total_bytes += bytes;
+    if (total_bytes > kOutputBytesMax)
+      return fail(Errc::kLimit, fmt::format("one record became more than {} MiB of records", kOutputBytesMax >> 20));
+    return {};
+  }
+
+  Plan plan_;
+  RunOptions options_;
+  std::span<const RecordView> chunk_;
+  Arena arena_;         // reset after each chunk
+  Arena output_arena_;  // reset after each record
+  Events events_;       // in the order of their source records
+  Events next_;
+  std::vector<Event*> selected_;
+  std::vector<Transformed> results_;
+  std::vector<Output> outputs_;
+  std::string encoded_;
+};
+
+}  // namespace
+
+Configured<std::unique_ptr<Chain>> Chain::create(std::string_view config_json, const ChainOptions& options) {
+  auto plan = Plan::compile(config_json, options);
+  if (!plan) return std::unexpected(plan.error());
+  return std::make_unique<PlannedChain>(std::move(*plan));
+}
+
+}  // namespace sluice::transform

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/transform/event.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <sluice/utf8.hpp>
+
+#include "runtime/base/text.hpp"
+#include "runtime/transform/json.hpp"
+
+namespace sluice::transform {
+namespace {
+
+bool is_topic_part(std::string_view part) {
+  const auto allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-'; };
+  return !part.empty() && std::ranges::all_of(part, allowed) && std::isalnum(part.front()) != 0;
+}
+
+Result<HeadersView> encode_headers(const Value& value, Arena& arena) {
+  if (!value.is(Kind::kObject) && !value.is(Kind::kNull)) return fail(Errc::kDecode, "$headers must be an object");
+  Headers headers;
+  for (const Field& field : value.fields()) {
+    if (field.value.is(Kind::kNull)) continue;
+    SLUICE_TRY(const auto text, to_text(field.value, arena));
+    SLUICE_CHECK(headers.add(field.name, as_bytes(text)));
+  }
+  return HeadersView::from_checked(as_bytes(arena.copy(as_text(headers.view().encoded()))));
+}
+
+}  // namespace
+
+Value& Event::metadata(Arena& arena) {
+  if (loaded_metadata.is(Kind::kObject)) return loaded_metadata;
+  Value headers = Value::object();
+  for (const HeaderView header : source->headers) headers.append(arena, header.name, string_or_bytes(as_text(header.value)));
+  loaded_metadata = Value::object();
+  loaded_metadata.append(arena, "key", source->key ? string_or_bytes(as_text(*source->key)) : Value());
+  loaded_metadata.append(arena, "headers", headers);
+  loaded_metadata.append(arena, "timestamp", Value::integer(arena, source->origin_timestamp.value()));
+  loaded_metadata.append(arena, "topic", Value::string(source_topic));
+  return loaded_metadata;
+}
+
+Event Event::with_value(Value payload, Arena& arena) const {
+  return {
+      .source = source, .source_topic = source_topic, .value = payload, .loaded_metadata = loaded_metadata.clone(arena), .modified = true};
+}
+
+Result<void> Event::store_metadata(Output& output, Arena& arena) const {
+  if (loaded_metadata.is(Kind::kNull)) return {};
+  output.record.key.reset();
+  output.record.headers = {};
+  for (const auto& [name, item] : loaded_metadata.fields()) {
+    if (name == "key" && !item.is(Kind::kNull)) {
+      SLUICE_TRY(const auto key, to_text(item, arena));
+      output.record.key = as_bytes(key);
+    } else if (name == "headers") {
+      SLUICE_TRY(output.record.headers, encode_headers(item, arena));
+    } else if (name == "timestamp") {
+      const auto time = item.to_int64();
+      if (!time) return fail(Errc::kDecode, "$timestamp must be an integer in microseconds; set it with a timestamp transform");
+      output.record.origin_timestamp = TimestampUs(*time);
+    } else if (name == "topic" && item.text() != source_topic) {
+      SLUICE_CHECK(check_topic(item.text()));
+      output.topic = item.text();
+    }
+  }
+  return {};
+}
+
+Result<std::string_view> to_text(const Value& value, Arena& arena) {
+  if (!value.is_container() && !value.is(Kind::kNull)) return value.text();
+  SLUICE_CHECK(check_memory(arena));
+  std::string json;
+  SLUICE_CHECK(write_json(value, json));
+  return arena.copy(json);
+}
+
+Value string_or_bytes(std::string_view data) {
+  return is_utf8(data) ? Value::string(data) : Value::bytes(data);
+}
+
+Result<void> check_topic(std::string_view topic) {
+  const std::size_t slash = topic.find('/');
+  if (is_topic_part(topic.substr(0, slash)) && (slash == std::string_view::npos || is_topic_part(topic.substr(slash + 1)))) return {};
+  return fail(Errc::kDecode,
+              fmt::format("\"{}\" is not a topic name; use letters, digits, '.', '_' and '-', starting with a letter or digit",
+                          clean_text(topic, 80)));
+}
+
+Result<void> check_memory(const Arena& arena) {
+  if (!arena.over_limit()) return {};
+  return fail(Errc::kLimit, fmt::format("transforming the record needs more than {} MiB of memory", kWorkBytesMax >> 20));
+}
+
+}  // namespace sluice::transform

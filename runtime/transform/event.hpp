@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+// A record on its way through a chain.
+#pragma once
+
+#include "runtime/transform/chain.hpp"
+
+namespace sluice::transform {
+
+struct Event {
+  const RecordView* source = nullptr;
+  std::string_view source_topic{};
+  Value value{};
+  Value loaded_metadata{};  // null until metadata() is called
+  bool tombstone = false;
+  bool builtin_input = false;  // decoded as auto, json, text or raw
+  bool modified = false;       // a step may have changed the payload
+
+  // The object {key, headers, timestamp, topic}. Header names may repeat in it.
+  Value& metadata(Arena& arena);
+  // A copy with another payload and its own metadata.
+  [[nodiscard]] Event with_value(Value payload, Arena& arena) const;
+  // Writes the key, headers, timestamp and topic to `output`, which starts as a copy of the source.
+  [[nodiscard]] Result<void> store_metadata(Output& output, Arena& arena) const;
+};
+
+// The text of a scalar, or else the value as JSON.
+[[nodiscard]] Result<std::string_view> to_text(const Value& value, Arena& arena);
+// A string if `data` is UTF-8, otherwise bytes.
+[[nodiscard]] Value string_or_bytes(std::string_view data);
+// Accepts "topic" and "stream/topic".
+[[nodiscard]] Result<void> check_topic(std::string_view topic);
+[[nodiscard]] Result<void> check_memory(const Arena& arena);
+
+}  // namespace sluice::transform

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+// Parsers of log lines. Each takes one line of UTF-8 and returns an object that points into the line and the arena.
+#pragma once
+
+#include "core/base/result.hpp"
+#include "runtime/transform/value.hpp"
+
+namespace sluice::transform {
+
+[[nodiscard]] Result<Value> parse_logfmt(std::string_view line, Arena& arena);
+// RFC 5424, RFC 3164, and the same without a priority, as syslog daemons write to files.
+[[nodiscard]] Result<Value> parse_syslog(std::string_view line, Arena& arena);
+// The common and combined formats of nginx and Apache.
+[[nodiscard]] Result<Value> parse_access_log(std::string_view line, Arena& arena);
+// CRI, or Docker's json-file.
+[[nodiscard]] Result<Value> parse_container_log(std::string_view line, Arena& arena);
+
+[[nodiscard]] inline std::string_view without_line_end(std::string_view line) {
+  if (line.ends_with('\n')) line.remove_suffix(1);
+  if (line.ends_with('\r')) line.remove_suffix(1);
+  return line;
+}
+
+}  // namespace sluice::transform

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <algorithm>
+#include <string>
+
+#include "runtime/transform/value.hpp"
+
+namespace sluice::transform {
+
+// Consumes a line from the front.
+struct Scanner {
+  std::string_view rest;
+
+  bool take(std::string_view prefix) {
+    if (!rest.starts_with(prefix)) return false;
+    rest.remove_prefix(prefix.size());
+    return true;
+  }
+
+  // At most `count` bytes.
+  std::string_view first(std::size_t count) {
+    const std::string_view taken = rest.substr(0, count);
+    rest.remove_prefix(taken.size());
+    return taken;
+  }
+
+  std::string_view until(std::string_view stops) { return first(rest.find_first_of(stops)); }
+  void skip_blanks() { first(rest.find_first_not_of(" \t")); }
+
+  // The text up to the next space, which is consumed too.
+  std::string_view word() {
+    const std::string_view taken = first(rest.find(' '));
+    take(" ");
+    return taken;
+  }
+
+  // The text between double quotes, still escaped.
+  std::optional<std::string_view> quoted() {
+    if (!rest.starts_with('"')) return std::nullopt;
+    for (std::size_t at = 1; at < rest.size(); at += rest[at] == '\\' ? 2 : 1) {
+      if (rest[at] == '"') return first(at + 1).substr(1, at - 1);
+    }
+    return std::nullopt;
+  }
+};
+
+// Removes the backslash before each of `escaped`. Other backslashes stay.
+[[nodiscard]] inline std::string_view unescape(std::string_view text, std::string_view escaped, Arena& arena) {
+  if (!text.contains('\\')) return text;
+  std::string out;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] == '\\' && at + 1 < text.size() && escaped.contains(text[at + 1])) ++at;
+    out += text[at];
+  }
+  return arena.copy(out);
+}
+
+// Logs write "-" for a missing value.
+[[nodiscard]] inline Value string_or_null(std::string_view text) {
+  return text.empty() || text == "-" ? Value() : Value::string(text);
+}
+
+// Turns the values of each repeated field name into one array. No value may be an array before.
+void group_repeated(Value& object, Arena& arena);
+
+}  // namespace sluice::transform

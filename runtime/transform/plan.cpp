@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/transform/plan.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "runtime/transform/json.hpp"
+
+namespace sluice::transform {
+namespace {
+
+struct NamedCodec {
+  std::string_view type;
+  std::unique_ptr<Codec> codec;
+};
+
+NamedCodec read_codec(Options& root, Direction direction, const ChainOptions& chain, Arena& arena) {
+  const std::string_view key = direction == Direction::kDecode ? "input_format" : "output_format";
+  const Value* const given = root.find(key);
+  const bool is_table = given != nullptr && given->is(Kind::kObject);
+  Value table = is_table ? *given : Value::object();
+  if (!is_table) table.append(arena, "type", Value::string(root.text(key, "auto")));
+  if (table.find("type") == nullptr) root.reject(key, fmt::format("{} needs a \"type\", such as \"json\" or \"avro\"", key));
+  Options options(table, root.pointer(key));
+  const std::string_view type = options.text("type");
+  auto codec = make_builtin_codec(type);
+  if (!codec && chain.codecs) codec = chain.codecs(type, options, direction);
+  if (!codec && options.ok()) {
+    options.reject("type", fmt::format("unknown format \"{}\"; {}", type,
+                                       suggest(type, {"auto", "json", "text", "raw", "csv", "avro", "protobuf", "flatbuffers"})));
+  }
+  if (const auto finished = options.finish(); !finished)
+    root.reject({is_table ? finished.error().pointer : root.pointer(key), finished.error().message});
+  return {type, std::move(codec)};
+}
+
+// Any step can write to $topic. It then names it in `target`, in `fields`, or as a key of a table.
+bool may_write_topic(const Value& step) {
+  const auto is_topic = [](const Value& value) { return value.text() == "$topic"; };
+  return std::ranges::any_of(step.fields(), [&](const Field& option) {
+    const Value& value = option.value;
+    if (value.find("$topic") != nullptr) return true;
+    if (option.name != "target" && option.name != "fields") return false;
+    return is_topic(value) || std::ranges::any_of(value.items(), is_topic) || std::ranges::any_of(value.fields(), is_topic, &Field::value);
+  });
+}
+
+Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& chain) {
+  const std::string pointer = fmt::format("/transforms/{}", plan.stages.size());
+  if (table.find("type") == nullptr)
+    return std::unexpected(ConfigError{pointer, R"(a transform needs a "type", such as "filter" or "jq")"});
+  Options options(table, pointer);
+  const std::string_view type = options.text("type");
+  plan.stages.push_back({fmt::format("transforms[{}] ({})", plan.stages.size(), options.text("name", type)),
+                         Condition::read(options, "when"), make_step(type, options, chain)});
+  plan.routes = plan.routes || type == "route" || may_write_topic(table);
+  return options.finish();
+}
+
+}  // namespace
+
+Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions& chain) {
+  Plan plan;
+  const auto config = parse_json(plan.configuration.copy(config_json), plan.configuration);
+  if (!config) return std::unexpected(ConfigError{"", config.error().message()});
+  Options root(*config, "");
+  auto input = read_codec(root, Direction::kDecode, chain, plan.configuration);
+  auto output = read_codec(root, Direction::kEncode, chain, plan.configuration);
+  if (const Value* const list = root.find("transforms")) {
+    if (!list->is(Kind::kArray)) root.reject("transforms", "\"transforms\" must be a list of tables; write [[transforms]]");
+    for (const Value& table : list->items()) {
+      if (const auto added = add_stage(plan, table, chain); !added) root.reject(added.error());
+    }
+  }
+  if (const auto finished = root.finish(); !finished) return std::unexpected(finished.error());
+  plan.decoder = std::move(input.codec);
+  plan.encoder = std::move(output.codec);
+  plan.builtin_input = make_builtin_codec(input.type) != nullptr;
+  plan.keeps_unmodified = plan.builtin_input && output.type == "auto";
+  plan.is_identity = plan.stages.empty() && input.type == "auto" && output.type == "auto";
+  return plan;
+}
+
+}  // namespace sluice::transform

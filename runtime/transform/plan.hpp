@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+// The compiled configuration of a chain.
+#pragma once
+
+#include "runtime/transform/condition.hpp"
+#include "runtime/transform/steps/step.hpp"
+
+namespace sluice::transform {
+
+struct Stage {
+  std::string name{};
+  std::optional<Condition> when{};
+  StepPtr step{};
+};
+
+struct Plan {
+  Arena configuration{};  // codecs and steps point into it
+  std::unique_ptr<Codec> decoder{};
+  std::vector<Stage> stages{};
+  std::unique_ptr<Codec> encoder{};
+  bool builtin_input = false;
+  bool keeps_unmodified = false;  // a payload that no step changed is not encoded again
+  bool is_identity = false;
+  bool routes = false;
+
+  [[nodiscard]] static Configured<Plan> compile(std::string_view config_json, const ChainOptions& chain);
+};
+
+}  // namespace sluice::transform

@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+// Transforms that add, remove and move fields.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "core/base/clock.hpp"
+#include "core/base/random.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/transform/instant.hpp"
+#include "runtime/transform/steps/step.hpp"
+
+namespace sluice::transform {
+namespace {
+
+// An empty result leaves the target as it is.
+using Produced = Result<std::optional<Value>>;
+using ValueProducer = std::function<Produced(Event&, Arena&)>;
+
+struct Assignment {
+  Path target;
+  ValueProducer produce;
+};
+
+// RFC 9562.
+std::string new_uuid(std::uint64_t version) {
+  U128 bits = system_random().next_u128();
+  if (version == 7) bits.high = static_cast<std::uint64_t>(system_clock().wall().value() / 1000) << 16 | (bits.high & 0xFFFF);
+  bits.high = (bits.high & ~std::uint64_t{0xF000}) | version << 12;
+  bits.low = bits.low >> 2 | std::uint64_t{1} << 63;
+  std::string text = to_hex(bits);
+  for (const std::size_t at : {8, 13, 18, 23}) text.insert(at, 1, '-');
+  return text;
+}
+
+ValueProducer computed_value(std::string_view name, Options& options) {
+  const std::vector<std::string> known{"now", "now_unix", "now_unix_ms", "now_unix_us", "now_unix_ns", "uuid_v4", "uuid_v7", "record_id"};
+  if (std::ranges::count(known, name) == 0) {
+    options.reject("computed", fmt::format("unknown computed value \"{}\"; {}", name, suggest(name, known)));
+    return {};
+  }
+  if (name == "record_id") return [](Event& event, Arena& arena) { return Value::string(arena.copy(to_hex(event.source->id))); };
+  if (name.starts_with("uuid")) {
+    return [version = name == "uuid_v4" ? 4U : 7U](Event&, Arena& arena) { return Value::string(arena.copy(new_uuid(version))); };
+  }
+  return [format = TimeFormat(name == "now" ? "rfc3339" : name.substr(4))](Event&, Arena& arena) {
+    const std::int64_t now = system_clock().wall().value();
+    return format.write({now / 1'000'000, now % 1'000'000 * 1000}, arena);
+  };
+}
+
+std::vector<Assignment> read_assignments(Options& options) {
+  std::vector<Assignment> all;
+  for (const auto& [target, value] : read_path_table(options, "fields")) {
+    all.push_back({target, [constant = value](Event&, Arena& arena) { return constant.clone(arena); }});
+  }
+  for (const auto& [target, value] : read_path_table(options, "computed")) all.push_back({target, computed_value(value.text(), options)});
+  for (const auto& [target, value] : read_path_table(options, "copy")) {
+    all.push_back({target, [source = Path(value.text(), options, "copy")](Event& event, Arena& arena) -> Produced {
+                     const Value* const found = source.find(event, arena);
+                     if (found == nullptr) return std::nullopt;
+                     return found->clone(arena);
+                   }});
+  }
+  for (const auto& [target, value] : read_path_table(options, "templates")) {
+    if (!value.is(Kind::kString)) options.reject("templates", "a template must be a string");
+    all.push_back({target, [form = TextTemplate(value.text(), options, "templates")](Event& event, Arena& arena) -> Produced {
+                     SLUICE_TRY(const auto text, form.render(event, arena));
+                     return string_or_bytes(text);
+                   }});
+  }
+  if (all.empty()) options.reject("fields", "set at least one field in \"fields\", \"computed\", \"copy\" or \"templates\"");
+  return all;
+}
+
+StepPtr assigning_step(Options& options, std::string_view mode) {
+  return editing_step([all = read_assignments(options), always = mode == "always", if_exists = mode == "if_exists"](
+                          Event& event, Arena& arena) -> Result<void> {
+    for (const auto& [target, produce] : all) {
+      SLUICE_CHECK(target.check_payload(event, arena));
+      if (target.skips(event) || (!always && (target.find(event, arena) != nullptr) != if_exists)) continue;
+      SLUICE_TRY(const auto value, produce(event, arena));
+      if (value) SLUICE_CHECK(target.set(event, arena, *value));
+      SLUICE_CHECK(check_memory(arena));
+    }
+    return {};
+  });
+}
+
+// The paths of keep_fields, merged by common prefix.
+struct KeepTree {
+  std::string name{};
+  bool whole = false;
+  std::vector<KeepTree> children{};
+
+  void add(Path::Segments segments) {
+    KeepTree* node = this;
+    for (const Path::Segment& segment : segments) {
+      if (segment.type == Path::Segment::Type::kEvery) continue;
+      const auto child = std::ranges::find(node->children, segment.name, &KeepTree::name);
+      node = child != node->children.end() ? &*child : &node->children.emplace_back(KeepTree{.name = segment.name});
+    }
+    node->whole = true;
+  }
+
+  // Returns false if the value itself is to be removed.
+  bool prune(Value& value) const {
+    if (whole || !value.is_container()) return whole;
+    std::size_t kept = 0;
+    for (Value& item : value.items()) {
+      if (prune(item)) value.items()[kept++] = item;
+    }
+    for (Field& field : value.fields()) {
+      const auto child = std::ranges::find(children, field.name, &KeepTree::name);
+      if (child != children.end() && child->prune(field.value)) value.fields()[kept++] = field;
+    }
+    value.truncate(kept);
+    return true;
+  }
+};
+
+struct Flattener {
+  std::string_view separator;
+  bool arrays;
+  Arena& arena;
+  Value flat = Value::object();
+  std::string prefix{};
+
+  void add(std::string_view name, const Value& value) {
+    if (arena.over_limit()) return;  // the chain then fails the record
+    const std::size_t length = prefix.size();
+    prefix += name;
+    if (value.fields().empty() && (!arrays || value.items().empty())) {
+      flat.append(arena, arena.copy(prefix), value);
+    } else {
+      prefix += separator;
+      for (const Field& field : value.fields()) add(field.name, field.value);
+      for (std::size_t i = 0; i < value.items().size(); ++i) add(std::to_string(i), value.items()[i]);
+    }
+    prefix.resize(length);
+  }
+};
+
+}  // namespace
+
+StepPtr make_add_fields(Options& options) {
+  return assigning_step(options, options.choice("mode", {"always", "if_exists", "if_missing"}));
+}
+
+StepPtr make_update_fields(Options& options) {
+  return assigning_step(options, options.choice("mode", {"if_exists", "always", "if_missing"}));
+}
+
+StepPtr make_delete_fields(Options& options) {
+  return editing_step([paths = Path::list(options)](Event& event, Arena& arena) -> Result<void> {
+    for (const Path& path : paths) SLUICE_CHECK(path.erase(event, arena));
+    return {};
+  });
+}
+
+StepPtr make_rename_fields(Options& options) {
+  std::vector<std::pair<Path, Path>> moves;
+  for (const auto& [from, to] : read_path_table(options, "fields")) moves.emplace_back(from, Path(to.text(), options, "fields"));
+  if (moves.empty()) options.reject("fields", R"("fields" must map old names to new ones, such as { msg = "message" })");
+  return editing_step([moves, overwrite = options.flag("overwrite", false)](Event& event, Arena& arena) -> Result<void> {
+    for (const auto& [from, to] : moves) {
+      const bool guarded = !overwrite && to.in_payload() && !to.is_payload() && !from.is_payload();
+      if (guarded && to.find(event, arena) != nullptr && from.find(event, arena) != nullptr) {
+        return fail(Errc::kDecode,
+                    fmt::format("cannot rename '{}': '{}' already exists; set overwrite = true to replace it", from.text(), to.text()));
+      }
+      SLUICE_CHECK(from.move_to(to, event, arena));
+    }
+    return {};
+  });
+}
+
+StepPtr make_keep_fields(Options& options) {
+  KeepTree tree;
+  const auto paths = Path::list(options);
+  for (const Path& path : paths) {
+    if (!path.in_payload() || std::ranges::count(path.segments(), Path::Segment::Type::kIndex, &Path::Segment::type) > 0) {
+      options.reject("fields", fmt::format("keep_fields takes payload fields without array indexes, not '{}'", path.text()));
+    }
+    tree.add(path.segments());
+  }
+  return editing_step([tree, paths](Event& event, Arena& arena) {
+    tree.prune(event.value);
+    event.modified = true;
+    return paths.front().check_payload(event, arena);
+  });
+}
+
+StepPtr make_flatten(Options& options) {
+  const Path path(options.text("field", "."), options, "field", Path::Matches::kMany);
+  return editing_step(
+      [path, separator = options.text("separator", "_"), arrays = options.flag("arrays", false)](Event& event, Arena& arena) {
+        return path.update(event, arena, [&](Value& value) -> Result<void> {
+          if (value.is(Kind::kNull)) return {};
+          if (!value.is(Kind::kObject)) return fail(Errc::kDecode, fmt::format("expected an object, found {}", describe(value.kind())));
+          Flattener flattener{separator, arrays, arena};
+          for (const Field& field : value.fields()) flattener.add(field.name, field.value);
+          SLUICE_CHECK(check_memory(arena));
+          value = flattener.flat;
+          if (const auto name = value.merge_duplicates()) {
+            return fail(Errc::kDecode, fmt::format("two fields flatten to '{}'; choose another separator", clean_text(*name, 80)));
+          }
+          return {};
+        });
+      });
+}
+
+}  // namespace sluice::transform

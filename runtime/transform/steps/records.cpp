@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+// Transforms that drop, multiply or redirect whole records.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "runtime/transform/condition.hpp"
+#include "runtime/transform/steps/step.hpp"
+
+namespace sluice::transform {
+namespace {
+
+// Unwraps Debezium-style change events: {op, before, after}, with or without Kafka Connect's {schema, payload} wrapper.
+struct EnvelopeUnwrapper {
+  std::string_view deletes;
+  std::vector<std::pair<Path, Path>> copies{};  // target in the row, source in the envelope
+
+  Result<void> operator()(Event& event, Arena& arena, Events& out) const {
+    if (const Value* const payload = event.value.find("payload"); payload != nullptr && event.value.find("schema") != nullptr) {
+      event.value = *payload;
+      event.tombstone = event.value.is(Kind::kNull);
+    }
+    if (event.tombstone) {
+      if (deletes == "tombstone") out.push_back(event);
+      return {};
+    }
+    const Value* const operation = event.value.find("op");
+    if (operation == nullptr) return fail(Errc::kDecode, "the payload is not a change event: it has no field 'op'");
+    const bool deleted = operation->text() == "d" || operation->text() == "delete";
+    if (deleted && deletes == "drop") return {};
+    SLUICE_TRY(Event row, extract_row(event, deleted, arena));
+    for (const auto& [target, source] : copies) {
+      if (const Value* const value = source.find(event, arena)) SLUICE_CHECK(target.set(row, arena, value->clone(arena)));
+    }
+    out.push_back(row);
+    return {};
+  }
+
+  Result<Event> extract_row(Event& event, bool deleted, Arena& arena) const {
+    if (deleted && deletes == "tombstone") {
+      const Value* const key = event.metadata(arena).find("key");
+      if (key == nullptr || key->is(Kind::kNull)) {
+        return fail(Errc::kDecode,
+                    "a delete without a record key cannot become a tombstone; set the key first, or set deletes = \"rewrite\"");
+      }
+      Event tombstone = event.with_value({}, arena);
+      tombstone.tombstone = true;
+      return tombstone;
+    }
+    const std::string_view image = deleted ? "before" : "after";
+    const Value* const found = event.value.find(image);
+    if (found == nullptr || !found->is(Kind::kObject)) {
+      return fail(Errc::kDecode, fmt::format("the change event has no row in '{}'; filter out events such as truncates first", image));
+    }
+    Event row = event.with_value(copies.empty() ? *found : found->clone(arena), arena);
+    if (deletes == "rewrite") row.value.set(arena, "__deleted", Value::boolean(deleted));
+    return row;
+  }
+};
+
+}  // namespace
+
+StepPtr make_filter(Options& options) {
+  const auto keep = Condition::read(options, "keep");
+  const auto drop = Condition::read(options, "drop");
+  if (keep.has_value() == drop.has_value()) {
+    options.reject("keep", R"(a filter needs either "keep" or "drop", such as drop = { field = "level", equals = "debug" })");
+    return nullptr;
+  }
+  return emitting_step(
+      [condition = keep ? *keep : *drop, wanted = keep.has_value()](Event& event, Arena& arena, Events& out) -> Result<void> {
+        for (const Path& path : condition.payload_paths()) SLUICE_CHECK(path.check_payload(event, arena));
+        // A tombstone has no fields to test, and dropping it would lose a delete.
+        const bool exempt = event.tombstone && !condition.payload_paths().empty() && !condition.tests_tombstone();
+        if (exempt || condition.holds(event, arena) == wanted) out.push_back(event);
+        return {};
+      });
+}
+
+StepPtr make_split(Options& options) {
+  const Path path(options.text("field", "."), options, "field");
+  return emitting_step([path, keep_parent = options.flag("keep_parent", false)](Event& event, Arena& arena, Events& out) -> Result<void> {
+    if (event.tombstone) {
+      out.push_back(event);
+      return {};
+    }
+    SLUICE_TRY(const Value array, path.require(event, arena));
+    if (!array.is(Kind::kArray))
+      return fail(Errc::kDecode, fmt::format("cannot split '{}': it is {}, not an array", path.text(), describe(array.kind())));
+    if (array.items().size() > kFanOutMax) {
+      return fail(Errc::kLimit,
+                  fmt::format("cannot split '{}': it has {} items and the limit is {}", path.text(), array.items().size(), kFanOutMax));
+    }
+    // Detach the array, so that the copies of the parent do not each contain it.
+    if (keep_parent) SLUICE_CHECK(path.set(event, arena, {}));
+    for (const Value& item : array.items()) {
+      out.push_back(event.with_value(keep_parent ? event.value.clone(arena) : item, arena));
+      if (keep_parent) SLUICE_CHECK(path.set(out.back(), arena, item));
+      SLUICE_CHECK(check_memory(arena));
+    }
+    return {};
+  });
+}
+
+StepPtr make_unwrap_envelope(Options& options) {
+  EnvelopeUnwrapper unwrapper{options.choice("deletes", {"tombstone", "drop", "rewrite"})};
+  for (const auto& [target, source] : read_path_table(options, "copy"))
+    unwrapper.copies.emplace_back(target, Path(source.text(), options, "copy"));
+  return emitting_step(std::move(unwrapper));
+}
+
+StepPtr make_set_key(Options& options) {
+  const bool has_template = options.find("template") != nullptr;
+  if (has_template == (options.find("field") != nullptr)) options.reject("field", R"(set_key needs either "field" or "template")");
+  const TextTemplate form(options.text("template", ""), options, "template");
+  const Path path(options.text("field", "."), options, "field");
+  return editing_step([has_template, form, path](Event& event, Arena& arena) -> Result<void> {
+    Value key;
+    if (has_template) {
+      const auto text = form.render(event, arena);
+      if (!text) return event.tombstone ? Result<void>() : fail(text.error());
+      key = string_or_bytes(*text);
+    } else {
+      if (path.skips(event)) return {};
+      SLUICE_TRY(key, path.require(event, arena));
+    }
+    event.metadata(arena).set(arena, "key", key.clone(arena));
+    return {};
+  });
+}
+
+StepPtr make_route(Options& options) {
+  const TextTemplate form(options.text("topic"), options, "topic");
+  if (const auto valid = check_topic(form.sample()); !valid) options.reject("topic", valid.error().message());
+  return editing_step([form, names_stream = form.sample().contains('/')](Event& event, Arena& arena) -> Result<void> {
+    SLUICE_TRY(const auto topic, form.render(event, arena));
+    SLUICE_CHECK(check_topic(topic));
+    // Only the configuration may choose another stream. The slash of {$topic} names the current one.
+    const std::string_view stream = topic.substr(0, topic.find('/') + 1);
+    if (!names_stream && !event.source_topic.starts_with(stream)) return fail(Errc::kDecode, "a field used in the topic name contains '/'");
+    event.metadata(arena).set(arena, "topic", Value::string(topic));
+    return {};
+  });
+}
+
+}  // namespace sluice::transform

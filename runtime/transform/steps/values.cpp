@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+// Transforms that replace the value of a field. Their errors never quote the value, because it may be one that is to be masked.
+#include <fmt/format.h>
+#include <openssl/core_names.h>
+#include <openssl/evp.h>
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <sluice/utf8.hpp>
+
+#include "runtime/transform/decimal.hpp"
+#include "runtime/transform/instant.hpp"
+#include "runtime/transform/json.hpp"
+#include "runtime/transform/pattern.hpp"
+#include "runtime/transform/steps/step.hpp"
+
+namespace sluice::transform {
+namespace {
+
+// Receives the text of a value that is not null.
+using Conversion = std::function<Result<Value>(std::string_view, Arena&)>;
+
+Result<void> convert_matches(const Path& path, const Conversion& convert, Event& event, Arena& arena) {
+  return path.update(event, arena, [&](Value& value) -> Result<void> {
+    if (value.is(Kind::kNull)) return {};
+    SLUICE_TRY(const auto text, to_text(value, arena));
+    SLUICE_TRY(value, convert(text, arena));
+    return check_memory(arena);
+  });
+}
+
+StepPtr converting_step(Options& options, Conversion conversion) {
+  return editing_step([paths = Path::list(options), convert = std::move(conversion)](Event& event, Arena& arena) -> Result<void> {
+    for (const Path& path : paths) SLUICE_CHECK(convert_matches(path, convert, event, arena));
+    return {};
+  });
+}
+
+std::string trimmed_lowercase(std::string_view text) {
+  text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
+  std::string out(text.substr(std::min(text.find_first_not_of(" \t\r\n"), text.size())));
+  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return out;
+}
+
+Result<Value> cast_to_number(std::string_view text, Arena& arena) {
+  if (is_json_number(text)) return Value::number(text);
+  std::string number = trimmed_lowercase(text);
+  if (number.empty()) return Value();
+  if (number == "true" || number == "false") return Value::number(number == "true" ? "1" : "0");
+  const bool negative = number.starts_with('-');
+  std::size_t start = negative || number.starts_with('+') ? 1 : 0;
+  while (number[start] == '0' && number[start + 1] >= '0' && number[start + 1] <= '9') ++start;
+  const char first = number[start];
+  number = fmt::format("{}{}{}", negative ? "-" : "", first == '.' ? "0" : "", number.substr(start));
+  if (first == '-' || !is_json_number(number))
+    return fail(Errc::kDecode, "the value is not a number such as 1234.5, with no thousands separator or unit");
+  return Value::number(arena.copy(number));
+}
+
+Result<Value> cast_to_integer(std::string_view text, Arena& arena) {
+  SLUICE_TRY(const Value number, cast_to_number(text, arena));
+  if (number.is(Kind::kNull)) return number;
+  const auto whole = Decimal::parse(number.text()).whole();
+  if (!whole) return fail(Errc::kDecode, "the value has a fraction or more than 1000 digits; cast it to \"number\", or round it with jq");
+  return Value::number(arena.copy(*whole));
+}
+
+Result<Value> cast_to_boolean(std::string_view text, Arena& /*arena*/) {
+  const std::string word = trimmed_lowercase(text);
+  if (word.empty()) return Value();
+  if (word == "true" || word == "t" || word == "yes" || word == "1") return Value::boolean(true);
+  if (word == "false" || word == "f" || word == "no" || word == "0") return Value::boolean(false);
+  return fail(Errc::kDecode, "the value is not one of true, false, t, f, yes, no, 1 and 0");
+}
+
+Result<Value> cast_to_string(std::string_view text, Arena& /*arena*/) {
+  if (!is_utf8(text)) return fail(Errc::kDecode, "the value is not UTF-8 text");
+  return Value::string(text);
+}
+
+Conversion find_cast(std::string_view type, Options& options) {
+  if (type == "string") return cast_to_string;
+  if (type == "integer") return cast_to_integer;
+  if (type == "number") return cast_to_number;
+  if (type == "boolean") return cast_to_boolean;
+  options.reject("fields", fmt::format("cannot cast to \"{}\"; {}", type, suggest(type, {"string", "integer", "number", "boolean"})));
+  return {};
+}
+
+// Empty if the text has no more than `count` characters, so that a short value is never shown whole.
+std::string_view last_characters(std::string_view text, std::int64_t count) {
+  std::size_t at = text.size();
+  while (at > 0 && count > 0) {
+    if ((static_cast<unsigned char>(text[--at]) & 0xC0) != 0x80) --count;
+  }
+  return at == 0 ? "" : text.substr(at);
+}
+
+struct Masker {
+  std::string_view replacement;
+  std::int64_t keep_last;
+  std::shared_ptr<const RE2> pattern;
+
+  // Masks the matches in every scalar below `value`.
+  Result<void> mask_matches(Value& value, Arena& arena) const {
+    for (Value& item : value.items()) SLUICE_CHECK(mask_matches(item, arena));
+    for (Field& field : value.fields()) SLUICE_CHECK(mask_matches(field.value, arena));
+    const std::string_view text = value.text();
+    std::string out;
+    std::size_t copied = 0;
+    re2::StringPiece match;
+    for (std::size_t at = 0; at < text.size() && out.size() <= kWorkBytesMax;) {
+      if (!pattern->Match(text, at, text.size(), RE2::UNANCHORED, &match, 1)) break;
+      const auto start = static_cast<std::size_t>(match.data() - text.data());
+      at = start + std::max<std::size_t>(match.size(), 1);
+      if (match.empty()) continue;
+      out.append(text.substr(copied, start - copied))
+          .append(replacement)
+          .append(last_characters(text.substr(start, match.size()), keep_last));
+      copied = at;
+    }
+    if (copied > 0) value = string_or_bytes(arena.copy(out.append(text.substr(copied))));
+    return check_memory(arena);
+  }
+
+  Result<void> mask(Value& value, Arena& arena) const {
+    if (pattern) return mask_matches(value, arena);
+    if (!value.is(Kind::kNull))
+      value = string_or_bytes(arena.copy(std::string(replacement).append(last_characters(value.text(), keep_last))));
+    return check_memory(arena);
+  }
+};
+
+std::shared_ptr<EVP_MAC_CTX> keyed_sha256(std::string_view secret) {
+  const std::unique_ptr<EVP_MAC, decltype(&EVP_MAC_free)> mac(EVP_MAC_fetch(nullptr, "HMAC", nullptr), EVP_MAC_free);
+  if (!mac) return nullptr;
+  std::shared_ptr<EVP_MAC_CTX> context(EVP_MAC_CTX_new(mac.get()), EVP_MAC_CTX_free);
+  std::string digest = "SHA256";
+  const std::array parameters{OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest.data(), 0), OSSL_PARAM_construct_end()};
+  const auto* const key = reinterpret_cast<const unsigned char*>(secret.data());
+  return context && EVP_MAC_init(context.get(), key, secret.size(), parameters.data()) == 1 ? context : nullptr;
+}
+
+TimeFormat read_time_format(Options& options, std::string_view key, const Path& path) {
+  const bool is_record_time = path.text() == "$timestamp";
+  const std::string_view name = options.text(key, is_record_time ? "unix_us" : "rfc3339");
+  if (is_record_time && name != "unix_us")
+    options.reject(key, fmt::format("$timestamp is always unix_us; remove \"{}\" or use another field", key));
+  TimeFormat format(name);
+  if (const auto problem = format.problem(key == "from"); !problem.empty()) options.reject(key, std::string(problem));
+  return format;
+}
+
+}  // namespace
+
+StepPtr make_cast(Options& options) {
+  std::vector<std::pair<Path, Conversion>> casts;
+  for (const auto& [path, type] : read_path_table(options, "fields", Path::Matches::kMany))
+    casts.emplace_back(path, find_cast(type.text(), options));
+  if (casts.empty()) options.reject("fields", R"("fields" must map fields to types, such as { status = "integer" })");
+  return editing_step([casts](Event& event, Arena& arena) -> Result<void> {
+    for (const auto& [path, convert] : casts) SLUICE_CHECK(convert_matches(path, convert, event, arena));
+    return {};
+  });
+}
+
+StepPtr make_timestamp(Options& options) {
+  const Path source(options.text("field"), options, "field");
+  const Path target(options.text("target", source.text()), options, "target");
+  const TimeFormat from = read_time_format(options, "from", source);
+  const TimeFormat to = read_time_format(options, "to", target);
+  return editing_step([source, target, from, to](Event& event, Arena& arena) -> Result<void> {
+    const Value* const value = source.find(event, arena);
+    if (value == nullptr || value->is(Kind::kNull)) return source.check_payload(event, arena);
+    const auto time = from.read(value->text());
+    if (!time) return fail(Errc::kDecode, fmt::format("field '{}': {}", source.text(), time.error().message()));
+    return target.set(event, arena, to.write(*time, arena));
+  });
+}
+
+StepPtr make_mask(Options& options) {
+  const Masker masker{options.text("replacement", "***"), options.integer("keep_last", 0, 0, 64),
+                      options.find("pattern") != nullptr ? read_pattern(options, "pattern") : nullptr};
+  return editing_step([masker, paths = Path::list(options)](Event& event, Arena& arena) -> Result<void> {
+    for (const Path& path : paths) SLUICE_CHECK(path.update(event, arena, [&](Value& value) { return masker.mask(value, arena); }));
+    return {};
+  });
+}
+
+StepPtr make_hash(Options& options) {
+  const std::string_view secret = options.text("secret");
+  if (secret.empty()) options.reject("secret", "\"secret\" must not be empty");
+  const auto context = options.ok() ? keyed_sha256(secret) : nullptr;
+  if (!context) options.reject("secret", "OpenSSL cannot compute HMAC-SHA-256 with this secret");
+  return converting_step(options, [context](std::string_view text, Arena& arena) -> Result<Value> {
+    std::array<unsigned char, 32> digest{};
+    std::size_t size = 0;
+    if (EVP_MAC_init(context.get(), nullptr, 0, nullptr) != 1 ||
+        EVP_MAC_update(context.get(), reinterpret_cast<const unsigned char*>(text.data()), text.size()) != 1 ||
+        EVP_MAC_final(context.get(), digest.data(), &size, digest.size()) != 1) {
+      return fail(Errc::kInternal, "OpenSSL failed to compute HMAC-SHA-256");
+    }
+    return Value::string(arena.copy(fmt::format("{:02x}", fmt::join(digest, ""))));
+  });
+}
+
+}  // namespace sluice::transform
