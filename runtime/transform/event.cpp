@@ -13,11 +13,6 @@
 namespace sluice::transform {
 namespace {
 
-bool is_topic_part(std::string_view part) {
-  const auto allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-'; };
-  return !part.empty() && std::ranges::all_of(part, allowed) && std::isalnum(part.front()) != 0;
-}
-
 Result<HeadersView> encode_headers(const Value& value, Arena& arena) {
   if (!value.is(Kind::kObject) && !value.is(Kind::kNull)) return fail(Errc::kDecode, "$headers must be an object");
   Headers headers;
@@ -83,8 +78,8 @@ Value string_or_bytes(std::string_view data) {
 }
 
 Result<void> check_topic(std::string_view topic) {
-  const std::size_t slash = topic.find('/');
-  if (is_topic_part(topic.substr(0, slash)) && (slash == std::string_view::npos || is_topic_part(topic.substr(slash + 1)))) return {};
+  const auto allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-'; };
+  if (!topic.empty() && std::ranges::all_of(topic, allowed) && std::isalnum(topic.front()) != 0) return {};
   return fail(Errc::kDecode,
               fmt::format("\"{}\" is not a topic name; use letters, digits, '.', '_' and '-', starting with a letter or digit",
                           clean_text(topic, 80)));

@@ -27,7 +27,7 @@ struct Event {
 [[nodiscard]] Result<std::string_view> to_text(const Value& value, Arena& arena);
 // A string if `data` is UTF-8, otherwise bytes.
 [[nodiscard]] Value string_or_bytes(std::string_view data);
-// Accepts "topic" and "stream/topic".
+// Checks the characters of a topic name without its stream.
 [[nodiscard]] Result<void> check_topic(std::string_view topic);
 [[nodiscard]] Result<void> check_memory(const Arena& arena);
 

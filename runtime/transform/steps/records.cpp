@@ -132,12 +132,9 @@ StepPtr make_set_key(Options& options) {
 StepPtr make_route(Options& options) {
   const TextTemplate form(options.text("topic"), options, "topic");
   if (const auto valid = check_topic(form.sample()); !valid) options.reject("topic", valid.error().message());
-  return editing_step([form, names_stream = form.sample().contains('/')](Event& event, Arena& arena) -> Result<void> {
+  return editing_step([form](Event& event, Arena& arena) -> Result<void> {
     SLUICE_TRY(const auto topic, form.render(event, arena));
     SLUICE_CHECK(check_topic(topic));
-    // Only the configuration may choose another stream. The slash of {$topic} names the current one.
-    const std::string_view stream = topic.substr(0, topic.find('/') + 1);
-    if (!names_stream && !event.source_topic.starts_with(stream)) return fail(Errc::kDecode, "a field used in the topic name contains '/'");
     event.metadata(arena).set(arena, "topic", Value::string(topic));
     return {};
   });

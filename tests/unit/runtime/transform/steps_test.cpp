@@ -95,7 +95,7 @@ TEST(Steps, SplitKeyAndRoute) {
        {"{`l`:[]}", ""},
        {"{`l`:1}", "!not an array"},
        {"{`l`:[`b`,`a b`],`id`:1}", "!not a topic name"},
-       {"{`l`:[`a/b`],`id`:1}", "!contains '/'"},
+       {"{`l`:[`a/b`],`id`:1}", "!not a topic name"},
        {"TOMBSTONE", "TOMBSTONE"}});
 }
 
