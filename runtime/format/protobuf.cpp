@@ -15,6 +15,7 @@
 #include <set>
 
 #include "runtime/format/wire.hpp"
+#include "runtime/transform/decimal.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace sluice::format {
@@ -65,26 +66,47 @@ pb::FileDescriptorProto parse_proto_text(const std::string& name, const std::str
   return file;
 }
 
-// Protobuf's JSON mapping quotes 64-bit integers. Values hold them exactly, so they become numbers again.
-void unquote_integers(const pb::Descriptor& type, Value& message);
+using IntegerVisitor = std::function<void(Value&)>;
 
-void unquote_integers(const pb::FieldDescriptor& field, Value& value) {
+// Visits the value of every 64-bit integer field.
+void visit_integers(const pb::Descriptor& type, Value& message, const IntegerVisitor& visit);
+
+void visit_integers(const pb::FieldDescriptor& field, Value& value, const IntegerVisitor& visit) {
   if (field.is_map()) {
-    for (transform::Field& entry : value.fields()) unquote_integers(*field.message_type()->map_value(), entry.value);
+    for (transform::Field& entry : value.fields()) visit_integers(*field.message_type()->map_value(), entry.value, visit);
   } else if (value.is(Kind::kArray)) {
-    for (Value& item : value.items()) unquote_integers(field, item);
+    for (Value& item : value.items()) visit_integers(field, item, visit);
   } else if (field.message_type() != nullptr) {
-    unquote_integers(*field.message_type(), value);
+    visit_integers(*field.message_type(), value, visit);
   } else if (field.cpp_type() == pb::FieldDescriptor::CPPTYPE_INT64 || field.cpp_type() == pb::FieldDescriptor::CPPTYPE_UINT64) {
-    if (transform::is_json_number(value.text())) value = Value::number(value.text());
+    visit(value);
   }
 }
 
-void unquote_integers(const pb::Descriptor& type, Value& message) {
-  if (type.file()->name() == "google/protobuf/wrappers.proto" && type.field_count() == 1 && type.field(0)->message_type() == nullptr)
-    return unquote_integers(*type.field(0), message);
+void visit_integers(const pb::Descriptor& type, Value& message, const IntegerVisitor& visit) {
+  if (type.full_name() == "google.protobuf.Int64Value" || type.full_name() == "google.protobuf.UInt64Value") return visit(message);
   for (transform::Field& entry : message.fields()) {
-    if (const pb::FieldDescriptor* field = type.FindFieldByName(std::string(entry.name))) unquote_integers(*field, entry.value);
+    const pb::FieldDescriptor* field = type.FindFieldByName(std::string(entry.name));
+    if (field == nullptr) field = type.FindFieldByCamelcaseName(std::string(entry.name));
+    if (field != nullptr) visit_integers(*field, entry.value, visit);
+  }
+}
+
+// The library accepts invalid UTF-8 in proto2 strings, and its JSON converter then drops those bytes.
+void check_proto_strings(const pb::Message& message) {
+  const pb::Reflection& access = *message.GetReflection();
+  std::vector<const pb::FieldDescriptor*> fields;
+  access.ListFields(message, &fields);
+  for (const pb::FieldDescriptor* field : fields) {
+    const bool many = field->is_repeated();
+    const int count = many ? access.FieldSize(message, field) : 1;
+    for (int i = 0; i < count; ++i) {
+      if (field->message_type() != nullptr) {
+        check_proto_strings(many ? access.GetRepeatedMessage(message, field, i) : access.GetMessage(message, field));
+      } else if (field->type() == pb::FieldDescriptor::TYPE_STRING) {
+        (void)checked_string(many ? access.GetRepeatedString(message, field, i) : access.GetString(message, field));
+      }
+    }
   }
 }
 
@@ -107,23 +129,35 @@ class ProtobufSchema final : public Schema {
       throw FormatError(fmt::format("the payload is not a valid {}{}", type.full_name(),
                                     !options_.framed && payload.starts_with('\0') ? "; set `registry` for framed payloads" : ""));
     }
+    check_proto_strings(*message);
     pb::util::JsonPrintOptions print;
     print.preserve_proto_field_names = true;
     print.always_print_primitive_fields = type.file()->syntax() == pb::FileDescriptor::SYNTAX_PROTO3;
     std::string json;
     require(pb::util::BinaryToJsonString(resolver_.get(), url(type), message->SerializeAsString(), &json, print));
     Value value = from_json(json, arena);
-    unquote_integers(type, value);
+    // Protobuf's JSON mapping quotes 64-bit integers. Values hold them exactly, so they become numbers again.
+    visit_integers(type, value, [](Value& integer) {
+      if (transform::is_json_number(integer.text())) integer = Value::number(integer.text());
+    });
     return value;
   }
 
   void encode(const Value& value, std::string& out) override {
     const pb::LogSilencer quiet;
     if (!value.is(Kind::kObject)) throw FormatError(fmt::format("a message needs an object, but the value is {}", describe(value.kind())));
+    // Unquoted, 9007199254740993.0 would be rounded through a double.
+    scratch_.reset();
+    Value quoted = value.clone(scratch_);
+    visit_integers(*message_, quoted, [this](Value& integer) {
+      if (!integer.is(Kind::kNumber)) return;
+      const std::optional<std::string> whole = transform::Decimal::parse(integer.text()).whole();
+      integer = Value::string(whole ? scratch_.copy(*whole) : integer.text());
+    });
     pb::util::JsonParseOptions parse;
     parse.ignore_unknown_fields = options_.ignore_unknown_fields;
     std::string binary;
-    require(pb::util::JsonToBinaryString(resolver_.get(), url(*message_), to_json(value), &binary, parse));
+    require(pb::util::JsonToBinaryString(resolver_.get(), url(*message_), to_json(quoted), &binary, parse));
     if (options_.framed) append_indexes(out);
     out += binary;
   }
@@ -186,6 +220,7 @@ class ProtobufSchema final : public Schema {
   }
 
   ProtobufOptions options_;
+  Arena scratch_;
   pb::DescriptorPool pool_;
   pb::DynamicMessageFactory factory_;
   std::unique_ptr<pb::util::TypeResolver> resolver_;

@@ -9,6 +9,7 @@
 
 #include "reading/csv_rows.hpp"
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace sluice;
   using file_source::CsvRows;

@@ -27,7 +27,7 @@ bool is_promotable(AvroKind from, AvroKind to) {
 
 // The reader's type, or the branch of it, that takes values of `writer`.
 const AvroType& resolve_avro(const AvroType& writer, const AvroType* reader) {
-  if (&writer == reader) return writer;
+  if (&writer == reader) return *reader;
   using Candidates = std::span<const AvroType* const>;
   const Candidates all = reader->kind == AvroKind::kUnion ? Candidates(reader->children) : Candidates(&reader, 1);
   auto found = std::ranges::find_if(

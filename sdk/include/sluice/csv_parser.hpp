@@ -11,12 +11,12 @@
 
 namespace sluice {
 
-// Spaces belong to their field. Not thread-safe.
+// Spaces belong to their field, unless `trim_spaces` drops those outside quotes. Not thread-safe.
 class CsvParser {
  public:
   enum class Row : std::uint8_t { kComplete, kOpenQuote, kMalformed };
 
-  explicit CsvParser(char delimiter) : delimiter_(delimiter) {}
+  explicit CsvParser(char delimiter, bool trim_spaces = false) : delimiter_(delimiter), trim_spaces_(trim_spaces) {}
   CsvParser(const CsvParser&) = delete;
   CsvParser& operator=(const CsvParser&) = delete;
   ~CsvParser() { csv_free(&parser_); }
@@ -44,6 +44,7 @@ class CsvParser {
     csv_init(&parser_, static_cast<unsigned char>(options | CSV_REPALL_NL));
     csv_set_delim(&parser_, static_cast<unsigned char>(delimiter_));
     csv_set_space_func(&parser_, [](unsigned char) { return 0; });
+    if (trim_spaces_) csv_set_space_func(&parser_, [](unsigned char c) { return c == ' ' ? 1 : 0; });
     csv_set_term_func(&parser_, [](unsigned char c) { return c == '\n' ? 1 : 0; });
     fields_.clear();
     rows_ = 0;
@@ -67,6 +68,7 @@ class CsvParser {
   static void on_row(int /*terminator*/, void* self) { ++static_cast<CsvParser*>(self)->rows_; }
 
   char delimiter_;
+  bool trim_spaces_;
   csv_parser parser_{};
   Row state_ = Row::kComplete;
   std::size_t rows_ = 0;

@@ -200,6 +200,14 @@ class Protobuf(FormatTest):
         self.assertEqual(decode(config, messages.Order(order_id=3, ratio=1).SerializeToString()), {"id": 3, "gone": ""})
         self.assertEqual(messages.Order.FromString(encode(config, {"id": 3, "gone": "x"})).order_id, 3)
 
+    def test_values_are_never_changed_to_fit(self):
+        Path("two.proto").write_text('syntax = "proto2"; message Two { optional string s = 1; optional int64 n = 2; }')
+        config = {"type": "protobuf", "schema": "two.proto"}
+        self.assertIn("not valid UTF-8", decode(config, b"\n\3a\xffb"))
+        self.assertEqual(decode(config, convert(JSON, config, [b'{"n": %d.0}' % BIG])[0]), {"n": BIG})
+        for number in (-(2**63) - 1, 1.5):
+            self.assertIn("bad cannot encode", encode(config, {"n": number}))
+
     def test_bad_schemas(self):
         Path("bad.proto").write_text('syntax = "proto3";\nmessage A { int32 = 1; }')
         self.assertIn("bad.proto:2:19", decode({"type": "protobuf", "schema": "bad.proto"}, b""))

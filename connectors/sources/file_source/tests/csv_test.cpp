@@ -35,6 +35,7 @@ TEST_F(FileSourceCsv, UntidyFilesGiveTheCleanResult) {
            "\uFEFFid;note\r\n007;\"a\r\n\r\nb\"\r\n;\r\n\r\n2;5\" disk",
            "Stock\t\r\rid\tnote\r007\t\"a\n\nb\"\r2\t5\" disk\r",
            "sep=;\n id ;note;\n007;\"a\n\nb\";\n id ;note;\n2;5\" disk;\n",
+           "id, \"note\"\n007, \"a\n\nb\"\n2, 5\" disk\n",
            gzip_compress("id|note\n007|\"a\n\nb\"\n2|5\" disk\n"),
        }) {
     EXPECT_EQ(read(content), (Lines{R"({"id":"007","note":"a\n\nb"})", R"({"id":"2","note":"5\" disk"})"})) << content;

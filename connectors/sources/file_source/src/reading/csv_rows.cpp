@@ -85,11 +85,17 @@ CsvRows::Step CsvRows::find_header() {
   const char delimiter = (fitting.empty() ? delimiters_ : fitting).front();
   CsvParser parser(delimiter);
   if (parser.parse(row_) != CsvParser::Row::kComplete) throw CsvError(fmt::format("the header in line {} has a misplaced quote", lines_));
-  set_header(parser.fields(), delimiter);
+  // A header typed as "a, b, c" shows that the spaces belong to the delimiter.
+  const std::vector<std::string>& cells = parser.fields();
+  const bool padded =
+      cells.size() > 1 && std::all_of(cells.begin() + 1, cells.end(), [](const std::string& cell) { return cell.starts_with(' '); });
+  parser_.emplace(delimiter, padded);
+  if (parser_->parse(row_) != CsvParser::Row::kComplete) throw CsvError(fmt::format("the header in line {} has an open quote", lines_));
+  set_header(parser_->fields());
   return Step::kSkip;
 }
 
-void CsvRows::set_header(const std::vector<std::string>& cells, char delimiter) {
+void CsvRows::set_header(const std::vector<std::string>& cells) {
   if (!is_utf8(row_)) throw CsvError(fmt::format("the header in line {} {}", lines_, kNotUtf8));
   header_cells_ = cells;
   names_ = options_.columns.empty() ? cells : options_.columns;
@@ -109,7 +115,6 @@ void CsvRows::set_header(const std::vector<std::string>& cells, char delimiter) 
                       lines_, name));
     }
   }
-  parser_.emplace(delimiter);
 }
 
 void CsvRows::require_header() const {

@@ -48,7 +48,7 @@ class CsvRows {
 
  private:
   [[nodiscard]] Step find_header();
-  void set_header(const std::vector<std::string>& cells, char delimiter);
+  void set_header(const std::vector<std::string>& cells);
   [[nodiscard]] Step convert(const std::vector<std::string>& cells);
   [[nodiscard]] Step reject(std::string problem);
 
