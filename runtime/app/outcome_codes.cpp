@@ -32,6 +32,9 @@ std::span<const ErrorInfo> outcome_codes() {
        "author."},
       {"pipeline.positions_need_order", kInvalidInput,
        "The sink stores one offset per partition and needs records in order. Set ordering = \"partition\"."},
+      {"pipeline.transform_failed", kInvalidInput,
+       "A transform or format rejected the record, so `failure.record` applies. The message names the step. `sluice preview` shows the "
+       "record after each step."},
       {"pipeline.unordered_sink", kInvalidInput,
        "The sink does not keep the order that `ordering` asks for: set ordering = \"none\", or use another sink."},
       {"plugin.cancelled", kGiveUp, "The plugin call was cancelled because the connector is stopping."},

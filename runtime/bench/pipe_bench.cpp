@@ -15,6 +15,7 @@
 #include "runtime/bench/pipeline_run.hpp"
 #include "runtime/bench/raw_pair.hpp"
 #include "runtime/bench/samples.hpp"
+#include "runtime/bench/transform_bench.hpp"
 #include "runtime/bench/warm_memory.hpp"
 
 namespace sluice::bench {
@@ -26,6 +27,10 @@ constexpr double kPipeAim = 0.25;                  // of the floor, at batch 100
 constexpr double kPartitionsAim = 0.5;             // 16 partitions against one
 constexpr double kAbiAimNs = 100;
 constexpr double kHttpAim = 0.6;
+constexpr double kFieldTransformsAim = 0.6;  // of a bare parse-and-serialise loop
+constexpr double kJqAim = 0.8;               // of the jq command
+constexpr double kTransformMemoryAim = 1.1;
+constexpr std::uint64_t kTransformRecords = 200'000;
 constexpr double kIdleRssAimMib = 40;
 constexpr double kReadyAimMs = 200;
 constexpr std::uint64_t kHttpRequests = 30'000;
@@ -173,6 +178,28 @@ Result<void> http_case(plugin::PluginCatalog& plugins, const PipeOptions& option
   return {};
 }
 
+Result<void> transform_cases(const PipeOptions& options, std::vector<Figure>& figures) {
+  SLUICE_TRY(const TransformFigures found, measure_transforms(scaled(kTransformRecords, options.scale)));
+  const auto mebibytes = [](std::uint64_t bytes) { return static_cast<double>(bytes) / (1U << 20); };
+  figures.push_back({.name = "three field transforms",
+                     .metric = "records_per_s",
+                     .value = found.fields_per_s,
+                     .floor = found.bare_per_s,
+                     .aim = kFieldTransformsAim});
+  figures.push_back({.name = "jq transform",
+                     .metric = "records_per_s",
+                     .value = found.jq_per_s,
+                     .floor = found.jq_command_per_s,
+                     .aim = found.jq_command_per_s ? std::optional(kJqAim) : std::nullopt});
+  figures.push_back({.name = "transform memory, 10x the input",
+                     .metric = "MiB",
+                     .value = mebibytes(found.rss_tenfold_bytes),
+                     .floor = mebibytes(found.rss_bytes),
+                     .aim = kTransformMemoryAim,
+                     .better = Better::kLower});
+  return {};
+}
+
 }  // namespace
 
 Result<std::vector<Figure>> run_pipe_bench(const PipeOptions& options) {
@@ -181,6 +208,7 @@ Result<std::vector<Figure>> run_pipe_bench(const PipeOptions& options) {
   SLUICE_CHECK(pipe_cases(plugins, options, figures));
   SLUICE_CHECK(abi_case(plugins, options, figures));
   SLUICE_CHECK(http_case(plugins, options, figures));
+  SLUICE_CHECK(transform_cases(options, figures));
   const std::filesystem::path directory = options.scratch / "start";
   SLUICE_TRY(const DaemonStart start, measure_daemon_start(options.program, directory, options.plugin_path));
   figures.push_back({.name = "start to ready, 10 connectors",

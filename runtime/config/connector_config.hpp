@@ -114,6 +114,7 @@ struct ConnectorConfig {
   std::vector<std::string> secrets;                     // resolved secret values, to be masked wherever text leaves the process
   Origin origin;                                        // of the file
   std::map<std::string, Origin> plugin_config_origins;  // JSON pointer → place, to map a plugin's config error back
+  std::string transforms_json{};                        // transforms and formats, secrets resolved; empty if there are none
   friend bool operator==(const ConnectorConfig&, const ConnectorConfig&) = default;
 };
 

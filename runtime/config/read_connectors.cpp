@@ -24,6 +24,7 @@
 #include "runtime/config/secrets.hpp"
 #include "runtime/config/suggest.hpp"
 #include "runtime/config/toml/toml_reader.hpp"
+#include "runtime/config/transforms/transform_config.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {
@@ -157,6 +158,9 @@ class ConnectorReader {
     Tree plugin_tree = take_plugin_config(tree);
     if (is_pinned_elsewhere(daemon_, text_at(tree, "node"))) {
       plugin_config_.json = "{}";  // its secret files need not exist on this host
+      std::erase_if(*tree.get<Tree::Table>(), [](const TreeMember& member) {
+        return member.key == "transforms" || member.key == "input_format" || member.key == "output_format";
+      });
     } else if (plugin) {
       read_plugin_config(*plugin, plugin_tree);
     } else {
@@ -171,11 +175,11 @@ class ConnectorReader {
     if (daemon_.defaults != nullptr) apply_defaults(tree, *daemon_.defaults);
     fill_defaults(tree, connector_schema());
     check_relations(tree, reading_.findings);
-    finish();
+    finish(read_transforms(tree, secrets_, reading_.findings));
   }
 
  private:
-  void finish() {
+  void finish(std::string transforms_json) {
     // Values of secret keys are never put into messages, but a faulty value of another key may be a URL with a password in it.
     std::vector<std::string> masked = secrets_.values;
     std::erase_if(masked,
@@ -185,6 +189,7 @@ class ConnectorReader {
       reading_.config = bind_connector(*reading_.tree);
       reading_.config->plugin_config_json = std::move(plugin_config_.json);
       reading_.config->plugin_config_origins = std::move(plugin_config_.origins);
+      reading_.config->transforms_json = std::move(transforms_json);
       reading_.config->secrets = secrets_.values;
     }
     warn_of_literals(reading_.file, secrets_.literals, reading_.findings);

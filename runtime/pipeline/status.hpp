@@ -115,6 +115,7 @@ struct ConnectorStatus {
   std::vector<PartitionStatus> partitions;  // sinks
   std::vector<plugin::PluginMetric> plugin_metrics;
   std::vector<plugin::Condition> conditions{};  // that the plugin currently reports
+  std::chrono::nanoseconds idle_for{0};         // sources: how long every poll has been empty
 };
 
 }  // namespace sluice::pipeline

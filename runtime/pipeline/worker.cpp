@@ -8,6 +8,7 @@
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/record_transformer.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 
 namespace sluice::pipeline {
@@ -92,6 +93,12 @@ Ending Worker::run() {
     outcome.outcome_class = plugin::OutcomeClass::kTransient;
     return failed(std::move(outcome), /*restartable=*/true);
   }
+  if (!config().transforms_json.empty()) {
+    auto transformer = RecordTransformer::create(config());
+    if (!transformer) return failed(to_outcome(transformer.error()), /*restartable=*/true);
+    const std::lock_guard lock(watched_mutex_);
+    transformer_ = *std::move(transformer);
+  }
   Ending ending = work(*loaded);
   inbox_->close();
   return ending;
@@ -113,6 +120,7 @@ void Worker::set_paused(bool paused) {
 void Worker::cancel() {
   const std::lock_guard lock(watched_mutex_);
   if (watched_) watched_->cancel();
+  if (transformer_) transformer_->cancel();
   inbox_->ring();  // the worker may wait for what does not come any more
 }
 

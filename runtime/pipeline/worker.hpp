@@ -41,6 +41,7 @@ inline constexpr std::chrono::hours kForgetSplitsAfter{1};
 
 class DeadLetterWriter;
 class OutcomeWindow;
+class RecordTransformer;
 class SplitRoster;
 
 // What a worker is given. Everything pointed to outlives it.
@@ -142,6 +143,7 @@ class Worker {
   std::shared_ptr<std::atomic<bool>> woken_;  // the plugin has something to poll
   RetrySchedule retry_;                       // of the connector as a whole
   CallGate gate_;
+  std::unique_ptr<RecordTransformer> transformer_;  // null without transforms; set under watched_mutex_
 
  private:
   std::atomic<bool> stopping_{false};

@@ -24,6 +24,7 @@
 #include "core/client/client.hpp"
 #include "core/node/node.hpp"
 #include "runtime/app/daemon/departure.hpp"
+#include "runtime/app/daemon/drain_watch.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
 #include "runtime/app/daemon/progress_lines.hpp"
 #include "runtime/app/daemon/recovery_log.hpp"
@@ -106,6 +107,8 @@ class Daemon {
       : config_(std::move(config)), options_(std::move(options)), notify_socket_(std::move(notify_socket)), departure_(departure) {}
 
   Result<void> start() {
+    if (options_.until_drained && config_.cluster)
+      return fail(Errc::kInvalidArgument, "--until-drained cannot be used on a cluster member");
     departure_.watch_start([this] { published_.remove(); });
     const auto opened = open_log();
     departure_.end_watch();
@@ -124,6 +127,7 @@ class Daemon {
                                                                                        .crashes = crashes ? *crashes : nullptr,
                                                                                        .check_plugins = options_.check_plugins});
     if (node_->cluster() != nullptr) coordinator_ = std::make_unique<cluster::Coordinator>(*node_, *supervisor_);
+    if (options_.until_drained) drain_watch_.emplace(*supervisor_, *store_, std::chrono::duration<double>(options_.idle_seconds));
     reloader_ = std::make_unique<Reloader>(config_, schemas_of(plugins_),
                                            [this](const pipeline::DesiredState& desired, bool dry_run) { return apply(desired, dry_run); });
     api_.reset(new http::Api{.store = *store_,
@@ -151,6 +155,7 @@ class Daemon {
     tell_service("STOPPING=1");
     // First, so that a load of the connector files that is in progress starts nothing.
     departure_.set_step("drain");
+    if (drain_watch_) drain_watch_->stop();
     if (coordinator_) coordinator_->request_stop();
     if (supervisor_) report = supervisor_->stop();
     if (coordinator_) node_->cluster()->drain(config_.shutdown_deadline / 20);
@@ -192,6 +197,7 @@ class Daemon {
     reloader_->request();
   }
 
+  [[nodiscard]] bool stopped_early() const { return drain_watch_ && !drain_watch_->drained(); }
   [[nodiscard]] bool closed_cleanly() const { return closed_cleanly_; }
   [[nodiscard]] std::optional<Error> fatal() const { return node_ ? node_->fatal() : std::nullopt; }
 
@@ -234,7 +240,10 @@ class Daemon {
 
   std::vector<pipeline::Change> apply(const pipeline::DesiredState& desired, bool dry_run) {
     if (coordinator_) return coordinator_->apply(desired, dry_run);
-    return dry_run ? supervisor_->plan(desired) : supervisor_->reconcile(desired);
+    if (dry_run) return supervisor_->plan(desired);
+    auto changes = supervisor_->reconcile(desired);
+    if (drain_watch_) drain_watch_->watch(desired);
+    return changes;
   }
 
   void start_connectors() {
@@ -265,6 +274,7 @@ class Daemon {
   std::shared_ptr<plugin::PluginCatalog> plugins_;
   std::unique_ptr<pipeline::Supervisor> supervisor_;
   std::unique_ptr<cluster::Coordinator> coordinator_;  // null on a standalone node
+  std::optional<DrainWatch> drain_watch_;
   std::unique_ptr<Reloader> reloader_;
   std::unique_ptr<http::Api> api_;
   std::unique_ptr<cluster::ClusterApi> cluster_api_;
@@ -321,7 +331,7 @@ void run_daemon(const Console& console, const RunOptions& options) {
   const Departure::Reason reason = departure.wait([&] { daemon.request_reload(); });
   if (reason.fatal) leave_fatal(*reason.fatal);
   daemon_log().info("{}: draining, at most {} s", reason.signal, std::chrono::duration<double>(allowed).count());
-  finish(daemon, departure, allowed, ExitCode::kOk);
+  finish(daemon, departure, allowed, daemon.stopped_early() ? ExitCode::kFailure : ExitCode::kOk);
 }
 
 }  // namespace sluice::app

@@ -11,6 +11,8 @@ struct RunOptions {
   std::filesystem::path config = "sluice.toml";
   std::filesystem::path pid_file;  // empty = none
   bool check_plugins = false;
+  bool until_drained = false;
+  double idle_seconds = 7;  // longer than file_source's default multiline timeout plus one scan
 };
 
 // `sluice run`: the daemon, until SIGTERM or SIGINT. Call it on the main thread before any other thread exists. Does not return: the

@@ -322,6 +322,18 @@ const Schema& connector_schema() {
     out.members.push_back(restart_schema());
     out.members.push_back(process_schema());
     out.members.push_back(streams_schema());
+    out.members.push_back({.name = "input_format",
+                           .kind = Kind::kAny,
+                           .description = "How to decode payloads: a format name, or a table with `type` and the format's options.",
+                           .default_note = "detected"});
+    out.members.push_back({.name = "transforms",
+                           .kind = Kind::kAny,
+                           .description = "Steps applied to each record in order, one `[[transforms]]` table each.",
+                           .default_note = "none"});
+    out.members.push_back({.name = "output_format",
+                           .kind = Kind::kAny,
+                           .description = "How to encode payloads after the transforms. Written like `input_format`.",
+                           .default_note = "JSON if structured"});
     out.members.push_back({.name = "plugin_config",
                            .kind = Kind::kAny,
                            .description = "Plugin settings. `sluice plugin inspect PLUGIN` lists them.",

@@ -25,6 +25,14 @@ bool same_key(const client::LogRecord& a, const client::LogRecord& b) {
   return !a.record.key || std::ranges::equal(*a.record.key, *b.record.key);
 }
 
+std::size_t part_count(const SharedOutputs& outputs) {
+  return outputs ? outputs->parts.size() : 1;
+}
+
+std::uint64_t sent_bytes(const client::LogRecord& record, const SharedOutputs& outputs) {
+  return outputs ? outputs->bytes : record_bytes(record.record);
+}
+
 }  // namespace
 
 std::uint64_t record_bytes(const RecordView& record) {
@@ -34,6 +42,8 @@ std::uint64_t record_bytes(const RecordView& record) {
 void LaneBatch::clear() {
   items.clear();
   owners.clear();
+  outputs.clear();
+  item_of_part.clear();
   bytes = 0;
   attempt = 1;
   offered_before = false;
@@ -48,7 +58,7 @@ Lane::Lane(const LaneOptions& options, PartitionProgress progress, Offset resume
   SLUICE_ASSERT(resume_next >= progress_.committed_next(), "resume {} committed {}", resume_next, progress_.committed_next());
 }
 
-Result<void> Lane::add(std::shared_ptr<const client::ReadResult> result, Instant now, Fate hole) {
+Result<void> Lane::add(std::shared_ptr<const client::ReadResult> result, Instant now, Fate hole, std::vector<SharedOutputs> outputs) {
   const auto& records = result->records;
   const Offset from = progress_.read_next();
   Offset at = from;
@@ -68,16 +78,18 @@ Result<void> Lane::add(std::shared_ptr<const client::ReadResult> result, Instant
     return fail(sluice::Errc::kInternal, fmt::format("a read from {} to {} misses {} offsets, but gaps explain {}", from, result->next,
                                                      missing, result->gap_offsets));
   }
-  Fresh fresh{std::move(result), 0, now};
+  Fresh fresh{std::move(result), 0, now, std::move(outputs)};
+  std::size_t index = 0;
   for (const client::LogRecord& record : fresh.result->records) {
+    const SharedOutputs transformed = fresh.outputs_at(index++);
     progress_.extend(record.offset, hole);
     if (record.offset < resume_next_) {
-      progress_.extend(record.offset.next(), buried_.contains(record.offset) ? Fate::kDeadLettered : Fate::kDelivered);
+      progress_.extend(record.offset.next(), resumed_status(record.offset, transformed));
       ++fresh.next;
       continue;
     }
     progress_.extend(record.offset.next(), Fate::kPending);
-    fresh_bytes_ += record_bytes(record.record);
+    fresh_bytes_ += held_bytes(record, transformed);
     ++fresh_records_;
   }
   progress_.extend(fresh.result->next, hole);
@@ -91,9 +103,9 @@ std::uint64_t Lane::expire(Offset earliest) {
   return gone;
 }
 
-Lane::Waiting Lane::copied(const client::LogRecord& record) {
+Lane::Waiting Lane::copied(const client::LogRecord& record, SharedOutputs outputs) {
   auto copy = std::make_shared<const CopiedRecord>(record);
-  return {&copy->log, copy, {}};
+  return {&copy->log, copy, {}, std::move(outputs)};
 }
 
 bool Lane::key_waits(const client::LogRecord& record) const {
@@ -130,9 +142,10 @@ bool Lane::take_waiting(Instant now, std::uint64_t records_max, LaneBatch& batch
       continue;
     }
     if (options_.ordering == config::Ordering::kKey && key_waits(*waiting.record)) continue;
-    const std::uint64_t bytes = record_bytes(waiting.record->record);
+    const std::uint64_t bytes = sent_bytes(*waiting.record, waiting.outputs);
+    if (!batch.items.empty() && batch.parts() + part_count(waiting.outputs) > records_max) break;
     if (!batch.items.empty() && batch.bytes + bytes > options_.batching.bytes_max) break;
-    batch.items.push_back({waiting.record, narrow<std::uint32_t>(batch.owners.size())});
+    batch.push({waiting.record, narrow<std::uint32_t>(batch.owners.size())}, waiting.outputs);
     batch.owners.push_back(waiting.owner);
     batch.bytes += bytes;
     batch.attempt = std::max(batch.attempt, waiting.retry.attempts() + 1);
@@ -152,16 +165,23 @@ bool Lane::take_fresh(Instant now, std::uint64_t records_max, LaneBatch& batch) 
     batch.owners.push_back(front.result);
     for (; front.next < records.size(); ++front.next) {
       const client::LogRecord& record = records[front.next];
-      const std::uint64_t bytes = record_bytes(record.record);
-      full = batch.items.size() >= records_max || (!batch.items.empty() && batch.bytes + bytes > options_.batching.bytes_max);
+      const SharedOutputs outputs = front.outputs_at(front.next);
+      const std::uint64_t bytes = sent_bytes(record, outputs);
+      const bool fits = batch.parts() + part_count(outputs) <= records_max && batch.bytes + bytes <= options_.batching.bytes_max;
+      // A sink's own position must not pass a failed record before its dead letter is stored.
+      full = (!batch.items.empty() && !fits) || (outputs && outputs->failure);
       if (full) break;
       --fresh_records_;
-      fresh_bytes_ -= bytes;
-      if (by_key && !waiting_.empty() && key_waits(record)) {
-        wait(copied(record));
+      fresh_bytes_ -= held_bytes(record, outputs);
+      if (outputs && outputs->filtered()) {
+        settle_filtered(record.offset);
         continue;
       }
-      batch.items.push_back({&record, owner});
+      if (by_key && !waiting_.empty() && key_waits(record)) {
+        wait(copied(record, outputs));
+        continue;
+      }
+      batch.push({&record, owner}, outputs);
       batch.bytes += bytes;
     }
     if (front.next == records.size()) fresh_.pop_front();

@@ -13,6 +13,7 @@
 #include "core/base/result.hpp"
 #include "core/client/types.hpp"
 #include "runtime/config/connector_config.hpp"
+#include "runtime/pipeline/record_transformer.hpp"
 #include "runtime/pipeline/retry_schedule.hpp"
 #include "runtime/pipeline/sink/outcome_window.hpp"
 #include "runtime/pipeline/sink/partition_progress.hpp"
@@ -41,8 +42,20 @@ struct LaneBatch {
   std::vector<std::shared_ptr<const void>> owners;
   std::uint64_t bytes = 0;
   std::uint32_t attempt = 1;
-  bool offered_before = false;  // items are the lane's waiting records, else fresh ones
+  bool offered_before = false;                // items are the lane's waiting records, else fresh ones
+  std::vector<SharedOutputs> outputs{};       // with transforms: what the sink gets for each item
+  std::vector<std::uint32_t> item_of_part{};  // with transforms: the item of each record that the sink gets
 
+  // How many records the sink gets, and the item that one of them belongs to.
+  [[nodiscard]] std::size_t parts() const { return outputs.empty() ? items.size() : item_of_part.size(); }
+  [[nodiscard]] std::size_t item_at(std::size_t part) const { return outputs.empty() ? part : item_of_part[part]; }
+  void push(Item item, const SharedOutputs& transformed) {
+    if (transformed) {
+      item_of_part.insert(item_of_part.end(), transformed->parts.size(), static_cast<std::uint32_t>(items.size()));
+      outputs.push_back(transformed);
+    }
+    items.push_back(item);
+  }
   void clear();
 };
 
@@ -79,7 +92,9 @@ class Lane {
   // --- reading
   [[nodiscard]] Offset read_next() const { return progress_.read_next(); }
   // Missing offsets get the fate `hole`. Errors: base.internal if there are others than gap_offsets says; nothing is taken then.
-  [[nodiscard]] Result<void> add(std::shared_ptr<const client::ReadResult> result, Instant now, Fate hole = Fate::kGap);
+  // `outputs` is empty without transforms, and otherwise has one entry per record. All parts of an offset share one outcome.
+  [[nodiscard]] Result<void> add(std::shared_ptr<const client::ReadResult> result, Instant now, Fate hole = Fate::kGap,
+                                 std::vector<SharedOutputs> outputs = {});
   // Retention removed [read_next, earliest). Returns how many.
   std::uint64_t expire(Offset earliest);
   [[nodiscard]] std::uint64_t queued_records() const { return fresh_records_ + waiting_.size() + doomed_.size() + flying_records_; }
@@ -87,6 +102,8 @@ class Lane {
   [[nodiscard]] std::uint64_t fresh_records() const { return fresh_records_; }
 
   // --- writing
+  // Settles the next records if transforms filtered or failed them. Call it before take(), which stops at a failed record.
+  [[nodiscard]] std::optional<LaneVerdict> settle_unsendable(OutcomeWindow& window);
   // Fills `batch` with what may be sent now, at most `records_max` records. False: nothing now; next_at() says when to ask again.
   [[nodiscard]] bool take(Instant now, std::uint64_t records_max, LaneBatch& batch);
   [[nodiscard]] std::optional<Instant> next_at(Instant now) const;
@@ -133,11 +150,15 @@ class Lane {
     std::shared_ptr<const client::ReadResult> result;
     std::size_t next = 0;  // first record not taken
     Instant arrived;
+    std::vector<SharedOutputs> outputs{};
+
+    [[nodiscard]] SharedOutputs outputs_at(std::size_t index) const { return outputs.empty() ? nullptr : outputs[index]; }
   };
   struct Waiting {
     const client::LogRecord* record;
     std::shared_ptr<const void> owner;
     RecordRetry retry;
+    SharedOutputs outputs{};
   };
 
   // A batch in the hands of a sink that completes later.
@@ -146,7 +167,14 @@ class Lane {
     std::vector<Waiting> offered;  // its records, if it was offered before
     std::vector<bool> done;
     std::size_t open = 0;
+    std::vector<std::uint32_t> parts_done{};  // per item, with transforms
   };
+
+  void complete_items(Flight& flight, std::size_t first, std::size_t count, const std::optional<plugin::Outcome>& failure,
+                      OutcomeWindow& window, LaneVerdict& verdict, Instant now, Random& random);
+  // The status of an offset below the sink's own position.
+  [[nodiscard]] Fate resumed_status(Offset offset, const SharedOutputs& outputs) const;
+  void settle_filtered(Offset offset);
 
   // The records of a batch that was offered before leave the waiting list.
   [[nodiscard]] std::vector<Waiting> take_out(const LaneBatch& batch);
@@ -159,7 +187,7 @@ class Lane {
   void dispose(Waiting&& failed, const plugin::Outcome& outcome, config::Disposition disposition, OutcomeWindow& window,
                LaneVerdict& verdict);
   void wait(Waiting&& waiting);
-  [[nodiscard]] static Waiting copied(const client::LogRecord& record);
+  [[nodiscard]] static Waiting copied(const client::LogRecord& record, SharedOutputs outputs);
   [[nodiscard]] Waiting hold(const LaneBatch& batch, std::size_t index) const;
 
   LaneOptions options_;
@@ -178,11 +206,16 @@ class Lane {
   std::map<std::uint64_t, Flight> flights_;  // by token
   std::uint64_t flying_records_ = 0;         // not completed
   std::uint64_t flying_bytes_ = 0;           // of whole batches: their memory is held until the last record is done
+  std::uint64_t newly_filtered_ = 0;         // not yet counted in the OutcomeWindow
   bool order_broken_ = false;
   bool late_accepts_ = false;  // taken below durable_reported_: only a flush proves them safe
 };
 
 // Key, payload and headers.
 [[nodiscard]] std::uint64_t record_bytes(const RecordView& record);
+// The memory that a queued record takes. The original is kept for its dead letter.
+[[nodiscard]] inline std::uint64_t held_bytes(const client::LogRecord& record, const SharedOutputs& outputs) {
+  return record_bytes(record.record) + (outputs ? outputs->bytes : 0);
+}
 
 }  // namespace sluice::pipeline

@@ -12,14 +12,15 @@ namespace sluice::pipeline {
 
 Lane::Waiting Lane::hold(const LaneBatch& batch, std::size_t index) const {
   const LaneBatch::Item& item = batch.items[index];
+  SharedOutputs outputs = batch.outputs.empty() ? nullptr : batch.outputs[index];
   // In order, what waits is the rest of what was read, and it goes soon or everything waits with it. Otherwise others pass, and a record
   // must not hold megabytes of neighbours.
-  if (options_.ordering == config::Ordering::kPartition) return {item.record, batch.owners[item.owner], {}};
-  return copied(*item.record);
+  if (options_.ordering == config::Ordering::kPartition) return {item.record, batch.owners[item.owner], {}, std::move(outputs)};
+  return copied(*item.record, std::move(outputs));
 }
 
 void Lane::wait(Waiting&& waiting) {
-  waiting_bytes_ += record_bytes(waiting.record->record);
+  waiting_bytes_ += held_bytes(*waiting.record, waiting.outputs);
   const auto at = std::upper_bound(waiting_.begin(), waiting_.end(), waiting.record->offset,
                                    [](Offset offset, const Waiting& other) { return offset < other.record->offset; });
   waiting_.insert(at, std::move(waiting));
@@ -50,7 +51,7 @@ std::vector<Lane::Waiting> Lane::take_out(const LaneBatch& batch) {
   std::erase_if(waiting_, [&](Waiting& waiting) {
     if (i == count || waiting.record != batch.items[i].record) return false;
     ++i;
-    waiting_bytes_ -= record_bytes(waiting.record->record);
+    waiting_bytes_ -= held_bytes(*waiting.record, waiting.outputs);
     offered.push_back(std::move(waiting));
     return true;
   });
@@ -67,7 +68,7 @@ LaneVerdict Lane::wrote(const LaneBatch& batch, const plugin::WriteReport& repor
   std::vector<bool> failed;
   if (!report.failures.empty()) {
     failed.resize(count);
-    for (const plugin::RecordFailure& failure : report.failures) failed[failure.index] = true;
+    for (const plugin::RecordFailure& failure : report.failures) failed[batch.item_at(failure.index)] = true;
   }
   accept(batch, failed, report.accepted_next);
   for (std::size_t i = 0; i < count; ++i) {
@@ -82,6 +83,8 @@ LaneVerdict Lane::wrote(const LaneBatch& batch, const plugin::WriteReport& repor
     std::size_t next_failure = 0;
     for (std::size_t i = 0; i < count; ++i) {
       if (!failed.empty() && failed[i]) {
+        // The first failed part decides for its offset.
+        while (batch.item_at(report.failures[next_failure].index) < i) ++next_failure;
         const plugin::RecordFailure& failure = report.failures[next_failure++];
         if (options_.own_positions && batch.items[i].record->offset < report.accepted_next && !verdict.stop) {
           verdict.stop =

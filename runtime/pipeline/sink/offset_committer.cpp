@@ -7,7 +7,20 @@ void OffsetCommitter::commit(Instant now) {
   if (retry_.waiting(now)) return;
   const auto prefix = lane_.begin_commit();
   if (!prefix) return;
-  session_.store().offsets.commit_async(assignment_.ref, {session_.config().key, assignment_.epoch, prefix->next, prefix->accounting},
+  if (!marker_) return send(*prefix);
+  auto append = marker_->prepare(lane_.progress().start_offset(), *prefix);
+  if (!append) return on_reply(fail(append.error()));
+  if (!*append) return send(*prefix);
+  const auto on_stored = [this, next = *prefix](const Result<client::AppendResult>& result) {
+    if (!result) return on_reply(fail(result.error()));
+    marker_->stored();
+    send(next);
+  };
+  session_.store().writer.append_async(assignment_.ref, **std::move(append), session_.on_worker<client::AppendResult>(on_stored));
+}
+
+void OffsetCommitter::send(const PartitionProgress::Commit& prefix) {
+  session_.store().offsets.commit_async(assignment_.ref, {session_.config().key, assignment_.epoch, prefix.next, prefix.accounting},
                                         session_.on_worker<void>([this](const Result<void>& result) { on_reply(result); }));
 }
 

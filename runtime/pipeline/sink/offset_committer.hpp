@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "runtime/pipeline/sink/delivery_marker.hpp"
 #include "runtime/pipeline/sink/lane.hpp"
 #include "runtime/pipeline/sink/sink_session.hpp"
 
@@ -12,10 +13,12 @@ namespace sluice::pipeline {
 // Commits the settled prefix of one partition's lane, with at most one commit in flight. Worker thread only.
 class OffsetCommitter {
  public:
-  OffsetCommitter(SinkSession& session, const plugin::Assignment& assignment, Lane& lane, std::function<void()> on_committed)
+  OffsetCommitter(SinkSession& session, const plugin::Assignment& assignment, Lane& lane, std::optional<DeliveryMarker> marker,
+                  std::function<void()> on_committed)
       : session_(session),
         assignment_(assignment),
         lane_(lane),
+        marker_(std::move(marker)),
         on_committed_(std::move(on_committed)),
         retry_(session.context().retries.connector) {}
 
@@ -25,11 +28,13 @@ class OffsetCommitter {
   [[nodiscard]] const RetrySchedule& retry() const { return retry_; }
 
  private:
+  void send(const PartitionProgress::Commit& prefix);
   void on_reply(const Result<void>& result);
 
   SinkSession& session_;
   const plugin::Assignment& assignment_;
   Lane& lane_;
+  std::optional<DeliveryMarker> marker_;
   std::function<void()> on_committed_;
   RetrySchedule retry_;
 };

@@ -5,6 +5,7 @@
 #include <set>
 #include <vector>
 
+#include "runtime/pipeline/sink/delivery_marker.hpp"
 #include "runtime/pipeline/sink/sink_session.hpp"
 #include "runtime/plugin/sink_instance.hpp"
 
@@ -21,6 +22,7 @@ struct PartitionClaim {
   // Set by PositionValidator.
   Offset resume_next{};              // the sink already has the records below this
   std::set<Offset> dead_lettered{};  // except these
+  std::optional<DeliveryMarker> marker{};
 };
 
 // Claims this worker's share of the input partitions. One that the log refuses is shown in the status and left out. Returns nothing if

@@ -130,6 +130,7 @@ std::optional<PartitionProgress::Commit> PartitionProgress::committable() const 
     if (!is_final(run.fate)) break;
     add(commit.accounting, run.fate, run.to - run.from);
     commit.next = run.to;
+    if (run.fate == Fate::kDelivered) commit.delivered_next = run.to;
   }
   return commit;
 }

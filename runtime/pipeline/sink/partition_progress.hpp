@@ -24,6 +24,7 @@ class PartitionProgress {
   struct Commit {
     Offset next;
     client::Accounting accounting;
+    Offset delivered_next{};  // after the last record that this commit counts as delivered; 0 if there is none
   };
 
   PartitionProgress(Offset start_offset, Offset committed_next, const client::Accounting& committed);

@@ -38,19 +38,38 @@ void PartitionReader::on_read(Result<client::UndecodedRead> found) {
   if (!found) return on_read_failed(found.error());
   Result<client::ReadResult> result = (*found)();
   if (!result) return on_read_failed(result.error());
-  retry_.succeeded();
   high_watermark_ = std::max(high_watermark_, result->high_watermark);
-  if (result->next == lane_.read_next()) return;
+  if (result->next == lane_.read_next()) return retry_.succeeded();
   const Offset from = lane_.read_next();
   if (redrive_end_) result = unwrap_dead_letters(*std::move(result), *redrive_end_);
+  auto outputs = apply_transforms(*result);
+  if (!outputs) return session_.store_failed(retry_, outputs.error());
+  retry_.succeeded();
   std::uint64_t bytes = 0;
   for (const client::LogRecord& record : result->records) bytes += record_bytes(record.record);
   if (!result->records.empty()) record_bytes_mean_ = (record_bytes_mean_ + bytes / result->records.size()) / 2;
   if (!result->records.empty()) arrivals_.emplace_back(from, result->records.front().timestamp);
-  const auto added =
-      lane_.add(std::make_shared<const client::ReadResult>(*std::move(result)), session_.now(), redrive_end_ ? Fate::kSkipped : Fate::kGap);
+  const auto added = lane_.add(std::make_shared<const client::ReadResult>(*std::move(result)), session_.now(),
+                               redrive_end_ ? Fate::kSkipped : Fate::kGap, *std::move(outputs));
   if (!added) return session_.fail(to_outcome(added.error()), /*restartable=*/true);
   session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) { status.bytes_in += bytes; });
+}
+
+Result<std::vector<SharedOutputs>> PartitionReader::apply_transforms(client::ReadResult& result) {
+  if (session_.transformer() == nullptr) return {};
+  std::vector<RecordView> records;
+  std::vector<std::string_view> topics;
+  for (const client::LogRecord& stored : result.records) {
+    records.push_back(stored.record);
+    topics.emplace_back(redrive_end_ ? origins_.at(stored.offset).source.topic.topic : assignment_.topic.topic);
+  }
+  SLUICE_TRY(auto outputs, session_.transformer()->run(records, topics));
+  if (outputs.size() < records.size()) {
+    result.next = result.records[outputs.size()].offset;
+    result.records.resize(outputs.size());
+    result.gap_offsets = result.next - lane_.read_next() - outputs.size();
+  }
+  return outputs;
 }
 
 void PartitionReader::on_read_failed(const Error& error) {

@@ -51,6 +51,8 @@ class PartitionReader {
  private:
   void on_read(Result<client::UndecodedRead> found);
   void on_read_failed(const Error& error);
+  // Shortens `result` if its output is too large to hold. The rest is read again.
+  [[nodiscard]] Result<std::vector<SharedOutputs>> apply_transforms(client::ReadResult& result);
   [[nodiscard]] client::ReadResult unwrap_dead_letters(client::ReadResult result, Offset end);
 
   SinkSession& session_;

@@ -70,6 +70,9 @@ Result<std::optional<plugin::Outcome>> PositionValidator::find_conflict(Partitio
   SLUICE_TRY(const bool rolled_back, log_was_rolled_back(claim, sink_next));
   if (rolled_back) return log_went_back(part, sink_next);
 
+  if (own_positions_ && session_.transformer() != nullptr) {
+    SLUICE_TRY(claim.marker, DeliveryMarker::begin(session_, part.ref, std::min(sink_next, part.committed_next)));
+  }
   claim.resume_next = claim.commits ? std::max(sink_next, part.committed_next) : part.committed_next;
   if (claim.resume_next > part.committed_next) {
     // A crash may have come between a dead letter and the commit of its offset.
@@ -98,6 +101,8 @@ Result<std::set<Offset>> PositionValidator::dead_letters_of(const plugin::Assign
 }
 
 Result<bool> PositionValidator::never_had_any(const plugin::Assignment& part, Offset sink_next, const client::GroupPosition& position) {
+  SLUICE_TRY(const bool explained, DeliveryMarker::explains(session_, part.ref, position, sink_next));
+  if (explained) return true;
   SLUICE_TRY(const std::set<Offset> dead_lettered, dead_letters_of(part));
   // Of records that came again after a seek there may be older letters.
   std::uint64_t letters_left = position.accounting.dead_lettered;

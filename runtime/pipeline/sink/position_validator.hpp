@@ -15,7 +15,7 @@ namespace sluice::pipeline {
 // would then skip the new records. So the rollback is recorded in the partition, as the source state `<key>/#rollback`.
 class PositionValidator {
  public:
-  explicit PositionValidator(SinkSession& session) : session_(session) {}
+  PositionValidator(SinkSession& session, bool own_positions) : session_(session), own_positions_(own_positions) {}
 
   // Returns why the sink must not run, or completes `claim` with where delivery resumes.
   [[nodiscard]] std::optional<plugin::Outcome> validate(PartitionClaim& claim, Offset sink_next);
@@ -23,11 +23,13 @@ class PositionValidator {
  private:
   [[nodiscard]] Result<std::optional<plugin::Outcome>> find_conflict(PartitionClaim& claim, Offset sink_next);
   [[nodiscard]] Result<bool> log_was_rolled_back(const PartitionClaim& claim, Offset sink_next);
-  // True if the sink was given no record of [sink_next, committed): those offsets are gaps, expired, dead letters or before its start.
+  // True if the sink was given no record of [sink_next, committed): those offsets are gaps, filtered, expired, dead letters or before its
+  // start.
   [[nodiscard]] Result<bool> never_had_any(const plugin::Assignment& part, Offset sink_next, const client::GroupPosition& position);
   [[nodiscard]] Result<std::set<Offset>> dead_letters_of(const plugin::Assignment& part);
 
   SinkSession& session_;
+  bool own_positions_;
   std::optional<DeadLetterOffsets> dead_letters_;  // read once for all partitions
 };
 

@@ -16,32 +16,23 @@ sluice_text abi_text(std::string_view text) {
 
 const sluice_batch& SinkBatch::fill(const plugin::Assignment& to, const LaneBatch& batch,
                                     const std::map<Offset, DeadLetterReason>& origins) {
-  records_.resize(batch.items.size());
-  bool has_headers = false;
+  records_.clear();
+  headers_.clear();
   for (std::size_t i = 0; i < batch.items.size(); ++i) {
     const client::LogRecord& from = *batch.items[i].record;
-    sluice_record& record = records_[i];
-    record = {};
-    record.struct_size = sizeof(sluice_record);
-    record.format = from.record.format;
-    record.schema_id = from.record.schema_id;
-    record.id_low = from.record.id.low;
-    record.id_high = from.record.id.high;
-    if (from.record.key) {
-      record.flags |= SLUICE_RECORD_HAS_KEY;
-      record.key = abi_bytes(*from.record.key);
+    if (batch.outputs.empty()) {
+      add_record(from, from.record);
+      continue;
     }
-    if (from.record.payload) {
-      record.flags |= SLUICE_RECORD_HAS_PAYLOAD;
-      record.payload = abi_bytes(*from.record.payload);
+    const auto& parts = batch.outputs[i]->parts;
+    for (std::uint32_t part = 0; part < parts.size(); ++part) {
+      add_record(from, parts[part].record.view());
+      records_.back().part_index = part;
+      if (parts.size() > 1) records_.back().flags |= SLUICE_RECORD_IS_PART;
     }
-    has_headers = has_headers || !from.record.headers.empty();
-    record.origin_timestamp_us = from.record.origin_timestamp.value();
-    record.offset = from.offset.value();
-    record.timestamp_us = from.timestamp.value();
   }
-  if (has_headers) lay_headers(batch);
-  if (!origins.empty()) lay_origins(batch, origins);
+  if (!headers_.empty()) lay_headers();
+  if (!origins.empty()) lay_origins(origins);
 
   batch_ = {};
   batch_.struct_size = sizeof(sluice_batch);
@@ -58,14 +49,31 @@ const sluice_batch& SinkBatch::fill(const plugin::Assignment& to, const LaneBatc
   return batch_;
 }
 
-void SinkBatch::lay_headers(const LaneBatch& batch) {
-  headers_.clear();
-  for (std::size_t i = 0; i < batch.items.size(); ++i) {
-    const std::size_t before = headers_.size();
-    for (const HeaderView header : batch.items[i].record->record.headers)
-      headers_.push_back({abi_text(header.name), abi_bytes(header.value)});
-    records_[i].header_count = narrow<std::uint32_t>(headers_.size() - before);
+void SinkBatch::add_record(const client::LogRecord& from, const RecordView& content) {
+  sluice_record& record = records_.emplace_back();
+  record.struct_size = sizeof(sluice_record);
+  record.format = content.format;
+  record.schema_id = content.schema_id;
+  record.id_low = content.id.low;
+  record.id_high = content.id.high;
+  if (content.key) {
+    record.flags |= SLUICE_RECORD_HAS_KEY;
+    record.key = abi_bytes(*content.key);
   }
+  if (content.payload) {
+    record.flags |= SLUICE_RECORD_HAS_PAYLOAD;
+    record.payload = abi_bytes(*content.payload);
+  }
+  for (const HeaderView header : content.headers) {
+    headers_.push_back({abi_text(header.name), abi_bytes(header.value)});
+    ++record.header_count;
+  }
+  record.origin_timestamp_us = content.origin_timestamp.value();
+  record.offset = from.offset.value();
+  record.timestamp_us = from.timestamp.value();
+}
+
+void SinkBatch::lay_headers() {
   // Only now does the vector stay where it is.
   const sluice_header* at = headers_.data();
   for (sluice_record& record : records_) {
@@ -74,11 +82,11 @@ void SinkBatch::lay_headers(const LaneBatch& batch) {
   }
 }
 
-void SinkBatch::lay_origins(const LaneBatch& batch, const std::map<Offset, DeadLetterReason>& origins) {
+void SinkBatch::lay_origins(const std::map<Offset, DeadLetterReason>& origins) {
   origins_.clear();
-  origins_.reserve(batch.items.size());
-  for (std::size_t i = 0; i < batch.items.size(); ++i) {
-    const auto found = origins.find(batch.items[i].record->offset);
+  origins_.reserve(records_.size());
+  for (sluice_record& record : records_) {
+    const auto found = origins.find(Offset(record.offset));
     if (found == origins.end()) continue;
     const Coordinates& from = found->second.source;
     origins_.push_back({.struct_size = sizeof(sluice_origin),
@@ -89,7 +97,7 @@ void SinkBatch::lay_origins(const LaneBatch& batch, const std::map<Offset, DeadL
                         .topic = abi_text(from.topic.topic),
                         .incarnation = from.incarnation.value(),
                         .offset = from.offset.value()});
-    records_[i].origin = &origins_.back();
+    record.origin = &origins_.back();
   }
 }
 

@@ -22,8 +22,9 @@ class SinkBatch {
                                          const std::map<Offset, DeadLetterReason>& origins);
 
  private:
-  void lay_headers(const LaneBatch& batch);
-  void lay_origins(const LaneBatch& batch, const std::map<Offset, DeadLetterReason>& origins);
+  void add_record(const client::LogRecord& from, const RecordView& content);
+  void lay_headers();
+  void lay_origins(const std::map<Offset, DeadLetterReason>& origins);
 
   U128 cluster_id_;
   sluice_batch batch_{};

@@ -19,6 +19,7 @@ class SinkSession {
   [[nodiscard]] StatusBoard& board() const { return *context().board; }
   [[nodiscard]] const logging::Logger& log() const { return worker_.log_; }
   [[nodiscard]] Random& random() const { return worker_.random_; }
+  [[nodiscard]] RecordTransformer* transformer() const { return worker_.transformer_.get(); }
   [[nodiscard]] Instant now() const { return worker_.now(); }
   [[nodiscard]] bool stopping() const { return worker_.stopping(); }
 

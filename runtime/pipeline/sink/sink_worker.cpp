@@ -117,7 +117,7 @@ std::optional<Ending> SinkWorker::assign(std::vector<PartitionClaim> claims) {
   if (ended) return ended;
   // Apart from the above: what is assigned must not be assigned again because the log could not be read.
   ended = persist([&](std::uint32_t) {
-    PositionValidator validator(session_);
+    PositionValidator validator(session_, descriptor_.own_positions);
     std::optional<plugin::Outcome> first_failure;
     // Continues after a conflict, so that a rollback is recorded in every partition that shows one.
     for (std::size_t i = 0; i < claims.size(); ++i) {
@@ -272,7 +272,7 @@ Result<std::uint64_t> SinkWorker::begin_redrive(std::optional<Offset> only) {
 
   const auto resume_next = call([&] { return instance_->assign(std::span(&claim.assignment, 1), call_options()); });
   if (!resume_next) return fail(Errc::kBusy, resume_next.error().text);
-  if (const auto failure = PositionValidator(session_).validate(claim, resume_next->front())) {
+  if (const auto failure = PositionValidator(session_, descriptor_.own_positions).validate(claim, resume_next->front())) {
     revoke_dead_letters(claim.assignment.ref);
     return fail(Errc::kNotRedrivable, failure->text);
   }

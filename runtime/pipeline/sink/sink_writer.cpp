@@ -39,6 +39,11 @@ bool SinkWriter::write_next(Instant now) {
       reassign(partition);
       return true;
     }
+    if (const auto verdict = partition.lane.settle_unsendable(window_of(partition))) {
+      next_partition_ = (next_partition_ + i + 1) % partitions_.size();
+      apply_result(partition, *verdict, now);
+      return true;
+    }
     if (!partition.lane.take(now, allowed, batch_)) continue;
     next_partition_ = (next_partition_ + i + 1) % partitions_.size();
     if (instance_.completes_later()) {
@@ -64,7 +69,7 @@ void SinkWriter::write(SinkPartition& partition) {
 }
 
 void SinkWriter::after_write(SinkPartition& partition, const plugin::WriteReport& report, const LaneVerdict& verdict, Instant now) {
-  rate_.take(verdict.taken);
+  rate_.take(verdict.taken * batch_.parts() / batch_.items.size());
   for (const plugin::DurableAdvance& advance : report.others) {
     if (SinkPartition* const other = find(advance.partition)) other->lane.durable(advance.durable_next);
   }
@@ -86,7 +91,7 @@ void SinkWriter::submit(SinkPartition& partition) {
       session_.call([&] { return instance_.submit(partition.assignment.ref, abi, submission, session_.call_options(attempt)); });
   const Instant after = session_.now();
   if (token) {
-    rate_.take(batch.items.size());
+    rate_.take(batch.parts());
     partition.lane.submitted(*token, {submission, &batch});
     return flush_timer_.progressed(after, in_flight());
   }

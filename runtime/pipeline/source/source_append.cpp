@@ -17,7 +17,8 @@ client::SourceState SourceWorker::next_state(Polled& polled, const SourceSplit& 
   next.accounting.delivered += records.records;
   next.accounting.skipped += records.skipped;
   next.accounting.dead_lettered += records.dead_letters.size();
-  next.in += records.records + records.skipped + records.dead_letters.size();
+  next.accounting.filtered += records.filtered;
+  next.in += records.records + records.filtered + records.skipped + records.dead_letters.size();
   return next;
 }
 
@@ -72,7 +73,7 @@ Result<void> SourceWorker::append_dead_letters(const std::vector<Record>& letter
   for (const Record& letter : letters) SLUICE_CHECK(batch.add(letter.view()));
   context_.dead_letters->append(std::move(batch), counted());
   SLUICE_CHECK(await_appends());
-  log_.warn("{} records could not be stored and became dead letters", letters.size());
+  log_.warn("{} records became dead letters", letters.size());
   return {};
 }
 

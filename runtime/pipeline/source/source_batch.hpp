@@ -27,9 +27,12 @@ struct PolledRecords {
   };
   std::vector<Part> parts;  // never none; the last is of a configured output and gets the state, so it may have no records
   std::vector<Record> dead_letters;
-  std::uint64_t records = 0;  // in `parts`
+  std::uint64_t records = 0;  // input records that are in `parts`; transforms may have split them
   std::uint64_t skipped = 0;
-  std::optional<plugin::Outcome> stop;  // a record that may not be passed over: the poll is not acknowledged, and the connector stops
+  std::uint64_t filtered = 0;
+  bool incomplete = false;                    // not every record was transformed, so the poll is nacked
+  std::optional<plugin::Outcome> back_off{};  // why, if the next poll should wait
+  std::optional<plugin::Outcome> stop;        // a record that may not be passed over: the poll is not acknowledged, and the connector stops
 };
 
 // Encodes what a source hands out into one append per partition as it comes. Partition: explicit, else hash(key), else one partition for
@@ -50,6 +53,11 @@ class SourceBatch final : public plugin::RecordSink {
 
   // Outputs in the order of the configuration, each with at least one partition.
   void add_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions);
+
+  [[nodiscard]] bool has_partition(std::uint32_t output, PartitionIndex partition) const {
+    return output < outputs_.size() && partition.value() < outputs_[output].partitions.size();
+  }
+  [[nodiscard]] const std::string& topic_of(std::uint32_t output) const { return outputs_[output].topic.topic; }
 
   // Everything since the last call. Keyless records go to the next partition from now on.
   [[nodiscard]] PolledRecords take();

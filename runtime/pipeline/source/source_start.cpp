@@ -48,6 +48,7 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
                                                               .refused = config().failure.record,
                                                               .seed = system_random().next(),
                                                               .open_topic = open_topic});
+  if (transformer_) transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, config().batching.records_max);
   partitions_.clear();
   for (const config::StreamConfig& stream : config().streams) {
     const auto topic = ensure_topic(stream.name, stream.topic);

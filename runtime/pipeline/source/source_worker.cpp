@@ -23,6 +23,10 @@ Ending SourceWorker::serve() {
     }
     if (!ahead_) look_for_splits();
     if (splits_.empty() || ending_) {
+      context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant at) {
+        idle_since_ = idle_since_.value_or(at);
+        status.idle_for = at - *idle_since_;
+      });
       show_retry();
       if (!ending_) wait(std::min(next_list_, now() + kPollWaitMax));
       continue;
@@ -46,15 +50,22 @@ std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
   woken_->store(false, std::memory_order_release);
   plugin::PollRequest request;
   request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(allowed, config().batching.records_max));
+  if (transforms_) request.records_max = std::min(request.records_max, transforms_->records_max());
   request.bytes_max = std::min(config().batching.bytes_max, kPollBytesMax);
   request.wait_until = wait_until;
   request.partitions = first_output_partitions_;
   request.batch_id = ++batch_id_;
   // A poll that waits for input is no stall; one that waits longer than it may, is.
   context_.board->update([&](ConnectorStatus&, StateTracker& tracker, Instant) { tracker.call_begins(request.wait_until); });
-  auto report = gate_.pass([&] { return instance_->poll(request, *batch_, call_options(retry_.attempts() + 1)); });
-  context_.board->update([](ConnectorStatus&, StateTracker& tracker, Instant) { tracker.call_ends(); });
-  PolledRecords records = batch_->take();
+  plugin::RecordSink& target = transforms_ ? static_cast<plugin::RecordSink&>(*transforms_) : *batch_;
+  auto report = gate_.pass([&] { return instance_->poll(request, target, call_options(retry_.attempts() + 1)); });
+  PolledRecords records = transforms_ ? transforms_->take() : batch_->take();
+  context_.board->update([&](ConnectorStatus& status, StateTracker& tracker, Instant at) {
+    tracker.call_ends();
+    const bool empty = report.records == 0 && !report.full && !report.failure;
+    idle_since_ = empty ? std::optional(idle_since_.value_or(at)) : std::nullopt;
+    status.idle_for = at - idle_since_.value_or(at);
+  });
   if (!records.stop && !report.failure) rate_.take(report.records);
   return Polled{request.batch_id, request.wait_until, std::move(report), std::move(records)};
 }
@@ -75,6 +86,12 @@ void SourceWorker::take(Polled polled) {
     return fail_session(*std::move(polled.records.stop), restartable);
   }
   if (report.failure) return poll_failed(*report.failure);
+  if (polled.records.incomplete) {
+    report_result(polled, /*stored=*/false);
+    context_.board->update([](ConnectorStatus& status, StateTracker&, Instant) { ++status.nacks; });
+    if (polled.records.back_off) poll_failed(*polled.records.back_off);
+    return;
+  }
   // A source that says the same at every idle poll must not fill the log with it.
   const client::SourceState* const known = report.split ? &splits_.at(*report.split).state : nullptr;
   const bool same_state = report.state && known->state_version == descriptor_.state_version && *report.state == known->bytes;

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "runtime/pipeline/rate_limit.hpp"
-#include "runtime/pipeline/source/source_batch.hpp"
+#include "runtime/pipeline/source/source_transforms.hpp"
 #include "runtime/pipeline/source/split_roster.hpp"
 #include "runtime/pipeline/worker.hpp"
 
@@ -140,6 +140,8 @@ class SourceWorker final : public Worker {
   std::shared_ptr<plugin::SourceInstance> instance_;
   plugin::ConnectorDescriptor descriptor_;
   std::unique_ptr<SourceBatch> batch_;
+  std::unique_ptr<SourceTransforms> transforms_;  // null without transforms
+  std::optional<Instant> idle_since_;             // every poll since then was empty
   std::vector<client::PartitionRef> partitions_;  // of all outputs
   std::uint32_t first_output_partitions_ = 0;
   std::map<std::string, SourceSplit, std::less<>> splits_;

@@ -39,6 +39,7 @@ void add(ConnectorStatus& sum, const ConnectorStatus& more) {
   if (sum.plugin_version.empty()) sum.plugin_version = more.plugin_version;
   sum.retries += more.retries;
   sum.connect_attempts = std::max(sum.connect_attempts, more.connect_attempts);
+  sum.idle_for = std::min(sum.idle_for, more.idle_for);
   sum.nacks += more.nacks;
   sum.possible_duplicates += more.possible_duplicates;
   sum.bytes_in += more.bytes_in;

@@ -48,7 +48,7 @@ INCLUDES.update({
     "runtime/store": ["core/base", "core/client/types.hpp", "core/client/answer.hpp"],
     "runtime/store/native": RUNTIME,
     "runtime/transform": ["core/base", "core/entry", "runtime/base"] + PURE_SDK,
-    "runtime/pipeline": STORE_USER,
+    "runtime/pipeline": STORE_USER + ["runtime/transform"],
     "runtime/metrics": STORE_USER + ["runtime/pipeline"],
     "runtime/http": STORE_USER + ["runtime/pipeline", "runtime/metrics"],
     "runtime": RUNTIME,

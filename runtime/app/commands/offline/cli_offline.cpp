@@ -8,6 +8,7 @@
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/offline/backup.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
+#include "runtime/app/commands/transforms/transform_commands.hpp"
 #include "runtime/app/daemon/daemon.hpp"
 
 namespace sluice::app {
@@ -31,6 +32,12 @@ void add_daemon_commands(CLI::App& app, CommandLine& line) {
   command->add_option("--config", run.config, kConfigHelp)->capture_default_str();
   command->add_option("--pid-file", run.pid_file, "Write the process id to this file; removed at exit");
   command->add_flag("--check-plugins", run.check_plugins, "Detect plugin API violations at run time (slower)");
+  CLI::Option* drained =
+      command->add_flag("--until-drained", run.until_drained, "Exit when the sources are idle and all records are delivered");
+  command->add_option("--idle-seconds", run.idle_seconds, "How long a source must return no records to count as finished")
+      ->capture_default_str()
+      ->check(CLI::Range(0.1, 86400.0))
+      ->needs(drained);
 
   auto& config = line.make<std::filesystem::path>();
   config = "sluice.toml";
@@ -42,6 +49,23 @@ void add_daemon_commands(CLI::App& app, CommandLine& line) {
               [&config](const Console& console) { return doctor(console, config); })
       ->add_option("--config", config, kConfigHelp)
       ->capture_default_str();
+}
+
+void add_transform_commands(CLI::App& app, CommandLine& line) {
+  auto& options = line.make<PreviewOptions>();
+  CLI::App* show = add_command(app, line, "preview", "Show records after each transform of a connector, without committing anything",
+                               [&options](const Console& console) { return preview(console, options); });
+  show->add_option("KEY", options.key, "Connector key")->required();
+  CLI::Option* input = show->add_option("--input", options.input, "File with one payload per line, or - for standard input");
+  show->add_flag("--records", options.records, "The input lines are JSON records, as `consume` prints them")->needs(input);
+  show->add_option("--topic", options.topic, "STREAM/TOPIC to read from the daemon; the default is a sink's first topic");
+  show->add_option("--limit", options.limit, "Maximum number of records")->capture_default_str()->check(CLI::Range(1, 1000));
+
+  auto& files = line.make<std::vector<std::string>>();
+  CLI::App* test = add_command(app, line, "test", "Run test cases against a connector's transforms, without a daemon",
+                               [&options, &files](const Console& console) { return test_transforms(console, options.config, files); });
+  test->add_option("FILE", files, "TOML files with `connector` and [[cases]]")->required();
+  for (CLI::App* command : {show, test}) command->add_option("--config", options.config, kConfigHelp)->capture_default_str();
 }
 
 void add_backup_commands(CLI::App& app, CommandLine& line) {
@@ -147,6 +171,7 @@ void add_other_commands(CLI::App& app, CommandLine& line) {
 
 void add_offline_commands(CLI::App& app, CommandLine& line) {
   add_daemon_commands(app, line);
+  add_transform_commands(app, line);
   add_backup_commands(app, line);
   add_plugin_commands(app, line);
   add_new_commands(app, line);

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/config/transforms/transform_config.hpp"
+
+#include <filesystem>
+
+#include <fmt/format.h>
+
+#include "runtime/base/text.hpp"
+#include "runtime/config/plugin_config.hpp"
+#include "runtime/config/validate.hpp"
+#include "runtime/format/codecs.hpp"
+
+namespace sluice::config {
+namespace {
+
+constexpr std::size_t kChainErrorBytesMax = 2048;
+
+transform::Configured<std::unique_ptr<transform::Chain>> compile_chain(std::string_view text, const std::filesystem::path& file) {
+  return transform::Chain::create(text, {.codecs = format::make_codec_factory(file.parent_path())});
+}
+
+void collect_chain_secrets(const Tree& tree, const std::string& path, Secrets& secrets) {
+  if (const auto* items = tree.get<Tree::Array>()) {
+    for (std::size_t i = 0; i < items->size(); ++i) collect_chain_secrets((*items)[i], item_path(path, i), secrets);
+  } else if (const auto* table = tree.get<Tree::Table>()) {
+    for (const TreeMember& member : *table) {
+      if (member.key == "fields") continue;  // its keys are the user's field names
+      if (member.key.ends_with("secret") || member.key.ends_with("password") || member.key.ends_with("token")) {
+        collect_secrets(member.value, {.kind = Kind::kAny, .is_secret = true}, member_path(path, member.key), secrets);
+      } else {
+        collect_chain_secrets(member.value, member_path(path, member.key), secrets);
+      }
+    }
+  }
+}
+
+// "/transforms/2/program" becomes "transforms[2].program".
+std::string chain_key_path(const std::string& pointer) {
+  std::string path;
+  for (const auto& segment : std::filesystem::path(pointer).relative_path())
+    path = path == "transforms" ? fmt::format("transforms[{}]", segment.string()) : member_path(path, segment.string());
+  return path;
+}
+
+}  // namespace
+
+std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector<Finding>& findings) {
+  Tree::Table keys;
+  for (const char* key : {"input_format", "transforms", "output_format"}) {
+    const Tree* value = connector.find(key);
+    if (value == nullptr) continue;
+    const auto* items = value->get<Tree::Array>();
+    if (items == nullptr || !items->empty()) keys.push_back({.key = key, .key_origin = value->origin, .value = *value});
+  }
+  if (keys.empty()) return {};
+  const Tree tree(std::move(keys), connector.origin);
+  collect_chain_secrets(tree, "", secrets);
+  PluginConfig written = to_plugin_config(tree, findings);
+  const auto chain = compile_chain(written.json, connector.origin.file);
+  const Tree* type = connector.find("type");
+  const auto* type_text = type == nullptr ? nullptr : type->get<std::string>();
+  if (!chain) {
+    findings.push_back(error_at(origin_of_pointer(written.origins, chain.error().pointer),
+                                fmt::format("`{}`: {}", chain_key_path(chain.error().pointer), chain.error().message)));
+  } else if ((*chain)->routes() && type_text != nullptr && *type_text == "sink") {
+    findings.push_back(
+        error_at(origin_of_pointer(written.origins, "/transforms"),
+                 "a sink's transforms cannot change the topic; route in the source and read the topics with `topic_pattern`"));
+  }
+  return std::move(written.json);
+}
+
+Result<std::unique_ptr<transform::Chain>> make_chain(const ConnectorConfig& config) {
+  auto chain = compile_chain(config.transforms_json, config.origin.file);
+  if (chain) return *std::move(chain);
+  return fail(Errc::kInvalid, fmt::format("{}: `{}`: {}", config.origin.file, chain_key_path(chain.error().pointer),
+                                          clean_text(chain.error().message, kChainErrorBytesMax, config.secrets)));
+}
+
+}  // namespace sluice::config

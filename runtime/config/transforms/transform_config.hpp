@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+// The `[[transforms]]`, `input_format` and `output_format` keys of a connector file.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "runtime/config/secrets.hpp"
+#include "runtime/transform/chain.hpp"
+
+namespace sluice::config {
+
+// Returns the keys as JSON, or an empty string if none is set. Compiles the chain once to report errors with their position.
+[[nodiscard]] std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector<Finding>& findings);
+
+// The connector must have transforms. Fails only if something changed since it was loaded, such as a schema file.
+[[nodiscard]] Result<std::unique_ptr<transform::Chain>> make_chain(const ConnectorConfig& config);
+
+}  // namespace sluice::config

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/record_transformer.hpp"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "core/entry/limits.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/config/transforms/transform_config.hpp"
+#include "runtime/pipeline/sink/lane.hpp"
+
+namespace sluice::pipeline {
+namespace {
+
+constexpr std::size_t kChainRunRecordsMax = 1000;
+
+std::string step_error_text(std::string_view step, const Error& error, const config::ConnectorConfig& config) {
+  return clean_text(fmt::format("{}: {}", step, error.message()), plugin::kOutcomeTextBytesMax, config.secrets);
+}
+
+RecordOutputs failed_outputs(std::string_view step, const Error& error, const config::ConnectorConfig& config) {
+  auto outcome = std::make_unique<plugin::Outcome>();
+  outcome->outcome_class = plugin::OutcomeClass::kPermanent;
+  outcome->scope = plugin::Scope::kRecord;
+  outcome->code = "pipeline.transform_failed";
+  outcome->text = step_error_text(step, error, config);
+  outcome->hint = "Run `sluice preview` on the record to see it after each step.";
+  return {.failure = std::move(outcome)};
+}
+
+Result<void> add_part(const transform::Output& output, std::string_view topic, std::uint64_t bytes_max, RecordOutputs& out) {
+  const std::uint64_t bytes = record_bytes(output.record);
+  if (bytes > bytes_max) return fail(sluice::Errc::kLimit, fmt::format("a record has {} bytes; max_record_bytes is {}", bytes, bytes_max));
+  out.bytes += bytes + entry::kMessageHeaderBytes + entry::kEntryAlignment;
+  if (out.bytes > kTransformedBytesMax)
+    return fail(sluice::Errc::kLimit, fmt::format("the records made from one record exceed {} bytes", kTransformedBytesMax));
+  out.parts.push_back({.record = Record::copy_of(output.record)});
+  if (output.topic == topic) return {};
+  out.parts.back().topic = output.topic;
+  return metadata::validate(client::TopicName{"stream", std::string(output.topic)});
+}
+
+}  // namespace
+
+RecordOutputs check_outputs(const transform::Transformed& result, std::string_view topic, const config::ConnectorConfig& config) {
+  if (result.failure) return failed_outputs(result.failure->step, result.failure->error, config);
+  RecordOutputs out;
+  for (const transform::Output& output : result.outputs) {
+    if (const auto added = add_part(output, topic, config.record_bytes_max, out); !added)
+      return failed_outputs("output of the transforms", added.error(), config);
+  }
+  return out;
+}
+
+Result<std::unique_ptr<RecordTransformer>> RecordTransformer::create(const config::ConnectorConfig& config) {
+  SLUICE_TRY(auto chain, config::make_chain(config));
+  return std::make_unique<RecordTransformer>(config, std::move(chain));
+}
+
+RecordTransformer::RecordTransformer(const config::ConnectorConfig& config, std::unique_ptr<transform::Chain> chain)
+    : config_(config), chain_(std::move(chain)) {}
+RecordTransformer::~RecordTransformer() = default;
+
+Result<std::vector<SharedOutputs>> RecordTransformer::run(std::span<const RecordView> records, std::span<const std::string_view> topics) {
+  std::vector<SharedOutputs> results;
+  results.reserve(records.size());
+  std::uint64_t bytes = 0;
+  std::optional<std::string> unavailable;
+  const auto stopped = [&] { return unavailable || bytes > kTransformedBytesMax; };
+  const auto receive = [&](std::size_t, const transform::Transformed& result) {
+    if (stopped()) return;
+    if (result.failure && result.failure->error.kind() == ErrorKind::kRetry) {
+      unavailable = step_error_text(result.failure->step, result.failure->error, config_);
+      return;
+    }
+    RecordOutputs outputs = check_outputs(result, topics[results.size()], config_);
+    bytes += outputs.bytes;
+    if (!stopped()) results.push_back(std::make_shared<const RecordOutputs>(std::move(outputs)));
+  };
+  while (results.size() < records.size() && !stopped()) {
+    const std::size_t first = results.size();
+    std::size_t count = 1;
+    while (count < kChainRunRecordsMax && first + count < records.size() && topics[first + count] == topics[first]) ++count;
+    chain_->run(records.subspan(first, count), {.topic = topics[first]}, receive);
+  }
+  if (unavailable) return fail(sluice::Errc::kTimeout, *std::move(unavailable));
+  return results;
+}
+
+void RecordTransformer::cancel() {
+  chain_->cancel();
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/entry/record.hpp"
+#include "runtime/config/connector_config.hpp"
+#include "runtime/plugin/outcome.hpp"
+
+namespace sluice::transform {
+class Chain;
+struct Transformed;
+}  // namespace sluice::transform
+
+namespace sluice::pipeline {
+
+// Limits the output of one record, and of one poll or read.
+inline constexpr std::uint64_t kTransformedBytesMax = 32ULL << 20;
+
+// What the transforms made of one record.
+struct RecordOutputs {
+  struct Part {
+    Record record;
+    std::optional<std::string> topic{};  // set if a step changed it
+  };
+  std::vector<Part> parts{};
+  std::uint64_t bytes = 0;                           // of the parts, including their overhead in the log
+  std::unique_ptr<const plugin::Outcome> failure{};  // if set, there are no parts
+
+  [[nodiscard]] bool filtered() const { return parts.empty() && !failure; }
+};
+using SharedOutputs = std::shared_ptr<const RecordOutputs>;
+
+// Applies the connector's size and topic limits to a chain's result for a record of `topic`, and copies it.
+[[nodiscard]] RecordOutputs check_outputs(const transform::Transformed& result, std::string_view topic,
+                                          const config::ConnectorConfig& config);
+
+// Runs a connector's transforms with bounded memory. Worker thread only, except cancel().
+class RecordTransformer {
+ public:
+  // `config` outlives the transformer.
+  [[nodiscard]] static Result<std::unique_ptr<RecordTransformer>> create(const config::ConnectorConfig& config);
+  RecordTransformer(const config::ConnectorConfig& config, std::unique_ptr<transform::Chain> chain);
+  ~RecordTransformer();
+
+  // `topics` has one entry per record. Returns the results of the longest prefix that fits kTransformedBytesMax, which is at least one
+  // record. An error is retryable and not the fault of a record.
+  [[nodiscard]] Result<std::vector<SharedOutputs>> run(std::span<const RecordView> records, std::span<const std::string_view> topics);
+  void cancel();
+
+ private:
+  const config::ConnectorConfig& config_;
+  std::unique_ptr<transform::Chain> chain_;
+};
+
+}  // namespace sluice::pipeline
