@@ -113,21 +113,33 @@ class AvroEncoder {
   void write_union(const AvroType& type, const Value& value, Place place) {
     const std::size_t start = out_.size();
     std::string first_error;
+    // With ignore_unknown_fields several records may fit. The branch that drops the fewest fields wins.
+    const std::size_t dropped_before = dropped_fields_;
+    std::size_t best_dropped = SIZE_MAX;
+    std::string best;
     for (const Fit fit : {Fit::kExact, Fit::kConverted, Fit::kLastResort}) {
       for (std::size_t i = 0; i < type.children.size(); ++i) {
         if (avro_fit(*type.children[i], value) != fit) continue;
         try {
           append_zigzag(static_cast<std::int64_t>(i), out_);
-          return write(*type.children[i], value, place);
+          write(*type.children[i], value, place);
+          if (dropped_fields_ == dropped_before) return;
+          if (dropped_fields_ < best_dropped) {
+            best_dropped = dropped_fields_;
+            best = out_.substr(start);
+          }
         } catch (const FormatError& e) {
           if (steps_ > kStepsMax) throw;
           steps_ += kStepsPerBacktrack;
           if (first_error.empty()) first_error = e.what();
-          out_.resize(start);
         }
+        out_.resize(start);
+        dropped_fields_ = dropped_before;
       }
     }
-    throw FormatError(first_error.empty() ? mismatch(type, value) : first_error);
+    if (best.empty()) throw FormatError(first_error.empty() ? mismatch(type, value) : first_error);
+    out_ += best;
+    dropped_fields_ = best_dropped;
   }
 
   void write_integer(const AvroType& type, const Value& value) {
@@ -170,7 +182,9 @@ class AvroEncoder {
       const auto found = type.index.find(field.name);
       if (found != type.index.end() && type.fields[found->second].name == field.name) {
         values[found->second] = &field.value;
-      } else if (!ignore_unknown_fields_) {
+      } else if (ignore_unknown_fields_) {
+        ++dropped_fields_;
+      } else {
         throw FormatError(fmt::format("{} has no field \"{:.100}\"; delete it, or set ignore_unknown_fields", type.name, field.name));
       }
     }
@@ -198,6 +212,7 @@ class AvroEncoder {
   bool ignore_unknown_fields_;
   std::string& out_;
   std::size_t steps_ = 0;
+  std::size_t dropped_fields_ = 0;
 };
 
 }  // namespace

@@ -173,6 +173,11 @@ class Avro(FormatTest):
         self.assertEqual(encode(avro_format(record()) | {"ignore_unknown_fields": True}, {"b": 1}), b"")
         self.assertEqual(avro_read(["double", "long"], encode(avro_format(["double", "long"]), BIG)), BIG)
 
+    def test_a_union_takes_the_branch_that_drops_least(self):
+        schema = [record({"name": "a", "type": "int", "default": 0}), record(b="int") | {"name": "B"}]
+        for value in ({"b": 1}, {"b": 1, "other": 2}):
+            self.assertEqual(avro_read(schema, encode(avro_format(schema) | {"ignore_unknown_fields": True}, value)), {"b": 1})
+
     def test_limits_and_bad_schemas(self):
         self.assertIn("limit", decode(avro_format({"type": "array", "items": "null"}), avro_write("long", 2**62)))
         self.assertIn("limit", decode(avro_format(record(next=["null", "Row"])), b"\2" * 100_000))

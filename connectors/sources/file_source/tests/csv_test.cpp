@@ -64,6 +64,9 @@ TEST_F(FileSourceCsv, EachFileKeepsItsHeaderOverRestartsAndRejectedBatches) {
 TEST_F(FileSourceCsv, NamesWhatIsAmbiguous) {
   for (const auto& [content, words] : {std::pair{"a;b,c\n1;2,3\n", "csv.delimiter"},
                                        {"a,a\n1,2\n", "twice"},
+                                       {"name\nAl\nSmith, Jo\n", "value with a comma"},
+                                       {",value\na,x\nb,y\n", "has no name"},
+                                       {"Customers, March\nname,city\n", "no spaces"},
                                        {"1,x\n2,y\n", "csv.columns"},
                                        {"a\nx\n", "single column"},
                                        {"Stock, March\na,b,c\n", "csv.header_line"},

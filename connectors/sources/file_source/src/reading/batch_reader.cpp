@@ -120,6 +120,13 @@ bool BatchReader::consume(const FileRecord& record) {
   return result != AppendResult::kFull;
 }
 
+void BatchReader::title_skipped(std::uint64_t last_line) {
+  context_.log(
+      LogLevel::kWarn,
+      fmt::format("{}: skipped a title up to line {} and took the next row as the CSV header; set csv.header_line to choose the header",
+                  file_->path(), last_line));
+}
+
 void BatchReader::rewind(Undo& undo) {
   for (const auto& [file, point] : undo) file->rewind(point);
   undo.clear();

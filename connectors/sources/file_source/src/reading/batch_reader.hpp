@@ -42,6 +42,7 @@ class BatchReader final : private RecordConsumer {
   [[nodiscard]] ScanResult read_file(const TrackedFilePtr& file, const Now& now);
   [[nodiscard]] bool consume(const FileRecord& record) override;
   void line_skipped() override { skipped_lines_.add(); }
+  void title_skipped(std::uint64_t last_line) override;
   static void rewind(Undo& undo);
 
   FileSet& files_;

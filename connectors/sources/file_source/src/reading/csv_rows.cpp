@@ -77,7 +77,11 @@ CsvRows::Step CsvRows::find_header() {
                                });
     if (!splits_quotes) fitting += delimiter;
   }
-  if (open_ || (fitting.empty() && options_.header_line == 0)) return Step::kPending;
+  if (open_) return Step::kPending;
+  if (fitting.empty() && options_.header_line == 0) {
+    skip_title();
+    return Step::kPending;
+  }
   if (fitting.size() > 1) {
     throw CsvError(fmt::format("line {} can be split at {:?} or at {:?}; set csv.delimiter, or csv.header_line if it is not the header",
                                lines_, fitting[0], fitting[1]));
@@ -89,10 +93,24 @@ CsvRows::Step CsvRows::find_header() {
   const std::vector<std::string>& cells = parser.fields();
   const bool padded =
       cells.size() > 1 && std::all_of(cells.begin() + 1, cells.end(), [](const std::string& cell) { return cell.starts_with(' '); });
+  const bool follows_plain_line = last_title_line_ > 0 && last_title_line_ + 1 == lines_ && !title_has_comma_;
+  if (follows_plain_line && delimiter == ',' && (padded || cells.size() == 2)) {
+    throw CsvError(fmt::format("line {} may be the header, or a value with a comma in a single column; set csv.header_line", lines_));
+  }
+  if (padded && options_.header_line == 0) padded_delimiter_ = {delimiter, ' '};
   parser_.emplace(delimiter, padded);
   if (parser_->parse(row_) != CsvParser::Row::kComplete) throw CsvError(fmt::format("the header in line {} has an open quote", lines_));
   set_header(parser_->fields());
   return Step::kSkip;
+}
+
+void CsvRows::skip_title() {
+  const std::size_t first = row_.starts_with("\"\"") ? 2 : 0;
+  if (row_.find_first_of(delimiters_) == first) {
+    throw CsvError(fmt::format("line {} may be a title, or a header whose first column has no name; set csv.header_line", lines_));
+  }
+  last_title_line_ = lines_;
+  title_has_comma_ = row_.ends_with(',');
 }
 
 void CsvRows::set_header(const std::vector<std::string>& cells) {
@@ -131,6 +149,9 @@ CsvRows::Step CsvRows::convert(const std::vector<std::string>& cells) {
     if (lines_ == 0) return reject(fmt::format("has {} fields, but csv.columns has {}; check csv.delimiter", cells.size(), names_.size()));
     return reject(fmt::format("has {} fields, but the header in line {} has {}; if that line is not the header, set csv.header_line",
                               cells.size(), lines_, names_.size()));
+  }
+  if (row_.find(padded_delimiter_) == std::string::npos && count_filled(std::span(cells).subspan(1)) > 0) {
+    return reject(fmt::format("has no spaces after its delimiters, unlike line {}, which may be a title; set csv.header_line", lines_));
   }
   json_ = "{";
   for (std::size_t i = 0; i < names_.size(); ++i) {

@@ -41,6 +41,8 @@ class CsvRows {
   void require_header() const;
 
   [[nodiscard]] bool has_header() const { return parser_.has_value(); }
+  // The line of the last title that was skipped without being configured, or 0.
+  [[nodiscard]] std::uint64_t last_title_line() const { return last_title_line_; }
   [[nodiscard]] std::size_t open_row_bytes() const { return open_ ? row_.size() : 0; }
   // After kRow, the JSON object. After kBadRow, the row as it was written.
   [[nodiscard]] std::string_view text() const { return problem_.empty() ? json_ : row_; }
@@ -48,6 +50,7 @@ class CsvRows {
 
  private:
   [[nodiscard]] Step find_header();
+  void skip_title();
   void set_header(const std::vector<std::string>& cells);
   [[nodiscard]] Step convert(const std::vector<std::string>& cells);
   [[nodiscard]] Step reject(std::string problem);
@@ -63,6 +66,9 @@ class CsvRows {
   std::uint64_t lines_ = 0;
   std::uint32_t lines_searched_ = 0;
   bool open_ = false;
+  std::uint64_t last_title_line_ = 0;
+  bool title_has_comma_ = false;
+  std::string padded_delimiter_;  // set if a detected header has a space after each delimiter
 };
 
 }  // namespace sluice::file_source

@@ -39,6 +39,7 @@ class RecordConsumer {
   // Returns false if the batch is full. The record is then offered again.
   [[nodiscard]] virtual bool consume(const FileRecord& record) = 0;
   virtual void line_skipped() = 0;
+  virtual void title_skipped(std::uint64_t last_line) = 0;
 };
 
 // What to deliver at the end of the file without waiting for more.

@@ -29,7 +29,9 @@ ScanResult RecordScanner::offer_csv(const DecodedLine& line, RecordConsumer& con
     if (mid_line_ && line.full_bytes > 0 && !options_.csv->keep_bad_rows) {
       stop_at_csv_row("continues a row that was delivered after partial_line_wait; set csv.keep_bad_rows to read on");
     }
+    const bool had_header = csv_->has_header();
     csv_step_ = csv_->add_line(line.text);
+    if (!had_header && csv_->has_header() && csv_->last_title_line() > 0) consumer.title_skipped(csv_->last_title_line());
   }
   return emit_csv(line.end_offset, !line.terminated, consumer) ? ScanResult::kMore : ScanResult::kFull;
 }
