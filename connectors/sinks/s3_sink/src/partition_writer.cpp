@@ -96,7 +96,7 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
     if (raw) {
       object_->body += batch[i].payload_or_empty();
     } else {
-      append_record_json(batch, batch[i], object_->body);
+      append_record_json(batch, batch[i], settings_.nested_payload, object_->body);
     }
     object_->body += '\n';
   }

@@ -24,6 +24,7 @@ struct SinkSettings : ClientSettings {
   PathTime path_time = PathTime::kLog;
   std::string state_prefix{};
   LineFormat format = LineFormat::kNdjson;
+  bool nested_payload = false;
   Compression compression = Compression::kNone;
   Size object_size{};
   Size part_size{};
