@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/pipeline/record_transformer.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -41,10 +42,21 @@ Result<void> add_part(const transform::Output& output, std::string_view topic, s
   return metadata::validate(client::TopicName{"stream", std::string(output.topic)});
 }
 
+// postgres_sink drops a change event whose source position it has seen, so it would drop all but one copy.
+bool has_cdc_position(const transform::Output& output) {
+  return output.record.headers.find("postgres.generation") && as_text(output.record.payload.value_or(Bytes{})).contains("\"commit_lsn\"");
+}
+
 }  // namespace
 
 RecordOutputs check_outputs(const transform::Transformed& result, std::string_view topic, const config::ConnectorConfig& config) {
   if (result.failure) return failed_outputs(result.failure->step, result.failure->error, config);
+  if (result.outputs.size() > 1 && std::ranges::count_if(result.outputs, has_cdc_position) > 1) {
+    const Error error(sluice::Errc::kInvalidArgument,
+                      "several change events have the same source position and would be dropped as duplicates; use unwrap_envelope first, "
+                      "or delete the field source.commit_lsn");
+    return failed_outputs("output of the transforms", error, config);
+  }
   RecordOutputs out;
   for (const transform::Output& output : result.outputs) {
     if (const auto added = add_part(output, topic, config.record_bytes_max, out); !added)

@@ -105,7 +105,7 @@ class PlannedChain final : public Chain {
       auto& failure = result_of(event).failure;
       if (failure) continue;
       if (!is_selected) next_.push_back(event);
-      const auto applied = is_selected ? stage.step->apply(event, arena_, next_) : Result<void>();
+      const auto applied = is_selected ? stage.step->apply(event, arena_, next_) : check_skipped(stage, event);
       const auto within_limits = check_limits();
       if (!within_limits && chunk_.size() > 1) return false;
       if (applied && within_limits) continue;
@@ -114,6 +114,13 @@ class PlannedChain final : public Chain {
     }
     events_.swap(next_);
     return true;
+  }
+
+  // Malformed JSON has no fields, so it would slip past a conditional mask.
+  Result<void> check_skipped(const Stage& stage, const Event& event) {
+    if (!stage.when) return {};
+    for (const Path& path : stage.when->payload_paths()) SLUICE_CHECK(path.check_payload(event, arena_));
+    return {};
   }
 
   [[nodiscard]] Result<void> check_limits() const {

@@ -83,9 +83,12 @@ LaneVerdict Lane::wrote(const LaneBatch& batch, const plugin::WriteReport& repor
     std::size_t next_failure = 0;
     for (std::size_t i = 0; i < count; ++i) {
       if (!failed.empty() && failed[i]) {
-        // The first failed part decides for its offset.
-        while (batch.item_at(report.failures[next_failure].index) < i) ++next_failure;
-        const plugin::RecordFailure& failure = report.failures[next_failure++];
+        // Among the failed parts of an offset, one that can be retried decides.
+        std::size_t deciding = next_failure;
+        for (; next_failure < report.failures.size() && batch.item_at(report.failures[next_failure].index) == i; ++next_failure) {
+          if (report.failures[deciding].outcome.outcome_class == plugin::OutcomeClass::kPermanent) deciding = next_failure;
+        }
+        const plugin::RecordFailure& failure = report.failures[deciding];
         if (options_.own_positions && batch.items[i].record->offset < report.accepted_next && !verdict.stop) {
           verdict.stop =
               plugin::contract_violation(fmt::format("the sink tracks its own offsets but advanced to offset {} after record {} had failed",
@@ -135,6 +138,9 @@ void Lane::judge(Waiting&& failed, const plugin::Outcome& outcome, OutcomeWindow
 void Lane::dispose(Waiting&& failed, const plugin::Outcome& outcome, config::Disposition disposition, OutcomeWindow& window,
                    LaneVerdict& verdict) {
   const Offset offset = failed.record->offset;
+  // Skipping would also drop the parts that the sink did not reject.
+  if (disposition == config::Disposition::kSkip && failed.outputs && failed.outputs->parts.size() > 1)
+    disposition = config::Disposition::kDeadLetter;
   switch (disposition) {
     case config::Disposition::kSkip:
       progress_.settle(offset, offset.next(), Fate::kSkipped);

@@ -67,6 +67,8 @@ class SourceBatch final : public plugin::RecordSink {
   [[nodiscard]] plugin::AppendAnswer refuse(const RecordView& record, std::uint32_t output, const plugin::Outcome& why) override;
   // A failure also sets PolledRecords::stop.
   [[nodiscard]] plugin::CallResult<std::uint32_t> route(std::uint32_t output, std::string_view topic) override;
+  // As route(), but a failure does not stop the connector.
+  [[nodiscard]] Result<std::uint32_t> open_route(std::uint32_t output, std::string_view topic);
 
  private:
   struct Partition {
@@ -83,7 +85,6 @@ class SourceBatch final : public plugin::RecordSink {
   };
 
   void push_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions);
-  [[nodiscard]] Result<std::uint32_t> open_route(std::uint32_t output, std::string_view topic);
 
   Options options_;
   SeededRandom ids_;

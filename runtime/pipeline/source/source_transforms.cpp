@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "runtime/pipeline/failure.hpp"
 
 namespace sluice::pipeline {
@@ -58,10 +60,23 @@ PolledRecords SourceTransforms::take() {
 
 bool SourceTransforms::store(const Input& input, const RecordOutputs& outputs) {
   if (outputs.failure) return batch_.refuse(input.record.view(), input.output, *outputs.failure) == plugin::AppendAnswer::kOk;
+  const auto routed = routed_from_.find(input.output);
+  const std::uint32_t configured = routed == routed_from_.end() ? input.output : routed->second;
+  // A record that would exceed the topic limit fails before any of its parts is added.
+  for (const RecordOutputs::Part& part : outputs.parts) {
+    if (!part.topic) continue;
+    const auto opened = batch_.open_route(configured, *part.topic);
+    if (opened) continue;
+    if (!opened.error().is(sluice::Errc::kInvalidArgument)) break;
+    plugin::Outcome why =
+        refused(plugin::OutcomeClass::kPermanent, "pipeline.transform_failed",
+                fmt::format("route to '{}': {}", *part.topic, opened.error().message()), "Route by a field with fewer distinct values.");
+    why.scope = plugin::Scope::kRecord;
+    return batch_.refuse(input.record.view(), input.output, why) == plugin::AppendAnswer::kOk;
+  }
   return std::ranges::all_of(outputs.parts, [&](const RecordOutputs::Part& part) {
     if (!part.topic) return batch_.append(part.record.view(), input.output, input.partition) == plugin::AppendAnswer::kOk;
-    const auto configured = routed_from_.find(input.output);
-    const auto output = batch_.route(configured == routed_from_.end() ? input.output : configured->second, *part.topic);
+    const auto output = batch_.route(configured, *part.topic);
     return output && batch_.append(part.record.view(), *output, std::nullopt) == plugin::AppendAnswer::kOk;
   });
 }

@@ -89,30 +89,50 @@ StepPtr assigning_step(Options& options, std::string_view mode) {
 
 // The paths of keep_fields, merged by common prefix.
 struct KeepTree {
-  std::string name{};
+  using Nodes = std::vector<const KeepTree*>;  // their segments are yet to be matched
+
+  Path::Segment segment{};
   bool whole = false;
   std::vector<KeepTree> children{};
 
   void add(Path::Segments segments) {
     KeepTree* node = this;
-    for (const Path::Segment& segment : segments) {
-      if (segment.type == Path::Segment::Type::kEvery) continue;
-      const auto child = std::ranges::find(node->children, segment.name, &KeepTree::name);
-      node = child != node->children.end() ? &*child : &node->children.emplace_back(KeepTree{.name = segment.name});
+    for (const Path::Segment& next : segments) {
+      const auto child = std::ranges::find(node->children, next, &KeepTree::segment);
+      node = child != node->children.end() ? &*child : &node->children.emplace_back(KeepTree{.segment = next});
     }
     node->whole = true;
   }
 
   // Returns false if the value itself is to be removed.
   bool prune(Value& value) const {
-    if (whole || !value.is_container()) return whole;
+    Nodes pending;
+    for (const KeepTree& child : children) pending.push_back(&child);
+    return whole || prune_members(pending, value);
+  }
+
+  // Prunes the field `name`, or an array's item. A name passes through arrays.
+  static bool prune_member(const Nodes& nodes, std::optional<std::string_view> name, Value& value) {
+    Nodes pending;
+    for (const KeepTree* node : nodes) {
+      if (node->segment.type == Path::Segment::Type::kEvery || name == node->segment.name) {
+        if (node->whole) return true;
+        for (const KeepTree& child : node->children) pending.push_back(&child);
+      } else if (!name) {
+        pending.push_back(node);
+      }
+    }
+    return !pending.empty() && prune_members(pending, value);
+  }
+
+  static bool prune_members(const Nodes& nodes, Value& value) {
+    if (!value.is_container()) return false;
     std::size_t kept = 0;
     for (Value& item : value.items()) {
-      if (prune(item)) value.items()[kept++] = item;
+      if (prune_member(nodes, std::nullopt, item)) value.items()[kept++] = item;
     }
     for (Field& field : value.fields()) {
-      const auto child = std::ranges::find(children, field.name, &KeepTree::name);
-      if (child != children.end() && child->prune(field.value)) value.fields()[kept++] = field;
+      if (prune_member(nodes, field.name, field.value)) value.fields()[kept++] = field;
     }
     value.truncate(kept);
     return true;

@@ -53,6 +53,10 @@ struct EnvelopeUnwrapper {
       return fail(Errc::kDecode, fmt::format("the change event has no row in '{}'; filter out events such as truncates first", image));
     }
     Event row = event.with_value(copies.empty() ? *found : found->clone(arena), arena);
+    // The placeholder for an unchanged TOAST value must not overwrite the real value downstream.
+    const auto removed = std::ranges::remove(row.value.fields(), std::string_view("__debezium_unavailable_value"),
+                                             [](const Field& field) { return field.value.text(); });
+    row.value.truncate(row.value.fields().size() - removed.size());
     if (deletes == "rewrite") row.value.set(arena, "__deleted", Value::boolean(deleted));
     return row;
   }

@@ -124,6 +124,13 @@ plugin_config = {{path = "../out/out.ndjson", format = "ndjson"}}
         self.assertEqual([record["payload"] for record in shown["outputs"]], ["1", "2"])
         self.assertFalse(Path(self.daemon.data).exists())
 
+    def test_change_events_cannot_share_a_position(self):
+        self.configure(source='transforms = [{type = "jq", program = "., ."}]')
+        record = {"payload": '{"source": {"commit_lsn": 1}}', "headers": [{"name": "postgres.generation", "value": "1"}]}
+        code, out, _ = self.daemon.run("preview", "in", "--input", "-", "--records", stdin=json.dumps(record).encode())
+        self.assertEqual(code, 1)
+        self.assertIn("same source position", out)
+
     def test_cases_ignore_field_order_but_not_digits(self):
         self.configure(source=BOTH)
         self.daemon.write("cases.toml", """connector = "in"

@@ -54,6 +54,14 @@ TEST_F(LaneTransforms, RejectedPartsMakeOneDeadLetterAndTheRestIsOfferedAgain) {
   EXPECT_EQ(batch_.parts(), 4U);
 }
 
+TEST_F(LaneTransforms, ARejectedPartNeitherHidesARetryNorSkipsItsSiblings) {
+  options_.failure.record = config::Disposition::kSkip;
+  start_with_parts({2, 2});
+  EXPECT_EQ(take(), (Offsets{0, 1}));
+  EXPECT_EQ(answer(2, {{0, rejection()}, {2, rejection()}, {3, outcome(OutcomeClass::kTransient)}}).retries, 1U);
+  EXPECT_EQ(lane_->doomed().size(), 1U);
+}
+
 TEST_F(LaneTransforms, AnAsynchronousSinkMustCompleteEveryPart) {
   start_with_parts({2, 0, 2});
   EXPECT_EQ(take(), (Offsets{0, 2}));

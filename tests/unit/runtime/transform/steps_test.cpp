@@ -31,6 +31,19 @@ TEST(Steps, DeleteRenameAndKeepFields) {
         {{"{`a`:{`q`:1},`b`:2,`l`:[{`x`:1,`y`:2},3]}", "{`a`:{`q`:1},`l`:[{`x`:1}]}"}, {"text", "!no field"}});
 }
 
+TEST(Steps, KeepFieldsMatchesObjectMembersWithAWildcard) {
+  check("{`type`:`keep_fields`,`fields`:[`u[*].n`,`u.b.x`]}",
+        {{"{`u`:{`a`:{`n`:1,`x`:2},`b`:{`n`:3,`x`:4}}}", "{`u`:{`a`:{`n`:1},`b`:{`n`:3,`x`:4}}}"}});
+}
+
+TEST(Steps, MalformedJsonDoesNotPassAConditionalMask) {
+  check("{`type`:`mask`,`fields`:[`s`],`when`:{`field`:`c`,`equals`:1}}", {{"{`c`:1,`s`:`secr", "!no field"}});
+}
+
+TEST(Steps, UnwrapLeavesOutUnchangedToastValues) {
+  check("{`type`:`unwrap_envelope`}", {{"{`op`:`u`,`after`:{`t`:`__debezium_unavailable_value`,`id`:1}}", "{`id`:1}"}});
+}
+
 TEST(Steps, Flatten) {
   check("{`type`:`flatten`}",
         {{"{`a`:{`b`:{`c`:1},`e`:{}},`l`:[1]}", "{`a_b_c`:1,`a_e`:{},`l`:[1]}"}, {"{`a`:{`b`:1},`a_b`:2}", "!two fields"}});
