@@ -139,7 +139,7 @@ TEST_F(ConnectorFiles, AreBothRefusedWithTheSameKey) {
 
 TEST_F(ConnectorFiles, RefuseWhatThisVersionDoesNotHaveByName) {
   world_.write("connectors.d/out.toml", sink_text("[[transforms]]\ntype = \"filter\"\n"));
-  EXPECT_THAT(world_.findings(), HasSubstr("out.toml:4:3: error: unknown key `transforms`"));
+  EXPECT_THAT(world_.findings(), HasSubstr("out.toml:4:1: error: `transforms[0]`: a filter needs"));
 }
 
 TEST_F(ConnectorFiles, TellContradictions) {
