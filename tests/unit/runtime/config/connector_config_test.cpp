@@ -137,7 +137,7 @@ TEST_F(ConnectorFiles, AreBothRefusedWithTheSameKey) {
   EXPECT_THAT(set.rejected[1].message, AllOf(HasSubstr("a.toml:1:7"), HasSubstr("b.toml:2:7")));
 }
 
-TEST_F(ConnectorFiles, RefuseWhatThisVersionDoesNotHaveByName) {
+TEST_F(ConnectorFiles, RejectAnIncompleteTransform) {
   world_.write("connectors.d/out.toml", sink_text("[[transforms]]\ntype = \"filter\"\n"));
   EXPECT_THAT(world_.findings(), HasSubstr("out.toml:4:1: error: `transforms[0]`: a filter needs"));
 }
