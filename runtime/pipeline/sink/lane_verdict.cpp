@@ -12,14 +12,15 @@ namespace sluice::pipeline {
 
 Lane::Waiting Lane::hold(const LaneBatch& batch, std::size_t index) const {
   const LaneBatch::Item& item = batch.items[index];
+  SharedOutputs outputs = batch.outputs.empty() ? nullptr : batch.outputs[index];
   // In order, what waits is the rest of what was read, and it goes soon or everything waits with it. Otherwise others pass, and a record
   // must not hold megabytes of neighbours.
-  if (options_.ordering == config::Ordering::kPartition) return {item.record, batch.owners[item.owner], {}};
-  return copied(*item.record);
+  if (options_.ordering == config::Ordering::kPartition) return {item.record, batch.owners[item.owner], {}, std::move(outputs)};
+  return copied(*item.record, std::move(outputs));
 }
 
 void Lane::wait(Waiting&& waiting) {
-  waiting_bytes_ += record_bytes(waiting.record->record);
+  waiting_bytes_ += held_bytes(*waiting.record, waiting.outputs);
   const auto at = std::upper_bound(waiting_.begin(), waiting_.end(), waiting.record->offset,
                                    [](Offset offset, const Waiting& other) { return offset < other.record->offset; });
   waiting_.insert(at, std::move(waiting));
@@ -50,7 +51,7 @@ std::vector<Lane::Waiting> Lane::take_out(const LaneBatch& batch) {
   std::erase_if(waiting_, [&](Waiting& waiting) {
     if (i == count || waiting.record != batch.items[i].record) return false;
     ++i;
-    waiting_bytes_ -= record_bytes(waiting.record->record);
+    waiting_bytes_ -= held_bytes(*waiting.record, waiting.outputs);
     offered.push_back(std::move(waiting));
     return true;
   });
@@ -67,7 +68,7 @@ LaneVerdict Lane::wrote(const LaneBatch& batch, const plugin::WriteReport& repor
   std::vector<bool> failed;
   if (!report.failures.empty()) {
     failed.resize(count);
-    for (const plugin::RecordFailure& failure : report.failures) failed[failure.index] = true;
+    for (const plugin::RecordFailure& failure : report.failures) failed[batch.item_at(failure.index)] = true;
   }
   accept(batch, failed, report.accepted_next);
   for (std::size_t i = 0; i < count; ++i) {
@@ -82,7 +83,12 @@ LaneVerdict Lane::wrote(const LaneBatch& batch, const plugin::WriteReport& repor
     std::size_t next_failure = 0;
     for (std::size_t i = 0; i < count; ++i) {
       if (!failed.empty() && failed[i]) {
-        const plugin::RecordFailure& failure = report.failures[next_failure++];
+        // Among the failed parts of an offset, one that can be retried decides.
+        std::size_t deciding = next_failure;
+        for (; next_failure < report.failures.size() && batch.item_at(report.failures[next_failure].index) == i; ++next_failure) {
+          if (report.failures[deciding].outcome.outcome_class == plugin::OutcomeClass::kPermanent) deciding = next_failure;
+        }
+        const plugin::RecordFailure& failure = report.failures[deciding];
         if (options_.own_positions && batch.items[i].record->offset < report.accepted_next && !verdict.stop) {
           verdict.stop =
               plugin::contract_violation(fmt::format("the sink tracks its own offsets but advanced to offset {} after record {} had failed",
@@ -132,6 +138,9 @@ void Lane::judge(Waiting&& failed, const plugin::Outcome& outcome, OutcomeWindow
 void Lane::dispose(Waiting&& failed, const plugin::Outcome& outcome, config::Disposition disposition, OutcomeWindow& window,
                    LaneVerdict& verdict) {
   const Offset offset = failed.record->offset;
+  // Skipping would also drop the parts that the sink did not reject.
+  if (disposition == config::Disposition::kSkip && failed.outputs && failed.outputs->parts.size() > 1)
+    disposition = config::Disposition::kDeadLetter;
   switch (disposition) {
     case config::Disposition::kSkip:
       progress_.settle(offset, offset.next(), Fate::kSkipped);

@@ -47,11 +47,13 @@ INCLUDES.update({
     "runtime/bench": RUNTIME + ["core/log", "core/storage", "core/node", "core/entry"],
     "runtime/store": ["core/base", "core/client/types.hpp", "core/client/answer.hpp"],
     "runtime/store/native": RUNTIME,
-    "runtime/pipeline": STORE_USER,
+    "runtime/transform": ["core/base", "core/entry", "runtime/base"] + PURE_SDK,
+    "runtime/pipeline": STORE_USER + ["runtime/transform"],
     "runtime/metrics": STORE_USER + ["runtime/pipeline"],
     "runtime/http": STORE_USER + ["runtime/pipeline", "runtime/metrics"],
     "runtime": RUNTIME,
 })
+INCLUDES["runtime/format"] = ["runtime/transform", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp"] + PURE_SDK
 INCLUDES["runtime/cluster"] = INCLUDES["runtime/app"] + ["core/metadata", "core/bus", "core/cluster"]
 ASIO_ALLOWED = ("core/bus", "core/cluster", "core/node", "core/client", "runtime", "connectors", "tests")
 DLL_ALLOWED = ("runtime/plugin", "tests/abi")
