@@ -40,7 +40,9 @@ message Order {
   google.protobuf.Timestamp at = 6; optional int32 rank = 7; Money total = 8; double ratio = 9; int32 zero_value = 10;
 }"""
 MONEY_PROTO = 'syntax = "proto3"; package shop; message Money { int64 cents = 1; }'
-ITEM_FBS = """enum Color : byte { Red, Blue } struct Point { x: float; y: short; } table Note { text: string; } union Extra { Note }
+# Without a namespace, flatc writes __init__.py into the root directory.
+ITEM_FBS = """namespace shop;
+enum Color : byte { Red, Blue } struct Point { x: float; y: short; } table Note { text: string; } union Extra { Note }
 table Item { id: ulong; ratio: double; color: Color = Blue; at: Point; tags: [string]; extra: Extra; on: bool = true; }
 root_type Item;"""
 
@@ -221,10 +223,10 @@ class Protobuf(FormatTest):
 
 class FlatBuffers(FormatTest):
     def test_both_ways(self):
-        items = importlib.import_module("Item")
+        items = importlib.import_module("shop.Item")
         item = items.ItemT()
         item.id, item.ratio, item.tags, item.extraType = 2**64 - 1, 1.2345678901234567e-20, ["é"], 1
-        item.at, item.extra = importlib.import_module("Point").PointT(), importlib.import_module("Note").NoteT()
+        item.at, item.extra = importlib.import_module("shop.Point").PointT(), importlib.import_module("shop.Note").NoteT()
         item.at.x, item.at.y, item.extra.text = 0.1, -2, "n"
         builder = flatbuffers.Builder()
         builder.Finish(item.Pack(builder))
