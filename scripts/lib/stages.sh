@@ -40,5 +40,7 @@ stage_summary() {
 build_preset() {
   local preset=$1
   shift
-  cmake --preset "$preset" -DSLUICE_ALL_CONNECTORS=ON && cmake --build --preset "$preset" --target "$@"
+  mkdir -p build
+  # .ci/run may be building this preset in the background.
+  (flock 9 && cmake --preset "$preset" -DSLUICE_ALL_CONNECTORS=ON && cmake --build --preset "$preset" --target "$@") 9>"build/$preset.lock"
 }
