@@ -75,8 +75,7 @@ class Benchmark:
         properties = f"""name=peer topic.prefix=peer connector.class=io.debezium.connector.postgresql.PostgresConnector
             offset.storage.file.filename={self.server.directory}/offsets database.hostname=127.0.0.1 database.user=postgres
             database.port={self.server.env["PGPORT"]} database.dbname=postgres plugin.name=pgoutput slot.name=debezium publication.name=p
-            snapshot.mode=no_data converter.schemas.enable=false poll.interval.ms=10 max.batch.size={self.batch}
-            max.queue.size={4 * self.batch}""".split()
+            snapshot.mode=no_data converter.schemas.enable=false poll.interval.ms=10""".split()
         command = ["java", "-cp", f"{jars}/*", str(ROOT / "scripts/debezium/CountChanges.java"), str(rows), *properties]
         return float(subprocess.check_output(command, env=self.server.env, timeout=TIMEOUT_S).split()[-1])
 
@@ -111,7 +110,7 @@ def main() -> None:
     parser.add_argument("--debezium", type=Path, default=ROOT / "build/debezium", help="directory of Debezium's jars")
     parser.add_argument("--rows", type=int, default=1_000_000, help="rows per throughput run, 1000 per transaction")
     parser.add_argument("--transaction-rows", type=int, default=5_000_000, help="rows in the memory run's single transaction")
-    parser.add_argument("--batch", type=int, default=5000, help="records per batch, for Sluice and Debezium")
+    parser.add_argument("--batch", type=int, default=1000, help="Sluice's batching.max_records")
     options = parser.parse_args()
     rows = options.rows
 
