@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <poll.h>
 #include <unistd.h>
 
+#include "core/client/answer.hpp"
 #include "core/client/client.hpp"
 #include "core/node/cluster/membership.hpp"
 #include "core/node/cluster/reconfigure.hpp"
@@ -24,6 +26,17 @@ class ThreeNodes final : public BackEndUnderTest {
     open(false);
   }
 
+  void stop_third() {
+    store_.reset();
+    client_.reset();
+    nodes_.pop_back();
+  }
+  node::Node& first() { return *nodes_.front(); }
+  [[nodiscard]] bool offers_catalog_checkpoint(const std::string& name) const {
+    return std::ranges::any_of(std::filesystem::directory_iterator(directory_ / (name + "/groups/0-0")),
+                               [](const auto& file) { return file.path().extension() == ".offered"; });
+  }
+
  private:
   void open(bool first) {
     node::ClusterOptions cluster{.bus = {.cluster = "contract"}};
@@ -40,7 +53,7 @@ class ThreeNodes final : public BackEndUnderTest {
     store_ = make_native_store(*client_);
     // A write waits for the quorum. The first election may leave its outcome unknown.
     const auto written = client_->set_paused("unused", false);
-    EXPECT_TRUE(written || written.error().is(node::Errc::kUndecided));
+    EXPECT_TRUE(written || written.error().kind() == ErrorKind::kRetry);
   }
 
   void close() {
@@ -58,6 +71,39 @@ class ThreeNodes final : public BackEndUnderTest {
 
 std::unique_ptr<BackEndUnderTest> make_three_nodes() {
   return std::make_unique<ThreeNodes>();
+}
+
+bool eventually(const std::function<bool()>& holds) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(45);
+  while (!holds()) {
+    if (std::chrono::steady_clock::now() > deadline) return false;
+    ::poll(nullptr, 0, 1);
+  }
+  return true;
+}
+
+TEST(ClusterCatalog, ANodeThatInstallsACheckpointOpensThePartitionsItNeverHad) {
+  ThreeNodes cluster;
+  cluster.stop_third();
+  const client::TopicName name{"s", "missed"};
+  ASSERT_TRUE(client::Client(cluster.first()).create_topic(name, {}));
+  int definitions = 0;  // they fill the catalog's first segment, which is then deleted
+  ASSERT_TRUE(eventually([&] {
+    const std::string key = fmt::format("c{}", ++definitions);
+    const auto filled = client::Answer<void>::wait(client::kOperationDeadline, [&](auto done) {
+      cluster.first().propose(metadata::DefineConnector{key, Op(0), ByteVector(metadata::kDefinitionBytesMax)}, std::move(done));
+    });
+    cluster.first().propose(metadata::RemoveConnector{key}, [](const Result<void>&) {});
+    return filled && cluster.offers_catalog_checkpoint("n0") && cluster.offers_catalog_checkpoint("n1");
+  }));
+  for (int start = 0; start < 2; ++start) {
+    cluster.restart();
+    EXPECT_TRUE(eventually([&] {
+      const auto topic = cluster.store().topics.describe_topic(name);
+      return topic && !topic->partitions.at(0).refused;
+    }));
+  }
+  EXPECT_TRUE(cluster.offers_catalog_checkpoint("n2"));
 }
 
 }  // namespace
