@@ -20,6 +20,7 @@ Result<OpenedReplica> Node::Impl::open_replica_of(log::LogOptions log, View crea
   const GroupId group = log.group;
   SLUICE_TRY(OpenedReplica opened, open_replica(*options.storage, shard_of(group).io(), std::move(log), *state_log,
                                                 cluster->seat_for(group, created_view, always_synced)));
+  opened.report.mint_from.reset();  // a replica gets a lost tail from its peers and leaves no gap
   if (opened.set_aside) {
     warn(
         Error(Errc::kReplicaBehind, fmt::format("an incomplete or corrupt log was moved to '{}' and is being rebuilt from the other nodes. "
