@@ -55,7 +55,8 @@ class Node:
         self.configure([])
 
     def configure(self, members, cluster="test", secret="a secret for the tests"):
-        text = (f'data_dir = "data"\nruntime_dir = "../run"\nshards = 2\n[http]\naddress = "127.0.0.1:0"\nsocket = "api.sock"\n'
+        text = (f'data_dir = "data"\nruntime_dir = "/dev/shm/{self.root.parent.name}"\nshards = 2\n'
+                f'[http]\naddress = "127.0.0.1:0"\nsocket = "api.sock"\n'
                 f'[plugins]\npath = ["{self.build}/plugins"]\n')
         if members:
             listed = ", ".join(f'{{ name = "{node.name}", address = "{node.address}" }}' for node in members)
@@ -152,6 +153,7 @@ class Cluster:
     def __init__(self, build, size=3):
         self.build = build
         self.root = Path(tempfile.mkdtemp(prefix="sluice-cluster-"))
+        self.runtime_dir = Path("/dev/shm", self.root.name)
         self.nodes = []
         self.add(size)
 
@@ -236,6 +238,7 @@ class Cluster:
     def remove(self):
         self.kill_all()
         shutil.rmtree(self.root)
+        shutil.rmtree(self.runtime_dir, ignore_errors=True)
 
 
 class ClusterTest(unittest.TestCase):

@@ -20,7 +20,7 @@ class Replication(ClusterTest):
         self.cluster.kill_all()
         self.nodes[0].start()
         wait_for(lambda: self.nodes[0].get("cluster"), "the first node")
-        self.assertEqual(len(list(self.cluster.root.glob("run/*"))), 3, "a node removed the watermark of another")
+        self.assertEqual(len(list(self.cluster.runtime_dir.iterdir())), 3, "a node removed the watermark of another")
         self.cluster.start()
         self.assert_everywhere("s/t", expected)
 

@@ -52,7 +52,7 @@ class NotifySocketTest(unittest.TestCase):
         finally:
             del os.environ["NOTIFY_SOCKET"]
         self.assertEqual(daemon.stop(), 0)
-        self.assertRegex(daemon.read("daemon.log"), r"warn .*READY=1 is not told: .*/nobody: No such file or directory")
+        self.assertRegex(daemon.read("daemon.log"), r"warn .*cannot send READY=1 to the service manager: .*/nobody: No such file or directory")
 
 
 if __name__ == "__main__":

@@ -94,7 +94,7 @@ class StartTest(unittest.TestCase):
         self.assertLess(recovery["partitions_opened"], 3)
         self.signal_traced(daemon, signal.SIGTERM)
         self.assertEqual(daemon.process.wait(timeout=60), 0, daemon.read("daemon.log"))
-        self.assertIn("SIGTERM while the log opens: leaving", daemon.read("daemon.log"))
+        self.assertIn("SIGTERM during log recovery: exiting; recovery will run again at the next start", daemon.read("daemon.log"))
         self.assertFalse(os.path.exists(os.path.join(daemon.data, "http.port")), "it points nobody at a port that is closed")
         daemon.start()
         code, out, err = daemon.run("consume", "demo/t")

@@ -18,6 +18,8 @@ SECTIONS = {
     "retry": {"max_attempts", "base_delay", "max_delay"},
     "breaker": {"threshold", "cool_down"},
 }
+# These describe HTTP responses, not a retry schedule.
+HTTP_KEYS = {"retry_statuses", "conflict_retries", "retry_after"}
 SOUNDS_LIKE_A_RETRY = re.compile(r"retr(y|ies)|attempt|back_?off|breaker|cool_?down|(base|max|initial|retry)_(delay|wait|interval)|reconnect|connect$")
 
 
@@ -30,7 +32,7 @@ def findings(schema, path=()):
             extra = set(child.get("properties", {})) - SECTIONS[key]
             if "properties" not in child or extra:
                 out.append(f"{key}: a section of {', '.join(sorted(SECTIONS[key]))}, not {', '.join(sorted(extra)) or 'a value'}")
-        elif SOUNDS_LIKE_A_RETRY.search(key):
+        elif SOUNDS_LIKE_A_RETRY.search(key) and key not in HTTP_KEYS:
             out.append(f"{'.'.join(here)}: belongs into [connect], [retry] or [breaker]")
         else:
             out += findings(child, here)
