@@ -256,6 +256,19 @@ TEST(KafkaSource, CommitsOnlyAcknowledgedRecordsAndRepeatsNackedOnes) {
   EXPECT_EQ(first.take(2), numbered(0, 2));
 }
 
+// Whether the group named after the topic has committed `offset` in both partitions.
+bool group_is_at(const std::string& topic, std::int64_t offset) {
+  rd_kafka_conf_t* conf = rd_kafka_conf_new();
+  rd_kafka_conf_set(conf, "bootstrap.servers", std::getenv("SLUICE_TEST_KAFKA"), nullptr, 0);
+  rd_kafka_conf_set(conf, "group.id", topic.c_str(), nullptr, 0);
+  const std::unique_ptr<rd_kafka_t, void (*)(rd_kafka_t*)> observer(rd_kafka_new(RD_KAFKA_CONSUMER, conf, nullptr, 0), rd_kafka_destroy);
+  const Handle<rd_kafka_topic_partition_list_t> offsets(rd_kafka_topic_partition_list_new(2));
+  rd_kafka_topic_partition_list_add_range(offsets.get(), topic.c_str(), 0, 1);
+  return rd_kafka_committed(observer.get(), offsets.get(), kTestTimeoutMs) == RD_KAFKA_RESP_ERR_NO_ERROR &&
+         offsets->elems[0].offset == offset && offsets->elems[1].offset == offset;
+}
+
+// A commit during a rebalance can be rejected, which repeats records. The test therefore waits for the periodic commit.
 TEST(KafkaSource, HandsPartitionsOverInARebalance) {
   for (const char* strategy : {"range", "cooperative-sticky"}) {
     SCOPED_TRACE(strategy);
@@ -269,6 +282,10 @@ TEST(KafkaSource, HandsPartitionsOverInARebalance) {
     produce_to_both("alone");
     Reader first(config);
     EXPECT_EQ(first.take(2), Values(2, "alone"));
+    ASSERT_TRUE(eventually([&] {
+      first.step();
+      return group_is_at(topic.name(), 1);
+    }));
     Reader second(config);
     ASSERT_TRUE(eventually([&] {
       first.step();
@@ -278,6 +295,11 @@ TEST(KafkaSource, HandsPartitionsOverInARebalance) {
     produce_to_both("shared");
     EXPECT_EQ(first.take(1), Values{"shared"});
     EXPECT_EQ(second.take(1), Values{"shared"});
+    ASSERT_TRUE(eventually([&] {
+      first.step();
+      second.step();
+      return group_is_at(topic.name(), 2);
+    }));
     ASSERT_FALSE(second.source->close());
     produce_to_both("alone again");
     EXPECT_EQ(first.take(2), Values(2, "alone again"));
