@@ -3,7 +3,10 @@
 
 #include <poll.h>
 #include <algorithm>
+#include <array>
 #include <chrono>
+
+#include <fmt/format.h>
 
 namespace sluice::bench {
 namespace {

@@ -9,6 +9,8 @@
 #include <fstream>
 #include <sstream>
 
+#include <fmt/format.h>
+
 #include "core/base/random.hpp"
 #include "core/node/cluster/reconfigure.hpp"
 #include "core/storage/posix_storage.hpp"

@@ -5,6 +5,7 @@
 
 namespace sluice::bus {
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const Bytes input = std::as_bytes(std::span(data, size));
   const auto decoded = decode_vsr(size > 2 ? data[2] : PeerIndex{0}, {input.begin(), input.end()});

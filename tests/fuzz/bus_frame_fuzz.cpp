@@ -31,6 +31,7 @@ ByteVector decode_and_encode(Bytes stream, std::size_t capacity, std::size_t rea
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size < 2) return 0;
   const Bytes stream = std::as_bytes(std::span(data, size)).subspan(2);

@@ -28,6 +28,7 @@ ByteVector valid_prefix(const LocalNode& local, PeerIndex sender, unsigned messa
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   static const LocalNode kPlain = middle_node("");
   static const LocalNode kSecured = middle_node("the secret of the fuzzer");

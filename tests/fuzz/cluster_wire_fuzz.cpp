@@ -16,6 +16,7 @@ void check_round_trip(const sluice::ByteVector& bytes, Decode decode, Encode enc
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace sluice::node;
   const auto input = std::as_bytes(std::span(data, size));

@@ -47,6 +47,7 @@ bool inflates_beyond(std::string_view input, std::size_t limit) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size < 3) return 0;
   constexpr std::array kEncodings{"auto", "binary", "utf-16be", "utf-32", "windows-1252", "shift_jis"};

@@ -21,6 +21,7 @@ void may_reject(const auto& parse) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   namespace s3 = sluice::s3;
   const std::string_view text(reinterpret_cast<const char*>(data), size);

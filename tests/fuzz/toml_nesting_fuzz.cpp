@@ -5,6 +5,7 @@
 
 #include "runtime/config/toml/toml_nesting.hpp"
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   const auto at = sluice::config::find_excess_nesting(text);

@@ -75,7 +75,7 @@ Result<void> join_member(storage::Storage& storage, const std::string& data_dir,
 }
 
 Result<std::string> replace_member(storage::Storage& storage, const std::string& data_dir, const MemberSeat& seat) {
-  const std::string kept = fmt::format("{}/{}/{}", data_dir, kReplacedName, system_clock().wall().value());
+  std::string kept = fmt::format("{}/{}/{}", data_dir, kReplacedName, system_clock().wall().value());
   {
     SLUICE_CHECK(storage.make_directories(data_dir));
     SLUICE_TRY(const storage::LockPtr lock, storage.lock(data_dir + "/LOCK"));

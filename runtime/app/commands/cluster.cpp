@@ -66,7 +66,7 @@ Result<std::string> run_member_action(MemberAction action, const config::DaemonC
     SLUICE_TRY(const node::Growth growth, node::grow_member(storage, data_dir, runtime_dir, seat));
     return prepared + steps_after(growth, data_dir);
   }
-  const std::string joined = prepared + "Start it with `sluice run`. It copies the data once all other nodes are running.";
+  std::string joined = prepared + "Start it with `sluice run`. It copies the data once all other nodes are running.";
   if (action == MemberAction::kJoin) {
     SLUICE_CHECK(node::join_member(storage, data_dir, seat));
     return joined;

@@ -6,3 +6,8 @@ set_tests_properties(Scaffold.AnHttpBackEndIsFewLines PROPERTIES LABELS "integra
 
 add_test(NAME Scaffold.RetriesUntilTheBackEndStarts COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/connect_test.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
 set_tests_properties(Scaffold.RetriesUntilTheBackEndStarts PROPERTIES LABELS "integration" TIMEOUT 900)
+
+# A test compiles this file inside a scaffolded source. The target gives the linter its flags.
+add_library(http_source_back_end OBJECT EXCLUDE_FROM_ALL http_source_back_end.cpp)
+target_include_directories(http_source_back_end PRIVATE ${CMAKE_SOURCE_DIR}/templates/source_template/src)
+target_link_libraries(http_source_back_end PRIVATE sluice::sdk)
