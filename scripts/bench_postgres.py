@@ -75,7 +75,8 @@ class Benchmark:
         properties = f"""name=peer topic.prefix=peer connector.class=io.debezium.connector.postgresql.PostgresConnector
             offset.storage.file.filename={self.server.directory}/offsets database.hostname=127.0.0.1 database.user=postgres
             database.port={self.server.env["PGPORT"]} database.dbname=postgres plugin.name=pgoutput slot.name=debezium publication.name=p
-            snapshot.mode=no_data converter.schemas.enable=false poll.interval.ms=10""".split()
+            snapshot.mode=no_data converter.schemas.enable=false poll.interval.ms=10 max.batch.size=5000
+            max.queue.size=20000""".split()
         command = ["java", "-cp", f"{jars}/*", str(ROOT / "scripts/debezium/CountChanges.java"), str(rows), *properties]
         return float(subprocess.check_output(command, env=self.server.env, timeout=TIMEOUT_S).split()[-1])
 
