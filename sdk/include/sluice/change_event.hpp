@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+// Reads Debezium change events, including those of postgres_cdc_source, for sinks that apply them.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <sluice/json_document.hpp>
+#include <sluice/record.hpp>
+
+namespace sluice {
+
+namespace cdc {
+inline constexpr std::string_view kColumnsHeader = "postgres.columns";
+inline constexpr std::string_view kGenerationHeader = "postgres.generation";
+inline constexpr std::string_view kOldKeyHeader = "__debezium.oldkey";
+inline constexpr std::string_view kNewKeyHeader = "__debezium.newkey";
+inline constexpr std::string_view kUnavailableValue = "__debezium_unavailable_value";
+}  // namespace cdc
+
+enum class ChangeOperation : std::uint8_t {
+  kInsert,  // add a row to a table without a key
+  kUpsert,  // `values` is the whole row
+  kUpdate,  // set `values` in the row that `match` finds, and keep its other columns
+  kDelete,
+  kTruncate,
+};
+
+// Valid until the reader's next call, and no longer than the record. JsonValue::key() gives the name of a column.
+struct ChangeEvent {
+  ChangeOperation operation = ChangeOperation::kInsert;
+  std::string_view schema;
+  std::string_view table;
+  std::vector<JsonValue> values;    // the new row, without unchanged TOAST values
+  std::vector<JsonValue> match;     // the row's key before the change, or the whole old row
+  bool match_whole_row = false;     // the table has no key
+  bool expect_new = false;          // an insert or a snapshot row
+  bool changes_key = false;         // an update with the old key in `match` and the new one in `values`
+  std::string_view source_columns;  // cdc::kColumnsHeader, if present
+  JsonValue envelope;
+};
+
+// The last event of a partition that a sink has applied, per source generation. After a crash, a source repeats events at new offsets.
+class AppliedChanges {
+ public:
+  // Returns false, and changes nothing, unless the position is beyond the last one.
+  [[nodiscard]] bool advance(std::string_view generation, std::int64_t commit_lsn, std::int64_t index);
+  [[nodiscard]] std::string to_json() const;
+  [[nodiscard]] static AppliedChanges from_json(std::string_view json);
+
+ private:
+  std::map<std::string, std::pair<std::int64_t, std::int64_t>, std::less<>> last_;
+};
+
+// postgres_cdc_source reports a key change as a delete and an insert. kUpdate merges them, which preserves unchanged TOAST values.
+enum class KeyChanges : std::uint8_t { kUpdate, kDeleteAndInsert };
+
+// One thread at a time.
+class ChangeEventReader {
+ public:
+  explicit ChangeEventReader(std::string error_code, KeyChanges key_changes = KeyChanges::kUpdate)
+      : error_code_(std::move(error_code)), key_changes_(key_changes) {}
+
+  // Returns null for a tombstone, for the first half of a merged key change, and for an event that `applied` already covers. Advances
+  // `applied`. Throws RecordError if the record is not a change event.
+  [[nodiscard]] const ChangeEvent* read(const Record& record, AppliedChanges* applied = nullptr);
+
+ private:
+  void read_row(const Record& record, std::string_view op, std::string_view old_key);
+  void read_members(JsonValue object, std::string_view what, std::vector<JsonValue>& members) const;
+
+  std::string error_code_;
+  KeyChanges key_changes_;
+  JsonDocument payload_;
+  JsonDocument key_;
+  ChangeEvent event_;
+};
+
+// The value of the record's first header with this name, or an empty view.
+[[nodiscard]] std::string_view header_or_empty(const Record& record, std::string_view name);
+
+}  // namespace sluice

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <set>
+
+#include <sluice/change_event.hpp>
+#include <sluice/outcome.hpp>
+
+namespace sluice {
+namespace {
+
+// Removes the wrapper that Kafka Connect's JsonConverter adds.
+JsonValue without_connect_schema(JsonValue value) {
+  return value["schema"].exists() && value["payload"].kind() == JsonKind::kObject ? value["payload"] : value;
+}
+
+bool is_repeated_change(const Record& record, JsonValue source, AppliedChanges& applied) {
+  const std::string_view generation = header_or_empty(record, cdc::kGenerationHeader);
+  const auto lsn = source["commit_lsn"].as_int64();
+  const auto index = source["index"].as_int64();
+  // Redriven dead letters are in no particular order.
+  if (generation.empty() || !lsn || !index || record.abi().origin != nullptr) return false;
+  return !applied.advance(generation, *lsn, *index);
+}
+
+}  // namespace
+
+std::string_view header_or_empty(const Record& record, std::string_view name) {
+  for (const Header& header : record.headers()) {
+    if (header.name() == name) return header.value();
+  }
+  return {};
+}
+
+bool AppliedChanges::advance(std::string_view generation, std::int64_t commit_lsn, std::int64_t index) {
+  auto last = last_.find(generation);
+  if (last == last_.end()) {
+    last = last_.try_emplace(std::string(generation)).first;
+  } else if (std::pair(commit_lsn, index) <= last->second) {
+    return false;
+  }
+  last->second = {commit_lsn, index};
+  return true;
+}
+
+std::string AppliedChanges::to_json() const {
+  std::string json = "{";
+  for (const auto& [generation, position] : last_) {
+    if (json.size() > 1) json += ',';
+    append_json_string(generation, json);
+    json.append(R"(:{"commit_lsn":)").append(std::to_string(position.first));
+    json.append(R"(,"index":)").append(std::to_string(position.second)).push_back('}');
+  }
+  return json + '}';
+}
+
+AppliedChanges AppliedChanges::from_json(std::string_view json) {
+  AppliedChanges applied;
+  JsonDocument document;
+  for (const JsonValue entry : document.parse(json)) {
+    applied.last_[std::string(entry.key())] = {entry["commit_lsn"].as_int64().value_or(0), entry["index"].as_int64().value_or(0)};
+  }
+  return applied;
+}
+
+const ChangeEvent* ChangeEventReader::read(const Record& record, AppliedChanges* applied) {
+  if (record.is_tombstone()) return nullptr;
+  event_.envelope = without_connect_schema(payload_.parse(record.payload_or_empty()));
+  const JsonValue source = event_.envelope["source"];
+  const std::string_view op = event_.envelope["op"].text();
+  if (op.size() != 1 || op.find_first_of("crudt") != 0) {
+    throw RecordError(error_code_, "the payload is not a change event: `op` must be c, r, u, d or t");
+  }
+  if (applied != nullptr && is_repeated_change(record, source, *applied)) return nullptr;
+  event_.source_columns = header_or_empty(record, cdc::kColumnsHeader);
+  // Only postgres_cdc_source keeps both halves of a key change in one partition.
+  const bool merge = key_changes_ == KeyChanges::kUpdate && !event_.source_columns.empty();
+  if (merge && op == "d" && !header_or_empty(record, cdc::kNewKeyHeader).empty()) return nullptr;
+  const std::string_view old_key = merge ? header_or_empty(record, cdc::kOldKeyHeader) : std::string_view();
+  event_.schema = source["schema"].text();
+  event_.table = source["table"].text();
+  event_.values.clear();
+  event_.match.clear();
+  event_.changes_key = !old_key.empty();
+  event_.expect_new = op == "c" || op == "r";
+  event_.match_whole_row = !record.has_key();
+  if (op == "t") {
+    event_.operation = ChangeOperation::kTruncate;
+  } else {
+    read_row(record, op, old_key);
+  }
+  return &event_;
+}
+
+void ChangeEventReader::read_row(const Record& record, std::string_view op, std::string_view old_key) {
+  if (record.has_key()) {
+    read_members(without_connect_schema(key_.parse(event_.changes_key ? old_key : record.key_or_empty())), "the key", event_.match);
+    // An empty key would match every row.
+    if (event_.match.empty()) throw RecordError(error_code_, "the key has no fields");
+  } else if (!event_.expect_new) {
+    read_members(event_.envelope["before"], "the record has no key, and `before`", event_.match);
+  }
+  if (op == "d") {
+    event_.operation = ChangeOperation::kDelete;
+    return;
+  }
+  read_members(event_.envelope["after"], "`after`", event_.values);
+  std::set<std::string_view> unchanged;
+  for (const JsonValue name : event_.envelope["unchanged"]) unchanged.insert(name.text());
+  const std::size_t missing = std::erase_if(event_.values, [&](JsonValue value) {
+    return unchanged.contains(value.key()) || (event_.source_columns.empty() && value.text() == cdc::kUnavailableValue);
+  });
+  if (record.has_key()) {
+    event_.operation = event_.changes_key || missing > 0 ? ChangeOperation::kUpdate : ChangeOperation::kUpsert;
+  } else {
+    event_.operation = event_.expect_new ? ChangeOperation::kInsert : ChangeOperation::kUpdate;
+  }
+}
+
+void ChangeEventReader::read_members(JsonValue object, std::string_view what, std::vector<JsonValue>& members) const {
+  if (object.kind() != JsonKind::kObject) throw RecordError(error_code_, std::string(what) + " is not a JSON object");
+  for (const JsonValue member : object) members.push_back(member);
+}
+
+}  // namespace sluice
