@@ -1,0 +1,327 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the shared connector test and benchmark need to know about a system. Each tests/servers/SYSTEM/adapter.py subclasses these classes."""
+import importlib.util
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+import urllib.request
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+from postgres_mirror import Sluice
+from postgres_server import wait_until
+
+SYSTEMS = Path(__file__).resolve().parents[2] / "tests/servers"
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice"
+PASSWORD = "test-only-password"
+WRONG_PASSWORD = "outdated-password"
+Json = dict[str, Any]
+
+
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        return int(probe.getsockname()[1])
+
+
+def run(*command: object, stdin: str = "") -> str:
+    """Returns the command's output. Raises RuntimeError if it fails."""
+    done = subprocess.run([str(word) for word in command], input=stdin.encode(), capture_output=True, check=False, timeout=600)
+    if done.returncode:
+        raise RuntimeError(f"{command[0]} failed: {(done.stdout + done.stderr)[-4000:].decode(errors='replace')}")
+    return done.stdout.decode()
+
+
+def timed(action: Callable[[], object]) -> float:
+    start = time.monotonic()
+    action()
+    return time.monotonic() - start
+
+
+def ndjson(values: Iterable[object]) -> str:
+    return "".join(json.dumps(value, ensure_ascii=False) + "\n" for value in values)
+
+
+def toml(value: object) -> str:
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{toml(key)} = {toml(item)}" for key, item in value.items() if item is not None) + "}"
+    if isinstance(value, list):
+        return "[" + ", ".join(map(toml, value)) + "]"
+    return json.dumps(value, ensure_ascii=False, default=str)
+
+
+class Certificates:
+    """Paths of PEM files. `ca` signed the server's (127.0.0.1, localhost) and the client's (CN=sluice) certificates; `other_ca` signed none."""
+
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.ca, ca_key, _ = self.issue("ca")
+        self.other_ca, _, _ = self.issue("other-ca")
+        leaf = ("-CA", self.ca, "-CAkey", ca_key, "-addext", "basicConstraints=CA:FALSE")
+        self.cert, self.key, self.cert_and_key = self.issue("localhost", *leaf, "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost")
+        self.client_cert, self.client_key, self.client_cert_and_key = self.issue("sluice", *leaf)
+
+    def issue(self, name: str, *options: str) -> tuple[str, str, str]:
+        cert, key, both = (self.directory / f"{name}.{suffix}" for suffix in ("crt", "key", "pem"))
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}",
+            "-out", cert, "-keyout", key, *options)
+        both.write_text(cert.read_text() + key.read_text())
+        return str(cert), str(key), str(both)
+
+
+class Server:
+    """A throw-away server on loopback. It keeps its directory and ports across restarts."""
+
+    stop_signal = signal.SIGKILL
+
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.tls = Certificates(directory)
+        self.port = free_port()
+        self.process: subprocess.Popen[bytes] | None = None
+
+    def prepare(self) -> None:
+        """Runs before the first start, to write configuration files."""
+
+    def command(self) -> Sequence[object]:
+        """The command that runs the server in the foreground, in `directory`."""
+        raise NotImplementedError
+
+    def probe(self) -> None:
+        """Raises OSError or RuntimeError until the server is ready."""
+        socket.create_connection(("127.0.0.1", self.port), 5).close()
+
+    def provision(self) -> None:
+        """Runs after the first start, to create users."""
+
+    def start(self) -> None:
+        """Starts the server unless it is running."""
+        if self.process and self.process.poll() is None:
+            return
+        with (self.directory / "server.log").open("ab") as log:
+            process = self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", *map(str, self.command())], cwd=self.directory,
+                                                      stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
+
+        def ready() -> bool:
+            if process.poll() is not None:
+                raise RuntimeError("the server exited:\n" + (self.directory / "server.log").read_text(errors="replace")[-4000:])
+            try:
+                self.probe()
+            except (OSError, RuntimeError):
+                return False
+            return True
+
+        wait_until(ready, "the server to start", timeout=300, interval=0.1)
+
+    def stop(self, how: signal.Signals | None = None) -> None:
+        if self.process and self.process.poll() is None:
+            os.killpg(self.process.pid, how or self.stop_signal)
+            self.process.wait(120)
+
+
+class Daemon(Sluice):
+    """A daemon whose topics are in the stream `test`."""
+
+    def start(self) -> None:
+        (self.directory / "data/http.port").unlink(missing_ok=True)
+        super().start()
+
+        def ready() -> bool:
+            if self.process and self.process.poll() is not None:
+                raise RuntimeError("the daemon exited:\n" + self.log())
+            try:
+                return bool(self.get("ready"))
+            except (OSError, ValueError):
+                return False
+
+        wait_until(ready, "the daemon to start")
+
+    def get(self, path: str) -> Json:
+        port = int((self.directory / "data/http.port").read_text())
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/{path}", timeout=60) as response:
+            return dict(json.load(response))
+
+    def command(self, *words: str, stdin: str = "") -> str:
+        return run(self.binary, *words, "--config", self.config, stdin=stdin)
+
+    def define(self, key: str, plugin: str, settings: Json, options: str = "", topics: str = 'topic = "data"') -> None:
+        """Adds or replaces a connector of the running daemon. A setting of None is left out."""
+        self.configure({key: f'key = "{key}"\ntype = "{plugin.rsplit("_", 1)[1]}"\nplugin = "{plugin}"\n{options}\n'
+                             'restart = { base_delay = "100ms", max_delay = "500ms" }\n'
+                             f'plugin_config = {toml(settings)}\n[[streams]]\nstream = "test"\n{topics}\n'})
+        self.command("reload")
+
+    def produce(self, records: Iterable[Json]) -> None:
+        self.command("produce", "test/data", stdin=ndjson(records))
+
+    def consume(self) -> list[Json]:
+        return [json.loads(line) for line in self.command("consume", "test/data").split("\n") if line]
+
+
+class Case(unittest.TestCase):
+    """One connector. Each test has a running server, a new daemon with the topic test/data, and a unique `name` for its table or queue."""
+
+    plugin: str
+    duplicates = True  # whether a crash may repeat rows
+    bulk_client: str
+    bench_rows = 200_000
+    server: Server
+    build: Path
+
+    def setUp(self) -> None:
+        self.name = "t" + os.urandom(6).hex()
+        self.server.start()
+        self.daemon = self.enterContext(Daemon(self.build, {}))
+        self.daemon.start()
+        self.daemon.command("topic", "create", "test/data")
+
+    def create(self) -> Json:
+        """Creates the table or queue `self.name` and returns the connector's [plugin_config] for it."""
+        raise NotImplementedError
+
+    def wrong_credentials(self, settings: Json) -> Json:
+        return settings | {"password": WRONG_PASSWORD}
+
+    def with_tls(self, settings: Json, ca: str) -> Json:
+        """The settings for a TLS connection that trusts only `ca`."""
+        raise NotImplementedError
+
+    def bulk(self, rows: list[Json]) -> float:
+        """The seconds in which the system's own client moves these rows in the connector's direction. `create` has been called."""
+        raise NotImplementedError
+
+    def send(self, rows: list[Json]) -> None:
+        """Gives the connector input. A row is {"id": int, "text": str}."""
+        raise NotImplementedError
+
+    def send_poison(self) -> None:
+        """Gives the connector one record that must be dead-lettered."""
+        raise NotImplementedError
+
+    def read(self) -> list[Json]:
+        """The rows at the destination, in any order and with their duplicates."""
+        raise NotImplementedError
+
+    def connect(self, settings: Json, options: str = "") -> None:
+        """Starts or reconfigures the connector, with `self.name` as its key."""
+        self.daemon.define(self.name, self.plugin, settings, options)
+
+    def status(self) -> Json:
+        return self.daemon.get(f"api/v1/connectors/{self.name}")
+
+    def progress(self) -> int:
+        """The records that a source has appended, or a sink has committed."""
+        status = self.status()
+        return int(status["source"]["appended"] if status["source"] else sum(part["in"] - part["pending"] for part in status["partitions"]))
+
+    def dead_lettered(self) -> int:
+        status = self.status()
+        counts = [status["source"]] if status["source"] else [part["accounting"] for part in status["partitions"]]
+        return sum(count["dead_lettered"] for count in counts)
+
+    def wait(self, condition: Callable[[], object], what: str) -> None:
+        try:
+            wait_until(condition, what, timeout=float(os.environ.get("SLUICE_TEST_TIMEOUT", 120)), interval=0.03)
+        except TimeoutError as error:
+            error.add_note(f"{self.status()}\n{self.daemon.log()[-3000:]}")
+            raise
+
+    def wait_until_running(self) -> None:
+        self.wait(lambda: self.status()["state"] == "running", "the connector to open")
+
+    def wait_for_error(self, text: str = "") -> None:
+        def reported() -> bool:
+            status = self.status()
+            problems = [status["last_error"], *status["conditions"], *(part["problem"] for part in status["partitions"])]
+            return any(problem and text in str(problem) for problem in problems)
+
+        self.wait(reported, f"an error with {text!r}")
+
+    def expect(self, rows: list[Json], duplicates: bool = False) -> None:
+        """Waits for the rows at the destination and checks that it has no others."""
+        expected = sorted((row["id"], row["text"]) for row in rows)
+        found: list[tuple[int, str]] = []
+
+        def complete() -> bool:
+            found[:] = [(row["id"], row["text"]) for row in self.read()]
+            return len(set(found)) >= len(expected)
+
+        self.wait(lambda: self.progress() >= len(rows) and complete(), f"{len(rows)} rows")
+        self.assertEqual(sorted(set(found) ^ set(expected))[:4], [], "missing or unexpected rows")
+        if not duplicates:
+            self.assertEqual(len(found), len(expected), "duplicate rows")
+
+    def gtest(self, binary: str, *arguments: str, **environment: object) -> None:
+        """Runs a GoogleTest binary of the build against the server."""
+        variables = {"SLUICE_TEST_PORT": self.server.port, "SLUICE_TEST_PASSWORD": PASSWORD, "SLUICE_TEST_CA": self.server.tls.ca, **environment}
+        subprocess.run([self.build / "bin" / binary, "--gtest_brief=1", *arguments], check=True, timeout=600,
+                       env=os.environ | {name: str(value) for name, value in variables.items()})
+
+
+class SinkCase(Case):
+    poison: Json = {"key": "poison", "payload": "{not JSON"}
+
+    def record(self, row: Json) -> Json:
+        """The row in the format of `sluice produce`."""
+        return {"key": str(row["id"]), "payload": json.dumps(row, ensure_ascii=False)}
+
+    def send(self, rows: list[Json]) -> None:
+        self.daemon.produce(map(self.record, rows))
+
+    def send_poison(self) -> None:
+        self.daemon.produce([self.poison])
+
+    def deliver(self, records: list[Json]) -> None:
+        """Produces the records and waits until the sink has committed them. The sink must have no backlog."""
+        end = self.progress() + len(records)
+        self.daemon.produce(records)
+        self.wait(lambda: self.progress() >= end, f"{end} committed records")
+
+
+class SourceCase(Case):
+    backlog = True  # whether rows that are sent after `create` wait for a connector that has never run
+    lossless = True  # if not, the test crashes only an idle connector
+
+    def row(self, record: Json) -> Json:
+        """The row in a record that `sluice consume` printed."""
+        payload = record["payload"]
+        return dict(json.loads(payload) if isinstance(payload, str) else payload)
+
+    def read(self) -> list[Json]:
+        return [self.row(record) for record in self.daemon.consume()]
+
+    def send_poison(self) -> None:
+        self.send([{"id": -1, "text": "x" * 6000}])  # the test sets max_record_bytes to 4 KiB
+
+
+def load_adapter(system: str) -> ModuleType:
+    sys.path.append(str(SYSTEMS / system))
+    spec = importlib.util.spec_from_file_location(f"{system}_adapter", SYSTEMS / system / "adapter.py")
+    assert spec and spec.loader
+    module = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return module
+
+
+@contextmanager
+def serve(system: str, build: Path) -> Iterator[list[type[Case]]]:
+    """Starts the system's server and yields the cases of its adapter."""
+    adapter = load_adapter(system)
+    with tempfile.TemporaryDirectory(prefix=f"sluice-{system}-") as directory:
+        server = Case.server = adapter.Server(Path(directory))
+        Case.build = build.resolve()
+        try:
+            server.prepare()
+            server.start()
+            server.provision()
+            yield [case for case in vars(adapter).values() if isinstance(case, type) and issubclass(case, Case) and hasattr(case, "plugin")]
+        finally:
+            server.stop(signal.SIGKILL)

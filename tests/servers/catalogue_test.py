@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the shared end-to-end tests, and an adapter's own, against one server. Usage: catalogue_test.py BUILD_DIR SYSTEM [NAME_PART...]"""
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/lib"))
+import catalogue
+
+# Keeps records in flight for long enough to be interrupted.
+SLOW = "rate_limit.records_per_second = 1000\nbatching.max_records = 20"
+
+
+def rows(first, count):
+    return [{"id": n, "text": f"""Zürich 😀 '); "a\\b", $x=%s {{{n}}} end"""} for n in range(first, first + count)]
+
+
+class SharedTests:
+    def test_crashes_of_the_daemon_and_the_server(self):
+        self.connect(self.create(), SLOW)
+        self.wait_until_running()
+        sent = []
+        for victim in ("daemon", "daemon", "server", "daemon"):
+            before = len(sent)
+            sent += rows(before, 400)
+            self.send(sent[before:])
+            if getattr(self, "lossless", True):
+                self.wait(lambda: self.progress() > before, "progress")
+            else:
+                self.expect(sent, self.duplicates)
+            if victim == "server":
+                self.server.stop()
+                self.server.start()
+            else:
+                self.daemon.kill()
+                self.daemon.start()
+                self.wait_until_running()
+        sent += rows(len(sent), 10)
+        self.send(sent[-10:])
+        self.expect(sent, self.duplicates)
+        self.assertEqual(self.dead_lettered(), 0)
+
+    def test_poison_record_is_dead_lettered_alone(self):
+        settings = self.create()
+        options = 'max_record_bytes = "4KiB"' if isinstance(self, catalogue.SourceCase) else ""
+        if not getattr(self, "backlog", True):
+            self.connect(settings, options)
+            self.wait_until_running()
+        self.send(rows(0, 10))
+        self.send_poison()
+        self.send(rows(10, 10))
+        self.connect(settings, options)
+        self.expect(rows(0, 20))
+        self.wait(self.dead_lettered, "a dead letter")
+        self.assertEqual(self.dead_lettered(), 1)
+
+    def test_wrong_credentials_move_nothing(self):
+        settings = self.create()
+        self.check_refused_then_accepted(self.wrong_credentials(settings), settings)
+
+    def test_tls_verifies_the_peer(self):
+        settings = self.create()
+        self.check_refused_then_accepted(self.with_tls(settings, self.server.tls.other_ca), self.with_tls(settings, self.server.tls.ca))
+
+    def check_refused_then_accepted(self, wrong, right):
+        early = rows(0, 10) if getattr(self, "backlog", True) else []
+        if early:
+            self.send(early)
+        self.connect(wrong)
+        self.wait_for_error()
+        self.assertEqual((self.progress(), self.dead_lettered(), self.read()), (0, 0, []))
+        shown = str(self.status())
+        self.connect(right)
+        self.wait_until_running()
+        self.send(rows(10, 10))
+        self.expect(early + rows(10, 10))
+        for secret in (catalogue.PASSWORD, catalogue.WRONG_PASSWORD):
+            self.assertNotIn(secret, shown + self.daemon.log())
+        self.daemon.process.terminate()
+        self.assertEqual(self.daemon.process.wait(60), 0, self.daemon.log()[-3000:])
+
+
+def main(build, system, *parts):
+    loader = unittest.TestLoader()
+    loader.testNamePatterns = [f"*{part}*" for part in parts] or None
+    with catalogue.serve(system, Path(build)) as cases:
+        suite = unittest.TestSuite(loader.loadTestsFromTestCase(type(case.__name__, (case, SharedTests), {})) for case in cases)
+        result = unittest.TextTestRunner(verbosity=2).run(suite)
+    return 0 if result.wasSuccessful() and result.testsRun else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
