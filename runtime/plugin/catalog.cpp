@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 #include <sluice/abi/version.h>
 
+#include "runtime/base/cpu_count.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/plugin/inspection/elf_file.hpp"
 #include "runtime/plugin/inspection/plugin_file.hpp"
@@ -198,7 +199,7 @@ std::vector<std::pair<fs::path, Result<PluginDescription>>> PluginCatalog::list(
   const auto work = [&] {
     for (std::size_t i = next++; i < out.size(); i = next++) out[i].second = impl_->inspect_file(out[i].first);
   };
-  const std::size_t threads = std::min<std::size_t>(std::clamp(std::thread::hardware_concurrency(), 1u, kProbesAtOnceMax), out.size());
+  const std::size_t threads = std::min<std::size_t>(std::min<std::size_t>(usable_cpus(), kProbesAtOnceMax), out.size());
   std::vector<std::jthread> workers;
   for (std::size_t i = 1; i < threads; ++i) workers.emplace_back(work);
   work();

@@ -33,6 +33,7 @@
 #include "runtime/app/daemon/watchdog.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/app/version.hpp"
+#include "runtime/base/cpu_count.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/cluster/cluster_api.hpp"
@@ -207,7 +208,7 @@ class Daemon {
     SLUICE_TRY(node_, node::Node::open({.data_dir = config_.data_dir.string(),
                                         .runtime_dir = config_.runtime_dir.empty() ? default_runtime_dir() : config_.runtime_dir.string(),
                                         .verify_sealed = config_.recovery.verify_sealed,
-                                        .shards = config_.shards,
+                                        .shards = config_.shards != 0 ? config_.shards : usable_cpus(),
                                         .on_locked = [this] { return start_http(); },
                                         .progress = progress_,
                                         .on_fatal = [this](Error error) { departure_.fatal(std::move(error)); },
