@@ -26,6 +26,7 @@ config::ConnectorConfig connector(const char* key, config::ConnectorType type, c
   out.key = key;
   out.type = type;
   out.batching.records_max = run.batch_records;
+  out.batching.min_interval = {};  // the run ends at the last commit
   config::StreamConfig stream;
   stream.name = {"bench", "pipe"};
   stream.topic.partitions = run.partitions;

@@ -29,6 +29,11 @@ class Reader {
     }
     return at;
   }
+  // False if the value is missing or came from the schema's default.
+  [[nodiscard]] bool is_written(std::initializer_list<std::string_view> path) const {
+    const Tree* found = find(path);
+    return found != nullptr && found->origin != Origin{};
+  }
   template <typename T>
   [[nodiscard]] std::optional<T> maybe(std::initializer_list<std::string_view> path) const {
     const Tree* found = find(path);
@@ -99,7 +104,10 @@ BatchingConfig bind_batching(const Reader& reader) {
           .linger = reader.duration({"batching", "linger"}),
           .unacked_records_max = reader.count<std::uint64_t>({"batching", "max_unacked_records"}),
           .unacked_bytes_max = reader.size({"batching", "max_unacked_bytes"}),
-          .flush_interval = reader.duration({"batching", "flush_interval"})};
+          .flush_interval = reader.duration({"batching", "flush_interval"}),
+          .min_interval = reader.duration({"batching", "min_interval"}),
+          .records_is_default = !reader.is_written({"batching", "max_records"}),
+          .unacked_records_is_default = !reader.is_written({"batching", "max_unacked_records"})};
 }
 
 std::string topic_or_pattern(const Reader& stream) {
@@ -153,10 +161,7 @@ template <typename T>
 void require_order(const Reader& reader, std::initializer_list<std::string_view> low, T low_value,
                    std::initializer_list<std::string_view> high, T high_value, std::string_view prefix, std::vector<Finding>& findings) {
   if (low_value <= high_value) return;
-  const Tree* low_tree = reader.find(low);
-  const Tree* high_tree = reader.find(high);
-  const bool high_is_written = high_tree != nullptr && !(high_tree->origin.file.empty() && high_tree->origin.variable.empty());
-  const Tree* at = high_is_written ? high_tree : low_tree;
+  const Tree* at = reader.find(reader.is_written(high) ? high : low);
   findings.push_back(error_at(at == nullptr ? Origin{} : at->origin,
                               fmt::format("`{}{}` must not be above `{}{}`", prefix, fmt::join(low, "."), prefix, fmt::join(high, "."))));
 }

@@ -61,6 +61,9 @@ struct BatchingConfig {
   std::uint64_t unacked_records_max = 10'000;  // sinks: accepted but not yet durable, per partition
   std::uint64_t unacked_bytes_max = 64ULL << 20;
   std::chrono::milliseconds flush_interval{0};  // synchronous sinks; 0 = when idle, and every second
+  std::chrono::milliseconds min_interval{50};
+  bool records_is_default = false;  // the configuration leaves the limit out
+  bool unacked_records_is_default = false;
   friend bool operator==(const BatchingConfig&, const BatchingConfig&) = default;
 };
 

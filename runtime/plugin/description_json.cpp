@@ -29,6 +29,7 @@ json::object connector_json(const ConnectorDescriptor& connector) {
           {"own_positions", connector.own_positions},
           {"parallel", connector.parallel},
           {"node_local", connector.node_local},
+          {"bulk", connector.bulk},
           {"batches_in_flight_max", connector.batches_in_flight_max},
           {"state_version", connector.state_version},
           {"required_extensions", json::value_from(connector.required_extensions)},
@@ -49,6 +50,7 @@ ConnectorDescriptor connector_of(const json::object& object) {
   connector.replay_idempotent = object.at("replay_idempotent").as_bool();
   connector.ordered = object.at("ordered").as_bool();
   connector.node_local = object.at("node_local").as_bool();
+  connector.bulk = object.at("bulk").as_bool();
   connector.own_positions = object.at("own_positions").as_bool();
   connector.parallel = object.at("parallel").as_bool();
   connector.batches_in_flight_max = json::value_to<std::uint32_t>(object.at("batches_in_flight_max"));

@@ -141,6 +141,7 @@ Result<ConnectorDescriptor> read_connector(const sluice_connector_factory& facto
   out.replay_idempotent = (descriptor->capabilities & SLUICE_CAPABILITY_REPLAY_IDEMPOTENT) != 0;
   out.ordered = (descriptor->capabilities & SLUICE_CAPABILITY_ORDERED) != 0;
   out.node_local = (descriptor->capabilities & SLUICE_CAPABILITY_NODE_LOCAL) != 0;
+  out.bulk = (descriptor->capabilities & SLUICE_CAPABILITY_BULK) != 0;
   out.own_positions = (descriptor->capabilities & SLUICE_CAPABILITY_OWN_POSITIONS) != 0;
   out.parallel = (descriptor->capabilities & SLUICE_CAPABILITY_PARALLEL) != 0;
   out.batches_in_flight_max = descriptor->max_batches_in_flight;

@@ -47,6 +47,7 @@ struct ConnectorDescriptor {
   bool own_positions = false;
   bool parallel = false;    // several instances may share the partitions
   bool node_local = false;  // uses files or ports of one machine, so a cluster must not move it
+  bool bulk = false;        // gets larger and less frequent batches
   std::uint32_t batches_in_flight_max = 1;
   std::uint32_t state_version = 0;  // sources: of the state they write
   std::string config_schema_json;

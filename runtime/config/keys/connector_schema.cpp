@@ -171,7 +171,7 @@ Schema batching_schema() {
           .members = {
               {.name = "max_records",
                .kind = Kind::kInteger,
-               .description = "Maximum records per batch.",
+               .description = "Maximum records per batch. Bulk connectors default to 10000.",
                .default_toml = "1000",
                .minimum = 1,
                .maximum = 100'000},
@@ -194,9 +194,17 @@ Schema batching_schema() {
                .default_toml = "\"0s\"",
                .minimum = 0,
                .maximum = 3600 * kSecondMs},
+              {.name = "min_interval",
+               .kind = Kind::kDuration,
+               .description = "Bulk connectors: minimum time between polls, idle flushes and offset commits under light load. 0 gives the "
+                              "lowest latency and uses more CPU.",
+               .default_toml = "\"50ms\"",
+               .minimum = 0,
+               .maximum = kSecondMs},
               {.name = "max_unacked_records",
                .kind = Kind::kInteger,
-               .description = "Reading pauses when a sink has accepted this many records of a partition without making them durable.",
+               .description = "Reading pauses when a sink has accepted this many records of a partition without making them durable. Bulk "
+                              "connectors default to 100000.",
                .default_toml = "10000",
                .minimum = 1,
                .maximum = 10'000'000},

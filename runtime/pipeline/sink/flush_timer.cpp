@@ -10,9 +10,15 @@ void FlushTimer::accepted(Instant now) {
 }
 
 void FlushTimer::progressed(Instant now, bool in_flight) {
-  if (!in_flight) return flushed();
+  if (!in_flight) return flushed(now);
   quiet_since_ = now;
   if (!in_flight_since_) in_flight_since_ = now;
+}
+
+void FlushTimer::flushed(Instant started) {
+  quiet_since_.reset();
+  in_flight_since_.reset();
+  idle_flush_at_ = started + idle_spacing_;
 }
 
 std::optional<Instant> FlushTimer::due_at() const {

@@ -15,21 +15,26 @@ class FlushTimer {
   static constexpr std::chrono::seconds kBusyInterval{60};  // for an asynchronous sink that keeps making progress
 
   // An `interval` other than 0 replaces kInterval, and lets the sink hold records while it is idle.
-  explicit FlushTimer(std::chrono::milliseconds interval) : interval_(interval) {}
+  // A flush that is due only because the sink is idle starts at least `idle_spacing` after the previous flush.
+  FlushTimer(std::chrono::milliseconds interval, std::chrono::milliseconds idle_spacing)
+      : interval_(interval), idle_spacing_(idle_spacing) {}
   [[nodiscard]] bool holds_when_idle() const { return interval_.count() > 0; }
 
   // A synchronous sink accepted records that are not durable yet.
   void accepted(Instant now);
   // An asynchronous sink took or completed records, and still holds some if `in_flight`.
   void progressed(Instant now, bool in_flight);
-  void flushed() { *this = FlushTimer(interval_); }
+  void flushed(Instant started);
   void flush_failed(Instant now) { quiet_since_ = now; }
 
   // Returns nothing if there is nothing to flush.
   [[nodiscard]] std::optional<Instant> due_at() const;
+  [[nodiscard]] Instant idle_flush_at() const { return idle_flush_at_; }
 
  private:
   std::chrono::milliseconds interval_;
+  std::chrono::milliseconds idle_spacing_;
+  Instant idle_flush_at_{0};
   std::optional<Instant> quiet_since_;
   std::optional<Instant> in_flight_since_;
 };

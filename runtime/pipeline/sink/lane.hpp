@@ -137,6 +137,7 @@ class Lane {
   void commit_failed() { commit_.reset(); }
   [[nodiscard]] bool commit_in_flight() const { return commit_.has_value(); }
 
+  [[nodiscard]] const LaneOptions& options() const { return options_; }
   [[nodiscard]] const PartitionProgress& progress() const { return progress_; }
   // The first record that waits after a failure.
   struct Holdup {

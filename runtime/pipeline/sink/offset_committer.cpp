@@ -4,9 +4,16 @@
 namespace sluice::pipeline {
 
 void OffsetCommitter::commit(Instant now) {
+  if (now >= next_commit_at_) return commit_at_once(now);
+  deferred_ = !lane_.commit_in_flight() && lane_.progress().committable();
+}
+
+void OffsetCommitter::commit_at_once(Instant now) {
+  deferred_ = false;
   if (retry_.waiting(now)) return;
   const auto prefix = lane_.begin_commit();
   if (!prefix) return;
+  if (!lane_.options().commit_before_next) next_commit_at_ = now + lane_.options().batching.min_interval;
   if (!marker_) return send(*prefix);
   auto append = marker_->prepare(lane_.progress().start_offset(), *prefix);
   if (!append) return on_reply(fail(append.error()));

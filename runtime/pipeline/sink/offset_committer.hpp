@@ -22,7 +22,11 @@ class OffsetCommitter {
         on_committed_(std::move(on_committed)),
         retry_(session.context().retries.connector) {}
 
+  // Keeps commits `batching.min_interval` apart, unless the next write waits for the commit.
   void commit(Instant now);
+  void commit_at_once(Instant now);
+  // Returns when a commit that commit() has put off is due.
+  [[nodiscard]] std::optional<Instant> deferred_until() const { return deferred_ ? std::optional(next_commit_at_) : std::nullopt; }
   // True if a shutdown has no commit to wait for: everything is committed, or committing fails.
   [[nodiscard]] bool settled() const { return !lane_.commit_in_flight() && (retry_.attempts() > 0 || !lane_.progress().committable()); }
   [[nodiscard]] const RetrySchedule& retry() const { return retry_; }
@@ -37,6 +41,8 @@ class OffsetCommitter {
   std::optional<DeliveryMarker> marker_;
   std::function<void()> on_committed_;
   RetrySchedule retry_;
+  Instant next_commit_at_{0};
+  bool deferred_ = false;
 };
 
 }  // namespace sluice::pipeline

@@ -19,14 +19,15 @@ constexpr std::uint64_t kRecordOverheadBytes = 64;  // a record in the log, besi
 
 void PartitionReader::read_ahead(Instant now, std::uint64_t bytes_max) {
   if (reading_ || retry_.waiting(now)) return;
-  if (lane_.fresh_records() >= session_.config().batching.records_max || lane_.queued_bytes() >= bytes_max) return;
+  const std::uint32_t batch_records = lane_.options().batching.records_max;
+  if (lane_.fresh_records() >= batch_records || lane_.queued_bytes() >= bytes_max) return;
   if (redrive_end_ && lane_.read_next() >= *redrive_end_) return;
   reading_ = true;
-  client::ReadRequest request{
-      .from = lane_.read_next(),
-      .records_max = std::max(session_.config().batching.records_max, kReadRecordsMin),
-      .bytes_max = std::clamp(kReadRecordsMin * (record_bytes_mean_ + kRecordOverheadBytes), std::min(kReadBytesMin, bytes_max), bytes_max),
-      .wait_max = kReadWaitMax};
+  const std::uint64_t wanted_bytes = std::max(batch_records, kReadRecordsMin) * (record_bytes_mean_ + kRecordOverheadBytes);
+  client::ReadRequest request{.from = lane_.read_next(),
+                              .records_max = std::max(batch_records, kReadRecordsMin),
+                              .bytes_max = std::clamp(wanted_bytes, std::min(kReadBytesMin, bytes_max), bytes_max),
+                              .wait_max = kReadWaitMax};
   if (redrive_end_) request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(request.records_max, *redrive_end_ - request.from));
   const auto handle = [this](Result<client::UndecodedRead> found) { on_read(std::move(found)); };
   session_.store().reader.read_async(assignment_.ref, request, session_.on_worker<client::UndecodedRead>(handle));

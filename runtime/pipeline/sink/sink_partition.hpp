@@ -20,6 +20,9 @@ struct SinkPartition {
   void commit(Instant now) {
     if (commits) committer.commit(now);
   }
+  void commit_at_once(Instant now) {
+    if (commits) committer.commit_at_once(now);
+  }
   [[nodiscard]] bool caught_up() const { return lane.fresh_records() == 0 && reader.at_end(); }
   // True if a shutdown has no write to the store to wait for.
   [[nodiscard]] bool settled() const { return !dead_letters.sending() && (!commits || committer.settled()); }

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 
+#include "runtime/pipeline/bulk.hpp"
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/sink/position_validator.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
@@ -90,7 +91,7 @@ std::optional<Ending> SinkWorker::open_instance(const std::shared_ptr<plugin::Lo
   if (!created) return failed(std::move(created).error());
   instance_ = *std::move(created);
   watch(instance_);
-  writer_ = std::make_unique<SinkWriter>(session_, *instance_, partitions_);
+  writer_ = std::make_unique<SinkWriter>(session_, *instance_, partitions_, lane_options().batching);
   if (instance_->completes_later() && descriptor_.own_positions) {
     return failed(refused(
         plugin::OutcomeClass::kFatal, "pipeline.positions_complete_later",
@@ -144,7 +145,8 @@ LaneOptions SinkWorker::lane_options() const {
   LaneOptions options;
   options.ordering = config().ordering;
   options.failure = config().failure;
-  options.batching = config().batching;
+  options.batching = effective_batching(config().batching, descriptor_.bulk);
+  if (transformer_) options.batching.records_max = config().batching.records_max;  // as for a source
   options.record_delays = context_.retries.record;
   options.own_positions = descriptor_.own_positions;
   options.commit_before_next = !descriptor_.own_positions && !descriptor_.replay_idempotent && !instance_->completes_later();
@@ -196,7 +198,7 @@ void SinkWorker::pause() {
   while (paused() && !stopping() && !session_.ending()) {
     const Instant turn = now();
     writer_->take_completions(turn);
-    for (const auto& partition : partitions_) partition->commit(turn);
+    for (const auto& partition : partitions_) partition->commit_at_once(turn);
     writer_->show(turn);
     wait(turn + kReadWaitMax);
   }
@@ -229,7 +231,7 @@ void SinkWorker::wind_down() {
   for (;;) {
     inbox_->run(Instant{0});
     writer_->take_completions(now());
-    for (const auto& partition : partitions_) partition->commit(now());
+    for (const auto& partition : partitions_) partition->commit_at_once(now());
     if (settled() || now() >= end) break;
     wait(end);
   }

@@ -22,6 +22,7 @@ struct Submission {
 }  // namespace
 
 bool SinkWriter::step(Instant start) {
+  stepped_at_ = start;
   if (session_.ending() || backing_off(start)) return false;
   // After a failed flush, nothing is added until a flush succeeds.
   if (flush_retry_.attempts() == 0 && write_next(start)) return true;
@@ -193,7 +194,7 @@ bool SinkWriter::flush_due(Instant now) const {
     idle = idle && (partition->caught_up() || partition->lane.holdup());
     blocked = blocked || partition->lane.holdup();
   }
-  return idle && (blocked || !flush_timer_.holds_when_idle());
+  return idle && (blocked || (!flush_timer_.holds_when_idle() && now >= flush_timer_.idle_flush_at()));
 }
 
 std::optional<plugin::Outcome> SinkWriter::flush_instance() {
@@ -213,7 +214,7 @@ void SinkWriter::flush(Instant now) {
     if (stops_connector(*failure)) return session_.fail(*failure, /*restartable=*/false);
     return connector_failed(flush_retry_, *failure, now);
   }
-  flush_timer_.flushed();
+  flush_timer_.flushed(now);
   flush_retry_.succeeded();
   if (instance_.completes_later()) return flush_timer_.progressed(now, in_flight());
   session_.board().progressed(/*delivered=*/false);
@@ -226,10 +227,14 @@ Instant SinkWriter::wake_at(Instant now) const {
   const bool held = backing_off(now);
   if (retry_.waiting(now)) consider(retry_.due_at());
   if (flush_retry_.waiting(now)) consider(flush_retry_.due_at());
-  if (const auto due_at = flush_timer_.due_at(); due_at && !held) consider(*due_at);
+  if (const auto due_at = flush_timer_.due_at(); due_at && !held) {
+    consider(*due_at);
+    if (flush_timer_.idle_flush_at() > stepped_at_) consider(flush_timer_.idle_flush_at());
+  }
   bool ready = false;
   for (const auto& partition : partitions_) {
     if (const auto next = partition->lane.next_at(now); next && !held) consider(*next);
+    if (const auto due_at = partition->committer.deferred_until()) consider(*due_at);
     for (const RetrySchedule* retry : partition->store_retries()) {
       if (retry->waiting(now)) consider(retry->due_at());
     }

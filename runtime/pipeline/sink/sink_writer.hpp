@@ -19,13 +19,13 @@ using SinkPartitions = std::vector<std::unique_ptr<SinkPartition>>;
 class SinkWriter {
  public:
   // `partitions` may change between calls.
-  SinkWriter(SinkSession& session, plugin::SinkInstance& instance, const SinkPartitions& partitions)
+  SinkWriter(SinkSession& session, plugin::SinkInstance& instance, const SinkPartitions& partitions, const config::BatchingConfig& batching)
       : session_(session),
         instance_(instance),
         partitions_(partitions),
         sink_batch_(session.context().cluster_id),
         rate_(rate_of(session.context()), session.now()),
-        flush_timer_(instance.completes_later() ? std::chrono::milliseconds(0) : session.config().batching.flush_interval),
+        flush_timer_(instance.completes_later() ? std::chrono::milliseconds(0) : batching.flush_interval, batching.min_interval),
         retry_(session.context().retries.connector),
         flush_retry_(session.context().retries.connector) {}
 
@@ -72,6 +72,7 @@ class SinkWriter {
   SinkBatch sink_batch_;
   OutcomeWindow redrive_window_{1.0};  // dead letters that fail again do not count towards the dead-letter ratio
   RateLimit rate_;
+  Instant stepped_at_{0};
   FlushTimer flush_timer_;
   RetrySchedule retry_;
   RetrySchedule flush_retry_;                 // separate, because an accepted write does not show that flushing works again

@@ -18,6 +18,7 @@ namespace {
 // What an entry must still have room for when a record has been added: the state, which is never split from the records it stands for.
 constexpr std::size_t kEntryRoom = entry::kEntryBytesMax - entry::kStateSectionBytesMax;
 constexpr std::size_t kRouteErrorBytesMax = 1024;
+constexpr std::size_t kGrownBytesPerTopic = 32ULL << 20;
 
 std::size_t stored_bytes(const RecordView& record) {
   return round_up(entry::kMessageHeaderBytes + record.headers.encoded().size() + (record.key ? record.key->size() : 0) +
@@ -99,11 +100,14 @@ plugin::AppendAnswer SourceBatch::append(const RecordView& record, std::uint32_t
   Partition& target = to.partitions[index];
   const bool first = target.batch.count() == 0;
   if (!first && target.batch.size_bytes() + stored_bytes(record) > kEntryRoom) return plugin::AppendAnswer::kFull;
+  if (target.batch.count() >= ungrown_records_ && target.batch.size_bytes() * to.partitions.size() >= kGrownBytesPerTopic) {
+    return plugin::AppendAnswer::kFull;
+  }
   if (first) target.batch.reserve(target.size_bytes);
   Result<void> added;
   if (record.id == U128{}) {
     RecordView named = record;
-    named.id = ids_.next_u128();
+    named.id = next_id();
     added = target.batch.add(named);
   } else {
     added = target.batch.add(record);

@@ -49,10 +49,19 @@ class SourceBatch final : public plugin::RecordSink {
     std::function<Result<client::TopicInfo>(const client::TopicName& topic, std::uint32_t output)> open_topic{};
   };
 
-  explicit SourceBatch(Options options) : options_(std::move(options)), ids_(options_.seed) {}
+  explicit SourceBatch(Options options) : options_(std::move(options)), last_id_(SeededRandom(options_.seed).next_u128()) {}
+
+  // Returns an id for a record that has none. Ids count up from a random start, because random ids do not compress.
+  [[nodiscard]] U128 next_id() {
+    ++last_id_.low;
+    return last_id_;
+  }
 
   // Outputs in the order of the configuration, each with at least one partition.
   void add_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions);
+
+  // Beyond `records`, a partition's batch is full at its share of 32 MiB, because a sink holds a whole entry of every partition in memory.
+  void limit_growth_beyond(std::size_t records) { ungrown_records_ = records; }
 
   [[nodiscard]] bool has_partition(std::uint32_t output, PartitionIndex partition) const {
     return output < outputs_.size() && partition.value() < outputs_[output].partitions.size();
@@ -87,7 +96,8 @@ class SourceBatch final : public plugin::RecordSink {
   void push_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions);
 
   Options options_;
-  SeededRandom ids_;
+  U128 last_id_;
+  std::size_t ungrown_records_ = SIZE_MAX;
   std::deque<Output> outputs_;  // the configured ones, then the routed ones
   std::size_t configured_outputs_ = 0;
   std::size_t configured_partitions_ = 0;

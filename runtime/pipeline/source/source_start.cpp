@@ -19,6 +19,10 @@ Ending SourceWorker::work(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
     const auto index = plugin->find(/*is_sink=*/false, config().connector);
     if (!index) return failed(index.error());
     descriptor_ = plugin->description().connectors[*index];
+    const config::BatchingConfig batching = effective_batching(config().batching, descriptor_.bulk);
+    // Transforms copy every record and are bound by the CPU, so larger polls would only cost memory.
+    records_max_ = transformer_ ? config().batching.records_max : batching.records_max;
+    pacer_ = PollPacer(batching.min_interval);
     context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) { status.plugin_version = descriptor_.version; });
     if (auto stopped = prepare_outputs()) return stopped;
     if (auto stopped = create_instance(plugin)) return stopped;
@@ -48,6 +52,7 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
                                                               .refused = config().failure.record,
                                                               .seed = system_random().next(),
                                                               .open_topic = open_topic});
+  if (records_max_ > config().batching.records_max) batch_->limit_growth_beyond(config().batching.records_max);
   if (transformer_) transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, config().batching.records_max);
   partitions_.clear();
   for (const config::StreamConfig& stream : config().streams) {

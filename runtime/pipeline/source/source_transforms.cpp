@@ -14,7 +14,7 @@ plugin::AppendAnswer SourceTransforms::append(const RecordView& record, std::uin
   if (!batch_.has_partition(output, partition.value_or(PartitionIndex(0)))) return plugin::AppendAnswer::kInvalid;
   inputs_.push_back({.record = Record::copy_of(record), .output = output, .partition = partition});
   // The ids of split records derive from this one.
-  if (record.id == U128{}) inputs_.back().record.id = ids_.next_u128();
+  if (record.id == U128{}) inputs_.back().record.id = batch_.next_id();
   return plugin::AppendAnswer::kOk;
 }
 

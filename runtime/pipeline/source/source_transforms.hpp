@@ -43,7 +43,6 @@ class SourceTransforms final : public plugin::RecordSink {
   SourceBatch& batch_;
   std::uint32_t configured_max_;
   std::uint32_t records_max_;
-  SeededRandom ids_{system_random().next()};
   std::vector<Input> inputs_;
   std::map<std::uint32_t, std::uint32_t> routed_from_;  // output that the plugin routed to -> configured output
 };

@@ -21,6 +21,10 @@ Ending SourceWorker::serve() {
       wait(retry_.due_at());
       continue;
     }
+    if (now() < pacer_.next_poll_at()) {
+      wait(pacer_.next_poll_at());
+      continue;
+    }
     if (!ahead_) look_for_splits();
     if (splits_.empty() || ending_) {
       context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant at) {
@@ -49,7 +53,7 @@ std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
 
   woken_->store(false, std::memory_order_release);
   plugin::PollRequest request;
-  request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(allowed, config().batching.records_max));
+  request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(allowed, records_max_));
   if (transforms_) request.records_max = std::min(request.records_max, transforms_->records_max());
   request.bytes_max = std::min(config().batching.bytes_max, kPollBytesMax);
   request.wait_until = wait_until;
@@ -67,6 +71,7 @@ std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
     status.idle_for = at - idle_since_.value_or(at);
   });
   if (!records.stop && !report.failure) rate_.take(report.records);
+  pacer_.polled(now(), report.records, report.full || report.records >= records_max_);
   return Polled{request.batch_id, request.wait_until, std::move(report), std::move(records)};
 }
 
@@ -75,7 +80,9 @@ void SourceWorker::poll_ahead() {
   // Without waiting: the answer for the batch before it must not wait for input.
   ahead_ = poll(now());
   const bool empty = ahead_ && !ahead_->report.needs_result() && !ahead_->report.state && !ahead_->report.failure && !ahead_->records.stop;
-  if (empty) ahead_.reset();
+  if (!empty) return;
+  ahead_.reset();
+  pacer_.drained(now());
 }
 
 void SourceWorker::take(Polled polled) {

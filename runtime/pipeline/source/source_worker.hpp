@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/pipeline/bulk.hpp"
 #include "runtime/pipeline/rate_limit.hpp"
 #include "runtime/pipeline/source/source_transforms.hpp"
 #include "runtime/pipeline/source/split_roster.hpp"
@@ -154,6 +155,8 @@ class SourceWorker final : public Worker {
   std::optional<Error> append_error_;
   bool uncertain_ = false;  // the outcome of an append is unknown
   RateLimit rate_;
+  std::uint32_t records_max_ = 0;  // of one poll
+  PollPacer pacer_;
   std::optional<Ending> ending_;
 };
 

@@ -37,6 +37,7 @@ struct Descriptor {
   std::uint32_t max_batches_in_flight = 1;
   std::uint32_t state_version = 1;
   bool node_local = false;
+  bool bulk = false;
 };
 
 namespace detail {
@@ -70,10 +71,10 @@ template <Connector T>
   r.descriptor.id = kFrom.id;
   r.descriptor.summary = kFrom.summary;
   r.descriptor.version = version;
-  r.descriptor.capabilities = (kFrom.replay_idempotent ? SLUICE_CAPABILITY_REPLAY_IDEMPOTENT : 0) |
-                              (kFrom.ordered ? SLUICE_CAPABILITY_ORDERED : 0) |
-                              (kFrom.own_positions ? SLUICE_CAPABILITY_OWN_POSITIONS : 0) |
-                              (kFrom.parallel ? SLUICE_CAPABILITY_PARALLEL : 0) | (kFrom.node_local ? SLUICE_CAPABILITY_NODE_LOCAL : 0);
+  r.descriptor.capabilities =
+      (kFrom.replay_idempotent ? SLUICE_CAPABILITY_REPLAY_IDEMPOTENT : 0) | (kFrom.ordered ? SLUICE_CAPABILITY_ORDERED : 0) |
+      (kFrom.own_positions ? SLUICE_CAPABILITY_OWN_POSITIONS : 0) | (kFrom.parallel ? SLUICE_CAPABILITY_PARALLEL : 0) |
+      (kFrom.node_local ? SLUICE_CAPABILITY_NODE_LOCAL : 0) | (kFrom.bulk ? SLUICE_CAPABILITY_BULK : 0);
   r.descriptor.max_batches_in_flight = kIsSink ? 1 : kFrom.max_batches_in_flight;
   r.descriptor.state_version = kIsSink ? 0 : kFrom.state_version;
   r.schema = [] { return config_schema<typename T::Config>(); };

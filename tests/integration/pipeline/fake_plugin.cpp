@@ -308,6 +308,7 @@ std::shared_ptr<plugin::LoadedPlugin> fake_plugin(FakeBackend& backend) {
     connector.version = from.version;
     connector.ordered = (from.capabilities & SLUICE_CAPABILITY_ORDERED) != 0;
     connector.own_positions = (from.capabilities & SLUICE_CAPABILITY_OWN_POSITIONS) != 0;
+    connector.bulk = backend.bulk;
     connector.parallel = (from.capabilities & SLUICE_CAPABILITY_PARALLEL) != 0;
     connector.replay_idempotent = (from.capabilities & SLUICE_CAPABILITY_REPLAY_IDEMPOTENT) != 0;
     connector.state_version = from.state_version;

@@ -51,6 +51,7 @@ class FakeBackend {
  public:
   // Descriptors, before the first connector starts.
   std::uint64_t sink_capabilities = SLUICE_CAPABILITY_ORDERED;
+  bool bulk = false;
   std::uint32_t source_state_version = 1;
   std::uint32_t source_batches_in_flight = 1;
 

@@ -53,7 +53,8 @@ class FileSink final : public Sink {
                                           .replay_idempotent = true,
                                           .ordered = true,
                                           .own_positions = true,
-                                          .node_local = true};
+                                          .node_local = true,
+                                          .bulk = true};
 
   FileSink(Config config, Context& context) : config_(std::move(config)), context_(context) {}
 

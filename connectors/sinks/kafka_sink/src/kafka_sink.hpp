@@ -15,7 +15,8 @@ namespace sluice::kafka {
 class KafkaSink final : public Sink {
  public:
   using Config = SinkSettings;
-  static constexpr Descriptor kDescriptor{.id = "kafka_sink", .summary = "Writes records to Apache Kafka topics.", .parallel = true};
+  static constexpr Descriptor kDescriptor{
+      .id = "kafka_sink", .summary = "Writes records to Apache Kafka topics.", .parallel = true, .bulk = true};
 
   KafkaSink(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
 

@@ -16,7 +16,7 @@ class NullSink final : public Sink {
  public:
   using Config = NullSinkConfig;
   static constexpr Descriptor kDescriptor{
-      .id = "null_sink", .summary = "Drops every record", .replay_idempotent = true, .ordered = true, .parallel = true};
+      .id = "null_sink", .summary = "Drops every record", .replay_idempotent = true, .ordered = true, .parallel = true, .bulk = true};
 
   NullSink(Config /*config*/, Context& /*context*/) {}
 

@@ -19,7 +19,8 @@ class PostgresSink final : public Sink {
   static constexpr Descriptor kDescriptor{.id = "postgres_sink",
                                           .summary = "Inserts, upserts or applies change events in PostgreSQL, exactly once.",
                                           .own_positions = true,
-                                          .parallel = true};
+                                          .parallel = true,
+                                          .bulk = true};
 
   PostgresSink(Config config, Context& context) : config_(std::move(config)), context_(context) {}
 

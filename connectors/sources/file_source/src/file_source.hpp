@@ -76,7 +76,8 @@ class FileSource final : public SplitSource {
                                           .summary = "Tails files across rotation and stores each line exactly once",
                                           .max_batches_in_flight = 4,
                                           .state_version = kStateVersion,
-                                          .node_local = true};
+                                          .node_local = true,
+                                          .bulk = true};
 
   FileSource(Config config, Context& context);
 

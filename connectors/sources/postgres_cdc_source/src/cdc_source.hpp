@@ -17,8 +17,10 @@ namespace sluice::postgres {
 class CdcSource final : public Source {
  public:
   using Config = CdcConfig;
-  static constexpr Descriptor kDescriptor{
-      .id = "postgres_cdc_source", .summary = "Captures PostgreSQL tables: a snapshot, then every change.", .max_batches_in_flight = 2};
+  static constexpr Descriptor kDescriptor{.id = "postgres_cdc_source",
+                                          .summary = "Captures PostgreSQL tables: a snapshot, then every change.",
+                                          .max_batches_in_flight = 2,
+                                          .bulk = true};
 
   CdcSource(Config config, Context& context);
 

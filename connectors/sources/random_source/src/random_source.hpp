@@ -29,8 +29,11 @@ struct RandomSourceConfig {
 class RandomSource final : public Source {
  public:
   using Config = RandomSourceConfig;
-  static constexpr Descriptor kDescriptor{
-      .id = "random_source", .summary = "Generates random records at a given rate", .ordered = true, .max_batches_in_flight = 16};
+  static constexpr Descriptor kDescriptor{.id = "random_source",
+                                          .summary = "Generates random records at a given rate",
+                                          .ordered = true,
+                                          .max_batches_in_flight = 16,
+                                          .bulk = true};
 
   RandomSource(const Config& config, Context& context);
 

@@ -38,6 +38,7 @@ json::object plugin_json(const plugin::PluginDescription& plugin) {
     row["own_positions"] = connector.own_positions;
     row["parallel"] = connector.parallel;
     row["node_local"] = connector.node_local;
+    row["bulk"] = connector.bulk;
     row["batches_in_flight_max"] = connector.batches_in_flight_max;
     boost::system::error_code error;
     const json::value schema = json::parse(connector.config_schema_json, error);
@@ -104,6 +105,7 @@ void print_plugin(const Console& console, const plugin::PluginDescription& plugi
     console.print(
         fmt::format("\n{} {} {}: {}\n", connector.is_sink ? "sink" : "source", connector.id, connector.version, connector.summary));
     if (connector.node_local) console.print("  node-local: uses this host's files or ports; in a cluster, set `node`\n");
+    if (connector.bulk) console.print("  bulk: larger default batches; `batching.min_interval` applies\n");
     console.print(fmt::format("  idempotent replay: {}, preserves order: {}, stores its own offsets: {}, supports multiple workers: {}\n\n",
                               connector.replay_idempotent, connector.ordered, connector.own_positions, connector.parallel));
     boost::system::error_code error;

@@ -27,9 +27,12 @@ enum {
 #define SLUICE_CAPABILITY_PARALLEL (UINT64_C(1) << 3)
 // The connector uses resources of one machine, such as files or a listening port. A cluster never moves it to another node.
 #define SLUICE_CAPABILITY_NODE_LOCAL (UINT64_C(1) << 4)
+// The connector works best with few, large batches. The host raises its default record limits, and under light load spaces out polls,
+// idle flushes and offset commits. Not for a source whose origin waits for each acknowledgement.
+#define SLUICE_CAPABILITY_BULK (UINT64_C(1) << 5)
 #define SLUICE_CAPABILITY_KNOWN                                                                                                     \
   (SLUICE_CAPABILITY_REPLAY_IDEMPOTENT | SLUICE_CAPABILITY_ORDERED | SLUICE_CAPABILITY_OWN_POSITIONS | SLUICE_CAPABILITY_PARALLEL | \
-   SLUICE_CAPABILITY_NODE_LOCAL)
+   SLUICE_CAPABILITY_NODE_LOCAL | SLUICE_CAPABILITY_BULK)
 
 // All of it is static data.
 typedef struct sluice_descriptor {

@@ -50,6 +50,8 @@ TEST_F(ConnectorFiles, GiveTheDefaultsOfTheStructs) {
   EXPECT_EQ(loaded.batching.records_max, expected.batching.records_max);
   EXPECT_EQ(loaded.batching.bytes_max, expected.batching.bytes_max);
   EXPECT_EQ(loaded.batching.linger, expected.batching.linger);
+  EXPECT_EQ(loaded.batching.min_interval, expected.batching.min_interval);
+  EXPECT_TRUE(loaded.batching.records_is_default);
   EXPECT_EQ(loaded.batching.unacked_records_max, expected.batching.unacked_records_max);
   EXPECT_EQ(loaded.batching.unacked_bytes_max, expected.batching.unacked_bytes_max);
   EXPECT_EQ(loaded.restart.enabled, expected.restart.enabled);
@@ -91,6 +93,8 @@ failure = { record = "skip", transient = { policy = 3, then = "dead_letter" }, d
   EXPECT_EQ(loaded.ordering, Ordering::kKey);
   EXPECT_EQ(loaded.records_per_second_max, 50u);
   EXPECT_EQ(loaded.batching.records_max, 7u);
+  EXPECT_FALSE(loaded.batching.records_is_default);
+  EXPECT_TRUE(loaded.batching.unacked_records_is_default);
   EXPECT_EQ(loaded.batching.linger, std::chrono::milliseconds{9});
   EXPECT_EQ(loaded.failure.record, Disposition::kSkip);
   EXPECT_EQ(loaded.failure.transient.attempts_max, 3u);

@@ -47,6 +47,7 @@ TEST_F(EnvironmentOverlay, ReachesConnectorsAndTheirPlugins) {
                                        {"SLUICE__CONNECTORS__OUT__PLUGIN_CONFIG__HEADERS__AUTHORIZATION", "Bearer ${env:TOKEN}"},
                                        {"TOKEN", "t0k"}});
   EXPECT_EQ(loaded.batching.records_max, 6u);
+  EXPECT_FALSE(loaded.batching.records_is_default);
   EXPECT_EQ(loaded.streams.at(0).topic.partitions, 3u);
   EXPECT_EQ(loaded.failure.transient.duration_max, std::chrono::minutes{30});
   EXPECT_EQ(loaded.plugin_config_json,

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/bulk.hpp"
+
+#include "runtime/pipeline/bulk.hpp"
+
+#include <algorithm>
+
+namespace sluice::pipeline {
+
+config::BatchingConfig effective_batching(config::BatchingConfig configured, bool bulk) {
+  constexpr std::uint64_t kGrowth = 10;
+  if (!bulk) {
+    configured.min_interval = {};
+    return configured;
+  }
+  if (configured.unacked_records_is_default) configured.unacked_records_max *= kGrowth;
+  if (configured.records_is_default) {
+    configured.records_max = static_cast<std::uint32_t>(std::min(configured.records_max * kGrowth, configured.unacked_records_max));
+  }
+  return configured;
+}
+
+void PollPacer::polled(Instant now, std::uint64_t records, bool full) {
+  if (full || records >= kLargePollRecords) backlog_until_ = now + kBacklogMemory;
+}
+
+void PollPacer::drained(Instant now) {
+  if (now >= backlog_until_) next_poll_at_ = now + interval_;
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+// Batch sizes and pacing for connectors with the `bulk` capability. No I/O.
+#pragma once
+
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+#include "runtime/config/connector_config.hpp"
+#include "runtime/pipeline/retry_schedule.hpp"
+
+namespace sluice::pipeline {
+
+// Returns the limits that apply to a connector. For a bulk connector, record limits that the configuration leaves out are ten times
+// their defaults. Other connectors keep the defaults and are never paced.
+[[nodiscard]] config::BatchingConfig effective_batching(config::BatchingConfig configured, bool bulk);
+
+// Spaces out the polls of a lightly loaded source, so that records share an append and its fsync.
+class PollPacer {
+ public:
+  // A fast origin can look drained for a moment. Pacing stays off for this long after a large poll.
+  static constexpr std::chrono::seconds kBacklogMemory{1};
+  static constexpr std::uint64_t kLargePollRecords = 1000;
+
+  PollPacer() = default;
+  explicit PollPacer(std::chrono::milliseconds interval) : interval_(interval) {}
+
+  // `full`: the poll reached a batch limit.
+  void polled(Instant now, std::uint64_t records, bool full);
+  // The poll right after a batch was empty.
+  void drained(Instant now);
+  [[nodiscard]] Instant next_poll_at() const { return next_poll_at_; }
+
+ private:
+  std::chrono::milliseconds interval_{0};
+  Instant backlog_until_{0};
+  Instant next_poll_at_{0};
+};
+
+}  // namespace sluice::pipeline

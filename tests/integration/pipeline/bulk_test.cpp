@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+// Batch growth and pacing of bulk connectors.
+#include "runtime/pipeline/bulk.hpp"
+
+#include <algorithm>
+
+#include "tests/integration/pipeline/pipeline_fixture.hpp"
+
+namespace sluice::pipeline {
+namespace {
+
+TEST(BulkLimits, OnlyLimitsThatTheConfigurationLeavesOutGrow) {
+  config::BatchingConfig batching{.records_is_default = true, .unacked_records_is_default = true};
+  EXPECT_EQ(effective_batching(batching, false).records_max, 1000U);
+  EXPECT_EQ(effective_batching(batching, false).min_interval, 0ms);
+  EXPECT_EQ(effective_batching(batching, true).records_max, 10'000U);
+  EXPECT_EQ(effective_batching(batching, true).unacked_records_max, 100'000U);
+  batching.unacked_records_max = 2500;
+  batching.unacked_records_is_default = false;
+  EXPECT_EQ(effective_batching(batching, true).records_max, 2500U);
+  batching.records_is_default = false;
+  EXPECT_EQ(effective_batching(batching, true), batching);
+}
+
+TEST(BulkLimits, PollsArePacedOnlyWithoutARecentBacklog) {
+  PollPacer pacer(50ms);
+  pacer.polled(10s, 3, false);
+  EXPECT_LE(pacer.next_poll_at(), 10s);
+  pacer.drained(10s);
+  EXPECT_EQ(pacer.next_poll_at(), 10s + 50ms);
+  pacer.polled(11s, 3, true);
+  pacer.drained(11s + 999ms);
+  EXPECT_LE(pacer.next_poll_at(), 11s);
+  pacer.drained(12s);
+  EXPECT_EQ(pacer.next_poll_at(), 12s + 50ms);
+}
+
+class BulkPipeline : public PipelineTest {
+ protected:
+  // Starts a buffering sink and waits until its first five records are committed and five more are written.
+  void start_paced_sink(std::chrono::milliseconds min_interval) {
+    backend_.bulk = true;
+    backend_.sink_capabilities |= SLUICE_CAPABILITY_REPLAY_IDEMPOTENT;
+    backend_.on_write = [](const sluice_batch&) {
+      WriteAnswer buffered;
+      buffered.durable = false;
+      return buffered;
+    };
+    config::ConnectorConfig config = sink();
+    config.batching.min_interval = min_interval;
+    produce(0, 5);
+    start({config});
+    ASSERT_TRUE(eventually([&] { return partition().committed_next == Offset(5); }));
+    produce(5, 10);
+    ASSERT_TRUE(eventually([&] { return backend_.delivered().size() == 10; }));
+  }
+};
+
+TEST_F(BulkPipeline, ADeferredCommitIsSentWithoutFurtherRecords) {
+  start_paced_sink(200ms);
+  EXPECT_TRUE(eventually([&] { return partition().committed_next == Offset(10); }));
+}
+
+TEST_F(BulkPipeline, AShutdownCommitsAtOnce) {
+  start_paced_sink(1h);
+  ASSERT_TRUE(eventually([&] { return backend_.flushes == 2; }));
+  EXPECT_FALSE(eventually([&] { return partition().committed_next == Offset(10); }, 1s));
+  stop();
+  EXPECT_EQ(client_->position(topic().partitions[0].ref, "out").value().value_or(client::GroupPosition{}).committed_next, Offset(10));
+}
+
+TEST_F(BulkPipeline, ASinkThatCanRepeatRecordsCommitsEveryBatch) {
+  backend_.bulk = true;
+  config::ConnectorConfig config = sink();
+  config.batching.min_interval = 1h;
+  config.batching.records_max = 2;
+  produce(0, 10);
+  start({config});
+  EXPECT_TRUE(eventually([&] { return partition().committed_next == Offset(10); }));
+}
+
+TEST_F(BulkPipeline, ABacklogIsPolledInLargeBatchesWithoutPauses) {
+  backend_.bulk = true;
+  backend_.source_batches_in_flight = 2;
+  backend_.offer(std::vector<std::string>(12'000, "line"));
+  config::ConnectorConfig config = source(2);
+  config.batching.records_is_default = true;
+  config.batching.min_interval = 1h;
+  start({config});
+  ASSERT_TRUE(eventually([&] { return backend_.acked == 12'000; }));
+  EXPECT_EQ(std::max(topic().partitions[0].next_offset, topic().partitions[1].next_offset), Offset(10'000));
+}
+
+}  // namespace
+}  // namespace sluice::pipeline
