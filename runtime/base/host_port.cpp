@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/base/host_port.hpp"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <cstddef>
+#include <string>
 
 #include "runtime/base/parse_number.hpp"
 
@@ -15,6 +18,13 @@ std::optional<HostPort> split_host_port(std::string_view text) {
   if (rest.empty() || rest == ":") return HostPort{text.substr(0, end)};  // RFC 3986: a port may be empty
   const auto port = rest.front() == ':' ? parse_number<std::uint16_t>(rest.substr(1)) : std::nullopt;
   return port ? std::optional(HostPort{text.substr(0, end), port}) : std::nullopt;
+}
+
+bool is_ip_address(std::string_view host) {
+  const bool v6 = host.starts_with('[') && host.ends_with(']');
+  const std::string text(v6 ? host.substr(1, host.size() - 2) : host);
+  in6_addr parsed{};
+  return !text.contains('\0') && inet_pton(v6 ? AF_INET6 : AF_INET, text.c_str(), &parsed) == 1;
 }
 
 }  // namespace sluice

@@ -10,15 +10,11 @@
 #include <string>
 #include <vector>
 
+#include "runtime/config/http_config.hpp"
+
 namespace sluice::config {
 
 struct Tree;
-
-struct HttpConfig {
-  std::string address = "127.0.0.1:8090";  // loopback only; port 0 = any free port (written to <data_dir>/http.port)
-  std::filesystem::path socket;            // Unix socket, mode 0660; default <data_dir>/sluice.sock
-  std::vector<std::string> allowed_hosts;  // Host header values beside localhost, 127.0.0.1 and [::1]
-};
 
 struct LogConfig {
   std::string level = "info";   // trace, debug, info, warn, error

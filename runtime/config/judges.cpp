@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "runtime/base/host_port.hpp"
-#include "runtime/base/parse_number.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/base/time_format.hpp"
 
@@ -34,22 +33,10 @@ bool is_alphanumeric(char c) {
   return is_lower(c) || is_digit(c) || (c >= 'A' && c <= 'Z');
 }
 
-// Four decimal numbers up to 255.
-bool is_ipv4(std::string_view host) {
-  int parts = 0;
-  while (true) {
-    const std::string_view part = host.substr(0, host.find('.'));
-    if (!parse_number<std::uint8_t>(part)) return false;
-    ++parts;
-    if (part.size() == host.size()) return parts == 4;
-    host.remove_prefix(part.size() + 1);
-  }
-}
-
 }  // namespace
 
 bool is_loopback(std::string_view host) {
-  return host == "localhost" || host == "[::1]" || (host.starts_with("127.") && is_ipv4(host));
+  return host == "localhost" || host == "[::1]" || (host.starts_with("127.") && is_ip_address(host));
 }
 
 bool is_connector_key(std::string_view text) {
@@ -76,20 +63,6 @@ std::optional<std::string> judge_host_name(const Tree& value) {
       !text_of(value).empty() && std::ranges::all_of(text_of(value), [](char c) { return is_alphanumeric(c) || c == '.' || c == '-'; });
   if (good) return std::nullopt;
   return fmt::format("is `{}`; it must be a host name without scheme and port, such as sluice.example.com", shown(value));
-}
-
-std::optional<std::string> judge_loopback_address(const Tree& value) {
-  const std::string& text = text_of(value);
-  const auto address = split_host_port(text);
-  if (!address || !address->port) {
-    return fmt::format("is `{}`; it must be host:port such as 127.0.0.1:8090 or [::1]:8090", shown(value));
-  }
-  if (is_loopback(address->host)) return std::nullopt;
-  return fmt::format(
-      "is `{}`, which other machines could reach; without TLS, which is not available in this version, only loopback addresses are "
-      "allowed: "
-      "use 127.0.0.1:{} and let a TLS proxy on this machine forward to it",
-      shown(value), *address->port);
 }
 
 std::optional<std::string> judge_topic_name(const Tree& value) {

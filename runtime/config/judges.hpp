@@ -23,7 +23,6 @@ inline constexpr std::size_t kSocketPathBytesMax = 107;
 [[nodiscard]] std::optional<std::string> judge_not_empty(const Tree& value);
 [[nodiscard]] std::optional<std::string> judge_socket_path(const Tree& value);
 [[nodiscard]] std::optional<std::string> judge_host_name(const Tree& value);
-[[nodiscard]] std::optional<std::string> judge_loopback_address(const Tree& value);
 [[nodiscard]] std::optional<std::string> judge_topic_name(const Tree& value);
 [[nodiscard]] std::optional<std::string> judge_connector_key(const Tree& value);
 [[nodiscard]] std::optional<std::string> judge_start_from(const Tree& value);

@@ -5,9 +5,11 @@
 
 #include "runtime/base/files.hpp"
 #include "runtime/config/bind.hpp"
+#include "runtime/config/client_config.hpp"
 #include "runtime/config/environment.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
+#include "runtime/config/keys/http_schema.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/references.hpp"
 #include "runtime/config/schemas.hpp"
@@ -34,16 +36,24 @@ void check_socket(const DaemonConfig& config, const Tree& tree, std::vector<Find
   if (data_dir == nullptr || size <= kSocketPathBytesMax) return;
   const Tree* http = tree.find("http");
   const Tree* socket = http == nullptr ? nullptr : http->find("socket");
-  findings.push_back({.severity = socket != nullptr ? Severity::kError : Severity::kWarning,
-                      .origin = socket != nullptr ? socket->origin : data_dir->origin,
-                      .message = fmt::format(
-                          "the Unix socket {} has {} bytes; the limit for a socket path is {}{}: set `http.socket` to a shorter path",
-                          config.http.socket.string(), size, kSocketPathBytesMax, socket != nullptr ? "" : ", so the socket is disabled")});
+  const bool required = socket != nullptr || !config.http.tcp;
+  findings.push_back(
+      {.severity = required ? Severity::kError : Severity::kWarning,
+       .origin = socket != nullptr ? socket->origin : data_dir->origin,
+       .message = fmt::format("the Unix socket {} has {} bytes; the limit for a socket path is {}{}: set `http.socket` to a shorter path",
+                              config.http.socket.string(), size, kSocketPathBytesMax, required ? "" : ", so the socket is disabled")});
 }
 
-}  // namespace
+// Keeps what a client needs to find the daemon.
+void keep_client_settings(Tree& tree) {
+  std::erase_if(*tree.get<Tree::Table>(), [](const TreeMember& member) { return member.key != "data_dir" && member.key != "http"; });
+  Tree* http = tree.find("http");
+  if (auto* table = http == nullptr ? nullptr : http->get<Tree::Table>()) {
+    std::erase_if(*table, [](const TreeMember& member) { return member.key == "api_keys"; });
+  }
+}
 
-DaemonReading read_daemon(const std::filesystem::path& file, const Environment& environment) {
+DaemonReading read_daemon_file(const std::filesystem::path& file, const Environment& environment, bool for_client) {
   DaemonReading out;
   const std::filesystem::path absolute = std::filesystem::absolute(file).lexically_normal();
   Origin origin;
@@ -63,6 +73,7 @@ DaemonReading read_daemon(const std::filesystem::path& file, const Environment& 
   Tree tree = *std::move(parsed);
   out.was_read = true;
   overlay(tree, daemon_schema(), daemon_variables(environment), 0, out.findings);
+  if (for_client) keep_client_settings(tree);
   resolve_references(tree, environment, out.findings);
   validate(tree, daemon_schema(), "", out.findings);
   const Tree* written_defaults = tree.find("defaults");
@@ -70,12 +81,25 @@ DaemonReading read_daemon(const std::filesystem::path& file, const Environment& 
   fill_defaults(tree, daemon_schema());
   out.config = bind_daemon(tree, absolute);
   out.config.defaults = std::move(defaults);
+  if (!for_client) check_http(out.config, *tree.find("http"), out.findings);
   check_socket(out.config, tree, out.findings);
   if (out.config.cluster) check_cluster(*out.config.cluster, *tree.find("cluster"), out.findings);
   Secrets secrets;
   collect_secrets(tree, daemon_schema(), "", secrets);
   warn_of_literals(absolute.string(), secrets.literals, out.findings);
   return out;
+}
+
+}  // namespace
+
+DaemonReading read_daemon(const std::filesystem::path& file, const Environment& environment) {
+  return read_daemon_file(file, environment, /*for_client=*/false);
+}
+
+Result<DaemonConfig> load_client_config(const std::filesystem::path& file, const Environment& environment) {
+  DaemonReading reading = read_daemon_file(file, environment, /*for_client=*/true);
+  if (!has_errors(reading.findings)) return std::move(reading.config);
+  return fail(reading.was_read ? Errc::kInvalid : Errc::kUnreadable, joined(reading.findings));
 }
 
 }  // namespace sluice::config

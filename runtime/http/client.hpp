@@ -21,10 +21,13 @@ struct Endpoint {
   std::string host;
   std::uint16_t port = 0;
   std::filesystem::path socket;  // not empty: a Unix socket, and host and port are unused
+  bool tls = false;
+  std::filesystem::path ca_file{};  // empty: the system's certificate authorities
+  std::string api_key{};            // only sent over TLS or within this machine
 };
 [[nodiscard]] std::string to_string(const Endpoint& endpoint);
 
-// "http://127.0.0.1:8090", "http://[::1]:8090" or "unix:/run/sluice.sock".
+// "http://127.0.0.1:8090", "http://[::1]:8090", "https://sluice.example.com" or "unix:/run/sluice.sock".
 [[nodiscard]] Result<Endpoint> parse_endpoint(std::string_view url);
 
 struct Call {
@@ -36,7 +39,7 @@ struct Call {
 };
 
 // One request over a connection of its own; blocks. An answer of any status is a value. Errors: http.no_daemon if nothing answers there,
-// http.protocol if the connection breaks or the deadline passes, http.bad_request for an endpoint that cannot be.
+// http.protocol if the connection breaks or the deadline passes, http.untrusted_server if its certificate cannot be verified.
 [[nodiscard]] Result<Response> call(const Endpoint& endpoint, const Call& call);
 
 // Percent-encodes one path segment or query value.

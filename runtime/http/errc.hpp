@@ -24,7 +24,11 @@ enum class Errc : std::uint8_t {
   kNoDaemon,
   kProtocol,
   kRemote,
-  kRemoteUnavailable
+  kRemoteUnavailable,
+  kUnauthorized,
+  kForbidden,
+  kTls,
+  kUntrustedServer
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 

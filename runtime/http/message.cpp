@@ -6,8 +6,10 @@
 #include <fmt/format.h>
 #include <boost/json.hpp>
 #include <boost/url.hpp>
+#include <sluice/utf8.hpp>
 
 #include "runtime/base/parse_number.hpp"
+#include "runtime/base/text.hpp"
 #include "runtime/http/errc.hpp"
 
 namespace sluice::http {
@@ -17,6 +19,11 @@ namespace {
 bool same_header_name(std::string_view a, std::string_view b) {
   const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; };
   return std::ranges::equal(a, b, [&](char x, char y) { return lower(x) == lower(y); });
+}
+
+// Errors may quote bytes of the request, and JSON must be UTF-8.
+std::string valid_utf8(const std::string& text) {
+  return is_utf8(text) ? text : clean_text(text, 4 * text.size());
 }
 
 }  // namespace
@@ -55,7 +62,8 @@ Result<std::optional<std::uint64_t>> query_number(const Request& request, const 
 
 unsigned http_status(const Error& error) {
   if (error.is(Errc::kUnknownHost)) return 421;
-  if (error.is(Errc::kHeaderMissing)) return 403;
+  if (error.is(Errc::kUnauthorized)) return 401;
+  if (error.is(Errc::kHeaderMissing) || error.is(Errc::kForbidden)) return 403;
   if (error.is(Errc::kMethodNotAllowed)) return 405;
   if (error.is(Errc::kUnsupportedMediaType)) return 415;
   if (error.is(Errc::kBodyTooLarge) || error.is(sluice::Errc::kLimit)) return 413;
@@ -87,16 +95,17 @@ Response problem(unsigned status, const Error& error) {
   document["type"] = fmt::format("urn:sluice:error:{}", error.code());
   document["title"] = std::string(to_string(error.kind()));
   document["status"] = status;
-  document["detail"] = error.message();
+  document["detail"] = valid_utf8(error.message());
   document["code"] = std::string(error.code());
   document["hint"] = std::string(error.explanation());
   if (!error.context().empty()) {
     boost::json::object context;
-    for (const auto& [key, value] : error.context()) context[key] = value;
+    for (const auto& [key, value] : error.context()) context[key] = valid_utf8(value);
     document["context"] = std::move(context);
   }
   Response response{
       .status = status, .content_type = std::string(kProblemJson), .body = boost::json::serialize(document) + "\n", .headers = {}};
+  if (status == 401) response.headers.emplace_back("WWW-Authenticate", "Bearer realm=\"sluice\"");
   if (status == 503) response.headers.emplace_back("Retry-After", "1");
   return response;
 }

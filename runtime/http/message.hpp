@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/base/result.hpp"
+#include "runtime/http/access/role.hpp"
 
 namespace sluice::http {
 
@@ -28,6 +29,8 @@ struct Request {
   std::string body = {};
   std::string peer;      // "127.0.0.1:50412" or "unix uid=1000 pid=4711", for the log
   std::stop_token stop;  // requested when the server stops: long polls end early
+  Role role = Role::kAnonymous;
+  std::string key_name{};  // empty unless the caller authenticated with an API key
 };
 
 struct Response {

@@ -22,6 +22,7 @@ std::string lowered(std::string_view text) {
 
 std::vector<std::string> split_pattern(std::string_view pattern) {
   std::vector<std::string> out;
+  if (pattern == "/") return out;
   while (!pattern.empty()) {
     pattern.remove_prefix(1);  // the slash
     const std::size_t end = std::min(pattern.find('/'), pattern.size());
@@ -43,6 +44,13 @@ bool matches(const std::vector<std::string>& pattern, const std::vector<std::str
   return true;
 }
 
+Result<void> check_role(const Request& request, Role required) {
+  if (request.role >= required) return {};
+  if (request.role == Role::kAnonymous) return fail(Errc::kUnauthorized, "the API key is missing or invalid");
+  return fail(Errc::kForbidden,
+              fmt::format("API key '{}' is read-only; {} {} requires the admin role", request.key_name, request.method, request.path));
+}
+
 Result<void> check_mutation(const Head& head, const Route& route) {
   if (!head.has_request_header) {
     return fail(Errc::kHeaderMissing, fmt::format("{} requests need the header X-Sluice-Request", head.method));
@@ -59,8 +67,11 @@ Result<void> check_mutation(const Head& head, const Route& route) {
 }  // namespace
 
 void Router::add(Route route) {
+  if (route.pattern.empty()) route.pattern = "/";
   auto pattern = split_pattern(route.pattern);
-  routes_.push_back({std::move(route), std::move(pattern)});
+  const Role role = required_role(route.method, route.pattern);
+  const bool monitoring = is_monitoring_route(route.method, route.pattern);
+  routes_.push_back({std::move(route), std::move(pattern), role, monitoring});
 }
 
 void Router::allow_hosts(const std::vector<std::string>& hosts) {
@@ -74,13 +85,15 @@ bool Router::host_allowed(std::string_view host) const {
 
 Result<const Route*> Router::admit(const Head& head, Request& request) const {
   if (head.host.empty()) return fail(Errc::kBadRequest, "the request has no Host header");
-  if (!host_allowed(head.host)) return fail(Errc::kUnknownHost, fmt::format("host '{}' is not in [http] allowed_hosts", head.host));
+  if (!head.host_trusted && !host_allowed(head.host))
+    return fail(Errc::kUnknownHost, fmt::format("host '{}' is not in [http] allowed_hosts", head.host));
   const std::string method = head.method == "HEAD" ? "GET" : head.method;
   bool path_known = false;
   for (const Entry& entry : routes_) {
-    if (!matches(entry.pattern, request.segments)) continue;
+    if (!matches(entry.pattern, request.segments) || (head.monitoring_only && !entry.monitoring)) continue;
     path_known = true;
     if (entry.route.method != method) continue;
+    if (!head.monitoring_only) SLUICE_CHECK(check_role(request, entry.role));
     if (method != "GET") SLUICE_CHECK(check_mutation(head, entry.route));
     for (std::size_t i = 0; i < entry.pattern.size(); ++i) {
       const std::string& part = entry.pattern[i];
@@ -90,6 +103,7 @@ Result<const Route*> Router::admit(const Head& head, Request& request) const {
   }
   if (path_known) return fail(Errc::kMethodNotAllowed, fmt::format("{} is not allowed on {}", head.method, request.path));
   if (refusal_) return fail(*refusal_);
+  if (head.monitoring_only) return fail(Errc::kNoSuchRoute, "this port serves only /health, /ready and /metrics");
   return fail(Errc::kNoSuchRoute, fmt::format("no route matches {}", request.path));
 }
 

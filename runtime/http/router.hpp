@@ -33,12 +33,15 @@ struct Head {
   std::string host;  // Host header; empty if absent
   std::string content_type;
   bool has_request_header = false;  // X-Sluice-Request
+  bool host_trusted = false;        // the listener accepts this host even if it is not in the allow-list
+  bool monitoring_only = false;     // received by the metrics listener
 };
 
 // The table of routes and the rules that hold for all of them. Immutable once the server runs; thread-safe then.
 //
 // Guarantees: a request reaches a handler only if its Host is allowed, and, when its method changes something, only with
 // `X-Sluice-Request` and a JSON content type: both make a browser ask first, and the server never grants what it asks (no CORS).
+// The request's role must be at least required_role() of the route, except on the metrics listener, which has only monitoring routes.
 class Router {
  public:
   void add(Route route);
@@ -60,6 +63,8 @@ class Router {
   struct Entry {
     Route route;
     std::vector<std::string> pattern;
+    Role role;
+    bool monitoring;
   };
   [[nodiscard]] bool host_allowed(std::string_view host) const;
 

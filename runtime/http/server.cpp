@@ -41,7 +41,7 @@ constexpr std::size_t kSocketPathMax = 107;
 constexpr std::chrono::milliseconds kAcceptRetryDelay{100};  // after accept failed, for example for want of descriptors
 constexpr int kBacklog = 512;
 
-Result<tcp::endpoint> loopback_endpoint(const std::string& address) {
+Result<tcp::endpoint> listen_endpoint(const std::string& address, bool loopback_only) {
   const auto parts = split_host_port(address);
   const auto malformed = [&] { return fail(Errc::kAddressNotAllowed, fmt::format("[http] address '{}' is not host:port", address)); };
   if (!parts || !parts->port) return malformed();
@@ -51,15 +51,18 @@ Result<tcp::endpoint> loopback_endpoint(const std::string& address) {
   boost::system::error_code error;
   const auto ip = asio::ip::make_address(host, error);
   if (error) return malformed();
-  if (!ip.is_loopback()) return fail(Errc::kAddressNotAllowed, fmt::format("[http] address '{}' is not a loopback address", address));
+  if (loopback_only && !ip.is_loopback())
+    return fail(Errc::kAddressNotAllowed, fmt::format("[http] address '{}' is not a loopback address", address));
   return tcp::endpoint(ip, *parts->port);
 }
 
-Result<void> bind_port(Acceptor& acceptor, const std::string& address) {
-  SLUICE_TRY(const tcp::endpoint endpoint, loopback_endpoint(address));
+Result<void> bind_port(Acceptor& acceptor, const std::string& address, bool loopback_only) {
+  SLUICE_TRY(const tcp::endpoint endpoint, listen_endpoint(address, loopback_only));
   boost::system::error_code error;
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(Acceptor::reuse_address(true), error);
+  // Accepted sockets inherit this. TLS writes a response in several records, which must not wait for each other's ACK.
+  if (!error) acceptor.set_option(tcp::no_delay(true), error);
   if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(kBacklog, error);
   if (error == asio::error::address_in_use) return fail(Errc::kAddressInUse, fmt::format("{} is in use by another process", address));
@@ -113,18 +116,19 @@ Result<void> bind_socket(asio::io_context& io, Acceptor& acceptor, const std::fi
 struct Server::Impl {
   Impl(Options given, Router rules) : options(std::move(given)) { shared.router = std::make_shared<const Router>(std::move(rules)); }
 
-  // Evicts the longest idle connection if the limit is reached. Returns false if every connection is serving a request.
-  bool make_room() {
-    const auto open = std::ranges::count(shared.live, false, &SessionShared::Live::evicted);
-    if (std::cmp_less(open, kConnectionsMax)) return true;
-    const auto idle = std::ranges::find_if(shared.live, [](const auto& session) { return !session.busy && !session.evicted; });
+  // If the listener is at its limit, evicts its least recently used connection that is idle or anonymous. Returns false if there is none.
+  bool make_room(Listener listener) {
+    const auto is_open = [listener](const SessionShared::Live& session) { return session.listener == listener && !session.evicted; };
+    if (std::cmp_less(std::ranges::count_if(shared.live, is_open), kConnectionsMax)) return true;
+    const auto idle =
+        std::ranges::find_if(shared.live, [&](const auto& session) { return is_open(session) && (!session.busy || session.anonymous); });
     if (idle == shared.live.end()) return false;
     idle->evicted = true;
     idle->close();
     return true;
   }
 
-  asio::awaitable<void> accept_loop(Acceptor& acceptor) {
+  asio::awaitable<void> accept_loop(Acceptor& acceptor, Listener listener) {
     while (acceptor.is_open()) {
       auto [error, socket] = co_await acceptor.async_accept(asio::as_tuple(asio::use_awaitable));
       if (error == asio::error::operation_aborted) co_return;
@@ -133,8 +137,8 @@ struct Server::Impl {
         co_await timer.async_wait(asio::as_tuple(asio::use_awaitable));
         continue;
       }
-      if (!make_room()) continue;  // the socket closes as it goes
-      spawn(serve(std::move(socket), shared));
+      if (!make_room(listener)) continue;  // the socket closes as it goes
+      spawn(serve(std::move(socket), listener, shared));
     }
   }
 
@@ -174,6 +178,7 @@ struct Server::Impl {
     asio::post(io, [this] {
       boost::system::error_code ignored;
       tcp_acceptor.close(ignored);
+      metrics_acceptor.close(ignored);
       local_acceptor.close(ignored);
       for (auto& session : shared.live) {
         if (!session.busy) session.close();
@@ -205,12 +210,19 @@ struct Server::Impl {
   asio::executor_work_guard<asio::io_context::executor_type> io_guard{io.get_executor()};
   asio::executor_work_guard<asio::io_context::executor_type> work_guard{work.get_executor()};
   Acceptor tcp_acceptor{io};
+  Acceptor metrics_acceptor{io};
   Acceptor local_acceptor{io};
   asio::steady_timer grace{io};
   asio::steady_timer poll{io};
   std::stop_source stop_source;
-  SessionShared shared{.router = nullptr, .workers = work, .log_admin = options.log_admin, .stop = stop_source.get_token(), .live = {}};
+  SessionShared shared{.router = nullptr,
+                       .credentials = options.credentials,
+                       .workers = work,
+                       .log_admin = options.log_admin,
+                       .stop = stop_source.get_token(),
+                       .live = {}};
   std::uint16_t port = 0;
+  std::uint16_t metrics_port = 0;
   std::thread io_thread;
   std::vector<std::thread> workers;
 };
@@ -223,11 +235,19 @@ Server::~Server() {
 
 Result<std::unique_ptr<Server>> Server::start(Options options, Router router) {
   auto impl = std::make_unique<Impl>(std::move(options), std::move(router));
-  SLUICE_CHECK(bind_port(impl->tcp_acceptor, impl->options.address));
-  impl->port = port_of(impl->tcp_acceptor);
-  if (!impl->options.socket.empty()) SLUICE_CHECK(bind_socket(impl->io, impl->local_acceptor, impl->options.socket));
-  impl->spawn(impl->accept_loop(impl->tcp_acceptor));
-  if (!impl->options.socket.empty()) impl->spawn(impl->accept_loop(impl->local_acceptor));
+  const Options& given = impl->options;
+  if (!given.address.empty()) {
+    SLUICE_CHECK(bind_port(impl->tcp_acceptor, given.address, /*loopback_only=*/!given.credentials.certificate || !given.credentials.keys));
+    impl->port = port_of(impl->tcp_acceptor);
+  }
+  if (!given.metrics_address.empty()) {
+    SLUICE_CHECK(bind_port(impl->metrics_acceptor, given.metrics_address, /*loopback_only=*/false));
+    impl->metrics_port = port_of(impl->metrics_acceptor);
+  }
+  if (!given.socket.empty()) SLUICE_CHECK(bind_socket(impl->io, impl->local_acceptor, given.socket));
+  impl->spawn(impl->accept_loop(impl->tcp_acceptor, Listener::kApi));
+  impl->spawn(impl->accept_loop(impl->metrics_acceptor, Listener::kMetrics));
+  impl->spawn(impl->accept_loop(impl->local_acceptor, Listener::kSocket));
   impl->run();
   return std::unique_ptr<Server>(new Server(std::move(impl)));
 }
@@ -236,6 +256,23 @@ void Server::replace_routes(Router router) {
   asio::post(impl_->io, [impl = impl_.get(), next = std::make_shared<const Router>(std::move(router))]() mutable {
     impl->shared.router = std::move(next);
   });
+}
+
+void Server::replace_credentials(Credentials credentials) {
+  asio::post(impl_->io, [&current = impl_->shared.credentials, next = std::move(credentials)] {
+    if (next.certificate) current.certificate = next.certificate;
+    if (next.keys) current.keys = next.keys;
+  });
+}
+
+std::uint16_t Server::metrics_port() const {
+  return impl_->metrics_port;
+}
+
+Result<void> check_port_is_free(const std::string& address) {
+  asio::io_context io(1);
+  Acceptor acceptor(io);
+  return bind_port(acceptor, address, /*loopback_only=*/false);
 }
 
 std::uint16_t Server::port() const {

@@ -9,11 +9,12 @@
 #include <string>
 
 #include "core/base/result.hpp"
+#include "runtime/http/access/credentials.hpp"
 #include "runtime/http/router.hpp"
 
 namespace sluice::http {
 
-inline constexpr std::size_t kConnectionsMax = 128;                    // one more evicts the longest idle one
+inline constexpr std::size_t kConnectionsMax = 128;                    // per listener; one more evicts an anonymous or idle one
 inline constexpr std::uint32_t kHeaderBytesMax = 16u << 10;            // request line and headers
 inline constexpr std::uint64_t kBodyBytesMax = 16ULL << 20;            // the largest body of any route
 inline constexpr std::uint64_t kBodyBytesInFlightMax = 64ULL << 20;    // of all requests together; beyond it 503
@@ -26,7 +27,7 @@ inline constexpr std::chrono::seconds kBodyTimeout{60};
 inline constexpr std::chrono::seconds kWriteTimeout{60};
 inline constexpr std::chrono::seconds kStopGrace{2};  // for answers that are being written when the server stops
 
-// The daemon's HTTP endpoint: one loopback TCP port and, if a path is given, one Unix socket of mode 0660.
+// The daemon's HTTP endpoint: a TCP port, a Unix socket of mode 0660 and a port for health and metrics, each optional.
 //
 // Guarantees: every request passes Router::admit before its body is read; connections, sizes, times and requests in flight are bounded
 // by the constants above; handlers run on kWorkers threads and never on the I/O thread; nothing outlives stop().
@@ -35,9 +36,11 @@ inline constexpr std::chrono::seconds kStopGrace{2};  // for answers that are be
 class Server {
  public:
   struct Options {
-    std::string address;                                     // loopback "host:port"; port 0 = any free one
+    std::string address;                                     // "host:port"; port 0 = any free one; empty = none
     std::filesystem::path socket = {};                       // empty = none; a stale socket is replaced, a live one refused
     std::function<void(const std::string&)> log_admin = {};  // one line per request that may change something
+    std::string metrics_address = {};                        // empty = none
+    Credentials credentials = {};                            // both parts are required unless `address` is loopback
   };
 
   [[nodiscard]] static Result<std::unique_ptr<Server>> start(Options options, Router router);
@@ -47,7 +50,11 @@ class Server {
 
   // From now on requests are for these routes; those that are being served keep the ones they came for.
   void replace_routes(Router router);
+  // The keys apply from the next request and the certificate from the next connection. An absent part keeps its current value.
+  void replace_credentials(Credentials credentials);
+  // 0 if there is no such listener.
   [[nodiscard]] std::uint16_t port() const;
+  [[nodiscard]] std::uint16_t metrics_port() const;
   // Refuses new connections, lets running answers finish within kStopGrace, joins. Long polls see their stop token.
   void stop();
 
@@ -56,5 +63,8 @@ class Server {
   explicit Server(std::unique_ptr<Impl> impl);
   std::unique_ptr<Impl> impl_;
 };
+
+// Binds "host:port" and releases it again.
+[[nodiscard]] Result<void> check_port_is_free(const std::string& address);
 
 }  // namespace sluice::http

@@ -21,6 +21,9 @@
 #include <boost/beast/http.hpp>
 #include <sluice/http_request_head.hpp>
 
+#include "runtime/base/host_port.hpp"
+#include "runtime/base/logging.hpp"
+#include "runtime/http/access/transport.hpp"
 #include "runtime/http/errc.hpp"
 #include "runtime/http/server.hpp"
 
@@ -94,15 +97,34 @@ class Share {
 
 class Session {
  public:
-  Session(Socket socket, SessionShared& shared)
+  Session(Socket socket, Listener listener, SessionShared& shared)
       : shared_(shared), peer_(peer_name(socket)), stream_(std::move(socket)), buffer_(kBufferBytesMax) {
-    place_ = shared_.live.insert(shared_.live.end(), {.close = [this] { stream_.close(); }});
+    place_ = shared_.live.insert(shared_.live.end(), {.listener = listener, .close = [this] { stream_.close(); }});
   }
   ~Session() { shared_.live.erase(place_); }
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
   asio::awaitable<void> run() {
+    if (place_->listener == Listener::kApi && shared_.credentials.certificate) {
+      stream_.expires_after(kHeadTimeout);
+      const auto handshake = co_await stream_.start_tls(*shared_.credentials.certificate);
+      if (handshake == Transport::Handshake::kPlainHttp) {
+        Response refusal = problem(Error(Errc::kBadRequest, "this port requires TLS; use https://"));
+        co_await write(std::move(refusal), 11, false, false);
+        co_await discard();
+      }
+      if (handshake != Transport::Handshake::kDone) co_return;
+    }
+    co_await serve_requests();
+    stream_.expires_after(kHttpLingerIdleTime);
+    co_await stream_.shutdown_send();
+  }
+
+ private:
+  using Parser = bhttp::request_parser<bhttp::string_body>;
+
+  asio::awaitable<void> serve_requests() {
     while (!shared_.stop.stop_requested()) {
       Parser parser;
       parser.header_limit(kHeaderBytesMax);
@@ -121,8 +143,31 @@ class Session {
     }
   }
 
- private:
-  using Parser = bhttp::request_parser<bhttp::string_body>;
+  // Runs for each request, so that a revoked key also stops working on open connections.
+  void authenticate(const bhttp::fields& headers, Request& request) const {
+    if (place_->listener == Listener::kMetrics) return;
+    if (place_->listener == Listener::kSocket || !shared_.credentials.keys) {
+      request.role = Role::kAdmin;
+      return;
+    }
+    const std::size_t count = headers.count(bhttp::field::authorization);
+    if (const auto* key = count == 1 ? shared_.credentials.keys->authenticate(headers[bhttp::field::authorization]) : nullptr) {
+      request.role = key->role;
+      request.key_name = key->name;
+    } else if (count > 0) {
+      // Without the port and path, the logger can suppress repeats.
+      logging::Logger().warn("invalid API key from {}", peer_.substr(0, peer_.rfind(':')));
+    }
+  }
+
+  // The allow-list prevents DNS rebinding, which needs a DNS name that the operator does not control.
+  bool is_trusted_host(std::string_view header) const {
+    const auto parts = split_host_port(header);
+    if (!parts) return false;
+    const Credentials& credentials = shared_.credentials;
+    if (is_ip_address(parts->host)) return place_->listener == Listener::kMetrics || credentials.keys.has_value();
+    return credentials.certificate && credentials.certificate->covers(parts->host);
+  }
 
   void become_idle() {
     place_->busy = false;
@@ -137,6 +182,8 @@ class Session {
     request.method = std::string(message.method_string());
     request.peer = peer_;
     request.stop = shared_.stop;
+    authenticate(message, request);
+    place_->anonymous = request.role == Role::kAnonymous;
     const bool has_body = parser.content_length().value_or(0) > 0 || message.chunked();
     HttpRequestHead head(message.target(), message.version());
     for (const auto& field : message) head.add_header(field.name_string(), field.value());
@@ -177,7 +224,9 @@ class Session {
     const Head head{.method = request.method,
                     .host = received.host(),
                     .content_type = std::string(message[bhttp::field::content_type]),
-                    .has_request_header = message.find("X-Sluice-Request") != message.end()};
+                    .has_request_header = message.find("X-Sluice-Request") != message.end(),
+                    .host_trusted = is_trusted_host(received.host()),
+                    .monitoring_only = place_->listener == Listener::kMetrics};
     SLUICE_TRY(const Route* route, router.admit(head, request));
     if (message.chunked()) return fail(Errc::kLengthRequired, "chunked request bodies are not supported; send Content-Length");
     // Without a length the body counts as empty, and a producer would get 200 for records that were never read.
@@ -208,15 +257,15 @@ class Session {
   }
 
   asio::awaitable<Response> dispatch(const Route& route, const Request& request) {
-    if (shared_.requests_in_flight >= kRequestsInFlightMax || (route.waits && shared_.waiting_requests >= kWaitingRequestsMax)) {
+    std::size_t& in_flight = place_->anonymous ? shared_.anonymous_requests_in_flight : shared_.requests_in_flight;
+    if (in_flight >= kRequestsInFlightMax || (route.waits && shared_.waiting_requests >= kWaitingRequestsMax)) {
       co_return problem(
           Error(Errc::kBusy, route.waits ? "too many requests are waiting for records" : "too many requests are being served"));
     }
-    shared_.requests_in_flight += 1;
+    in_flight += 1;
     shared_.waiting_requests += route.waits ? 1 : 0;
-    stream_.expires_never();
     Response response = co_await run_on_worker(shared_.workers, stream_.get_executor(), route, request);
-    shared_.requests_in_flight -= 1;
+    in_flight -= 1;
     shared_.waiting_requests -= route.waits ? 1 : 0;
     co_return response;
   }
@@ -259,9 +308,8 @@ class Session {
   }
 
   asio::awaitable<void> discard() {
-    beast::error_code ignored;
-    stream_.socket().shutdown(Socket::shutdown_send, ignored);
     become_idle();
+    co_await stream_.shutdown_send();
     const auto deadline = std::chrono::steady_clock::now() + kHttpLingerTime;
     std::array<char, 16'384> sink;
     std::uint64_t taken = 0;
@@ -274,20 +322,22 @@ class Session {
   }
 
   void log_admin(const Request& request, unsigned status) const {
-    if (shared_.log_admin) shared_.log_admin(fmt::format("{} {} by {}: {}", request.method, request.path, peer_, status));
+    if (!shared_.log_admin || request.role == Role::kAnonymous) return;
+    const std::string key = request.key_name.empty() ? "" : fmt::format(" with key '{}'", request.key_name);
+    shared_.log_admin(fmt::format("{} {} by {}{}: {}", request.method, request.path, peer_, key, status));
   }
 
   SessionShared& shared_;
   std::string peer_;
-  beast::basic_stream<asio::generic::stream_protocol> stream_;
+  Transport stream_;
   beast::flat_buffer buffer_;
   std::list<SessionShared::Live>::iterator place_;
 };
 
 }  // namespace
 
-asio::awaitable<void> serve(asio::generic::stream_protocol::socket socket, SessionShared& shared) {
-  Session session(std::move(socket), shared);
+asio::awaitable<void> serve(asio::generic::stream_protocol::socket socket, Listener listener, SessionShared& shared) {
+  Session session(std::move(socket), listener, shared);
   co_await session.run();
 }
 

@@ -23,6 +23,7 @@
 
 #include "core/client/client.hpp"
 #include "core/node/node.hpp"
+#include "runtime/app/daemon/credential_reloader.hpp"
 #include "runtime/app/daemon/departure.hpp"
 #include "runtime/app/daemon/drain_watch.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
@@ -39,7 +40,9 @@
 #include "runtime/cluster/cluster_api.hpp"
 #include "runtime/cluster/options.hpp"
 #include "runtime/config/loader.hpp"
+#include "runtime/http/access/whoami.hpp"
 #include "runtime/http/api.hpp"
+#include "runtime/http/openapi/openapi.hpp"
 #include "runtime/http/server.hpp"
 #include "runtime/http/starting.hpp"
 #include "runtime/pipeline/supervisor/crash_journal.hpp"
@@ -136,9 +139,11 @@ class Daemon {
                              .version = std::string(version()),
                              .clock = system_clock(),
                              .random = system_random(),
-                             .reload = [this](bool dry_run) { return reloader_->reload(dry_run); }});
+                             .reload = [this](bool dry_run) { return reload(dry_run); }});
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
     if (coordinator_) cluster_api_ = std::make_unique<cluster::ClusterApi>(*node_->cluster(), *coordinator_, router);
+    http::add_whoami_route(router);
+    http::add_openapi_route(router, std::string(version()));
     server_->replace_routes(std::move(router));
     if (!options_.pid_file.empty()) SLUICE_CHECK(published_.publish(options_.pid_file, getpid()));
     // A plugin that hangs while it is inspected must not keep the daemon from hearing that it is to stop.
@@ -166,6 +171,8 @@ class Daemon {
     departure_.set_step("reload");
     if (reloader_) reloader_->stop();
     departure_.set_step("http");
+    if (server_) server_->stop();  // its handlers use credentials_, whose thread uses server_
+    credentials_.reset();
     server_.reset();
     cluster_api_.reset();
     departure_.set_step("log");
@@ -195,6 +202,7 @@ class Daemon {
 
   void request_reload() {
     daemon_log().info("SIGHUP: reloading the connector files");
+    credentials_->request();
     reloader_->request();
   }
 
@@ -229,14 +237,42 @@ class Daemon {
       socket.clear();
     }
     const auto log_admin = [](const std::string& line) { logging::Logger().info("admin: {}", line); };
-    SLUICE_TRY(server_, http::Server::start(
-                            {.address = config_.http.address, .socket = socket, .log_admin = log_admin},
-                            http::make_starting_router(
-                                std::string(version()), [progress = progress_] { return seen(*progress); }, config_.http.allowed_hosts)));
+    http::Router router =
+        http::make_starting_router(std::string(version()), [progress = progress_] { return seen(*progress); }, config_.http.allowed_hosts);
+    http::add_whoami_route(router);
+    SLUICE_TRY(auto credentials, credentials_.emplace(config_).load());
+    SLUICE_TRY(server_, http::Server::start({.address = config_.http.tcp ? config_.http.address : "",
+                                             .socket = socket,
+                                             .log_admin = log_admin,
+                                             .metrics_address = config_.http.metrics_address,
+                                             .credentials = std::move(credentials)},
+                                            std::move(router)));
+    credentials_->start([this](http::Credentials next) { server_->replace_credentials(std::move(next)); });
+    return publish_listeners(socket);
+  }
+
+  Result<void> publish_listeners(const fs::path& socket) {
     if (!socket.empty()) published_.note(socket);
-    SLUICE_CHECK(published_.publish(config_.data_dir / "http.port", server_->port()));
-    daemon_log().info("sluice {} is listening on port {}{}", version(), server_->port(), socket.empty() ? "" : " and " + socket.string());
+    for (const auto& [name, port] : {std::pair("metrics.port", server_->metrics_port()), std::pair("http.port", server_->port())}) {
+      std::error_code ignored;
+      fs::remove(config_.data_dir / name, ignored);  // left by a crash
+      if (port != 0) SLUICE_CHECK(published_.publish(config_.data_dir / name, port));
+    }
+    std::vector<std::string> listeners;
+    if (config_.http.tcp) listeners.push_back(fmt::format("port {}{}", server_->port(), config_.http.tls ? " (TLS)" : ""));
+    if (!socket.empty()) listeners.push_back(socket.string());
+    daemon_log().info("sluice {} is listening on {}", version(), fmt::join(listeners, " and "));
+    if (server_->metrics_port() != 0) daemon_log().info("serving health and metrics on port {}", server_->metrics_port());
     return {};
+  }
+
+  // Credentials go first: revoking a key must not wait for a connector to drain.
+  pipeline::ReloadReport reload(bool dry_run) {
+    const CredentialReloader::Report access = credentials_->reload(dry_run);
+    pipeline::ReloadReport report = reloader_->reload(dry_run);
+    report.warnings.insert(report.warnings.end(), access.warnings.begin(), access.warnings.end());
+    if (!access.error.empty()) report.changes.push_back({"[http]", pipeline::Change::Action::kRejected, access.error});
+    return report;
   }
 
   std::vector<pipeline::Change> apply(const pipeline::DesiredState& desired, bool dry_run) {
@@ -280,6 +316,7 @@ class Daemon {
   std::unique_ptr<http::Api> api_;
   std::unique_ptr<cluster::ClusterApi> cluster_api_;
   std::unique_ptr<http::Server> server_;
+  std::optional<CredentialReloader> credentials_;
   std::optional<Watchdog> watchdog_;  // the starter's, until that has ended
   std::thread starter_;
   std::atomic<bool> leaving_ = false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/config/judges.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
+#include "runtime/config/keys/http_schema.hpp"
 #include "runtime/config/schemas.hpp"
 
 namespace sluice::config {
@@ -24,32 +25,6 @@ Schema plugins_schema() {
                .default_toml = "\"10s\"",
                .minimum = 100,
                .maximum = 5 * kMinuteMs},
-          }};
-}
-
-Schema http_schema() {
-  return {.name = "http",
-          .kind = Kind::kTable,
-          .description = "The HTTP server for health checks, metrics and the API that the CLI uses.",
-          .members = {
-              {.name = "address",
-               .kind = Kind::kString,
-               .description =
-                   "`host:port` to listen on. Loopback only. Port 0 takes any free port, which is written to `<data_dir>/http.port`.",
-               .default_toml = "\"127.0.0.1:8090\"",
-               .judge = judge_loopback_address},
-              {.name = "socket",
-               .kind = Kind::kString,
-               .description = "Path of a Unix socket that serves the same API, created with mode 0660.",
-               .default_note = "`<data_dir>/sluice.sock`",
-               .judge = judge_socket_path},
-              {.name = "allowed_hosts",
-               .kind = Kind::kArray,
-               .description = "Accepted `Host` header values in addition to `localhost`, `127.0.0.1` and `[::1]`.",
-               .default_toml = "[]",
-               .minimum = 0,
-               .maximum = 64,
-               .members = {{.description = "A host name.", .judge = judge_host_name}}},
           }};
 }
 

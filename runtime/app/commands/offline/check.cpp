@@ -10,6 +10,7 @@
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/loader.hpp"
+#include "runtime/http/access/certificate.hpp"
 
 namespace sluice::app {
 
@@ -28,16 +29,28 @@ json::object finding_json(const config::Finding& finding) {
   return out;
 }
 
+void check_certificate(const config::DaemonConfig& daemon, std::vector<config::Finding>& findings) {
+  if (!daemon.http.tcp || !daemon.http.tls) return;
+  const auto certificate = http::Certificate::load(daemon.http.tls->cert_file, daemon.http.tls->key_file);
+  if (certificate) return;
+  config::Origin origin;
+  origin.file = daemon.file.string();
+  findings.push_back({.severity = config::Severity::kError, .origin = origin, .message = certificate.error().message()});
+}
+
 }  // namespace
 
 Result<ExitCode> check(const Console& console, const std::filesystem::path& config) {
   std::shared_ptr<plugin::PluginCatalog> plugins;
+  config::DaemonConfig loaded;
   const auto make_schemas = [&](const config::DaemonConfig& daemon) {
+    loaded = daemon;
     plugins = make_plugin_catalog(daemon, {});
     return schemas_of(plugins);
   };
-  const auto report = config::check(config, config::process_environment(), make_schemas,
-                                    [&](const config::ConnectorConfig& connector) { return check_connector(connector, *plugins); });
+  auto report = config::check(config, config::process_environment(), make_schemas,
+                              [&](const config::ConnectorConfig& connector) { return check_connector(connector, *plugins); });
+  check_certificate(loaded, report.findings);
   const ExitCode code = report.ok() ? ExitCode::kOk : ExitCode::kConfigInvalid;
   if (console.json()) {
     json::object out;

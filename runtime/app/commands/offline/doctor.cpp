@@ -21,8 +21,9 @@
 #include "runtime/app/commands/offline/sync_probe.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/app/plugin_schemas.hpp"
+#include "runtime/base/files.hpp"
+#include "runtime/base/host_port.hpp"
 #include "runtime/base/printable.hpp"
-#include "runtime/http/client.hpp"
 #include "runtime/http/errc.hpp"
 #include "runtime/http/server.hpp"
 
@@ -36,7 +37,6 @@ namespace {
 constexpr std::uint64_t kFilesWanted = 4096;
 constexpr std::uint64_t kSpaceWanted = 1ULL << 30;
 constexpr std::chrono::milliseconds kSlowSync{20};
-constexpr std::chrono::milliseconds kHealthTimeout{2000};
 
 std::string_view to_string(Verdict verdict) {
   return verdict == Verdict::kOk ? "ok" : verdict == Verdict::kWarning ? "warning" : "FAILED";
@@ -129,21 +129,22 @@ bool check_lock(Findings& out, const fs::path& data_dir) {
 }
 
 void check_port(Findings& out, const config::DaemonConfig& daemon, bool running) {
-  auto server = http::Server::start({.address = daemon.http.address}, http::Router());
-  if (server) {
-    out.push_back({"port", Verdict::kOk, fmt::format("{} is free", daemon.http.address)});
-    return;
-  }
-  if (running && server.error().is(http::Errc::kAddressInUse)) {
-    const auto endpoint = http::parse_endpoint("http://" + daemon.http.address);
-    const auto health =
-        endpoint ? http::call(*endpoint, {.target = "/health", .timeout = kHealthTimeout}) : Result<http::Response>(fail(endpoint.error()));
-    if (health && health->status == 200) {
-      out.push_back({"port", Verdict::kOk, fmt::format("{} is in use by the running daemon", daemon.http.address)});
-      return;
-    }
-  }
-  out.push_back({"port", Verdict::kFailed, error_line(server.error())});
+  const auto check_one = [&](const char* name, const std::string& address, const char* port_file) {
+    const auto free = http::check_port_is_free(address);
+    if (free) return out.push_back({name, Verdict::kOk, fmt::format("{} is free", address)});
+    const bool ours = running && free.error().is(http::Errc::kAddressInUse) &&
+                      files::read(daemon.data_dir / port_file).value_or("") == fmt::format("{}\n", *split_host_port(address)->port);
+    if (ours) return out.push_back({name, Verdict::kOk, fmt::format("{} is in use by the running daemon", address)});
+    out.push_back({name, Verdict::kFailed, error_line(free.error())});
+  };
+  if (daemon.http.tcp) check_one("port", daemon.http.address, "http.port");
+  if (!daemon.http.metrics_address.empty()) check_one("metrics port", daemon.http.metrics_address, "metrics.port");
+  if (!daemon.http.tcp || !daemon.http.tls) return;
+  const auto certificate = http::Certificate::load(daemon.http.tls->cert_file, daemon.http.tls->key_file);
+  if (!certificate) return out.push_back({"certificate", Verdict::kFailed, error_line(certificate.error())});
+  const bool expired = certificate->expired();
+  out.push_back(
+      {"certificate", expired ? Verdict::kFailed : Verdict::kOk, (expired ? "expired at " : "expires at ") + certificate->expiry()});
 }
 
 void check_plugins(Findings& out, plugin::PluginCatalog& plugins) {

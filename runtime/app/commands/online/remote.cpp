@@ -7,10 +7,11 @@
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
+#include <sluice/line_decoder.hpp>
 
 #include "core/client/topic.hpp"
 #include "runtime/base/files.hpp"
-#include "runtime/config/loader.hpp"
+#include "runtime/config/client_config.hpp"
 #include "runtime/http/errc.hpp"
 
 namespace sluice::app {
@@ -57,23 +58,42 @@ Result<std::uint16_t> bound_port(const config::DaemonConfig& daemon) {
 
 Result<http::Endpoint> configured_endpoint(const config::DaemonConfig& daemon) {
   std::error_code ignored;
-  if (std::filesystem::is_socket(daemon.http.socket, ignored)) return http::Endpoint{.host = {}, .port = 0, .socket = daemon.http.socket};
+  if (!daemon.http.tcp || std::filesystem::is_socket(daemon.http.socket, ignored))
+    return http::Endpoint{.host = {}, .port = 0, .socket = daemon.http.socket};
   SLUICE_TRY(http::Endpoint endpoint, http::parse_endpoint("http://" + daemon.http.address));
+  endpoint.tls = daemon.http.tls.has_value();
+  if (endpoint.host == "0.0.0.0" || endpoint.host == "::") endpoint.host = "localhost";
   if (endpoint.port == 0) {
     SLUICE_TRY(endpoint.port, bound_port(daemon));
   }
   return endpoint;
 }
 
+Result<http::Endpoint> find_endpoint(const ServerOptions& options, const config::Environment& environment) {
+  if (!options.server.empty()) return http::parse_endpoint(options.server);
+  SLUICE_TRY(const auto daemon, config::load_client_config(options.config, environment));
+  return configured_endpoint(daemon);
+}
+
+Result<std::string> read_api_key(const std::filesystem::path& file) try {
+  SLUICE_TRY(const std::string contents, files::read(file, 4096));
+  std::string key = decode_text(contents);
+  key.erase(key.find_last_not_of(" \t\r\n") + 1);
+  if (key.empty()) return fail(Errc::kInvalidArgument, fmt::format("the API key file {} is empty", file.string()));
+  return key;
+} catch (const TextError& error) {
+  return fail(Errc::kInvalidArgument, fmt::format("cannot read the API key file {}: {}", file.string(), error.what()));
+}
+
 }  // namespace
 
 Result<Remote> Remote::find(const ServerOptions& options) {
-  if (!options.server.empty()) {
-    SLUICE_TRY(auto endpoint, http::parse_endpoint(options.server));
-    return Remote(std::move(endpoint));
-  }
-  SLUICE_TRY(const auto daemon, config::load_daemon_config(options.config, config::process_environment()));
-  SLUICE_TRY(auto endpoint, configured_endpoint(daemon));
+  config::Environment environment = config::process_environment();
+  SLUICE_TRY(auto endpoint, find_endpoint(options, environment));
+  if (!endpoint.socket.empty()) return Remote(std::move(endpoint));
+  endpoint.ca_file = options.ca_file.empty() ? environment["SLUICE_CA_FILE"] : options.ca_file.string();
+  const std::string key_file = options.api_key_file.empty() ? environment["SLUICE_API_KEY_FILE"] : options.api_key_file.string();
+  SLUICE_TRY(endpoint.api_key, key_file.empty() ? Result<std::string>(environment["SLUICE_API_KEY"]) : read_api_key(key_file));
   return Remote(std::move(endpoint));
 }
 

@@ -21,6 +21,8 @@ namespace sluice::app {
 struct ServerOptions {
   std::string server;
   std::filesystem::path config = "sluice.toml";
+  std::filesystem::path ca_file{};       // default: $SLUICE_CA_FILE
+  std::filesystem::path api_key_file{};  // default: $SLUICE_API_KEY_FILE, else the key in $SLUICE_API_KEY
 };
 
 class Remote {

@@ -104,12 +104,12 @@ TEST_F(DaemonConfigFile, RefusesAnAddressThatOtherMachinesReach) {
   for (const char* good : {"127.0.0.1:8090", "127.1.2.3:0", "localhost:80", "[::1]:65535"}) {
     EXPECT_EQ(world_.findings({{"SLUICE__HTTP__ADDRESS", good}}), "") << good;
   }
-  for (const char* bad : {"0.0.0.0:8090", "192.168.0.1:80", "[::]:8090", "127.evil.example:80", "example.com:443"}) {
+  for (const char* bad : {"0.0.0.0:8090", "192.168.0.1:80", "[::]:8090"}) {
     EXPECT_THAT(world_.findings({{"SLUICE__HTTP__ADDRESS", bad}}),
                 AllOf(HasSubstr("environment variable SLUICE__HTTP__ADDRESS: error: `http.address` is"), HasSubstr("without TLS")))
         << bad;
   }
-  for (const char* bad : {"127.0.0.1", "127.0.0.1:65536", "::1:80", ":80", "", "127.0.0.1:"}) {
+  for (const char* bad : {"127.0.0.1", "127.0.0.1:65536", "::1:80", ":80", "", "127.0.0.1:", "127.evil.example:80", "example.com:443"}) {
     EXPECT_THAT(world_.findings({{"SLUICE__HTTP__ADDRESS", bad}}), HasSubstr("it must be host:port")) << bad;
   }
 }

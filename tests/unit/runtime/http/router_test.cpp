@@ -21,8 +21,9 @@ class RouterTest : public testing::Test {
     router_.allow_hosts({"Sluice.Internal"});
   }
 
-  Result<const Route*> admit(Head head, const std::string& target) {
+  Result<const Route*> admit(Head head, const std::string& target, Role role = Role::kAdmin) {
     request_ = Request{};
+    request_.role = role;
     request_.method = head.method;
     if (auto parsed = parse_target(target, request_); !parsed) return fail(parsed.error());
     return router_.admit(head, request_);
@@ -55,6 +56,22 @@ TEST_F(RouterTest, RefusesEveryOtherHostBeforeLookingAtThePath) {
     EXPECT_TRUE(outcome.error().is(Errc::kUnknownHost)) << host;
     EXPECT_EQ(http_status(outcome.error()), 421U);
   }
+}
+
+TEST_F(RouterTest, AnUnlistedRouteIsForAdminsOnly) {
+  router_.add({.method = "GET", .pattern = "/api/v1/new", .handler = {}});
+  EXPECT_EQ(http_status(admit(get_, "/api/v1/new", Role::kAnonymous).error()), 401U);
+  EXPECT_EQ(http_status(admit(get_, "/api/v1/new", Role::kReadOnly).error()), 403U);
+  EXPECT_TRUE(admit(get_, "/api/v1/new", Role::kAdmin));
+  get_.monitoring_only = true;
+  EXPECT_EQ(http_status(admit(get_, "/api/v1/new", Role::kAdmin).error()), 404U);
+}
+
+TEST_F(RouterTest, APublicPathIsPublicOnlyForReading) {
+  router_.add({.method = "GET", .pattern = "/", .handler = {}});
+  router_.add({.method = "POST", .pattern = "/", .handler = {}});
+  EXPECT_TRUE(admit(get_, "/", Role::kAnonymous));
+  EXPECT_EQ(http_status(admit(post_, "/", Role::kAnonymous).error()), 401U);
 }
 
 TEST_F(RouterTest, RefusesARequestWithoutHost) {

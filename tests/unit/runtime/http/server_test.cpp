@@ -296,8 +296,10 @@ TEST(Call, SaysThatThereIsNoDaemon) {
 TEST(ParseEndpoint, TakesPortsAndSockets) {
   EXPECT_EQ(to_string(*parse_endpoint("http://127.0.0.1:8090")), "http://127.0.0.1:8090");
   EXPECT_EQ(to_string(*parse_endpoint("http://[::1]:8090/")), "http://[::1]:8090");
+  EXPECT_EQ(to_string(*parse_endpoint("https://localhost")), "https://localhost:443");
   EXPECT_EQ(to_string(*parse_endpoint("unix:/run/s.sock")), "unix:/run/s.sock");
-  for (const char* url : {"", "127.0.0.1:80", "https://127.0.0.1:80", "http://127.0.0.1", "http://127.0.0.1:80/x", "unix:"}) {
+  for (const char* url : {"", "127.0.0.1:80", "ftp://127.0.0.1:80", "https://", "https://user:key@localhost", "http://127.0.0.1",
+                          "http://127.0.0.1:80/x", "unix:"}) {
     EXPECT_FALSE(parse_endpoint(url)) << url;
   }
 }

@@ -17,6 +17,7 @@ class StartingRouter : public testing::Test {
     request.method = method;
     if (auto parsed = parse_target(target, request); !parsed) return fail(parsed.error());
     const Head head{.method = method, .host = "localhost", .content_type = "application/json", .has_request_header = true};
+    request.role = Role::kAdmin;
     SLUICE_TRY(const Route* route, router_.admit(head, request));
     return route->handler(request);
   }

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <vector>
+
+#include "runtime/config/loader.hpp"
+#include "runtime/config/schema.hpp"
+
+namespace sluice::config {
+
+[[nodiscard]] Schema http_schema();
+
+// Checks the rules that involve several keys. `table` is [http] after validation, with defaults.
+void check_http(const DaemonConfig& daemon, const Tree& table, std::vector<Finding>& findings);
+
+}  // namespace sluice::config
