@@ -11,6 +11,7 @@ namespace {
 constexpr auto kAnonymousRoutes = std::to_array<std::string_view>({
     "/",
     "/console/{file}",
+    "/console/{folder}/{file}",
     "/health",
     "/api/v1/openapi.json",
     "/api/v1/whoami",

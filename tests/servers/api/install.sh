@@ -3,7 +3,7 @@
 # Installs Schemathesis from PyPI into the user's cache. Safe to run again.
 set -euo pipefail
 
-target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/schemathesis # also named in CMakeLists.txt
+target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/schemathesis # also named in openapi_test.py
 requirements=$(dirname "$0")/requirements.txt
 
 if ! cmp -s "$requirements" "$target/requirements.txt"; then

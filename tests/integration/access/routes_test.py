@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every route of a cluster member, with each kind of key and against the OpenAPI files."""
+import collections
+import json
+
+from access_fixture import ADMIN, SOURCE, VIEWER, WRONG, ClusterTest, connector, https, main, operations, plain, secure, send, wait_for
+
+PUBLIC = {"GET /", "GET /console/{file}", "GET /console/{folder}/{file}", "GET /health", "GET /api/v1/whoami", "GET /api/v1/openapi.json"}
+MONITORING = {"GET /health", "GET /ready", "GET /ready/{key}", "GET /metrics"}
+# The status for no key, a wrong key, a read-only key and an admin key. None: the request reaches its handler.
+EXPECTED = {"anonymous": (None, None, None, None), "read_only": (401, 401, None, None), "admin": (401, 401, 403, None)}
+PARAMETERS = collections.defaultdict(lambda: "1", key="drain", stream="s", topic="t")
+
+
+class Routes(ClusterTest):
+    def test_every_route(self):
+        self.cluster.configure()
+        # The connector runs on n2, so n1 forwards its routes.
+        self.cluster.deploy("drain", connector("drain", "null_sink", "s/t", top='node = "n2"'))
+        for node in self.nodes:
+            node.cli("cluster", "init")
+            secure(node)
+        self.cluster.start()
+        node = self.nodes[0]
+        wait_for(lambda: node.get("connectors/drain")["state"] == "running", "the sink")
+        routes = operations(node.get("openapi.json"))  # lists the router's routes, documented or not
+        described = [route for file in SOURCE.glob("runtime/http/openapi/*.json") for route in operations(json.loads(file.read_text()))]
+        self.assertCountEqual(routes, described, "the router (first) and runtime/http/openapi/*.json (second) must have the same routes")
+
+        with https(node) as api, plain(node, "metrics") as metrics:
+            for route, operation in routes.items():
+                with self.subTest(route):
+                    role = "anonymous" if route in PUBLIC else "read_only" if route.startswith("GET") else "admin"
+                    self.assertEqual(operation["x-required-role"], role)
+                    self.check_keys(api, route.format_map(PARAMETERS), EXPECTED[role])
+                    for key in (None, ADMIN):
+                        self.assertEqual(send(metrics, route.format_map(PARAMETERS), key).status, 200 if route in MONITORING else 404)
+            self.assertEqual(node.get("connectors/drain")["state"], "running")
+            self.assertEqual(send(api, "POST /api/v1/connectors/drain/pause", ADMIN).body["node"], "n2")
+        self.assertRegex(node.log(), r"admin: POST /api/v1/connectors/drain/pause by 127\.0\.0\.1:\d+ with key 'ops': 200")
+        self.assertRegex(node.log(), r"admin: DELETE /api/v1/topics/s/t by \S+ with key 'viewer': 403")
+        self.assertIn("invalid API key from 127.0.0.1", node.log())
+        self.assertNotRegex(node.log(), f"{ADMIN}|{VIEWER}|{WRONG}")
+
+    def check_keys(self, api, request, statuses):
+        reads = request.startswith("GET")
+        for key, status in zip((None, WRONG, VIEWER, ADMIN), statuses):
+            if status is not None:
+                reply = send(api, request, key)
+                self.assertEqual((reply.status, reply.body["code"]), (status, "http.unauthorized" if status == 401 else "http.forbidden"))
+                self.assertEqual(reply.headers["WWW-Authenticate"], 'Bearer realm="sluice"' if status == 401 else None)
+            elif reads:
+                reply = send(api, request, key)
+                self.assertIn(reply.status, (200, 400, 404, 409), reply.body)
+            else:
+                reply = send(api, request, key, '{"misspelled": 1}')  # only the handler can reject this, and nothing changes
+                self.assertIn("misspelled", reply.body["detail"])
+            if reads:
+                self.assertEqual(send(api, request.replace("GET", "HEAD"), key).status, reply.status)
+
+
+if __name__ == "__main__":
+    main()
