@@ -53,7 +53,7 @@ class Remote(ClusterTest):
         node.cli("produce", "s/t", *options, f"https://{DAEMON}:{port(node)}", stdin='{"payload": "x"}\n' * 7)
         self.assertIn("refusing to send the API key unencrypted", node.cli("topic", "list", *options, f"http://{DAEMON}:{port(node)}", code=1))
 
-        wait_for(lambda: by_job("METRIC") == {"api": 7, "metrics": 7}, "the scraped record count")
+        wait_for(lambda: by_job('sluice_sink_records_total{outcome="delivered"}') == {"api": 7, "metrics": 7}, "the scraped record count")
         wait_for(lambda: by_job("up") == {"api": 1, "metrics": 1, "wrong_key": 0}, "all three targets")
         wait_for(lambda: any("401 Unauthorized" in target["lastError"] for target in query("targets")["activeTargets"]), "the rejected scrape")
 

@@ -39,7 +39,7 @@ class OpenApi(ClusterTest):
         node.cli("cluster", "init")
         add_http(node, make_keys(node))
         node.deploy("numbers", connector("numbers", "random_source", "s/t", config="count = 3"))
-        node.deploy("picky", connector("picky", "null_sink", "s/t", top='input_format = "json"\nfailure.on_rejected = "dead_letter"'))
+        node.deploy("picky", connector("picky", "null_sink", "s/t", top='input_format = "json"'))
         node.deploy("stuck", connector("stuck", "http_sink", "s/t", config='url = "http://127.0.0.1:1/"'))
         start(node)
         wait_for(lambda: node.produce("s/t", ["not JSON"]) >= 0, "the topic")

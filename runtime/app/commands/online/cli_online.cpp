@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <cstdlib>
 #include <optional>
 #include <utility>
 
@@ -17,11 +18,19 @@ CLI::App* add_remote_command(CLI::App& parent, CommandLine& line, const std::str
                              std::function<Result<ExitCode>(const Console&)> run) {
   CLI::App* command = parent.add_subcommand(name, help);
   add_json_option(*command, line);
-  CLI::Option* server = command->add_option("--server", line.server.server, "Daemon address: http://127.0.0.1:PORT or unix:/PATH");
-  command->add_option("--config", line.server.config, "Config file that gives the daemon's address when --server is not set")
-      ->capture_default_str()
-      ->excludes(server);
-  command->callback([&line, run = std::move(run)] { line.run = run; });
+  CLI::Option* server =
+      command->add_option("--server", line.server.server, "Daemon address: http[s]://HOST:PORT or unix:/PATH [env: SLUICE_SERVER]");
+  const CLI::Option* config_file =
+      command->add_option("--config", line.server.config, "Config file that gives the daemon's address when --server is not set")
+          ->capture_default_str()
+          ->excludes(server);
+  command->add_option("--ca-file", line.server.ca_file, "PEM certificates to trust instead of the system's [env: SLUICE_CA_FILE]");
+  command->add_option("--api-key-file", line.server.api_key_file, "File with the API key [env: SLUICE_API_KEY_FILE or SLUICE_API_KEY]");
+  command->callback([&line, server, config_file, run = std::move(run)] {
+    const char* from_environment = std::getenv("SLUICE_SERVER");
+    if (from_environment != nullptr && server->empty() && config_file->empty()) line.server.server = from_environment;
+    line.run = run;
+  });
   return command;
 }
 
