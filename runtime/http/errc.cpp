@@ -40,7 +40,7 @@ const ErrorInfo& error_info(Errc code) {
       {"http.tls", ErrorKind::kInvalidInput,
        "[http.tls] needs PEM files that the daemon can read. The private key must be unencrypted and match the first certificate."},
       {"http.untrusted_server", ErrorKind::kGiveUp,
-       "Use a host name that the server's certificate lists. For a private or self-signed certificate, set --ca-file or SLUICE_CA_FILE."},
+       "Give --server a host name that the certificate lists. For a private or self-signed certificate, set --ca-file or SLUICE_CA_FILE."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

@@ -67,7 +67,6 @@ Result<void> check_mutation(const Head& head, const Route& route) {
 }  // namespace
 
 void Router::add(Route route) {
-  if (route.pattern.empty()) route.pattern = "/";
   auto pattern = split_pattern(route.pattern);
   const Role role = required_role(route.method, route.pattern);
   const bool monitoring = is_monitoring_route(route.method, route.pattern);

@@ -39,6 +39,7 @@ using Acceptor = asio::basic_socket_acceptor<Stream>;
 
 constexpr std::size_t kSocketPathMax = 107;
 constexpr std::chrono::milliseconds kAcceptRetryDelay{100};  // after accept failed, for example for want of descriptors
+constexpr std::size_t kMonitoringWorkers = 2;
 constexpr int kBacklog = 512;
 
 Result<tcp::endpoint> listen_endpoint(const std::string& address, bool loopback_only) {
@@ -170,6 +171,12 @@ struct Server::Impl {
         work.run();
       });
     }
+    for (std::size_t i = 0; metrics_port != 0 && i < kMonitoringWorkers; ++i) {
+      workers.emplace_back([this] {
+        pthread_setname_np(pthread_self(), "sluice-metrics");
+        monitoring_work.run();
+      });
+    }
   }
 
   void stop() {
@@ -190,6 +197,7 @@ struct Server::Impl {
     });
     io_thread.join();
     work_guard.reset();
+    monitoring_guard.reset();
     for (std::thread& worker : workers) worker.join();
     if (!options.socket.empty()) unlink(options.socket.c_str());
   }
@@ -207,8 +215,10 @@ struct Server::Impl {
   Options options;
   asio::io_context io{1};
   asio::io_context work;
+  asio::io_context monitoring_work;
   asio::executor_work_guard<asio::io_context::executor_type> io_guard{io.get_executor()};
   asio::executor_work_guard<asio::io_context::executor_type> work_guard{work.get_executor()};
+  asio::executor_work_guard<asio::io_context::executor_type> monitoring_guard{monitoring_work.get_executor()};
   Acceptor tcp_acceptor{io};
   Acceptor metrics_acceptor{io};
   Acceptor local_acceptor{io};
@@ -218,6 +228,7 @@ struct Server::Impl {
   SessionShared shared{.router = nullptr,
                        .credentials = options.credentials,
                        .workers = work,
+                       .monitoring_workers = monitoring_work,
                        .log_admin = options.log_admin,
                        .stop = stop_source.get_token(),
                        .live = {}};

@@ -154,9 +154,9 @@ class Session {
     if (const auto* key = count == 1 ? shared_.credentials.keys->authenticate(headers[bhttp::field::authorization]) : nullptr) {
       request.role = key->role;
       request.key_name = key->name;
-    } else if (count > 0) {
+    } else if (count > 0 || !is_read_only(request.method)) {
       // Without the port and path, the logger can suppress repeats.
-      logging::Logger().warn("invalid API key from {}", peer_.substr(0, peer_.rfind(':')));
+      logging::Logger().warn("{} API key from {}", count > 0 ? "invalid" : "no", peer_.substr(0, peer_.rfind(':')));
     }
   }
 
@@ -264,7 +264,10 @@ class Session {
     }
     in_flight += 1;
     shared_.waiting_requests += route.waits ? 1 : 0;
-    Response response = co_await run_on_worker(shared_.workers, stream_.get_executor(), route, request);
+    // Scrapes need no key and may be slow, so they must not occupy the workers of the API and the probes.
+    const bool scrape = place_->listener == Listener::kMetrics && route.pattern != "/health" && route.pattern != "/ready";
+    asio::io_context& workers = scrape ? shared_.monitoring_workers : shared_.workers;
+    Response response = co_await run_on_worker(workers, stream_.get_executor(), route, request);
     in_flight -= 1;
     shared_.waiting_requests -= route.waits ? 1 : 0;
     co_return response;

@@ -25,6 +25,7 @@ struct SessionShared {
   std::shared_ptr<const Router> router;  // for the next request; one that is being served keeps its own
   Credentials credentials;
   boost::asio::io_context& workers;
+  boost::asio::io_context& monitoring_workers;
   const std::function<void(const std::string&)>& log_admin;
   std::stop_token stop;
   std::uint64_t body_bytes_in_flight = 0;

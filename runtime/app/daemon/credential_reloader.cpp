@@ -63,7 +63,8 @@ CredentialReloader::Report CredentialReloader::reload_locked(bool dry_run) {
   if (!next) {
     if (current_.keys || current_.certificate)
       return {.error = "the previous API keys and certificate stay in use: " + next.error().message()};
-    return {.warnings = {"no API keys were loaded: " + next.error().message()}};
+    const bool wants_keys = files::read(running_.file).value_or("").contains("api_key");
+    return {.error = wants_keys ? "the API still requires no key: " + next.error().message() : ""};
   }
   Report report;
   if (settings_fixed_at_start(*next) != settings_fixed_at_start(running_)) {

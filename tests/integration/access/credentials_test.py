@@ -56,7 +56,9 @@ class Credentials(ClusterTest):
                 return [key for key in (None, ADMIN, WRONG) if send(api, TOPICS, key).status == 200]
 
             self.assertEqual(send(api, WHOAMI).body, {"auth_required": False, "role": "admin", "key_name": None})
-            add_http(self.node, keys)
+            add_http(self.node, keys.replace("read_only", "readonly"))
+            self.assertIn("still requires no key", self.node.cli("reload", code=5))
+            edit_config(self.node, "readonly", "read_only")
             self.node.cli("reload")
             self.assertEqual(accepted(), [ADMIN])
             (self.root / "admin.key").write_text(f"\ufeff{WRONG}\r\n")

@@ -128,6 +128,23 @@ TEST_F(ServerTest, TakesOtherRoutesWhileItServes) {
   waiting.join();
 }
 
+TEST_F(ServerTest, SlowScrapesDoNotBlockTheApi) {
+  Router routes = router();
+  routes.add({.method = "GET", .pattern = "/metrics", .handler = [this](const Request& request) { return wait_for_stop(request); }});
+  server_ = *Server::start({.address = "127.0.0.1:0", .metrics_address = "127.0.0.1:0"}, std::move(routes));
+  asio::io_context io;
+  std::vector<asio::ip::tcp::socket> scrapers;
+  for (std::size_t i = 0; i < kRequestsInFlightMax; ++i) {
+    scrapers.emplace_back(io).connect({asio::ip::make_address("127.0.0.1"), server_->metrics_port()});
+    asio::write(scrapers.back(), asio::buffer(std::string_view("GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n")));
+  }
+  EXPECT_EQ(call({"127.0.0.1", server_->metrics_port(), {}}, {.target = "/hello"}).value().status, 404U);
+  EXPECT_EQ(call({"127.0.0.1", server_->port(), {}}, {.target = "/hello"}).value().body, "world");
+  const std::lock_guard lock(mutex_);
+  released_ = true;
+  changed_.notify_all();
+}
+
 TEST_F(ServerTest, GivesTheSocketMode0660) {
   start();
   struct stat info{};
