@@ -153,4 +153,30 @@ Result<std::set<std::string>> Client::paused_connectors() {
   });
 }
 
+Result<std::map<std::string, std::uint64_t>> Client::definition_revisions() {
+  using Revisions = std::map<std::string, std::uint64_t>;
+  return Answer<Revisions>::wait(kOperationDeadline, [&](auto done) {
+    impl_->node.inspect_catalog([done = std::move(done)](Result<const metadata::Catalog*> catalog) mutable {
+      if (!catalog) return done(fail(std::move(catalog).error()));
+      Revisions revisions;
+      for (const auto& [key, stored] : (*catalog)->stored_definitions()) revisions[key] = stored.revision.value();
+      done(std::move(revisions));
+    });
+  });
+}
+
+Result<metadata::StoredDefinition> Client::read_definition(const std::string& connector) {
+  return Answer<metadata::StoredDefinition>::wait(kOperationDeadline, [&](auto done) {
+    impl_->node.inspect_catalog([connector, done = std::move(done)](Result<const metadata::Catalog*> catalog) mutable {
+      if (!catalog) return done(fail(std::move(catalog).error()));
+      const auto& stored = (*catalog)->stored_definitions();
+      done(stored.contains(connector) ? stored.at(connector) : metadata::StoredDefinition());
+    });
+  });
+}
+
+Result<void> Client::store_definition(const metadata::StoreDefinition& command) {
+  return Answer<void>::wait(kOperationDeadline, [&](auto done) { impl_->node.propose(command, std::move(done)); });
+}
+
 }  // namespace sluice::client

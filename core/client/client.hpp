@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "core/client/types.hpp"
+#include "core/metadata/stored_definitions.hpp"
 
 namespace sluice::node {
 class Node;
@@ -37,6 +39,10 @@ class Client {
   // Paused connectors survive a restart: the set is part of the catalog.
   [[nodiscard]] Result<void> set_paused(const std::string& connector, bool paused);
   [[nodiscard]] Result<std::set<std::string>> paused_connectors();
+  // Definitions of connectors that have no file. An unknown key has revision 0 and an empty document.
+  [[nodiscard]] Result<std::map<std::string, std::uint64_t>> definition_revisions();
+  [[nodiscard]] Result<metadata::StoredDefinition> read_definition(const std::string& connector);
+  [[nodiscard]] Result<void> store_definition(const metadata::StoreDefinition& command);
 
   // Records in. One append is one entry: all or nothing, acknowledged as its topic promises. Appends of one client to one partition
   // are applied in call order, but for those of a state alone, which are operations. State is checked against begin_source(): kFenced,

@@ -53,6 +53,7 @@ Result<void> Catalog::check(const Command& command) const {
                           return consumer_groups_.check(join);
                         },
                         [&](const LeaveGroup& leave) { return consumer_groups_.check(leave); },
+                        [&](const StoreDefinition& store) { return stored_.check(store); },
                         [&](const auto& of_connector) { return connectors_.check(of_connector); },
                     },
                     command);
@@ -99,6 +100,7 @@ Result<Change> Catalog::apply(Op op, const Command& command) {
                  },
                  [&](const JoinGroup& join) { consumer_groups_.apply(op, join); },
                  [&](const LeaveGroup& leave) { consumer_groups_.apply(op, leave); },
+                 [&](const StoreDefinition& store) { stored_.apply(op, store); },
                  [&](const auto& of_connector) { connectors_.apply(op, of_connector); },
              },
              command);
@@ -134,6 +136,7 @@ ByteVector Catalog::encode_snapshot() const {
   // Where there is nothing that came with version 3, the release before reads it too.
   std::uint16_t version = connectors_.all().empty() && consumer_groups_.all().empty() ? 2 : 3;
   for (const auto& [name, topic] : topics_) version = std::max(version, required_version(topic.options));
+  if (!stored_.all().empty()) version = 5;
   writer.put(version);
   writer.put(applied_.value());
   writer.put(next_group_.value());
@@ -150,6 +153,7 @@ ByteVector Catalog::encode_snapshot() const {
   if (version < 3) return out;
   connectors_.encode(writer);
   consumer_groups_.encode(writer);
+  if (version >= 5) stored_.encode(writer);
   return out;
 }
 
@@ -195,6 +199,11 @@ Result<Catalog> Catalog::decode_snapshot(Bytes bytes) {
     catalog.paused_.emplace_hint(catalog.paused_.end(), as_text(*connector));
   }
   if (*version >= 3) SLUICE_CHECK(catalog.decode_tenures(reader));
+  if (*version >= 5) {
+    auto stored = StoredDefinitions::decode(reader, catalog.applied_);
+    if (!stored) return malformed_snapshot("the stored definitions are truncated, out of order or out of range");
+    catalog.stored_ = *std::move(stored);
+  }
   if (!reader.finished()) return malformed_snapshot("bytes left over at the end");
   return catalog;
 }

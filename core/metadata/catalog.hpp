@@ -13,6 +13,7 @@
 #include "core/metadata/command.hpp"
 #include "core/metadata/connectors.hpp"
 #include "core/metadata/consumer_groups.hpp"
+#include "core/metadata/stored_definitions.hpp"
 #include "core/metadata/topic.hpp"
 
 namespace sluice::metadata {
@@ -44,6 +45,7 @@ class Catalog {
   [[nodiscard]] const std::set<std::string, std::less<>>& paused() const { return paused_; }
 
   [[nodiscard]] const Connectors::Map& connectors() const { return connectors_.all(); }
+  [[nodiscard]] const StoredDefinitions::Map& stored_definitions() const { return stored_.all(); }
   [[nodiscard]] const ConsumerGroups::Map& consumer_groups() const { return consumer_groups_.all(); }
 
   // Of the snapshot: equal catalogs have equal ones, whatever built them.
@@ -67,6 +69,7 @@ class Catalog {
   std::map<TopicName, Topic> topics_;
   std::set<std::string, std::less<>> paused_;
   Connectors connectors_;
+  StoredDefinitions stored_;
   ConsumerGroups consumer_groups_;
 };
 

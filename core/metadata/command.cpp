@@ -19,7 +19,8 @@ enum class CommandKind : std::uint16_t {
   kRemoveConnector = 5,
   kPlaceConnector = 6,
   kJoinGroup = 7,
-  kLeaveGroup = 8
+  kLeaveGroup = 8,
+  kStoreDefinition = 10
 };
 
 CommandKind kind_of(const Command& command) {
@@ -28,6 +29,7 @@ CommandKind kind_of(const Command& command) {
                         [](const DeleteTopic&) { return CommandKind::kDeleteTopic; },
                         [](const SetPaused&) { return CommandKind::kSetPaused; },
                         [](const DefineConnector&) { return CommandKind::kDefineConnector; },
+                        [](const StoreDefinition&) { return CommandKind::kStoreDefinition; },
                         [](const RemoveConnector&) { return CommandKind::kRemoveConnector; },
                         [](const PlaceConnector&) { return CommandKind::kPlaceConnector; },
                         [](const JoinGroup&) { return CommandKind::kJoinGroup; },
@@ -38,6 +40,7 @@ CommandKind kind_of(const Command& command) {
 
 // The oldest whose readers know such a command.
 std::uint16_t version_for(CommandKind kind) {
+  if (kind == CommandKind::kStoreDefinition) return 5;
   return kind <= CommandKind::kSetPaused ? 2 : 3;
 }
 
@@ -107,6 +110,7 @@ Result<Command> decode_connector_command(CommandKind kind, ByteReader& reader) {
   const auto replaces = reader.get<std::uint64_t>();
   const auto definition = reader.get_sized();
   if (!definition) return malformed_command("define_connector is truncated");
+  if (kind == CommandKind::kStoreDefinition) return StoreDefinition{std::move(connector), Op(*replaces), std::string(as_text(*definition))};
   return DefineConnector{std::move(connector), Op(*replaces), {definition->begin(), definition->end()}};
 }
 
@@ -128,6 +132,7 @@ Result<Command> decode_body(std::uint16_t kind, std::uint16_t version, ByteReade
       return decode_topic_command(known, reader);
     case CommandKind::kSetPaused:
     case CommandKind::kDefineConnector:
+    case CommandKind::kStoreDefinition:
     case CommandKind::kRemoveConnector:
     case CommandKind::kPlaceConnector:
       return decode_connector_command(known, reader);
@@ -240,6 +245,11 @@ ByteVector encode(const Command& command) {
                    writer.put_sized(define.connector);
                    writer.put(define.replaces.value());
                    writer.put_sized(define.definition);
+                 },
+                 [&](const StoreDefinition& store) {
+                   writer.put_sized(store.connector);
+                   writer.put(store.replaces.value());
+                   writer.put_sized(store.document);
                  },
                  [&](const RemoveConnector& remove) { writer.put_sized(remove.connector); },
                  [&](const PlaceConnector& place) {

@@ -13,8 +13,9 @@
 namespace sluice::metadata {
 
 // Version of commands and snapshots. A reader takes every version up to this one and refuses a newer one with both numbers.
-// Version 3 is written for connectors and consumer groups alone, version 4 for topics with tagged options.
-inline constexpr std::uint16_t kFormatVersion = 4;
+// Version 3 is written for connectors and consumer groups alone, version 4 for topics with tagged options,
+// and version 5 for stored definitions.
+inline constexpr std::uint16_t kFormatVersion = 5;
 
 struct CreateTopic {
   TopicName name;
@@ -42,6 +43,13 @@ struct RemoveConnector {
   std::string connector;
   friend bool operator==(const RemoveConnector&, const RemoveConnector&) = default;
 };
+// Replaces the stored definition of a connector that has no file.
+struct StoreDefinition {
+  std::string connector;
+  Op replaces;           // the current revision; 0 if there is none
+  std::string document;  // opaque; empty deletes the definition
+  friend bool operator==(const StoreDefinition&, const StoreDefinition&) = default;
+};
 // Lets the connector run on that node and no other, in an epoch of its own.
 struct PlaceConnector {
   std::string connector;
@@ -60,7 +68,8 @@ struct LeaveGroup {
   Epoch joined;  // what its join made the generation
   friend bool operator==(const LeaveGroup&, const LeaveGroup&) = default;
 };
-using Command = std::variant<CreateTopic, DeleteTopic, SetPaused, DefineConnector, RemoveConnector, PlaceConnector, JoinGroup, LeaveGroup>;
+using Command = std::variant<CreateTopic, DeleteTopic, SetPaused, DefineConnector, RemoveConnector, PlaceConnector, JoinGroup, LeaveGroup,
+                             StoreDefinition>;
 
 [[nodiscard]] ByteVector encode(const Command& command);
 // Checks shape and version, not meaning: apply does that.

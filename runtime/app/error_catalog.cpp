@@ -15,6 +15,7 @@
 #include "runtime/app/outcome_codes.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/config/suggest.hpp"
+#include "runtime/definitions/errc.hpp"
 #include "runtime/http/errc.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/plugin/plugin.hpp"
@@ -42,6 +43,7 @@ std::vector<const ErrorInfo*> collect() {
   append_codes<config::Errc>(out);
   append_codes<plugin::Errc>(out);
   append_codes<pipeline::Errc>(out);
+  append_codes<definitions::Errc>(out);
   append_codes<http::Errc>(out);
   for (const ErrorInfo& info : outcome_codes()) out.push_back(&info);
   // core/client hands on the rows of the libraries below it.

@@ -12,6 +12,7 @@
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include "core/base/clock.hpp"
+#include "runtime/base/recent_log.hpp"
 #include "runtime/base/repeat_filter.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/base/time_format.hpp"
@@ -69,10 +70,20 @@ class LogWriter {
   void write(Level level, std::string_view connector, std::string_view message) {
     const std::lock_guard lock(mutex_);
     const auto now = system_clock().monotonic();
-    const std::string body = line_body(format_, level, connector, clean_text(message, kMessageBytesMax, secrets_));
+    std::string text = clean_text(message, kMessageBytesMax, secrets_);
+    const std::string body = line_body(format_, level, connector, text);
     write_held_back(repeats_.expired(now));
     if (level >= Level::kWarn && !repeats_.admit(body, now)) return;
     write_line(body, 0);
+    if (connector.empty()) return;
+    const std::size_t slash = connector.find('/');  // workers log as "key/index"
+    if (slash != std::string_view::npos) text = fmt::format("worker {}: {}", connector.substr(slash + 1), text);
+    recent_.add(std::string(connector.substr(0, slash)), system_clock().wall(), level, std::move(text));
+  }
+
+  std::vector<RecentLine> recent(const std::string& connector, std::optional<std::uint64_t> after, std::size_t limit) {
+    const std::lock_guard lock(mutex_);
+    return recent_.read(connector, after, limit);
   }
 
  private:
@@ -99,6 +110,7 @@ class LogWriter {
   std::atomic<Level> level_{Level::kInfo};
   Format format_ = Format::kText;
   std::vector<std::string> secrets_;
+  RecentLog recent_;
   RepeatFilter repeats_{kRepeatWindow};
   spdlog::logger spdlog_ = make_logger();
 };
@@ -132,6 +144,10 @@ void flush() {
 }
 bool enabled(Level level) {
   return log_writer().enabled(level);
+}
+
+std::vector<RecentLine> recent_lines(const std::string& connector, std::optional<std::uint64_t> after, std::size_t limit) {
+  return log_writer().recent(connector, after, limit);
 }
 
 void Logger::write(Level level, std::string_view message) const {

@@ -11,6 +11,8 @@ int hex_digit(char c) {
   return -1;
 }
 
+}  // namespace
+
 std::string percent_decoded(std::string_view text) {
   std::string out;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -23,8 +25,6 @@ std::string percent_decoded(std::string_view text) {
   }
   return out;
 }
-
-}  // namespace
 
 std::vector<std::string> url_secrets(std::string_view text) {
   const std::size_t scheme_end = text.find("://");

@@ -11,4 +11,7 @@ namespace sluice {
 // if it has none. Takes texts that no URL parser would (several hosts, a stray @ in the password): leaking one is worse than masking much.
 [[nodiscard]] std::vector<std::string> url_secrets(std::string_view text);
 
+// Leaves malformed escapes as they are.
+[[nodiscard]] std::string percent_decoded(std::string_view text);
+
 }  // namespace sluice

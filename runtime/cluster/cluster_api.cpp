@@ -8,6 +8,7 @@
 #include "runtime/http/api_json.hpp"
 #include "runtime/http/errc.hpp"
 #include "runtime/http/status_json.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
 
 namespace sluice::cluster {
 namespace json = boost::json;
@@ -40,6 +41,12 @@ json::object unavailable_row(const std::string& key, const Assignment& assignmen
   connector.state = pipeline::State::kStopped;
   json::object row = http::connector_summary_json(connector);
   row["node"] = assignment.owner ? json::value(status.members.at(*assignment.owner).name) : json::value();
+  json::array& topics = row["topics"].emplace_array();
+  for (const std::string& topic : assignment.definition.topics) {
+    if (topic != client::to_string(pipeline::dead_letter_topic(key)) && topic.find_first_of("*?") == std::string::npos)
+      topics.emplace_back(topic);
+  }
+  row["managed_by"] = assignment.definition.is_stored() ? json::value() : json::value("file");
   row["unavailable"] = why_unavailable(assignment, status);
   return row;
 }
@@ -65,7 +72,7 @@ ClusterApi::~ClusterApi() {
 void ClusterApi::wrap(http::Route& route) {
   const std::string name = route.method + " " + route.pattern;
   decltype(&ClusterApi::call_owner) handle = nullptr;
-  if (route.pattern.contains("{key}")) handle = &ClusterApi::call_owner;
+  if (route.pattern.contains("{key}") && !route.pattern.starts_with("/api/v1/definitions/")) handle = &ClusterApi::call_owner;
   if (name == "GET /api/v1/connectors") handle = &ClusterApi::list_connectors;
   if (name == "GET /metrics") handle = &ClusterApi::add_metrics;
   if (name.starts_with("DELETE /api/v1/topics/")) handle = &ClusterApi::delete_topic;

@@ -39,6 +39,12 @@ json::object assignment_json(const std::string& key, const Assignment& assignmen
     if (!assignment.owner || assignment.owner == i || !nodes[i].inventory || !nodes[i].inventory->contains(key)) continue;
     if (!assignment.definition.pinned) standby.emplace_back(status.members[i].name);
     if (nodes[i].inventory->at(key).digest == assignment.definition.digest && !assignment.definition.pinned) continue;
+    if (assignment.definition.is_stored()) {
+      problems.emplace_back(fmt::format(
+          "connector '{}' has different versions on nodes '{}' and '{}'. If this persists, run `sluice reload` on both to see why", key,
+          status.members[*assignment.owner].name, status.members[i].name));
+      continue;
+    }
     problems.emplace_back(fmt::format(
         "connector '{}' has conflicting files on node '{}', which runs it, and node '{}'. Make them equal and reload both nodes", key,
         status.members[*assignment.owner].name, status.members[i].name));

@@ -16,6 +16,7 @@ using pipeline::Change;
 
 constexpr std::chrono::milliseconds kRoundInterval{200};
 constexpr std::chrono::seconds kCatalogTimeout{15};
+constexpr std::chrono::seconds kSpreadGrace{3};
 constexpr std::chrono::seconds kIsolationGrace{2};  // without a quorum for this long, a node stops the connectors that others may take
 
 std::map<std::string, Change> diff_files(const pipeline::DesiredState& before, const pipeline::DesiredState& after) {
@@ -111,6 +112,25 @@ Coordinator::Overview Coordinator::overview() const {
   return out;
 }
 
+std::optional<std::string> Coordinator::node_with_file(const std::string& key) const {
+  const node::ClusterStatus status = node_.cluster()->status();
+  const std::lock_guard lock(mutex_);
+  for (std::size_t i = 0; i < overview_.nodes.size(); ++i) {
+    const std::optional<Inventory>& inventory = i == status.self ? inventory_ : overview_.nodes[i].inventory;
+    if (inventory && inventory->contains(key) && !inventory->at(key).is_stored()) return status.members.at(i).name;
+  }
+  return std::nullopt;
+}
+
+// Each node loads a stored definition at a different moment. Without a grace period, the first would claim every new connector.
+bool Coordinator::is_spreading(const std::string& key, const std::vector<NodeState>& nodes) const {
+  const auto since = stored_since_.find(key);
+  if (since == stored_since_.end() || system_clock().monotonic() - since->second > kSpreadGrace) return false;
+  const auto has = [&](const NodeState& node) { return node.inventory && node.inventory->contains(key); };
+  return std::ranges::none_of(nodes, [&](const NodeState& node) { return has(node) && node.inventory->at(key).pinned; }) &&
+         std::ranges::any_of(nodes, [&](const NodeState& node) { return node.healthy && !has(node); });
+}
+
 void Coordinator::run(const std::stop_token& stop) {
   pthread_setname_np(pthread_self(), "sluice-placer");
   std::condition_variable_any interval;
@@ -138,7 +158,13 @@ Result<void> Coordinator::run_round(const Inventory& own, const std::stop_token&
   if (stop.stop_requested()) return {};
   run_owned(assignments, status);
   if (!status.has_quorum) return {};
-  for (const metadata::Command& command : commands_for(status.self, assignments, nodes, supervisor_.glance())) {
+  std::vector<NodeState> settled = nodes;
+  for (NodeState& node : settled) {
+    if (node.inventory)
+      std::erase_if(*node.inventory,
+                    [&](const auto& item) { return !assignments.contains(item.first) && is_spreading(item.first, nodes); });
+  }
+  for (const metadata::Command& command : commands_for(status.self, assignments, settled, supervisor_.glance())) {
     if (stop.stop_requested()) break;
     SLUICE_CHECK(client::Answer<void>::wait(kCatalogTimeout, [&](auto done) { node_.propose(command, std::move(done)); }));
   }
@@ -146,15 +172,20 @@ Result<void> Coordinator::run_round(const Inventory& own, const std::stop_token&
 }
 
 Result<Assignments> Coordinator::read_assignments(std::size_t members) {
+  using Snapshot = std::pair<metadata::Connectors::Map, std::set<std::string>>;
   const auto read = [&](auto done) {
     node_.inspect_catalog([done = std::move(done)](Result<const metadata::Catalog*> catalog) mutable {
       if (!catalog) return done(fail(std::move(catalog).error()));
-      done((*catalog)->connectors());
+      Snapshot copy((*catalog)->connectors(), {});
+      for (const auto& [key, stored] : (*catalog)->stored_definitions()) copy.second.insert(key);
+      done(std::move(copy));
     });
   };
-  SLUICE_TRY(const auto connectors, client::Answer<metadata::Connectors::Map>::wait(kCatalogTimeout, read));
+  SLUICE_TRY(const Snapshot snapshot, client::Answer<Snapshot>::wait(kCatalogTimeout, read));
+  std::erase_if(stored_since_, [&](const auto& item) { return !snapshot.second.contains(item.first); });
+  for (const std::string& key : snapshot.second) stored_since_.try_emplace(key, system_clock().monotonic());
   Assignments out;
-  for (const auto& [key, connector] : connectors) {
+  for (const auto& [key, connector] : snapshot.first) {
     Assignment& assignment =
         out[key] = {.definition = decode_definition(connector.definition).value_or(Definition{}), .revision = connector.revision};
     // A placement from before `cluster recover` may name a member that no longer exists.
@@ -175,6 +206,10 @@ void Coordinator::run_owned(const Assignments& assignments, const node::ClusterS
     if (assignment.owner == status.self && (assignment.definition.pinned || !isolated)) owned[key] = assignment.epoch;
   }
   const std::lock_guard reconciling(reconcile_mutex_);
+  // A file must not run in place of a stored definition that this node has yet to load.
+  std::erase_if(owned, [&](const auto& item) {
+    return stored_since_.contains(item.first) && local_.inventory.contains(item.first) && !local_.inventory.at(item.first).is_stored();
+  });
   if (!std::exchange(retry_reconcile_, false) && owned == owned_) return;
   owned_ = std::move(owned);
   for (const Change& change : supervisor_.reconcile(local_.select(owned_))) {

@@ -30,17 +30,21 @@ class Coordinator {
   // Nothing until the files are loaded.
   [[nodiscard]] std::optional<NodeReport> report() const;
   [[nodiscard]] Overview overview() const;
+  // The name of a reachable member that has a connector file with this key.
+  [[nodiscard]] std::optional<std::string> node_with_file(const std::string& key) const;
 
  private:
   void run(const std::stop_token& stop);
   [[nodiscard]] Result<void> run_round(const Inventory& own, const std::stop_token& stop);
   [[nodiscard]] Result<Assignments> read_assignments(std::size_t members);
+  [[nodiscard]] bool is_spreading(const std::string& key, const std::vector<NodeState>& nodes) const;
   void run_owned(const Assignments& assignments, const node::ClusterStatus& status);
 
   node::Node& node_;
   pipeline::Supervisor& supervisor_;
   NodeSurvey survey_;
   std::optional<Clock::Monotonic> quorum_seen_at_;
+  std::map<std::string, Clock::Monotonic> stored_since_;  // the keys of stored definitions, and when this node first saw them
 
   std::mutex reconcile_mutex_;  // guards the next three; taken before mutex_
   LocalConnectors local_;

@@ -13,8 +13,11 @@ constexpr std::uint64_t kDigestedBytesMax = 16U << 20;
 
 Definition definition_of(const config::ConnectorConfig& config) {
   Definition out{.pinned = !config.node.empty(), .is_sink = config.type == config::ConnectorType::kSink, .plugin = config.plugin};
-  if (const auto text = storage::read_file(storage::posix_storage(), config.origin.file, kDigestedBytesMax))
+  if (config.origin.file.starts_with(config::kStoredOrigin)) {
+    out.digest = config.origin.file;
+  } else if (const auto text = storage::read_file(storage::posix_storage(), config.origin.file, kDigestedBytesMax)) {
     out.digest = to_hex(xxh3_128(*text));
+  }
   for (const config::StreamConfig& stream : config.streams) out.topics.push_back(client::to_string(stream.name));
   out.topics.push_back(client::to_string(pipeline::dead_letter_topic(config.key)));
   return out;

@@ -9,16 +9,18 @@
 #include <vector>
 
 #include "core/base/ids.hpp"
+#include "runtime/config/keys/definitions_config.hpp"
 
 namespace sluice::cluster {
 
 // What the cluster knows about a connector file. The file itself, with its secrets, stays on the nodes.
 struct Definition {
-  std::string digest{};  // of the file's contents
+  std::string digest{};  // of the file's contents, or the name and version of a stored definition
   bool pinned = false;
   bool is_sink = false;
   std::string plugin{};
   std::vector<std::string> topics{};
+  [[nodiscard]] bool is_stored() const { return digest.starts_with(config::kStoredOrigin); }
   friend bool operator==(const Definition&, const Definition&) = default;
 };
 

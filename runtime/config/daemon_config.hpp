@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "runtime/config/http_config.hpp"
+#include "runtime/config/keys/definitions_config.hpp"
 
 namespace sluice::config {
 
@@ -63,6 +64,7 @@ struct DaemonConfig {
   LogConfig log;
   RecoveryConfig recovery;
   ReloadConfig reload{};
+  DefinitionsConfig definitions{};
   std::optional<ClusterConfig> cluster{};  // absent on a single node
   MessageBusConfig message_bus{};
   std::shared_ptr<const Tree> defaults;  // [defaults] as written, validated; laid below every connector file. Null if there is none.

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <deque>
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <set>
 
@@ -20,6 +21,7 @@
 #include "runtime/config/plugin_paths.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/references.hpp"
+#include "runtime/config/restrictions/restrictions.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/secrets.hpp"
 #include "runtime/config/suggest.hpp"
@@ -135,8 +137,8 @@ void apply_defaults(Tree& tree, const Tree& defaults) {
 // Turns one parsed file into a configuration.
 class ConnectorReader {
  public:
-  ConnectorReader(const DaemonConfig& daemon, const Environment& environment, ConnectorReading& reading)
-      : daemon_(daemon), environment_(environment), reading_(reading) {}
+  ConnectorReader(const DaemonConfig& daemon, const Environment& environment, ConnectorReading& reading, const AllowList* allowed = nullptr)
+      : daemon_(daemon), environment_(environment), reading_(reading), allowed_(allowed) {}
 
   // First: the variables. Answers the plugin that read() has to know, or nothing.
   std::string lay_over(const std::vector<EnvironmentVariable>& variables) {
@@ -152,22 +154,20 @@ class ConnectorReader {
     return wanted_plugin(tree);
   }
 
-  void read(const KnownPlugins& plugins, const std::vector<std::string>& keys) {
+  void read(const KnownPlugins& plugins, const std::vector<std::string>& keys, ReadFor purpose = ReadFor::kRunning) {
     Tree& tree = *reading_.tree;
     const std::optional<PluginConnector> plugin = find_plugin(tree, plugins);
     Tree plugin_tree = take_plugin_config(tree);
-    if (is_pinned_elsewhere(daemon_, text_at(tree, "node"))) {
+    if (purpose == ReadFor::kRunning && is_pinned_elsewhere(daemon_, text_at(tree, "node"))) {
       plugin_config_.json = "{}";  // its secret files need not exist on this host
-      std::erase_if(*tree.get<Tree::Table>(), [](const TreeMember& member) {
-        return member.key == "transforms" || member.key == "input_format" || member.key == "output_format";
-      });
+      std::erase_if(*tree.get<Tree::Table>(), is_chain_key);
     } else if (plugin) {
       read_plugin_config(*plugin, plugin_tree);
     } else {
       // Nothing to hold it against; whether its references resolve can be told all the same.
-      resolve_references(plugin_tree, environment_, reading_.findings);
+      resolve_references(plugin_tree, environment_, reading_.findings, allowed_);
     }
-    resolve_references(tree, environment_, reading_.findings);
+    resolve_references(tree, environment_, reading_.findings, allowed_);
     collect_secrets(tree, connector_schema(), "", secrets_);
     validate(tree, connector_schema(), "", reading_.findings);
     check_pinned_node(daemon_, tree, plugin && plugin->node_local, keys, reading_.findings);
@@ -175,16 +175,43 @@ class ConnectorReader {
     if (daemon_.defaults != nullptr) apply_defaults(tree, *daemon_.defaults);
     fill_defaults(tree, connector_schema());
     check_relations(tree, reading_.findings);
-    finish(read_transforms(tree, secrets_, reading_.findings));
+    finish(read_chain());
+  }
+
+  void read_only_transforms() {
+    Tree& tree = *reading_.tree;
+    std::erase_if(*tree.get<Tree::Table>(), std::not_fn(is_chain_key));
+    resolve_references(tree, environment_, reading_.findings, allowed_);
+    collect_secrets(tree, connector_schema(), "", secrets_);
+    ConnectorConfig config;
+    config.transforms_json = read_chain();
+    config.secrets = secrets_.values;
+    mask_findings();
+    if (!has_errors(reading_.findings)) reading_.config = std::move(config);
   }
 
  private:
-  void finish(std::string transforms_json) {
+  static bool is_chain_key(const TreeMember& member) {
+    return member.key == "transforms" || member.key == "input_format" || member.key == "output_format";
+  }
+
+  // Compiling the chain reads its files, so they are checked first.
+  std::string read_chain() {
+    const std::size_t before = reading_.findings.size();
+    if (allowed_ != nullptr) restrict_formats(*allowed_, *reading_.tree, reading_.findings);
+    return reading_.findings.size() == before ? read_transforms(*reading_.tree, secrets_, reading_.findings) : std::string();
+  }
+
+  void mask_findings() {
     // Values of secret keys are never put into messages, but a faulty value of another key may be a URL with a password in it.
     std::vector<std::string> masked = secrets_.values;
     std::erase_if(masked,
                   [](const std::string& secret) { return secret.size() < kMaskedBytesMin && secret.find(':') == std::string::npos; });
     for (Finding& finding : reading_.findings) finding.message = clean_text(finding.message, kFindingBytesMax, masked);
+  }
+
+  void finish(std::string transforms_json) {
+    mask_findings();
     if (!has_errors(reading_.findings)) {
       reading_.config = bind_connector(*reading_.tree);
       reading_.config->plugin_config_json = std::move(plugin_config_.json);
@@ -192,7 +219,7 @@ class ConnectorReader {
       reading_.config->transforms_json = std::move(transforms_json);
       reading_.config->secrets = secrets_.values;
     }
-    warn_of_literals(reading_.file, secrets_.literals, reading_.findings);
+    if (allowed_ == nullptr) warn_of_literals(reading_.file, secrets_.literals, reading_.findings);
   }
 
   // The key says which variables belong to this file, so it can come from nowhere else.
@@ -235,7 +262,7 @@ class ConnectorReader {
     if (found == nullptr) return {};
     Tree copy = *found;
     std::vector<Finding> reported_later;
-    resolve_references(copy, environment_, reported_later);
+    resolve_references(copy, environment_, reported_later, allowed_);
     const auto* text = copy.get<std::string>();
     return text == nullptr || !reported_later.empty() ? std::string() : *text;
   }
@@ -305,13 +332,14 @@ class ConnectorReader {
     Tree document(Tree::Table{}, tree.origin);
     document.get<Tree::Table>()->push_back({.key = std::string(kPluginConfigKey), .key_origin = tree.origin, .value = std::move(tree)});
     overlay(document, wrapper, for_plugin_, 2, findings);
-    resolve_references(document, environment_, findings);
+    resolve_references(document, environment_, findings, allowed_);
     collect_secrets(document, wrapper, "", secrets_);
     validate(document, wrapper, "", findings);
     const Tree empty(Tree::Table{}, document.origin);
     const Tree* valid = document.find(kPluginConfigKey);
     plugin_config_ = to_plugin_config(valid == nullptr ? empty : *valid, findings);
     if (!has_errors(findings)) judge_by_json_schema(plugin_config_, plugin.config_schema_json, findings);
+    if (allowed_ != nullptr) restrict_plugin_config(*allowed_, plugin, valid == nullptr ? empty : *valid, findings);
     plugin_config_.json =
         resolve_plugin_paths(plugin_config_.json, plugin.config_schema_json, std::filesystem::path(reading_.file).parent_path());
     reading_.findings.insert(reading_.findings.end(), findings.begin(), findings.end());
@@ -320,6 +348,7 @@ class ConnectorReader {
   const DaemonConfig& daemon_;
   const Environment& environment_;
   ConnectorReading& reading_;
+  const AllowList* allowed_;  // null for a connector file
   std::vector<EnvironmentVariable> for_plugin_;
   Secrets secrets_;
   PluginConfig plugin_config_;
@@ -368,6 +397,23 @@ std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const 
   const KnownPlugins plugins = ask_plugins(wanted, schemas);
   for (ConnectorReader& reader : readers) reader.read(plugins, keys);
   std::ranges::move(strays, std::back_inserter(out));
+  return out;
+}
+
+ConnectorReading read_definition(Tree definition, const DaemonConfig& daemon, const SchemaSource& schemas, ReadFor purpose,
+                                 const std::vector<std::string>& keys) {
+  ConnectorReading out{.key = string_at(definition, "key"), .file = definition.origin.file, .tree = {}, .config = {}, .findings = {}};
+  if (purpose != ReadFor::kPreview) restrict_plugin_choice(definition, out.findings);
+  if (has_errors(out.findings)) return out;
+  out.tree = std::move(definition);
+  const Environment environment = process_environment();
+  ConnectorReader reader(daemon, environment, out, &daemon.definitions.allowed);
+  if (purpose == ReadFor::kPreview) {
+    reader.read_only_transforms();
+  } else {
+    const std::string plugin = reader.lay_over({});
+    reader.read(plugin.empty() ? KnownPlugins() : ask_plugins({plugin}, schemas), keys, purpose);
+  }
   return out;
 }
 

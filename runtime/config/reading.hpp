@@ -29,4 +29,14 @@ struct ConnectorReading {
 [[nodiscard]] std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const Environment& environment,
                                                             const SchemaSource& schemas, std::vector<Finding>& folder_findings);
 
+enum class ReadFor : std::uint8_t {
+  kRunning,     // skips the settings of a connector that is pinned to another node
+  kValidation,  // reads all settings, whichever node will run the connector
+  kPreview,     // reads only the transforms and formats
+};
+// Reads a definition from the API or the provider, confined to the daemon's allow-list. SLUICE__CONNECTORS__ variables do not apply.
+// `keys` are those of the other connectors.
+[[nodiscard]] ConnectorReading read_definition(Tree definition, const DaemonConfig& daemon, const SchemaSource& schemas, ReadFor purpose,
+                                               const std::vector<std::string>& keys = {});
+
 }  // namespace sluice::config

@@ -9,6 +9,7 @@
 
 #include "runtime/base/files.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/config/restrictions/allow_list.hpp"
 #include "runtime/config/suggest.hpp"
 #include "runtime/config/validate.hpp"
 
@@ -47,7 +48,8 @@ bool is_scheme(std::string_view text) {
 // Resolves the references of one text.
 class ReferenceText {
  public:
-  ReferenceText(std::string_view text, const Environment& environment) : rest_(text), environment_(environment) {}
+  ReferenceText(std::string_view text, const Environment& environment, const AllowList* allowed)
+      : rest_(text), environment_(environment), allowed_(allowed) {}
 
   // The text with everything replaced, or what is wrong. Unchanged texts give nothing.
   std::expected<std::optional<std::string>, std::string> resolve() {
@@ -96,6 +98,10 @@ class ReferenceText {
       return std::unexpected(
           fmt::format("`{}` is an unknown kind of reference{} (write $${{ for a literal ${{)", shown, did_you_mean(scheme, schemes)));
     }
+    if (allowed_ != nullptr) {
+      if (const Denial denial = (scheme == "env" ? check_variable : check_path)(*allowed_, std::string(name)))
+        return std::unexpected(fmt::format("`{}` cannot be used: {}", shown, *denial));
+    }
     auto value = scheme == "env" ? referenced_variable(name, environment_) : referenced_file(name);
     if (!value) return std::unexpected(fmt::format("`{}` cannot be resolved: {}", shown, value.error()));
     return *std::move(value);
@@ -103,18 +109,19 @@ class ReferenceText {
 
   std::string_view rest_;
   const Environment& environment_;
+  const AllowList* allowed_;
   std::vector<std::string> inserted_;
 };
 
 }  // namespace
 
-void resolve_references(Tree& tree, const Environment& environment, std::vector<Finding>& findings) {
+void resolve_references(Tree& tree, const Environment& environment, std::vector<Finding>& findings, const AllowList* allowed) {
   if (auto* table = tree.get<Tree::Table>()) {
-    for (TreeMember& member : *table) resolve_references(member.value, environment, findings);
+    for (TreeMember& member : *table) resolve_references(member.value, environment, findings, allowed);
   } else if (auto* items = tree.get<Tree::Array>()) {
-    for (Tree& item : *items) resolve_references(item, environment, findings);
+    for (Tree& item : *items) resolve_references(item, environment, findings, allowed);
   } else if (const auto* text = tree.get<std::string>()) {
-    ReferenceText references(*text, environment);
+    ReferenceText references(*text, environment, allowed);
     auto resolved = references.resolve();
     if (!resolved) {
       findings.push_back(error_at(tree.origin, std::move(resolved).error()));

@@ -10,6 +10,7 @@ namespace sluice::config {
 
 // Replaces ${env:NAME} and ${file:/path} in every text of the tree, once: what comes in is not searched again. `$${` stands for `${`.
 // A final line break of a file is dropped. Missing variables and files, and schemes other than these two, are findings.
-void resolve_references(Tree& tree, const Environment& environment, std::vector<Finding>& findings);
+// If `allowed` is set, a reference outside it is a finding and is not read.
+void resolve_references(Tree& tree, const Environment& environment, std::vector<Finding>& findings, const AllowList* allowed = nullptr);
 
 }  // namespace sluice::config

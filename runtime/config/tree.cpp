@@ -22,6 +22,12 @@ Tree* Tree::find(std::string_view key) {
   return const_cast<Tree*>(std::as_const(*this).find(key));
 }
 
+std::string string_at(const Tree& table, std::string_view key) {
+  const Tree* value = table.find(key);
+  const auto* text = value == nullptr ? nullptr : value->get<std::string>();
+  return text == nullptr ? std::string() : *text;
+}
+
 std::string_view type_name(const Tree& tree) {
   constexpr std::array<std::string_view, 6> kNames{"a boolean", "an integer", "a number", "a string", "an array", "a table"};
   return kNames[tree.value.index()];

@@ -48,6 +48,9 @@ struct TreeMember {
   Tree value;
 };
 
+// Returns the string member `key` of a table, or an empty string.
+[[nodiscard]] std::string string_at(const Tree& table, std::string_view key);
+
 // "a string", "an integer", "a table": for messages.
 [[nodiscard]] std::string_view type_name(const Tree& tree);
 

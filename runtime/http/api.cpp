@@ -66,6 +66,13 @@ Result<void> check_started(const Api& api) {
   return fail(Errc::kNotReady, "the connectors have not been started yet");
 }
 
+Handler once_started(Api& api, ApiHandler handle) {
+  return answer_with([&api, handle](const Request& request) -> Result<Response> {
+    SLUICE_CHECK(check_started(api));
+    return handle(api, request);
+  });
+}
+
 Router make_router(Api& api, const std::vector<std::string>& allowed_hosts) {
   Router router;
   router.allow_hosts(allowed_hosts);
@@ -73,6 +80,8 @@ Router make_router(Api& api, const std::vector<std::string>& allowed_hosts) {
   add_topic_routes(router, api);
   add_record_routes(router, api);
   add_connector_routes(router, api);
+  add_definition_routes(router, api);
+  add_authoring_routes(router, api);
   add_reload_routes(router, api);
   add_dead_letter_routes(router, api);
   return router;

@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <limits>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "runtime/base/recent_log.hpp"
 #include "runtime/base/time_format.hpp"
+#include "runtime/definitions/service.hpp"
 #include "runtime/http/api.hpp"
 #include "runtime/http/api_json.hpp"
 #include "runtime/http/errc.hpp"
 #include "runtime/http/record_json.hpp"
 #include "runtime/http/status_json.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::http {
 
@@ -21,17 +26,74 @@ const std::string& key_of(const Request& request) {
   return request.parameters.at("key");
 }
 
-Result<Response> list_connectors(Api& api) {
+const definitions::Entry* entry_of(const definitions::Loaded& loaded, const std::string& key) {
+  auto found = loaded.entries.find(key);
+  if (found == loaded.entries.end())
+    found = std::ranges::find_if(loaded.entries, [&](const auto& item) { return item.second.running_key == key; });
+  return found == loaded.entries.end() ? nullptr : &found->second;
+}
+
+// Adds `topics` and `managed_by`. `topics` starts as those that a source has routed records to.
+json::object with_definition(json::object row, const pipeline::ConnectorStatus& status, const definitions::Loaded& loaded,
+                             std::set<client::TopicName> topics) {
+  for (const pipeline::PartitionStatus& partition : status.partitions) topics.insert(partition.topic);
+  topics.erase(pipeline::dead_letter_topic(status.key));
+  row["managed_by"] = nullptr;
+  if (const definitions::Entry* entry = entry_of(loaded, status.key)) {
+    row["managed_by"] = definitions::to_string(entry->managed_by);
+    for (const config::StreamConfig& stream : entry->streams) {
+      if (!pipeline::is_pattern(stream)) topics.insert(stream.name);
+    }
+  }
+  json::array& names = row["topics"].emplace_array();
+  for (const client::TopicName& topic : topics) names.emplace_back(client::to_string(topic));
+  return row;
+}
+
+RoutedTopics::Topics routed_topics(Api& api, const std::vector<pipeline::ConnectorStatus>& connectors, const definitions::Loaded& loaded) {
+  RoutedTopics::Sources sources;
+  for (const auto& status : connectors) {
+    const definitions::Entry* entry = entry_of(loaded, status.key);
+    if (entry != nullptr && status.type == config::ConnectorType::kSource) sources[status.key] = entry->streams;
+  }
+  return api.routed_topics.find(api.store, sources, api.clock.monotonic());
+}
+
+Result<Response> list_connectors(Api& api, const Request& /*request*/) {
+  const auto connectors = api.supervisor.list();
+  const auto loaded = api.definition_service.loaded();
+  auto routed = routed_topics(api, connectors, *loaded);
   json::object out;
   json::array rows;
-  for (const auto& status : api.supervisor.list()) rows.push_back(connector_summary_json(status));
+  for (const auto& status : connectors)
+    rows.push_back(with_definition(connector_summary_json(status), status, *loaded, routed[status.key]));
   out["connectors"] = std::move(rows);
   return json_response(out);
 }
 
 Result<Response> show_connector(Api& api, const Request& request) {
   SLUICE_TRY(const auto status, api.supervisor.status(key_of(request)));
-  return json_response(connector_json(status));
+  const auto loaded = api.definition_service.loaded();
+  // The status of a source must not wait for the log, so this uses the topics that the last listing found.
+  return json_response(with_definition(connector_json(status), status, *loaded, api.routed_topics.cached()[status.key]));
+}
+
+Result<Response> show_logs(Api& api, const Request& request) {
+  SLUICE_TRY(const auto after, query_number(request, "after", std::numeric_limits<std::int64_t>::max()));
+  SLUICE_TRY(const auto limit, query_number(request, "limit", logging::kRecentLinesMax));
+  const std::string& key = key_of(request);
+  const auto newest = logging::recent_lines(key, std::nullopt, 1);
+  if (newest.empty()) {
+    if (const auto status = api.supervisor.status(key); !status) return fail(status.error());
+  }
+  std::uint64_t last = after.value_or(newest.empty() ? 0 : newest.back().sequence);
+  json::array lines;
+  for (const logging::RecentLine& line : logging::recent_lines(key, after, limit.value_or(100))) {
+    last = line.sequence;
+    lines.push_back(json::object{
+        {"sequence", last}, {"time", format_rfc3339(line.time)}, {"level", logging::to_string(line.level)}, {"message", line.message}});
+  }
+  return json_response(json::object{{"connector", key}, {"lines", lines}, {"last_sequence", last}});
 }
 
 Result<Response> explain_connector(Api& api, const Request& request) {
@@ -107,6 +169,10 @@ Result<pipeline::ImportedState> imported_state(const json::object& shown) {
 Result<Response> import_state(Api& api, const Request& request) {
   SLUICE_TRY(const auto body, body_object(request, {"connector", "state", "splits"}));
   SLUICE_CHECK(check_started(api));
+  for (const auto& [name, kind] : {std::pair("state", json::kind::object), std::pair("splits", json::kind::array)}) {
+    if (const json::value* given = body.if_contains(name); given != nullptr && !given->is_null() && given->kind() != kind)
+      return fail(Errc::kBadRequest, fmt::format("'{}' must be an {} or null", name, std::string_view(json::to_string(kind))));
+  }
   pipeline::ImportedStates states;
   if (const json::value* whole = body.if_contains("state"); whole != nullptr && whole->is_object()) {
     SLUICE_TRY(states[""], imported_state(whole->get_object()));
@@ -125,18 +191,12 @@ Result<Response> import_state(Api& api, const Request& request) {
 }  // namespace
 
 void add_connector_routes(Router& router, Api& api) {
-  const auto get = [&](std::string pattern, Result<Response> (*handle)(Api&, const Request&)) {
-    router.add(
-        {.method = "GET", .pattern = std::move(pattern), .handler = answer_with([&api, handle](const Request& r) -> Result<Response> {
-                                                           SLUICE_CHECK(check_started(api));
-                                                           return handle(api, r);
-                                                         })});
+  const auto get = [&](const char* pattern, ApiHandler handle) {
+    router.add({.method = "GET", .pattern = pattern, .handler = once_started(api, handle)});
   };
-  router.add({.method = "GET", .pattern = "/api/v1/connectors", .handler = answer_with([&api](const Request&) -> Result<Response> {
-                                                                  SLUICE_CHECK(check_started(api));
-                                                                  return list_connectors(api);
-                                                                })});
+  get("/api/v1/connectors", list_connectors);
   get("/api/v1/connectors/{key}", show_connector);
+  get("/api/v1/connectors/{key}/logs", show_logs);
   get("/api/v1/connectors/{key}/why", explain_connector);
   get("/api/v1/connectors/{key}/audit", audit_connector);
   get("/api/v1/connectors/{key}/state", show_state);

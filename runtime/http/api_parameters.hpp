@@ -12,4 +12,12 @@ namespace sluice::http {
   return {.stream = request.parameters.at("stream"), .topic = request.parameters.at("topic")};
 }
 
+// A number in the path, or nothing if the route has no such parameter.
+[[nodiscard]] inline Result<std::optional<std::uint64_t>> number_parameter(const Request& request, const std::string& name,
+                                                                           std::uint64_t max) {
+  Request as_query;
+  as_query.query = request.parameters;
+  return query_number(as_query, name, max);
+}
+
 }  // namespace sluice::http

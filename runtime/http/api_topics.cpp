@@ -27,6 +27,18 @@ Result<Response> list_topics(Api& api) {
   return json_response(out);
 }
 
+Result<metadata::RetentionOptions> retention_options(const json::object& body) {
+  metadata::RetentionOptions retention;
+  SLUICE_TRY(retention.bytes, number_field(body, "retention_bytes", 1, kAnyBytes));
+  SLUICE_TRY(const auto wait, bool_field(body, "wait_for_consumers"));
+  retention.wait_for_consumers = wait.value_or(false);
+  SLUICE_TRY(retention.hard_bytes, number_field(body, "hard_bytes", 1, kAnyBytes));
+  SLUICE_TRY(const auto age,
+             number_field(body, "retention_age_ms", metadata::kRetentionAgeMin.count(), metadata::kRetentionAgeMax.count()));
+  if (age) retention.age = std::chrono::milliseconds(*age);
+  return retention;
+}
+
 Result<client::TopicOptions> topic_options(const json::object& body) {
   client::TopicOptions options;
   SLUICE_TRY(const auto partitions, number_field(body, "partitions", 1, client::kPartitionsMax));
@@ -40,13 +52,7 @@ Result<client::TopicOptions> topic_options(const json::object& body) {
   if (flush) options.flush_interval = std::chrono::milliseconds(*flush);
   SLUICE_TRY(const auto segment, number_field(body, "segment_bytes", client::kSegmentBytesMin, client::kSegmentBytesMax));
   options.segment_bytes = segment.value_or(options.segment_bytes);
-  SLUICE_TRY(options.retention.bytes, number_field(body, "retention_bytes", 1, kAnyBytes));
-  SLUICE_TRY(const auto wait, bool_field(body, "wait_for_consumers"));
-  options.retention.wait_for_consumers = wait.value_or(false);
-  SLUICE_TRY(options.retention.hard_bytes, number_field(body, "hard_bytes", 1, kAnyBytes));
-  SLUICE_TRY(const auto age,
-             number_field(body, "retention_age_ms", metadata::kRetentionAgeMin.count(), metadata::kRetentionAgeMax.count()));
-  if (age) options.retention.age = std::chrono::milliseconds(*age);
+  SLUICE_TRY(options.retention, retention_options(body));
   return options;
 }
 
@@ -81,6 +87,21 @@ Result<Response> purge_topic(Api& api, const Request& request) {
   return json_response(out);
 }
 
+Result<Response> set_retention(Api& api, const Request& request) {
+  SLUICE_TRY(const auto body, body_object(request, {"retention_bytes", "retention_age_ms", "hard_bytes", "wait_for_consumers"}));
+  if (body.empty()) return fail(Errc::kBadRequest, "nothing to change; give at least one retention setting");
+  SLUICE_TRY(auto retention, retention_options(body));
+  SLUICE_TRY(const auto wait, bool_field(body, "wait_for_consumers"));
+  SLUICE_TRY(const auto before, api.store.topics.describe_topic(topic_parameter(request)));
+  const metadata::RetentionOptions& current = before.options.retention;
+  if (!body.contains("retention_bytes")) retention.bytes = current.bytes;
+  if (!body.contains("retention_age_ms")) retention.age = current.age;
+  if (!body.contains("hard_bytes")) retention.hard_bytes = current.hard_bytes;
+  retention.wait_for_consumers = wait.value_or(current.wait_for_consumers);
+  SLUICE_TRY(const auto topic, api.store.topics.set_retention(before.name, retention));
+  return json_response(topic_json(topic));
+}
+
 Result<Response> delete_topic(Api& api, const Request& request) {
   SLUICE_TRY(const auto body, body_object(request, {}));
   SLUICE_CHECK(check_started(api));
@@ -93,6 +114,8 @@ Result<Response> delete_topic(Api& api, const Request& request) {
 }  // namespace
 
 void add_topic_routes(Router& router, Api& api) {
+  const Handler retention = answer_with([&api](const Request& r) { return set_retention(api, r); });
+  router.add({.method = "POST", .pattern = "/api/v1/topics/{stream}/{topic}/retention", .handler = retention});
   router.add({.method = "GET", .pattern = "/api/v1/topics", .handler = answer_with([&api](const Request&) { return list_topics(api); })});
   router.add(
       {.method = "POST", .pattern = "/api/v1/topics", .handler = answer_with([&api](const Request& r) { return create_topic(api, r); })});

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/client/types.hpp"
+#include "runtime/store/definition_store.hpp"
 
 namespace sluice::store {
 
@@ -135,6 +136,7 @@ struct Store {
   SourceStateStore& states;
   ConnectorAdmin& connectors;
   StorageMonitor& monitor;
+  DefinitionStore& definitions;
 };
 
 }  // namespace sluice::store

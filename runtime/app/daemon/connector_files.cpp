@@ -11,6 +11,7 @@ ConnectorFiles::Loaded ConnectorFiles::load(bool dry_run) {
   if (!first_load_) {
     if (const auto reread = config::load_daemon_config(daemon.file, environment_)) {
       daemon.defaults = reread->defaults;
+      daemon.definitions.allowed = reread->definitions.allowed;
     } else {
       loaded.warnings.push_back(fmt::format("keeping the previous [defaults]: {}", reread.error().message()));
     }
@@ -28,6 +29,7 @@ ConnectorFiles::Loaded ConnectorFiles::load(bool dry_run) {
   for (const config::Finding& warning : set.warnings) loaded.warnings.push_back(config::to_string(warning));
   for (const config::ConnectorConfig& connector : set.connectors) logging::add_secrets(connector.secrets);
   loaded.desired = pipeline::to_desired_state(std::move(set), previous_);
+  loaded.daemon = daemon;
 
   if (!dry_run) {
     daemon_ = std::move(daemon);

@@ -16,6 +16,7 @@ class ConnectorFiles {
   struct Loaded {
     pipeline::DesiredState desired{};
     std::vector<std::string> warnings{};
+    config::DaemonConfig daemon{};  // with the current [defaults] and allow-list
   };
 
   ConnectorFiles(config::DaemonConfig daemon, config::SchemaSource schemas) : daemon_(std::move(daemon)), schemas_(std::move(schemas)) {}

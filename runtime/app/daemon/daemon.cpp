@@ -23,6 +23,7 @@
 
 #include "core/client/client.hpp"
 #include "core/node/node.hpp"
+#include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/daemon/credential_reloader.hpp"
 #include "runtime/app/daemon/departure.hpp"
 #include "runtime/app/daemon/drain_watch.hpp"
@@ -40,6 +41,7 @@
 #include "runtime/cluster/cluster_api.hpp"
 #include "runtime/cluster/options.hpp"
 #include "runtime/config/loader.hpp"
+#include "runtime/definitions/provider.hpp"
 #include "runtime/http/access/whoami.hpp"
 #include "runtime/http/api.hpp"
 #include "runtime/http/openapi/openapi.hpp"
@@ -132,10 +134,12 @@ class Daemon {
                                                                                        .check_plugins = options_.check_plugins});
     if (node_->cluster() != nullptr) coordinator_ = std::make_unique<cluster::Coordinator>(*node_, *supervisor_);
     if (options_.until_drained) drain_watch_.emplace(*supervisor_, *store_, std::chrono::duration<double>(options_.idle_seconds));
-    reloader_ = std::make_unique<Reloader>(config_, schemas_of(plugins_),
-                                           [this](const pipeline::DesiredState& desired, bool dry_run) { return apply(desired, dry_run); });
+    make_connector_inputs();
     api_.reset(new http::Api{.store = *store_,
                              .supervisor = *supervisor_,
+                             .plugins = *plugins_,
+                             .definition_service = *definitions_,
+                             .provider = provider_.get(),
                              .version = std::string(version()),
                              .clock = system_clock(),
                              .random = system_random(),
@@ -169,6 +173,7 @@ class Daemon {
     if (starter_.joinable()) starter_.join();
     watchdog_.reset();
     departure_.set_step("reload");
+    if (provider_) provider_->stop();
     if (reloader_) reloader_->stop();
     departure_.set_step("http");
     if (server_) server_->stop();  // its handlers use credentials_, whose thread uses server_
@@ -190,6 +195,8 @@ class Daemon {
   // Only if nothing was abandoned and the log is closed: an abandoned call may still come back and touch what it was given, and a log
   // that did not close in time would be waited for here.
   void destroy() {
+    provider_.reset();
+    definitions_.reset();
     reloader_.reset();
     coordinator_.reset();
     supervisor_.reset();
@@ -275,6 +282,24 @@ class Daemon {
     return report;
   }
 
+  // Connectors come from files, the API and the provider.
+  void make_connector_inputs() {
+    reloader_ = std::make_unique<Reloader>(config_, Reloader::Options{.schemas = schemas_of(plugins_),
+                                                                      .store = store_->definitions,
+                                                                      .shared_store = coordinator_ != nullptr,
+                                                                      .apply = [this](const pipeline::DesiredState& desired, bool dry_run) {
+                                                                        return apply(desired, dry_run);
+                                                                      }});
+    definitions_ = std::make_unique<definitions::Service>(definitions::Service::Options{
+        .store = store_->definitions,
+        .loader = *reloader_,
+        .schemas = schemas_of(plugins_),
+        .check = [this](const config::ConnectorConfig& connector) { return check_connector(connector, *plugins_); },
+        .node_with_file = [this](const std::string& key) { return coordinator_ ? coordinator_->node_with_file(key) : std::nullopt; }});
+    if (config_.definitions.provider && !options_.until_drained)
+      provider_ = std::make_unique<definitions::Provider>(*config_.definitions.provider, *definitions_);
+  }
+
   std::vector<pipeline::Change> apply(const pipeline::DesiredState& desired, bool dry_run) {
     if (coordinator_) return coordinator_->apply(desired, dry_run);
     if (dry_run) return supervisor_->plan(desired);
@@ -287,6 +312,7 @@ class Daemon {
     reloader_->reload(/*dry_run=*/false);
     if (leaving_) return;
     api_->started = true;
+    if (provider_) provider_->start();
     daemon_log().info("ready");
     tell_service("READY=1");
     if (const auto interval = notify_socket_.watchdog_interval()) {
@@ -313,6 +339,8 @@ class Daemon {
   std::unique_ptr<cluster::Coordinator> coordinator_;  // null on a standalone node
   std::optional<DrainWatch> drain_watch_;
   std::unique_ptr<Reloader> reloader_;
+  std::unique_ptr<definitions::Service> definitions_;
+  std::unique_ptr<definitions::Provider> provider_;
   std::unique_ptr<http::Api> api_;
   std::unique_ptr<cluster::ClusterApi> cluster_api_;
   std::unique_ptr<http::Server> server_;

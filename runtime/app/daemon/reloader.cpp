@@ -3,18 +3,22 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "runtime/base/logging.hpp"
+#include "runtime/config/judges.hpp"
 
 namespace sluice::app {
 namespace {
 
+constexpr std::chrono::milliseconds kStorePollInterval{500};
+
 void log_reload(const pipeline::ReloadReport& report) {
   using enum pipeline::Change::Action;
-  const logging::Logger log;
-  for (const std::string& warning : report.warnings) log.warn("{}", warning);
+  for (const std::string& warning : report.warnings) logging::Logger().warn("{}", warning);
   for (const pipeline::Change& change : report.changes) {
+    const logging::Logger log(config::is_connector_key(change.key) ? change.key : "");
     if (change.action == kRejected) {
       log.error("connector {} is not started: {}", change.key, change.error);
     } else if (change.action == kFailed) {
@@ -29,18 +33,70 @@ void log_reload(const pipeline::ReloadReport& report) {
 
 }  // namespace
 
-Reloader::Reloader(const config::DaemonConfig& daemon, config::SchemaSource schemas, Apply apply)
-    : files_(daemon, std::move(schemas)), apply_(std::move(apply)), watch_interval_(daemon.reload.interval) {
+Reloader::Reloader(const config::DaemonConfig& daemon, Options options)
+    : files_(daemon, options.schemas),
+      stored_(options.store, options.schemas),
+      apply_(std::move(options.apply)),
+      loaded_(std::make_shared<definitions::Loaded>(definitions::Loaded{daemon})),
+      polls_store_(options.shared_store),
+      watch_interval_(daemon.reload.interval) {
   if (daemon.reload.watch) watch_.emplace(daemon.connectors_dir);
   thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
 }
 
 pipeline::ReloadReport Reloader::reload(bool dry_run) {
   const std::lock_guard lock(reload_mutex_);
-  ConnectorFiles::Loaded loaded = files_.load(dry_run);
-  pipeline::ReloadReport report{apply_(loaded.desired, dry_run), std::move(loaded.warnings)};
-  if (!dry_run) log_reload(report);
+  ConnectorFiles::Loaded files = files_.load(dry_run);
+  if (dry_run) {
+    definitions::StoredConnectors copy = stored_;
+    copy.invalidate();
+    if (const auto read = copy.refresh(files.daemon); !read) files.warnings.push_back(read.error().to_string());
+    return {apply_(copy.merge(files.desired), /*dry_run=*/true), std::move(files.warnings)};
+  }
+  stored_.invalidate();
+  // A cluster member must become ready without waiting for an election. The next poll loads its definitions.
+  if (last_files_ || !files.daemon.cluster) std::ranges::move(refresh_stored(files.daemon), std::back_inserter(files.warnings));
+  last_files_ = files;
+  return apply_all(files, files.warnings);
+}
+
+pipeline::ReloadReport Reloader::apply_stored() {
+  const std::lock_guard lock(reload_mutex_);
+  if (!last_files_) return {};
+  return apply_all(*last_files_, refresh_stored(last_files_->daemon));
+}
+
+void Reloader::poll_store() {
+  const std::lock_guard lock(reload_mutex_);
+  if (!last_files_) return;
+  const std::uint64_t before = stored_.generation();
+  std::vector<std::string> warnings = refresh_stored(last_files_->daemon);
+  if (stored_.generation() != before) (void)apply_all(*last_files_, std::move(warnings));
+}
+
+std::vector<std::string> Reloader::refresh_stored(const config::DaemonConfig& daemon) {
+  const auto read = stored_.refresh(daemon);
+  if (read) return {};
+  const std::lock_guard lock(request_mutex_);
+  polls_store_ = true;
+  request_made_.notify_one();
+  return {"cannot read the stored definitions, retrying: " + read.error().to_string()};
+}
+
+pipeline::ReloadReport Reloader::apply_all(const ConnectorFiles::Loaded& files, std::vector<std::string> warnings) {
+  const pipeline::DesiredState desired = stored_.merge(files.desired);
+  {
+    const std::lock_guard lock(loaded_mutex_);
+    loaded_ = std::make_shared<definitions::Loaded>(stored_.describe(desired, files.daemon));
+  }
+  pipeline::ReloadReport report{apply_(desired, /*dry_run=*/false), std::move(warnings)};
+  log_reload(report);
   return report;
+}
+
+std::shared_ptr<const definitions::Loaded> Reloader::loaded() const {
+  const std::lock_guard lock(loaded_mutex_);
+  return loaded_;
 }
 
 void Reloader::request() {
@@ -56,15 +112,26 @@ void Reloader::stop() {
 
 void Reloader::run(const std::stop_token& stop) {
   pthread_setname_np(pthread_self(), "sluice-reload");
-  for (;;) {
+  using Steady = std::chrono::steady_clock;
+  for (Steady::time_point watch_at = Steady::now() + watch_interval_;;) {
     std::unique_lock lock(request_mutex_);
-    const auto is_requested = [this] { return requested_; };
-    const bool requested =
-        watch_ ? request_made_.wait_for(lock, stop, watch_interval_, is_requested) : request_made_.wait(lock, stop, is_requested);
-    requested_ = false;
+    const bool polls = polls_store_;
+    const auto woken = [&] { return requested_ || polls_store_ != polls; };
+    if (polls || watch_) {
+      request_made_.wait_until(lock, stop, polls ? std::min(watch_at, Steady::now() + kStorePollInterval) : watch_at, woken);
+    } else {
+      request_made_.wait(lock, stop, woken);
+    }
+    const bool requested = std::exchange(requested_, false);
     lock.unlock();
     if (stop.stop_requested()) return;
-    if (requested || (watch_ && watch_->poll())) reload(/*dry_run=*/false);
+    const bool watch_due = Steady::now() >= watch_at;
+    if (requested || (watch_due && watch_ && watch_->poll())) {
+      reload(/*dry_run=*/false);
+    } else if (polls) {
+      poll_store();
+    }
+    if (watch_due) watch_at = Steady::now() + watch_interval_;
   }
 }
 

@@ -11,16 +11,28 @@
 
 #include "runtime/app/daemon/connector_files.hpp"
 #include "runtime/app/daemon/directory_watch.hpp"
+#include "runtime/definitions/stored_connectors.hpp"
 
 namespace sluice::app {
 
-// Loads the connector files and applies them: on request, and when they change if [reload] watch is set. Thread-safe.
-class Reloader {
+// Loads the connector files and the stored definitions, and applies them together. Files are read on request, and when they change if
+// [reload] watch is set. Thread-safe.
+class Reloader final : public definitions::Loader {
  public:
   // Brings the connectors to the desired state or, in a dry run, only plans that. Never called concurrently.
   using Apply = std::function<std::vector<pipeline::Change>(const pipeline::DesiredState& desired, bool dry_run)>;
 
-  Reloader(const config::DaemonConfig& daemon, config::SchemaSource schemas, Apply apply);
+  struct Options {
+    config::SchemaSource schemas;
+    store::DefinitionStore& store;
+    bool shared_store;  // other daemons write to the store, so it is polled
+    Apply apply;
+  };
+
+  Reloader(const config::DaemonConfig& daemon, Options options);
+
+  [[nodiscard]] std::shared_ptr<const definitions::Loaded> loaded() const override;
+  pipeline::ReloadReport apply_stored() override;
 
   // Blocks until the files are applied, and logs what changed.
   pipeline::ReloadReport reload(bool dry_run);
@@ -31,14 +43,24 @@ class Reloader {
 
  private:
   void run(const std::stop_token& stop);
+  void poll_store();
+  // These require reload_mutex_.
+  [[nodiscard]] std::vector<std::string> refresh_stored(const config::DaemonConfig& daemon);
+  [[nodiscard]] pipeline::ReloadReport apply_all(const ConnectorFiles::Loaded& files, std::vector<std::string> warnings);
 
-  std::mutex reload_mutex_;  // guards the next two
+  std::mutex reload_mutex_;  // guards the next four
   ConnectorFiles files_;
+  std::optional<ConnectorFiles::Loaded> last_files_;
+  definitions::StoredConnectors stored_;
   Apply apply_;
+
+  mutable std::mutex loaded_mutex_;
+  std::shared_ptr<const definitions::Loaded> loaded_;
 
   std::mutex request_mutex_;
   std::condition_variable_any request_made_;
   bool requested_ = false;
+  bool polls_store_;  // also set once a read of the store has failed
 
   std::optional<DirectoryWatch> watch_;
   std::chrono::milliseconds watch_interval_;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/config/judges.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
+#include "runtime/config/keys/definitions_schema.hpp"
 #include "runtime/config/keys/http_schema.hpp"
 #include "runtime/config/schemas.hpp"
 
@@ -145,6 +146,7 @@ const Schema& daemon_schema() {
           log_schema(),
           recovery_schema(),
           reload_schema(),
+          definitions_schema(),
           cluster_schema(),
           message_bus_schema(),
           defaults_schema(),

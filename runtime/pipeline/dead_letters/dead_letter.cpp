@@ -67,6 +67,7 @@ OwnHeaders reason_headers(const DeadLetterReason& reason) {
   own.add_text("text", reason.text);
   own.add_text("hint", reason.hint);
   if (reason.http_status != 0) own.add("http_status", fmt::format("{}", reason.http_status));
+  if (reason.replaces) own.add("replaces", reason.replaces->value());
   own.add("attempts", reason.attempts);
   own.add("failed_at_us", fmt::format("{}", reason.failed_at));
   return own;
@@ -106,6 +107,7 @@ Result<DeadLetterReason> parse_reason(const OwnValues& own) {
   SLUICE_TRY(reason.attempts, need_number<std::uint32_t>(own, "attempts"));
   SLUICE_TRY(const auto failed_at_us, need_number<std::int64_t>(own, "failed_at_us"));
   reason.failed_at = TimestampUs(failed_at_us);
+  if (const auto replaces = parse_number<std::uint64_t>(find_text(own, "replaces"))) reason.replaces = Offset(*replaces);
   reason.from_sink = find_text(own, "direction") == "sink";
   reason.source.topic = {std::string(find_text(own, "stream")), std::string(find_text(own, "topic"))};
   const auto cluster_id = u128_from_hex(find_text(own, "cluster_id"));

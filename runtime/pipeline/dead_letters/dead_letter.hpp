@@ -49,7 +49,8 @@ struct DeadLetterReason {
   // Of a sink's record. For a source only the topic it was bound for is known: partition, incarnation and offset stay 0.
   bool from_sink = true;
   Coordinates source;
-  TimestampUs source_timestamp;  // when the log took it
+  TimestampUs source_timestamp;      // when the log took it
+  std::optional<Offset> replaces{};  // the dead letter that this one is an edit of
 };
 [[nodiscard]] DeadLetterReason make_reason(const plugin::Outcome& outcome);
 

@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 
-#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter_edits.hpp"
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/pipeline/topic_set.hpp"
@@ -99,7 +99,13 @@ Result<RedriveClaim> claim_dead_letters(SinkSession& session, std::optional<Offs
   const client::PartitionInfo& partition = topic.partitions.front();
   if (only) SLUICE_CHECK(check_redrivable(session.store().reader, topic, *only));
   SLUICE_TRY(PartitionClaim claim, claim_partition(session, topic, partition, config::StartEarliest{}));
-  if (only && *only != claim.position.committed_next) {
+  // Read after the claim, so that it covers every edit below claim.log_end.
+  SLUICE_TRY(claim.replaced, replaced_dead_letters(session.store(), partition.ref));
+  if (only && claim.replaced.contains(*only))
+    return fail(Errc::kNotRedrivable, fmt::format("the dead letter at offset {} was edited; retry its replacement", *only));
+  Offset next = std::max(claim.position.committed_next, partition.first_offset);
+  while (claim.replaced.contains(next)) next = next.next();
+  if (only && *only != next) {
     claim.commits = false;
     claim.position = {claim.position.epoch, *only, *only, {}};
     claim.assignment.committed_next = *only;
@@ -107,7 +113,8 @@ Result<RedriveClaim> claim_dead_letters(SinkSession& session, std::optional<Offs
   const Offset end = only ? only->next() : claim.log_end;
   claim.redrive_end = end;
   const Offset first = std::clamp(partition.first_offset, claim.position.committed_next, end);
-  return RedriveClaim{std::move(claim), end - first};
+  const auto skipped = static_cast<std::uint64_t>(std::distance(claim.replaced.lower_bound(first), claim.replaced.lower_bound(end)));
+  return RedriveClaim{std::move(claim), (end - first) - skipped};
 }
 
 }  // namespace sluice::pipeline

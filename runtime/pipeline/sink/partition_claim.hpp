@@ -18,6 +18,7 @@ struct PartitionClaim {
   Offset log_end{};
   std::optional<Offset> redrive_end{};  // set for the dead-letter partition
   bool commits = true;                  // false for a single dead letter that is redriven out of order
+  std::set<Offset> replaced{};          // dead letters that were edited and must not be redriven
 
   // Set by PositionValidator.
   Offset resume_next{};              // the sink already has the records below this

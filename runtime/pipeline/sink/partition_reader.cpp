@@ -106,6 +106,7 @@ client::ReadResult PartitionReader::unwrap_dead_letters(client::ReadResult resul
   result.gap_offsets = result.next - lane_.read_next();
   for (client::LogRecord& stored : result.records) {
     if (stored.offset >= end) break;
+    if (replaced_.contains(stored.offset)) continue;
     auto letter = decode_dead_letter(stored.record);
     if (!letter || !letter->cuts.empty()) {
       session_.log().warn("the dead letter at offset {} is not retried: {}", stored.offset,

@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
@@ -21,14 +22,16 @@ using RedriveOrigins = std::map<Offset, DeadLetterReason>;
 // Keeps the lane of one partition filled, with at most one read in flight. Worker thread only.
 class PartitionReader {
  public:
-  // With `redrive_end`, the partition holds dead letters: the reader unwraps them and stops at that offset.
-  PartitionReader(SinkSession& session, const plugin::Assignment& assignment, Lane& lane, Offset log_end, std::optional<Offset> redrive_end)
+  // With `redrive_end`, the partition holds dead letters: the reader unwraps them, skips `replaced` and stops at that offset.
+  PartitionReader(SinkSession& session, const plugin::Assignment& assignment, Lane& lane, Offset log_end, std::optional<Offset> redrive_end,
+                  std::set<Offset> replaced)
       : session_(session),
         assignment_(assignment),
         lane_(lane),
         retry_(session.context().retries.connector),
         high_watermark_(log_end),
-        redrive_end_(redrive_end) {}
+        redrive_end_(redrive_end),
+        replaced_(std::move(replaced)) {}
 
   // Starts a read, unless the lane holds a full batch or `bytes_max`.
   void read_ahead(Instant now, std::uint64_t bytes_max);
@@ -61,6 +64,7 @@ class PartitionReader {
   RetrySchedule retry_;
   Offset high_watermark_;
   std::optional<Offset> redrive_end_;
+  std::set<Offset> replaced_;
   RedriveOrigins origins_;
   std::deque<std::pair<Offset, TimestampUs>> arrivals_;  // first offset and timestamp of each read that is not fully committed
   std::uint64_t record_bytes_mean_ = 256;                // of recent reads

@@ -10,7 +10,7 @@ SinkPartition::SinkPartition(SinkSession& session, PartitionClaim claim, const L
     : assignment(std::move(claim.assignment)),
       lane(options, PartitionProgress(claim.position.start_offset, claim.position.committed_next, claim.position.accounting),
            claim.resume_next, std::move(claim.dead_lettered)),
-      reader(session, assignment, lane, claim.log_end, claim.redrive_end),
+      reader(session, assignment, lane, claim.log_end, claim.redrive_end, std::move(claim.replaced)),
       committer(session, assignment, lane, std::move(claim.marker), [this] { reader.release_committed(); }),
       dead_letters(session, assignment, lane, reader.origins(), std::move(plugin_version)),
       commits(claim.commits) {}

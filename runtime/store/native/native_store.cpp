@@ -15,7 +15,8 @@ class NativeStore final : public TopicAdmin,
                           public OffsetStore,
                           public SourceStateStore,
                           public ConnectorAdmin,
-                          public StorageMonitor {
+                          public StorageMonitor,
+                          public DefinitionStore {
  public:
   explicit NativeStore(client::Client& client) : client_(client), producers_(client) {}
 
@@ -72,13 +73,22 @@ class NativeStore final : public TopicAdmin,
     return client_.forget_connector(partition, connector);
   }
 
+  Result<Revisions> definition_revisions() override { return client_.definition_revisions(); }
+  Result<StoredDefinition> read_definition(const std::string& connector) override {
+    SLUICE_TRY(auto stored, client_.read_definition(connector));
+    return StoredDefinition{stored.revision.value(), std::move(stored.document)};
+  }
+  Result<void> write_definition(const std::string& connector, std::uint64_t replaces, const std::string& document) override {
+    return client_.store_definition({connector, Op(replaces), document});
+  }
+
   [[nodiscard]] std::uint64_t log_warnings() const override { return client_.log_warnings(); }
   [[nodiscard]] client::StorageRoom storage_room() const override { return client_.storage_room(); }
 
  private:
   client::Client& client_;
   Producers producers_;
-  Store roles_{*this, *this, *this, *this, *this, *this, *this};
+  Store roles_{*this, *this, *this, *this, *this, *this, *this, *this};
 };
 
 }  // namespace

@@ -26,7 +26,8 @@ class LossyWriter final : public store::RecordWriter {
   std::shared_ptr<const store::Store> real_;
   bool stores_it_;
   std::atomic<bool> lost_ = false;
-  store::Store roles_{real_->topics, *this, real_->reader, real_->offsets, real_->states, real_->connectors, real_->monitor};
+  store::Store roles_{real_->topics,     *this,          real_->reader,     real_->offsets, real_->states,
+                      real_->connectors, real_->monitor, real_->definitions};
 };
 
 class UnknownOutcome : public PipelineTest, public testing::WithParamInterface<bool> {};

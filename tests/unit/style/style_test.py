@@ -53,6 +53,8 @@ INCLUDES.update({
     "runtime/http": STORE_USER + ["runtime/pipeline", "runtime/metrics"],
     "runtime": RUNTIME,
 })
+INCLUDES["runtime/definitions"] = STORE_USER + ["runtime/pipeline", "runtime/store/definition_store.hpp"]
+INCLUDES["runtime/http"] += ["runtime/definitions", "runtime/transform/chain.hpp"]
 INCLUDES["runtime/format"] = ["runtime/transform", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp"] + PURE_SDK
 INCLUDES["runtime/cluster"] = INCLUDES["runtime/app"] + ["core/metadata", "core/bus", "core/cluster"]
 ASIO_ALLOWED = ("core/bus", "core/cluster", "core/node", "core/client", "runtime", "connectors", "tests")

@@ -8,6 +8,7 @@
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/cluster.hpp"
 #include "runtime/app/commands/online/online.hpp"
+#include "runtime/app/commands/online/online_definitions.hpp"
 #include "runtime/app/commands/online/online_reload.hpp"
 
 namespace sluice::app {
@@ -85,6 +86,15 @@ void add_topic_commands(CLI::App& app, CommandLine& line) {
                      [&](const Console& c) { return topic_describe(c, line.server, name); })
       ->add_option("TOPIC", name, "stream/topic")
       ->required();
+  auto& retention = line.make<TopicRetention>();
+  command = add_remote_command(group, line, "retention", "Change a topic's retention; omitted settings are kept",
+                               [&](const Console& c) { return topic_retention(c, line.server, retention); });
+  command->add_option("TOPIC", retention.name, "stream/topic")->required();
+  command->add_option("--bytes", retention.bytes, "Retention size per partition, such as 10GiB, or unlimited");
+  command->add_option("--age", retention.age, "Retention time, such as 7d, or unlimited");
+  command->add_option("--hard-bytes", retention.hard_bytes,
+                      "Partition size above which even uncommitted records are deleted, or unlimited");
+  command->add_option("--wait-for-consumers", retention.wait_for_consumers, "Retain records that a sink has not committed: true or false");
   auto& purge = line.make<TopicRemoval>();
   command = add_remote_command(group, line, "purge", "Delete all records of a topic; a dry run without --yes",
                                [&](const Console& c) { return topic_purge(c, line.server, purge); });
@@ -150,6 +160,12 @@ void add_connector_commands(CLI::App& app, CommandLine& line) {
   command->add_option("--partition", seek.partition, "Reset only this partition; default all");
   add_for_key(group, "audit", "Recount the log and compare it with the committed counters",
               [&](const Console& c) { return connector_audit(c, line.server, key); });
+  auto& logs = line.make<ConnectorLogs>();
+  command = add_remote_command(group, line, "logs", "Show a connector's recent log lines",
+                               [&](const Console& c) { return connector_logs(c, line.server, logs); });
+  command->add_option("KEY", logs.connector, "The connector's key")->required();
+  command->add_option("--limit", logs.limit, "Number of lines, at most 1000")->capture_default_str();
+  command->add_flag("-f,--follow", logs.follow, "Keep printing new lines");
   CLI::App& state = add_group(app, "state", "Show or replace the stored positions of sources");
   add_for_key(state, "show", "Show a source's stored state", [&](const Console& c) { return state_show(c, line.server, key); });
   auto& file = line.make<std::string>();
@@ -181,6 +197,53 @@ void add_dead_letter_commands(CLI::App& app, CommandLine& line) {
                                [&](const Console& c) { return dead_letter_retry(c, line.server, key, only); });
   command->add_option("KEY", key, "The connector's key")->required();
   command->add_option("--offset", only, "Retry only the dead letter at this offset; default all");
+
+  auto& edit = line.make<DeadLetterEdit>();
+  command = add_remote_command(group, line, "edit", "Replace a dead letter with a corrected copy",
+                               [&](const Console& c) { return dead_letter_edit(c, line.server, edit); });
+  command->add_option("CONNECTOR", edit.connector, "The connector's key")->required();
+  command->add_option("OFFSET", edit.offset, "Dead-letter offset, as shown by `dlq list`")->required();
+  // CLI11 would read an empty value as an absent optional.
+  CLI::Option* payload =
+      command->add_option_function<std::string>("--payload", [&edit](const std::string& text) { edit.payload = text; }, "New payload");
+  command->add_option("--payload-file", edit.payload_file, "File whose exact bytes are the new payload")->excludes(payload);
+  command->add_option_function<std::string>("--key", [&edit](const std::string& text) { edit.key = text; }, "New record key");
+
+  auto& confirmed = line.make<bool>();
+  command = add_remote_command(group, line, "purge", "Delete all of a connector's dead letters; a dry run without --yes",
+                               [&](const Console& c) { return dead_letter_purge(c, line.server, key, confirmed); });
+  command->add_option("KEY", key, "The connector's key")->required();
+  command->add_flag("--yes", confirmed, "Confirm the deletion");
+}
+
+void add_definition_commands(CLI::App& group, CommandLine& line) {
+  auto& options = line.make<DefinitionOptions>();
+  const auto add = [&](const char* name, const std::string& argument, DefinitionCommand* run, const char* help) {
+    CLI::App* command = add_remote_command(group, line, name, help, [&line, &options, run](const Console& console) -> Result<ExitCode> {
+      SLUICE_TRY(const Remote remote, Remote::find(line.server));
+      return run(console, remote, options);
+    });
+    command
+        ->add_option(argument, options.target,
+                     argument == "KEY" ? "The connector's key" : "Definition in TOML or JSON; - for standard input")
+        ->required();
+    return command;
+  };
+  add("validate", "FILE", connector_validate, "Check a definition against the daemon's plugins and allow-list");
+  CLI::App* create = add("create", "FILE", connector_create, "Store and start a new connector");
+  add("diff", "FILE", connector_diff, "Show what `apply` would change");
+  CLI::App* apply = add("apply", "FILE", connector_apply, "Create or update a stored connector");
+  add("show", "KEY", connector_show, "Print a connector's definition with its secrets masked")
+      ->add_option("VERSION", options.version, "Default: the active version");
+  add("versions", "KEY", connector_versions, "List the stored versions of a connector");
+  CLI::App* rollback = add("rollback", "KEY", connector_rollback, "Restore an earlier version of a stored connector");
+  rollback->add_option("VERSION", options.version, "Default: the previous version");
+  CLI::App* removal = add("delete", "KEY", connector_delete, "Stop and delete a stored connector; a dry run without --yes");
+  removal->add_flag("--yes", options.confirmed, "Confirm the deletion");
+  for (CLI::App* command : {create, apply, rollback})
+    command->add_flag("--dry-run", options.dry_run, "Show what would change without applying it");
+  for (CLI::App* command : {apply, rollback, removal})
+    command->add_option("--expected-version", options.expected_version, "Fail unless this is the active version");
 }
 
 void add_reload_commands(CLI::App& app, CommandLine& line) {
@@ -204,6 +267,7 @@ void add_online_commands(CLI::App& app, CommandLine& line) {
   add_cluster_commands(app, line);
   add_record_commands(app, line);
   add_connector_commands(app, line);
+  add_definition_commands(*app.get_subcommand("connector"), line);
   add_dead_letter_commands(app, line);
   add_reload_commands(app, line);
 }

@@ -28,6 +28,16 @@ struct TopicCreate {
 [[nodiscard]] Result<ExitCode> topic_list(const Console& console, const ServerOptions& server);
 [[nodiscard]] Result<ExitCode> topic_describe(const Console& console, const ServerOptions& server, const std::string& topic);
 
+// Each limit is a size or duration, "unlimited", or empty to keep it.
+struct TopicRetention {
+  std::string name;
+  std::string bytes;
+  std::string age;
+  std::string hard_bytes;
+  std::optional<bool> wait_for_consumers;
+};
+[[nodiscard]] Result<ExitCode> topic_retention(const Console& console, const ServerOptions& server, const TopicRetention& options);
+
 struct TopicRemoval {
   std::string name;
   bool carry_out = false;  // else it shows what would go
@@ -76,6 +86,25 @@ struct ConnectorSeek {
 // kFailure if the log and the commits disagree.
 [[nodiscard]] Result<ExitCode> connector_audit(const Console& console, const ServerOptions& server, const std::string& key);
 [[nodiscard]] Result<ExitCode> state_show(const Console& console, const ServerOptions& server, const std::string& key);
+
+struct ConnectorLogs {
+  std::string connector;
+  std::uint64_t limit = 100;
+  bool follow = false;
+};
+// With --json, prints one object per line.
+[[nodiscard]] Result<ExitCode> connector_logs(const Console& console, const ServerOptions& server, const ConnectorLogs& options);
+
+struct DeadLetterEdit {
+  std::string connector;
+  std::uint64_t offset = 0;
+  std::optional<std::string> payload;
+  std::optional<std::string> key;
+  std::string payload_file;
+};
+[[nodiscard]] Result<ExitCode> dead_letter_edit(const Console& console, const ServerOptions& server, const DeadLetterEdit& edit);
+[[nodiscard]] Result<ExitCode> dead_letter_purge(const Console& console, const ServerOptions& server, const std::string& connector,
+                                                 bool confirmed);
 
 struct DeadLetterList {
   std::string connector;

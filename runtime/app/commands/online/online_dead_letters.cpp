@@ -3,9 +3,13 @@
 
 #include <fmt/format.h>
 
+#include "core/entry/limits.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/app/commands/table.hpp"
+#include "runtime/base/files.hpp"
+#include "runtime/http/record_json.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
 
 namespace sluice::app {
 
@@ -15,6 +19,12 @@ namespace {
 
 constexpr std::size_t kReasonColumns = 60;
 
+std::string dead_letter_note(const json::value& row) {
+  if (text_field(row, "replaced") == "true") return "(replaced) ";
+  if (text_field(row, "retried") == "true") return "(retried) ";
+  return value_field(row, "replaces").is_null() ? "" : fmt::format("(edit of {}) ", text_field(row, "replaces"));
+}
+
 void print_dead_letters(const Console& console, const json::value& answer) {
   Table table({"OFFSET", "FAILED AT", "FROM", "CLASS", "CODE", "ATTEMPTS", "ERROR"});
   for (const json::value& row : array_field(answer, "dead_letters")) {
@@ -23,7 +33,7 @@ void print_dead_letters(const Console& console, const json::value& answer) {
     table.add({text_field(row, "offset"), text_field(reason, "failed_at"),
                fmt::format("{}/{}@{}", text_field(source, "topic"), text_field(source, "partition"), text_field(source, "offset")),
                text_field(reason, "class"), text_field(reason, "code"), text_field(reason, "attempts"),
-               shorten(text_field(reason, "text"), kReasonColumns)});
+               dead_letter_note(row) + shorten(text_field(reason, "text"), kReasonColumns)});
   }
   console.print(table.empty() ? "no dead letters\n" : table.text());
 }
@@ -62,6 +72,30 @@ Result<ExitCode> dead_letter_retry(const Console& console, const ServerOptions& 
     console.print(fmt::format("{} dead letter(s) queued for redelivery to {}\n", text_field(answer, "taken"), connector));
   }
   return ExitCode::kOk;
+}
+
+Result<ExitCode> dead_letter_edit(const Console& console, const ServerOptions& server, const DeadLetterEdit& edit) {
+  json::object body;
+  if (edit.key) http::put_bytes(body, "key", as_bytes(*edit.key));
+  if (edit.payload) http::put_bytes(body, "payload", as_bytes(*edit.payload));
+  if (!edit.payload_file.empty()) {
+    SLUICE_TRY(const std::string payload, files::read(edit.payload_file, entry::kRecordBytesMax));
+    http::put_bytes(body, "payload", as_bytes(payload));
+  }
+  if (body.empty()) return fail(Errc::kInvalidArgument, "nothing to change; give --payload, --payload-file or --key");
+  SLUICE_TRY(const Remote remote, Remote::find(server));
+  SLUICE_TRY(const auto response, remote.post(connector_target(edit.connector) + fmt::format("/dead-letters/{}/edit", edit.offset), body));
+  if (console.json()) {
+    console.print_json(response);
+  } else {
+    console.print(fmt::format("Dead letter {} replaces {}. Run `sluice dlq retry {}` to deliver it.\n", text_field(response, "offset"),
+                              edit.offset, edit.connector));
+  }
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> dead_letter_purge(const Console& console, const ServerOptions& server, const std::string& connector, bool confirmed) {
+  return topic_purge(console, server, {client::to_string(pipeline::dead_letter_topic(connector)), confirmed});
 }
 
 }  // namespace sluice::app

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 
 #include <fmt/format.h>
+#include <sluice/duration.hpp>
+#include <sluice/size.hpp>
 
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
@@ -67,6 +70,7 @@ void print_topic(const Console& console, const json::value& topic) {
       value_field(retention, "bytes").is_null() ? "unlimited" : format_bytes(number_or_zero(retention, "bytes")) + " per partition";
   const bool ages = !value_field(retention, "age_ms").is_null();
   const std::string keep_for = ages ? format_span(std::chrono::milliseconds(number_or_zero(retention, "age_ms"))) : "unlimited";
+  const std::uint64_t hard_bytes = number_or_zero(retention, "hard_bytes");
   console.print(describe({{"topic", text_field(topic, "name")},
                           {"incarnation", text_field(topic, "incarnation")},
                           {"fsync before acknowledgement", text_field(options, "enforce_fsync")},
@@ -74,6 +78,7 @@ void print_topic(const Console& console, const json::value& topic) {
                           {"segment size", format_bytes(number_or_zero(options, "segment_bytes"))},
                           {"retention size", keep},
                           {"retention time", keep_for},
+                          {"hard size limit", hard_bytes == 0 ? "unlimited" : format_bytes(hard_bytes)},
                           {"waits for consumers", text_field(retention, "wait_for_consumers")}}));
   Table table({"PARTITION", "GROUP", "FIRST", "NEXT", "SIZE", "DAMAGED", "REFUSED"});
   for (const json::value& partition : array_field(topic, "partitions")) {
@@ -107,6 +112,34 @@ Result<ExitCode> topic_create(const Console& console, const ServerOptions& serve
     console.print_json(answer);
   } else {
     console.print(fmt::format("created {} with {} partition(s)\n", text_field(answer, "name"), array_field(answer, "partitions").size()));
+  }
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> topic_retention(const Console& console, const ServerOptions& server, const TopicRetention& options) {
+  json::object body;
+  for (const auto& [field, flag, text] :
+       {std::tuple("retention_bytes", "--bytes", options.bytes), std::tuple("hard_bytes", "--hard-bytes", options.hard_bytes)}) {
+    if (text.empty()) continue;
+    const auto size = parse_size(text);
+    if (!size && text != "unlimited")
+      return fail(Errc::kInvalidArgument, fmt::format("{} is '{}'; use a size such as 10GiB, or unlimited", flag, text));
+    body[field] = size ? json::value(size->bytes) : json::value();
+  }
+  if (!options.age.empty()) {
+    const auto age = parse_duration(options.age);
+    if (!age && options.age != "unlimited")
+      return fail(Errc::kInvalidArgument, fmt::format("--age is '{}'; use a duration such as 7d, or unlimited", options.age));
+    body["retention_age_ms"] = age ? json::value(age->count()) : json::value();
+  }
+  if (options.wait_for_consumers) body["wait_for_consumers"] = *options.wait_for_consumers;
+  SLUICE_TRY(const std::string target, topic_target(options.name));
+  SLUICE_TRY(const Remote remote, Remote::find(server));
+  SLUICE_TRY(const auto topic, body.empty() ? remote.get(target) : remote.post(target + "/retention", body));
+  if (console.json()) {
+    console.print_json(topic);
+  } else {
+    print_topic(console, topic);
   }
   return ExitCode::kOk;
 }

@@ -11,6 +11,7 @@
 #include "runtime/app/commands/transforms/dry_run.hpp"
 #include "runtime/app/commands/transforms/transform_commands.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/http/preview_json.hpp"
 #include "runtime/http/record_json.hpp"
 #include "runtime/pipeline/topic_set.hpp"
 
@@ -80,21 +81,6 @@ std::string preview_text(const Record& input, const DryRun::Report& report) {
   return out + "\n";
 }
 
-// Joins text, because parsing the steps' JSON again would round its numbers.
-std::string preview_json(const Record& input, const DryRun::Report& report) {
-  const auto quote = [](std::string_view text) { return boost::json::serialize(boost::json::string(text)); };
-  std::vector<std::string> steps;
-  steps.reserve(report.steps.size());
-  for (const transform::StepTrace& step : report.steps)
-    steps.push_back(fmt::format(R"({{"step":{},"records":[{}]}})", quote(step.step), fmt::join(step.records, ",")));
-  std::vector<std::string> outputs;
-  outputs.reserve(report.outputs.parts.size());
-  for (const auto& part : report.outputs.parts) outputs.push_back(http::record_to_json(part.record.view()));
-  return fmt::format(R"({{"input":{},"steps":[{}],"outputs":[{}],"error":{}}})", http::record_to_json(input.view()), fmt::join(steps, ","),
-                     fmt::join(outputs, ","), report.outputs.failure ? quote(report.outputs.failure->text) : "null") +
-         "\n";
-}
-
 }  // namespace
 
 Result<ExitCode> preview(const Console& console, const PreviewOptions& options) {
@@ -112,7 +98,7 @@ Result<ExitCode> preview(const Console& console, const PreviewOptions& options) 
   ExitCode code = ExitCode::kOk;
   for (const Record& record : records) {
     const DryRun::Report report = chain.run(record.view(), topic.substr(topic.find('/') + 1));
-    console.print(console.json() ? preview_json(record, report) : preview_text(record, report));
+    console.print(console.json() ? http::preview_json(record.view(), report.steps, report.outputs) + "\n" : preview_text(record, report));
     if (report.outputs.failure) code = ExitCode::kFailure;
   }
   return code;

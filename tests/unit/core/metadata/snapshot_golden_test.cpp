@@ -42,6 +42,7 @@ Catalog expected(std::uint16_t version) {
                                    PlaceConnector{"orders", {0x0102030405060708, 0x090a}}, JoinGroup{{{"s", "a"}, "g"}, "m2"},
                                    JoinGroup{{{"s", "a"}, "g"}, "m1"}, JoinGroup{{{"s", "b"}, "g"}, "m1"}});
   }
+  if (version >= 5) history.emplace_back(StoreDefinition{"c", Op(0), "{}"});
   Catalog catalog;
   std::uint64_t op = 0;
   for (const Command& command : history) EXPECT_TRUE(catalog.apply(Op(++op), command).has_value());

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <set>
+
+#include <fmt/format.h>
+
+#include "runtime/config/restrictions/allow_list.hpp"
+#include "runtime/config/restrictions/restrictions.hpp"
+#include "runtime/config/validate.hpp"
+#include "runtime/format/schema.hpp"
+
+namespace sluice::config {
+namespace {
+
+constexpr std::size_t kImportedFilesMax = 1000;
+
+std::string_view skip_schema_space(std::string_view text) {
+  return text.substr(std::min(text.size(), text.find_first_not_of(" \t\n\v\f\r")));
+}
+
+// Protobuf resolves imports against the main file. FlatBuffers tries the including file's directory, then the working directory.
+Denial check_imports(const AllowList& allowed, const std::filesystem::path& main_file, bool is_protobuf) {
+  const std::string_view keyword = is_protobuf ? "import" : "include";
+  std::set<std::filesystem::path> seen;
+  for (std::vector<std::filesystem::path> pending{main_file}; !pending.empty();) {
+    const std::filesystem::path file = std::move(pending.back());
+    pending.pop_back();
+    if (Denial denial = check_path(allowed, file.string())) return denial;
+    if (!seen.insert(file.lexically_normal()).second) continue;
+    if (seen.size() > kImportedFilesMax) return fmt::format("the schema has more than {} files", kImportedFilesMax);
+    std::error_code ignored;
+    if (is_protobuf && !std::filesystem::exists(file, ignored)) continue;  // the well-known types are built in
+    try {
+      const auto names = imported_names(format::read_schema_text(file), keyword);
+      if (!names) return fmt::format("{}: write each statement as `{} \"name\";`, without comments or escapes", file.string(), keyword);
+      for (const std::string& name : *names) pending.push_back((is_protobuf ? main_file : file).parent_path() / name);
+    } catch (const format::FormatError& error) {
+      return fmt::format("{}: {}", file.string(), error.what());
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<std::vector<std::string>> imported_names(std::string_view text, std::string_view keyword) {
+  std::vector<std::string> names;
+  for (std::size_t at = text.find(keyword); at != std::string_view::npos; at = text.find(keyword, at + 1)) {
+    std::string_view rest = skip_schema_space(text.substr(at + keyword.size()));
+    for (const std::string_view modifier : {"public", "weak"}) {
+      if (rest.starts_with(modifier)) rest = skip_schema_space(rest.substr(modifier.size()));
+    }
+    if (rest.starts_with("//") || rest.starts_with("/*")) return std::nullopt;
+    if (!rest.starts_with('"') && !rest.starts_with('\'')) continue;
+    const std::size_t end = rest.find_first_of("\"'\\", 1);
+    if (end == std::string_view::npos || rest[end] != rest[0] || !skip_schema_space(rest.substr(end + 1)).starts_with(';'))
+      return std::nullopt;
+    names.emplace_back(rest.substr(1, end - 1));
+  }
+  return names;
+}
+
+void restrict_formats(const AllowList& allowed, const Tree& definition, std::vector<Finding>& findings) {
+  for (const char* side : {"input_format", "output_format"}) {
+    const Tree* options = definition.find(side);
+    if (options == nullptr) continue;
+    for (const char* key : {"schema", "reader_schema", "ca_file"}) {
+      const Tree* value = options->find(key);
+      if (value == nullptr) continue;
+      const std::string path = string_at(*options, key);
+      const bool is_flatbuffers = string_at(*options, "type") == "flatbuffers";
+      const Denial denial =
+          is_flatbuffers || path.ends_with(".proto") ? check_imports(allowed, path, !is_flatbuffers) : check_path(allowed, path);
+      if (denial) findings.push_back(error_at(value->origin, fmt::format("`{}.{}`: {}", side, key, *denial)));
+    }
+  }
+}
+
+}  // namespace sluice::config

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <array>
+#include <cctype>
+
+#include <fmt/format.h>
+#include <boost/json.hpp>
+
+#include "runtime/base/url_secrets.hpp"
+#include "runtime/config/restrictions/allow_list.hpp"
+#include "runtime/config/restrictions/restrictions.hpp"
+#include "runtime/config/validate.hpp"
+
+namespace sluice::config {
+namespace {
+
+const boost::json::value& subschema(const boost::json::value& schema, std::string_view name) {
+  static const boost::json::value kAbsent;
+  const boost::json::value* found = schema.is_object() ? schema.get_object().if_contains(name) : nullptr;
+  return found == nullptr ? kAbsent : *found;
+}
+
+class PluginRestrictions {
+ public:
+  PluginRestrictions(const AllowList& allowed, std::vector<Finding>& findings) : allowed_(allowed), findings_(findings) {}
+
+  // Checks the strings that the plugin's schema marks as paths.
+  void paths(const Tree& value, const boost::json::value& schema, const std::string& name) {
+    if (const auto* table = value.get<Tree::Table>()) {
+      for (const TreeMember& member : *table) {
+        const boost::json::value& named = subschema(subschema(schema, "properties"), member.key);
+        paths(member.value, named.is_null() ? subschema(schema, "additionalProperties") : named, member_path(name, member.key));
+      }
+    } else if (const auto* items = value.get<Tree::Array>()) {
+      for (std::size_t i = 0; i < items->size(); ++i) paths((*items)[i], subschema(schema, "items"), item_path(name, i));
+    } else if (const auto* path = value.get<std::string>(); path != nullptr && !path->empty()) {
+      if (subschema(schema, "format") == "sluice-path") report(value, name, check_path(allowed_, *path));
+      if (subschema(schema, "format") == "sluice-path-pattern") report(value, name, check_glob(allowed_, *path));
+    }
+  }
+
+  // These groups of librdkafka properties name files, libraries and shell commands.
+  void kafka(const Tree& settings) {
+    constexpr std::array kGroups{"ssl.", "sasl.", "https.", "plugin.", "offset.store."};
+    for (const char* key : {"properties", "secret_properties"}) {
+      const Tree* properties = settings.find(key);
+      if (properties == nullptr || properties->get<Tree::Table>() == nullptr) continue;
+      for (const TreeMember& member : *properties->get<Tree::Table>()) {
+        if (std::ranges::none_of(kGroups, [&](const char* group) { return member.key.contains(group); })) continue;
+        report(member.value, member.key, "this property is allowed only in connector files; use the `tls` and `sasl` tables");
+      }
+    }
+    if (const Tree* sasl = settings.find("sasl"); sasl != nullptr && string_at(*sasl, "mechanism") == "GSSAPI")
+      needs_ambient(*sasl, "`sasl.mechanism` to PLAIN or SCRAM");
+  }
+
+  void postgres(const Tree& settings) {
+    const std::string connection = string_at(settings, "connection");
+    const bool is_uri = connection.starts_with("postgres://") || connection.starts_with("postgresql://");
+    // Only the URI form has percent-encoding. An encoded separator must not end a value, so each parameter is decoded by itself.
+    for (std::size_t start = 0; start < connection.size();) {
+      const std::size_t end = is_uri ? std::min(connection.find('&', start), connection.size()) : connection.size();
+      const std::string part = connection.substr(start, end - start);
+      report(settings, "plugin_config.connection", check_libpq_files(is_uri ? percent_decoded(part) : part, is_uri));
+      start = end + 1;
+    }
+    // A password inside `connection` can be overridden there by an empty one, and libpq would then read ~/.pgpass.
+    if (string_at(settings, "password").empty()) needs_ambient(settings, "`password`");
+  }
+
+  void s3(const Tree& settings) {
+    const Tree* credentials = settings.find("credentials");
+    if (credentials == nullptr || (string_at(*credentials, "access_key_id").empty() && string_at(*credentials, "file").empty()))
+      needs_ambient(settings, "`credentials.access_key_id` or `credentials.file`");
+  }
+
+ private:
+  [[nodiscard]] Denial check_libpq_files(const std::string& text, bool is_uri) const {
+    constexpr const char* kSpace = " \t\n\v\f\r";
+    for (const std::string_view key : {"passfile", "sslcert", "sslkey", "sslrootcert", "sslcrl", "sslcrldir", "sslkeylogfile", "service"}) {
+      for (std::size_t at = text.find(key); at != std::string::npos; at = text.find(key, at + 1)) {
+        const std::size_t equals = text.find_first_not_of(kSpace, at + key.size());
+        if (equals == std::string::npos || text[equals] != '=') continue;
+        if (key == "service") {
+          if (!allowed_.ambient_credentials) return "`service` requires `definitions.allow_ambient_credentials` in sluice.toml";
+          continue;
+        }
+        std::string path = text.substr(equals + 1);
+        if (!is_uri) path.resize(std::min(path.size(), path.find_first_of(kSpace)));
+        // A colon in sslkey selects an OpenSSL engine. The message omits the path, because the connection string is a secret.
+        if (path.find_first_of("\\:") != std::string::npos || check_path(allowed_, path))
+          return fmt::format("`{}` must be an unquoted absolute path in a directory of `definitions.allowed_paths`", key);
+      }
+    }
+    return std::nullopt;
+  }
+
+  void needs_ambient(const Tree& at, std::string_view keys) {
+    if (allowed_.ambient_credentials) return;
+    report(at, "plugin_config",
+           fmt::format(
+               "the connector could use the daemon's own credentials; set {}, or `definitions.allow_ambient_credentials` in sluice.toml",
+               keys));
+  }
+
+  void report(const Tree& at, std::string_view name, const Denial& denial) {
+    if (denial && findings_.size() < kFindingsMax) findings_.push_back(error_at(at.origin, fmt::format("`{}`: {}", name, *denial)));
+  }
+
+  const AllowList& allowed_;
+  std::vector<Finding>& findings_;
+};
+
+}  // namespace
+
+bool is_plugin_id(std::string_view name) {
+  return !name.empty() && std::ranges::all_of(name, [](unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c == '-'; });
+}
+
+void restrict_plugin_choice(const Tree& definition, std::vector<Finding>& findings) {
+  if (const Tree* plugin = definition.find("plugin"); plugin != nullptr && !is_plugin_id(string_at(definition, "plugin")))
+    findings.push_back(
+        error_at(plugin->origin, "`plugin` must be an id from `sluice plugin list`; only connector files can use a path or a reference"));
+  for (const char* key : {"type", "connector"}) {
+    if (string_at(definition, key).contains("${"))
+      findings.push_back(error_at(definition.find(key)->origin, fmt::format("`{}` must be a literal; it cannot be a reference", key)));
+  }
+}
+
+void restrict_plugin_config(const AllowList& allowed, const PluginConnector& plugin, const Tree& settings, std::vector<Finding>& findings) {
+  PluginRestrictions check(allowed, findings);
+  boost::system::error_code no_schema;
+  check.paths(settings, boost::json::parse(plugin.config_schema_json, no_schema), "plugin_config");
+  // The client libraries of these connectors reach the host in ways that a schema cannot describe.
+  if (plugin.id.starts_with("kafka_")) check.kafka(settings);
+  if (plugin.id.starts_with("postgres_")) check.postgres(settings);
+  if (plugin.id.starts_with("s3_")) check.s3(settings);
+}
+
+}  // namespace sluice::config

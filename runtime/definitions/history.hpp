@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+// The versions of one connector as the store holds them. Format: docs/internals/catalog-format.md.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/ids.hpp"
+#include "runtime/store/definition_store.hpp"
+
+namespace sluice::definitions {
+
+enum class ManagedBy : std::uint8_t { kFile, kApi, kProvider };
+[[nodiscard]] std::string_view to_string(ManagedBy managed_by);
+
+struct Version {
+  std::uint64_t number = 0;
+  TimestampUs stored_at{};
+  std::uint64_t rollback_of = 0;  // the version that this one restores, or 0
+  std::string toml{};             // not masked
+};
+
+struct History {
+  std::uint64_t revision = 0;  // in the store, when it was read
+  ManagedBy managed_by = ManagedBy::kApi;
+  std::vector<Version> versions{};  // newest first; the first is active
+
+  [[nodiscard]] std::uint64_t active_number() const { return versions.empty() ? 0 : versions.front().number; }
+};
+
+// An unknown key has no versions. Errors: base.decode, and those of the store.
+[[nodiscard]] Result<History> read_history(store::DefinitionStore& store, const std::string& key);
+// Drops the oldest versions beyond the limits. Without versions it deletes the connector. Errors: kVersionConflict.
+[[nodiscard]] Result<void> write_history(store::DefinitionStore& store, const std::string& key, const History& history);
+
+}  // namespace sluice::definitions

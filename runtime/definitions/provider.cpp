@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/definitions/provider.hpp"
+
+#include <curl/curl.h>
+#include <pthread.h>
+
+#include <algorithm>
+#include <condition_variable>
+
+#include <fmt/format.h>
+#include <sluice/line_decoder.hpp>
+
+#include "core/base/clock.hpp"
+#include "runtime/base/logging.hpp"
+#include "runtime/config/judges.hpp"
+#include "runtime/definitions/errc.hpp"
+
+namespace sluice::definitions {
+namespace json = boost::json;
+namespace {
+
+constexpr std::size_t kResponseBytesMax = 16U << 20;
+constexpr std::size_t kProvidedMax = 1000;
+constexpr std::chrono::milliseconds kFirstRetry{1000};
+
+std::size_t append_body(char* data, std::size_t /*one*/, std::size_t size, void* target) {
+  auto& body = *static_cast<std::string*>(target);
+  if (body.size() + size > kResponseBytesMax) return 0;
+  body.append(data, size);
+  return size;
+}
+
+int abort_if_stopped(void* stop, curl_off_t /*unused*/, curl_off_t /*unused*/, curl_off_t /*unused*/, curl_off_t /*unused*/) {
+  return static_cast<const std::stop_token*>(stop)->stop_requested() ? 1 : 0;
+}
+
+// Errors never quote the URL or the body, because both may hold secrets.
+Result<std::string> fetch_body(const config::ProviderConfig& config, const std::stop_token& stop) {
+  static const CURLcode kInitialized = curl_global_init(CURL_GLOBAL_DEFAULT);
+  const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers(curl_slist_append(nullptr, "Accept: application/json"),
+                                                                            curl_slist_free_all);
+  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl(kInitialized == CURLE_OK ? curl_easy_init() : nullptr, curl_easy_cleanup);
+  if (!curl) return fail(sluice::Errc::kInternal, "cannot initialize libcurl");
+  const auto set = [&](CURLoption option, auto value) { curl_easy_setopt(curl.get(), option, value); };
+  std::string body;
+  set(CURLOPT_URL, config.url.c_str());
+  set(CURLOPT_PROXY, "");
+  set(CURLOPT_ACCEPT_ENCODING, "");
+  set(CURLOPT_HTTPHEADER, headers.get());
+  set(CURLOPT_NOSIGNAL, 1L);
+  set(CURLOPT_TIMEOUT_MS, static_cast<long>(config.timeout.count()));
+  set(CURLOPT_WRITEFUNCTION, append_body);
+  set(CURLOPT_WRITEDATA, &body);
+  set(CURLOPT_NOPROGRESS, 0L);
+  set(CURLOPT_XFERINFOFUNCTION, abort_if_stopped);
+  set(CURLOPT_XFERINFODATA, &stop);
+  if (!config.ca_file.empty()) {
+    set(CURLOPT_CAINFO, config.ca_file.c_str());
+    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+  }
+  if (!config.token.empty()) {
+    set(CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+    set(CURLOPT_XOAUTH2_BEARER, config.token.c_str());
+  }
+  const CURLcode code = curl_easy_perform(curl.get());
+  if (code == CURLE_WRITE_ERROR) return fail(sluice::Errc::kLimit, "the response is larger than the limit of 16 MiB");
+  if (code != CURLE_OK) return fail(sluice::Errc::kIo, fmt::format("the request failed: {}", curl_easy_strerror(code)));
+  long status = 0;
+  curl_easy_getinfo(curl.get(), CURLINFO_RESPONSE_CODE, &status);
+  if (status != 200) return fail(sluice::Errc::kIo, fmt::format("the response has status {}, not 200", status));
+  return body;
+}
+
+Result<json::array> fetch_list(const config::ProviderConfig& config, const std::stop_token& stop) {
+  SLUICE_TRY(const std::string body, fetch_body(config, stop));
+  boost::system::error_code error;
+  json::value response;
+  try {
+    response = json::parse(decode_text(body), error);
+  } catch (const TextError& unreadable) {
+    return fail(sluice::Errc::kDecode, fmt::format("cannot read the response: {}", unreadable.what()));
+  }
+  if (error) return fail(sluice::Errc::kDecode, "the response is not JSON: " + error.message());
+  json::value* list = response.find_pointer(config.list_pointer, error);
+  if (list == nullptr || !list->is_array())
+    return fail(sluice::Errc::kDecode, fmt::format("the response has no array at `list_pointer` = \"{}\"", config.list_pointer));
+  if (list->get_array().size() > kProvidedMax)
+    return fail(sluice::Errc::kLimit, fmt::format("the response has more than {} connectors", kProvidedMax));
+  return std::move(list->get_array());
+}
+
+Result<Document> parse_item(const json::value& item, const std::string& pointer, std::size_t index) {
+  const std::string name = fmt::format("item {}", index);
+  boost::system::error_code error;
+  const json::value* definition = item.find_pointer(pointer, error);
+  if (definition == nullptr) return fail(sluice::Errc::kDecode, fmt::format("{} has nothing at `item_pointer` = \"{}\"", name, pointer));
+  SLUICE_TRY(Document document, require_document(*definition, name));
+  if (!config::is_connector_key(document.text("key"))) return fail(sluice::Errc::kDecode, name + " has no valid `key`");
+  return document;
+}
+
+}  // namespace
+
+void Provider::start() {
+  thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
+}
+
+Provider::Status Provider::status() const {
+  const std::lock_guard lock(mutex_);
+  return status_;
+}
+
+void Provider::run(const std::stop_token& stop) {
+  pthread_setname_np(pthread_self(), "sluice-provider");
+  std::condition_variable_any timer;
+  for (std::chrono::milliseconds backoff = kFirstRetry; !stop.stop_requested();) {
+    const auto polled = poll(stop);
+    if (stop.stop_requested()) return;
+    const std::vector<std::string> errors = polled ? *polled : std::vector{polled.error().message()};
+    std::unique_lock lock(mutex_);
+    if (errors != status_.errors) {
+      for (const std::string& error : errors) logging::Logger().warn("provider: {}", error);
+      if (errors.empty()) logging::Logger().info("provider: all definitions are applied");
+    }
+    status_.errors = errors;
+    if (polled) status_.last_success_at = system_clock().wall();
+    const auto delay = errors.empty() ? config_.interval : std::min(backoff, config_.interval);
+    backoff = errors.empty() ? kFirstRetry : delay * 2;
+    timer.wait_for(lock, stop, delay, [] { return false; });
+  }
+}
+
+Result<std::vector<std::string>> Provider::poll(const std::stop_token& stop) {
+  // Writes expect the versions from before the request. A slow response therefore cannot undo a newer one on another node.
+  const auto before = service_.loaded();
+  SLUICE_TRY(const json::array items, fetch_list(config_, stop));
+  std::vector<std::string> errors;
+  std::map<std::string, std::vector<Document>> wanted;
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    if (const auto document = parse_item(items[i], config_.item_pointer, i)) {
+      wanted[document->text("key")].push_back(*document);
+    } else {
+      errors.push_back(document.error().message());
+    }
+  }
+  const auto note = [&](const std::string& key, const Result<Applied>& result) {
+    if (!result && !result.error().is(Errc::kVersionConflict)) errors.push_back(fmt::format("{}: {}", key, result.error().message()));
+  };
+  // An unreadable item may be any of the missing connectors.
+  const bool complete = errors.empty();
+  for (const auto& [key, entry] : before->entries) {
+    if (complete && entry.managed_by == ManagedBy::kProvider && !wanted.contains(key) && !stop.stop_requested())
+      note(key, service_.remove(key, {.writer = ManagedBy::kProvider, .expected_version = entry.version}));
+  }
+  // Sources go first, because the first connector of a topic creates it and a source's topic options take precedence.
+  for (const bool sources : {true, false}) {
+    for (const auto& [key, documents] : wanted) {
+      if (stop.stop_requested() || (documents.front().text("type") == "source") != sources) continue;
+      const std::uint64_t version = before->entries.contains(key) ? before->entries.at(key).version : 0;
+      if (documents.size() > 1) {
+        errors.push_back(key + ": several items have this key, so none is applied");
+      } else {
+        note(key, service_.apply(documents.front(), {.writer = ManagedBy::kProvider, .expected_version = version}));
+      }
+    }
+  }
+  return errors;
+}
+
+}  // namespace sluice::definitions

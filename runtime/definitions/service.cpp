@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/definitions/service.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "core/base/clock.hpp"
+#include "runtime/base/files.hpp"
+#include "runtime/base/logging.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/config/cluster_rules.hpp"
+#include "runtime/config/reading.hpp"
+#include "runtime/config/validate.hpp"
+#include "runtime/definitions/errc.hpp"
+#include "runtime/definitions/masking.hpp"
+
+namespace sluice::definitions {
+namespace {
+
+constexpr std::size_t kShownKeyBytesMax = 100;
+
+std::unexpected<Error> not_defined(const std::string& key) {
+  return fail(Errc::kNotFound, fmt::format("connector '{}' is not defined", clean_text(key, kShownKeyBytesMax)));
+}
+
+Result<void> require_valid(const std::vector<config::Finding>& findings) {
+  if (config::has_errors(findings)) return fail(config::Errc::kInvalid, config::joined(findings));
+  return {};
+}
+
+Result<Document> document_of(const Version& version) {
+  return require_document(boost::json::value(version.toml), fmt::format("version {}", version.number));
+}
+
+Result<Document> active_document(const History& history) {
+  return history.versions.empty() ? Document() : document_of(history.versions.front());
+}
+
+Result<Version> find_version(const std::string& key, const History& history, std::uint64_t number) {
+  if (history.versions.empty()) return not_defined(key);
+  const auto found = std::ranges::find(history.versions, number, &Version::number);
+  if (found != history.versions.end()) return *found;
+  if (history.versions.size() == 1)
+    return fail(Errc::kNotFound, fmt::format("connector '{}' has only version {}", key, history.active_number()));
+  return fail(Errc::kNotFound, fmt::format("connector '{}' has no version {}; it has versions {} to {}", key, number,
+                                           history.versions.back().number, history.active_number()));
+}
+
+}  // namespace
+
+Result<Entry> Service::file_entry(const std::string& key) const {
+  const auto current = loaded();
+  const auto found = current->entries.find(key);
+  if (found != current->entries.end() && found->second.managed_by == ManagedBy::kFile) return found->second;
+  if (const auto node = options_.node_with_file(key))
+    return fail(Errc::kManagedElsewhere, fmt::format("connector '{}' is managed by a connector file on node '{}'", key, *node));
+  return not_defined(key);
+}
+
+Result<Shown> Service::show(const std::string& key, std::optional<std::uint64_t> version) const {
+  SLUICE_TRY(const History history, read_history(options_.store, key));
+  if (history.versions.empty()) {
+    SLUICE_TRY(const Entry entry, file_entry(key));
+    if (version) return fail(Errc::kNotFound, fmt::format("connector '{}' is managed by a file and has no versions", key));
+    SLUICE_TRY(const std::string text, files::read(entry.file));
+    SLUICE_TRY(const Document document, require_document(boost::json::value(text), entry.file));
+    return Shown{entry, mask_secrets(document, options_.schemas)};
+  }
+  SLUICE_TRY(const Version found, find_version(key, history, version.value_or(history.active_number())));
+  SLUICE_TRY(const Document document, document_of(found));
+  return Shown{{.managed_by = history.managed_by, .version = found.number, .stored_at = found.stored_at},
+               mask_secrets(document, options_.schemas)};
+}
+
+Result<std::vector<Version>> Service::versions(const std::string& key) const {
+  SLUICE_TRY(History history, read_history(options_.store, key));
+  if (history.versions.empty()) {
+    if (const auto file = file_entry(key); !file && file.error().is(Errc::kNotFound)) return not_defined(key);
+  }
+  for (Version& version : history.versions) version.toml.clear();
+  return std::move(history.versions);
+}
+
+Result<std::vector<config::Finding>> Service::unmask(Document& document) const {
+  SLUICE_TRY(const History history, read_history(options_.store, document.text("key")));
+  SLUICE_TRY(const Document active, active_document(history));
+  return restore_secrets(document, active, options_.schemas);
+}
+
+std::vector<config::Finding> Service::check(const Document& document) const {
+  const auto current = loaded();
+  std::vector<std::string> keys;
+  keys.reserve(current->entries.size());
+  for (const auto& [key, entry] : current->entries) keys.push_back(key);
+  auto reading = config::read_definition(document.tree(), current->daemon, options_.schemas, config::ReadFor::kValidation, keys);
+  if (reading.config) std::ranges::move(options_.check(*reading.config), std::back_inserter(reading.findings));
+  return std::move(reading.findings);
+}
+
+Result<std::vector<config::Finding>> Service::validate(Document document) const {
+  SLUICE_TRY(auto findings, unmask(document));
+  return findings.empty() ? check(document) : std::move(findings);
+}
+
+Result<config::ConnectorConfig> Service::transforms_of(Document document) const {
+  document.values.erase("plugin_config");
+  SLUICE_TRY(const auto findings, unmask(document));
+  SLUICE_CHECK(require_valid(findings));
+  auto reading = config::read_definition(document.tree(), loaded()->daemon, options_.schemas, config::ReadFor::kPreview);
+  if (!reading.config) return fail(config::Errc::kInvalid, config::joined(reading.findings));
+  return *std::move(reading.config);
+}
+
+Result<History> Service::read_for_write(const std::string& key, const WriteOptions& write) const {
+  SLUICE_TRY(History history, read_history(options_.store, key));
+  const auto current = loaded();
+  if (history.versions.empty()) {
+    const auto file = file_entry(key);
+    if (file) return fail(Error(Errc::kManagedElsewhere, fmt::format("connector '{}' is managed by the file {}", key, file->file)));
+    if (!file.error().is(Errc::kNotFound)) return fail(file.error());
+    for (const auto& [other, entry] : current->entries) {
+      if (other == key || entry.running_key == other || !current->daemon.cluster) continue;
+      for (const config::ClusterMember& member : current->daemon.cluster->members) {
+        if (config::key_on_node(other, member.name) == key)
+          return fail(Errc::kManagedElsewhere, fmt::format("'{}' is the instance of connector '{}' on node '{}'", key, other, member.name));
+      }
+    }
+  } else if (history.managed_by != write.writer && current->daemon.definitions.provider) {
+    // Once the provider is removed from sluice.toml, the API can take over its connectors.
+    return fail(Errc::kManagedElsewhere,
+                fmt::format("connector '{}' is managed by the {}", key, history.managed_by == ManagedBy::kApi ? "API" : "provider"));
+  } else if (write.create_only) {
+    return fail(Errc::kExists, fmt::format("connector '{}' already exists", key));
+  }
+  if (write.expected_version && *write.expected_version != history.active_number()) {
+    return fail(Errc::kVersionConflict, fmt::format("connector '{}' is at version {}, not {}", clean_text(key, kShownKeyBytesMax),
+                                                    history.active_number(), *write.expected_version));
+  }
+  return history;
+}
+
+Result<Applied> Service::apply(Document document, const WriteOptions& write) {
+  const std::lock_guard lock(write_mutex_);
+  SLUICE_TRY(History history, read_for_write(document.text("key"), write));
+  return add_version(std::move(document), std::move(history), write, 0);
+}
+
+Result<Applied> Service::rollback(const std::string& key, std::optional<std::uint64_t> version, const WriteOptions& write) {
+  const std::lock_guard lock(write_mutex_);
+  SLUICE_TRY(History history, read_for_write(key, write));
+  if (history.versions.empty()) return not_defined(key);
+  SLUICE_TRY(const Version target, find_version(key, history, version.value_or(history.active_number() - 1)));
+  SLUICE_TRY(Document document, document_of(target));
+  return add_version(std::move(document), std::move(history), write, target.number);
+}
+
+Result<Applied> Service::remove(const std::string& key, const WriteOptions& write) {
+  const std::lock_guard lock(write_mutex_);
+  SLUICE_TRY(const History history, read_for_write(key, write));
+  if (history.versions.empty()) return not_defined(key);
+  const Document active = active_document(history).value_or(Document());
+  return commit({key, "deleted", history.active_number(), diff(active, {}, options_.schemas)}, {.revision = history.revision}, write);
+}
+
+Result<Applied> Service::add_version(Document document, History history, const WriteOptions& write, std::uint64_t rollback_of) {
+  SLUICE_TRY(const Document active, active_document(history));
+  SLUICE_CHECK(require_valid(restore_secrets(document, active, options_.schemas)));
+  Applied applied{document.text("key"), "unchanged", history.active_number(), diff(active, document, options_.schemas)};
+  const bool unchanged = !history.versions.empty() && applied.changes.empty() && history.managed_by == write.writer;
+  // Validation starts a process, which is too costly for every poll.
+  if (unchanged && write.writer == ManagedBy::kProvider) return applied;
+  const std::vector<config::Finding> findings = check(document);
+  SLUICE_CHECK(require_valid(findings));
+  for (const config::Finding& finding : findings) applied.warnings.push_back(config::to_string(finding));
+  if (!unchanged) {
+    applied.action = history.versions.empty() ? "created" : "updated";
+    history.managed_by = write.writer;
+    history.versions.insert(history.versions.begin(),
+                            Version{++applied.version, system_clock().wall(), rollback_of, to_toml(document.values)});
+  }
+  // An unchanged definition is written too. Its new revision makes every node load it again, which retries a failed load.
+  return commit(std::move(applied), history, write);
+}
+
+Result<Applied> Service::commit(Applied applied, const History& history, const WriteOptions& write) {
+  if (write.dry_run) return applied;
+  const Result<void> written = write_history(options_.store, applied.key, history);
+  if (written)
+    logging::Logger(applied.key).info("definition {} ({}, version {})", applied.action, to_string(write.writer), applied.version);
+  // A write that timed out may have taken effect.
+  const pipeline::ReloadReport report = options_.loader.apply_stored();
+  if (!written) return fail(written.error());
+  applied.warnings.insert(applied.warnings.end(), report.warnings.begin(), report.warnings.end());
+  for (const pipeline::Change& change : report.changes) {
+    if (change.key == applied.key && !change.error.empty())
+      applied.warnings.push_back("the change is stored but not applied: " + change.error);
+  }
+  return applied;
+}
+
+}  // namespace sluice::definitions

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/definitions/stored_connectors.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "runtime/base/logging.hpp"
+#include "runtime/config/cluster_rules.hpp"
+#include "runtime/config/reading.hpp"
+#include "runtime/config/validate.hpp"
+#include "runtime/definitions/document.hpp"
+
+namespace sluice::definitions {
+
+Result<void> StoredConnectors::refresh(const config::DaemonConfig& daemon) {
+  SLUICE_TRY(const auto revisions, store_->definition_revisions());
+  generation_ += std::erase_if(connectors_, [&](const auto& item) { return !revisions.contains(item.first); });
+  for (const auto& [key, revision] : revisions) {
+    if (connectors_.contains(key) && connectors_.at(key).revision == revision) continue;
+    const auto history = read_history(*store_, key);
+    if (!history && !history.error().is(sluice::Errc::kDecode)) return fail(history.error());
+    if (history && history->versions.empty()) continue;  // deleted since the listing
+    const Result<void> result = history ? load(key, *history, daemon) : fail(history.error());
+    connectors_[key].error = result ? "" : result.error().message();
+    connectors_[key].revision = revision;
+    ++generation_;
+  }
+  return {};
+}
+
+Result<void> StoredConnectors::load(const std::string& key, const History& history, const config::DaemonConfig& daemon) {
+  const Version& active = history.versions.front();
+  Connector& connector = connectors_[key];
+  connector.entry = {.managed_by = history.managed_by, .version = active.number, .stored_at = active.stored_at};
+  const std::string name = fmt::format("{}{} v{}", config::kStoredOrigin, key, active.number);
+  SLUICE_TRY(const Document document, require_document(boost::json::value(active.toml), name));
+  auto reading = config::read_definition(document.tree(), daemon, schemas_, config::ReadFor::kRunning);
+  if (!reading.config) return fail(config::Errc::kInvalid, config::joined(reading.findings));
+  logging::add_secrets(reading.config->secrets);
+  connector.config = std::move(reading.config);
+  return {};
+}
+
+void StoredConnectors::invalidate() {
+  for (auto& [key, connector] : connectors_) connector.revision = 0;
+}
+
+pipeline::DesiredState StoredConnectors::merge(const pipeline::DesiredState& files) const {
+  pipeline::DesiredState out{.rejected = files.rejected};
+  for (const pipeline::DesiredConnector& connector : files.connectors) {
+    const config::ConnectorConfig& file = connector.config;
+    if (const auto stored = connectors_.find(file.key); stored != connectors_.end()) {
+      out.rejected.push_back(
+          {std::filesystem::path(file.origin.file).filename().string(), file.origin.file,
+           fmt::format("{}: error: connector '{}' is managed by the {}; delete it there to let this file take over", file.origin.file,
+                       file.key, stored->second.entry.managed_by == ManagedBy::kApi ? "API" : "provider")});
+    } else {
+      out.connectors.push_back(connector);
+    }
+  }
+  for (const auto& [key, connector] : connectors_) {
+    if (connector.config) {
+      out.connectors.push_back({.config = *connector.config, .config_rejected = connector.error});
+    } else {
+      out.rejected.push_back({key, std::string(config::kStoredOrigin) + key, connector.error});
+    }
+  }
+  std::vector<config::ConnectorConfig> configs;
+  configs.reserve(out.connectors.size());
+  for (pipeline::DesiredConnector& connector : out.connectors) configs.push_back(std::move(connector.config));
+  config::agree_on_topics(configs);
+  for (std::size_t i = 0; i < configs.size(); ++i) out.connectors[i].config = std::move(configs[i]);
+  return out;
+}
+
+Loaded StoredConnectors::describe(const pipeline::DesiredState& merged, const config::DaemonConfig& daemon) const {
+  Loaded out{.daemon = daemon};
+  for (const auto& [key, connector] : connectors_) out.entries[key] = connector.entry;
+  for (const pipeline::DesiredConnector& connector : merged.connectors) {
+    const config::ConnectorConfig& settings = connector.config;
+    Entry& entry = out.entries.try_emplace(settings.key, Entry{.file = settings.origin.file}).first->second;
+    entry.streams = settings.streams;
+    if (daemon.cluster && settings.node == config::kEveryNode) entry.running_key = config::key_on_node(settings.key, daemon.cluster->node);
+  }
+  for (const config::RejectedConnector& rejected : merged.rejected) {
+    if (rejected.file.ends_with(".toml")) out.entries.try_emplace(rejected.key, Entry{.file = rejected.file});
+  }
+  for (auto& [key, entry] : out.entries) {
+    if (entry.running_key.empty()) entry.running_key = key;
+  }
+  return out;
+}
+
+}  // namespace sluice::definitions

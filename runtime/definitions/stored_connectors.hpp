@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "runtime/definitions/loaded.hpp"
+
+namespace sluice::definitions {
+
+// The stored definitions, resolved for this node. A definition that is invalid here keeps its last valid configuration. Not thread-safe.
+class StoredConnectors {
+ public:
+  StoredConnectors(store::DefinitionStore& store, config::SchemaSource schemas) : store_(&store), schemas_(std::move(schemas)) {}
+
+  // Loads the definitions that changed in the store. After an error, the next call continues with the rest.
+  [[nodiscard]] Result<void> refresh(const config::DaemonConfig& daemon);
+  // Makes refresh() load every definition again, with its secret files.
+  void invalidate();
+  // Counts the changes that refresh() has made.
+  [[nodiscard]] std::uint64_t generation() const { return generation_; }
+
+  // Adds the stored connectors to those from files. A file that uses a stored key is rejected.
+  [[nodiscard]] pipeline::DesiredState merge(const pipeline::DesiredState& files) const;
+  // `merged` is the result of merge().
+  [[nodiscard]] Loaded describe(const pipeline::DesiredState& merged, const config::DaemonConfig& daemon) const;
+
+ private:
+  struct Connector {
+    std::uint64_t revision = 0;
+    Entry entry{.managed_by = ManagedBy::kApi};
+    std::optional<config::ConnectorConfig> config{};
+    std::string error{};
+  };
+
+  [[nodiscard]] Result<void> load(const std::string& key, const History& history, const config::DaemonConfig& daemon);
+
+  store::DefinitionStore* store_;
+  config::SchemaSource schemas_;
+  std::map<std::string, Connector> connectors_;
+  std::uint64_t generation_ = 0;
+};
+
+}  // namespace sluice::definitions
