@@ -9,11 +9,12 @@
 
 namespace sluice::pipeline {
 
-// Records where the last delivered record of a partition is, for a sink that has transforms and stores its own offsets.
+// Records where the last delivered record of a partition is, for a sink that stores its own offsets.
 //
-// Such a sink's offset stays below the committed one when the last records were filtered. The marker tells that apart from a destination
-// that lost data, even after the filter changes or retention removes the records. It is the source state `<key>/#delivered`, written before
-// the commit that needs it, with the value "<start offset> <records delivered> <offset after the last delivered record>".
+// Such a sink's offset stays below the committed one when the last records were filtered or failed. The marker tells that apart from a
+// destination that lost data, even after the filter changes, dead letters are purged or retention removes the records. It is the source
+// state `<key>/#delivered`, written before the commit that needs it, with the value "<start offset> <records delivered> <offset after the
+// last delivered record>".
 class DeliveryMarker {
  public:
   // `delivered_next`: nothing was delivered between this offset and the committed one.

@@ -70,8 +70,14 @@ Result<std::optional<plugin::Outcome>> PositionValidator::find_conflict(Partitio
   SLUICE_TRY(const bool rolled_back, log_was_rolled_back(claim, sink_next));
   if (rolled_back) return log_went_back(part, sink_next);
 
-  if (own_positions_ && session_.transformer() != nullptr) {
+  if (own_positions_) {
     SLUICE_TRY(claim.marker, DeliveryMarker::begin(session_, part.ref, std::min(sink_next, part.committed_next)));
+    // Older releases wrote no marker. Without one, only dead letters explain why the sink is behind, and they can be purged.
+    SLUICE_TRY(auto marker, claim.marker->prepare(claim.position.start_offset, {part.committed_next, claim.position.accounting}));
+    if (marker) {
+      SLUICE_CHECK(session_.store().writer.append(part.ref, *std::move(marker)));
+      claim.marker->stored();
+    }
   }
   claim.resume_next = claim.commits ? std::max(sink_next, part.committed_next) : part.committed_next;
   if (claim.resume_next > part.committed_next) {
