@@ -38,7 +38,7 @@ class AppendBatch {
   void reserve(std::size_t bytes) { builder_.reserve(bytes); }
 
   [[nodiscard]] std::uint32_t count() const { return builder_.count(); }
-  [[nodiscard]] std::size_t size_bytes() const { return builder_.bytes(); }  // of the records, as they will be stored
+  [[nodiscard]] std::size_t size_bytes() const { return builder_.bytes(); }  // of the records, before compression
   [[nodiscard]] bool has_state() const { return state_.has_value(); }
 
  private:

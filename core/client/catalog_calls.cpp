@@ -94,6 +94,13 @@ Result<void> Client::delete_topic(const TopicName& name) {
   return Answer<void>::wait(kOperationDeadline, [&](auto done) { impl_->node.propose(metadata::DeleteTopic{name}, std::move(done)); });
 }
 
+Result<TopicInfo> Client::set_retention(const TopicName& name, const RetentionOptions& retention) {
+  SLUICE_CHECK(metadata::validate(retention));
+  SLUICE_CHECK(Answer<void>::wait(kOperationDeadline,
+                                  [&](auto done) { impl_->node.propose(metadata::SetRetention{name, retention}, std::move(done)); }));
+  return describe_topic(name);
+}
+
 Result<TopicInfo> Client::purge_topic(const TopicName& name) {
   SLUICE_TRY(const TopicInfo topic, describe_topic(name));
   for (const PartitionInfo& partition : topic.partitions) {

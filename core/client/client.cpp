@@ -46,7 +46,7 @@ void Client::append(PartitionRef partition, AppendBatch batch, Completion<Append
   } else if (batch.fence_) {
     claim = node::SourceClaim{.connector = std::move(batch.fence_->first), .epoch = batch.fence_->second, .fence_only = true};
   }
-  auto draft = std::move(batch.builder_).finish(section ? std::optional<Bytes>(*section) : std::nullopt);
+  auto draft = std::move(batch.builder_).finish(section ? std::optional<Bytes>(*section) : std::nullopt, compression(partition));
   if (!draft) return done(fail(std::move(draft).error()));
   if (batch.request_) draft->set_request(batch.request_->client, batch.request_->number);
   impl_->node.append(partition.group, {*std::move(draft), std::move(claim)},
@@ -61,11 +61,12 @@ Result<AppendResult> Client::append(PartitionRef partition, AppendBatch batch) {
 }
 
 void Client::read(PartitionRef partition, const ReadRequest& request, Completion<UndecodedRead> done) {
-  impl_->node.read(partition.group, {request.from, request.bytes_max, request.wait_max},
-                   [request, done = std::move(done)](Result<node::ReadOutcome> outcome) mutable {
-                     if (!outcome) return done(fail(std::move(outcome).error()));
-                     done([request, found = *std::move(outcome)]() mutable { return to_read_result(request, std::move(found)); });
-                   });
+  impl_->node.read(
+      partition.group, {request.from, request.bytes_max, request.wait_max},
+      [request, decoder = impl_->decoder, done = std::move(done)](Result<node::ReadOutcome> outcome) mutable {
+        if (!outcome) return done(fail(std::move(outcome).error()));
+        done([request, decoder, found = *std::move(outcome)]() mutable { return to_read_result(request, std::move(found), *decoder); });
+      });
 }
 
 Result<ReadResult> Client::read(PartitionRef partition, const ReadRequest& request) {
@@ -198,6 +199,14 @@ Result<void> Client::forget_connector(PartitionRef partition, const std::string&
 
 void Client::after(PartitionRef partition, std::chrono::nanoseconds delay, std::move_only_function<void()> task) {
   impl_->node.after(partition.group, delay, std::move(task));
+}
+
+void Client::run_off_shard(std::move_only_function<void()> task) {
+  impl_->node.run_off_shard(std::move(task));
+}
+
+Codec Client::compression(PartitionRef partition) const {
+  return impl_->node.compression(partition.group);
 }
 
 bool Client::is_there(PartitionRef partition) const {

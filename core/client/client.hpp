@@ -30,6 +30,8 @@ class Client {
   // Catalog. Creation is durable when it returns.
   [[nodiscard]] Result<TopicInfo> create_topic(const TopicName& name, const TopicOptions& options);
   [[nodiscard]] Result<void> delete_topic(const TopicName& name);
+  // Replaces all retention settings, durably. Open partitions apply them at once.
+  [[nodiscard]] Result<TopicInfo> set_retention(const TopicName& name, const RetentionOptions& retention);
   // Everything appended so far goes from every partition, whatever retention and consumers say; offsets go on. Answers what is there then.
   // Each partition is purged durably or not at all, also by a crash; if it fails for one, others may be purged: call it again. Nothing is
   // purged while a partition is not served: its error.
@@ -47,6 +49,7 @@ class Client {
   // Records in. One append is one entry: all or nothing, acknowledged as its topic promises. Appends of one client to one partition
   // are applied in call order, but for those of a state alone, which are operations. State is checked against begin_source(): kFenced,
   // kStateSequence. kBusy: wait for some answers, try again. A batch with a RequestId may be sent again when its outcome is not known.
+  // The batch is compressed with the topic's codec on the calling thread.
   void append(PartitionRef partition, AppendBatch batch, Completion<AppendResult> done);
   [[nodiscard]] Result<AppendResult> append(PartitionRef partition, AppendBatch batch);
 
@@ -87,6 +90,11 @@ class Client {
 
   // Runs the task on the partition's shard after the delay, or never if the node stops. It must not block.
   void after(PartitionRef partition, std::chrono::nanoseconds delay, std::move_only_function<void()> task);
+
+  // Runs the task on a thread that is not a shard's. It may compute, but must not wait.
+  void run_off_shard(std::move_only_function<void()> task);
+  // The codec of the partition's topic. Does not block.
+  [[nodiscard]] Codec compression(PartitionRef partition) const;
 
   // Whether the partition is in the catalog, served or not. Does not block.
   [[nodiscard]] bool is_there(PartitionRef partition) const;

@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 
+#include "core/client/batch_decoder.hpp"
 #include "core/client/client.hpp"
 #include "core/client/op_sessions.hpp"
 #include "core/node/node.hpp"
@@ -24,6 +25,7 @@ struct Client::Impl {
   }
 
   node::Node& node;
+  std::shared_ptr<BatchDecoder> decoder = std::make_shared<BatchDecoder>();  // shared with reads that outlive the client
 
  private:
   [[nodiscard]] std::shared_ptr<OpSessions> sessions_of(PartitionRef partition);

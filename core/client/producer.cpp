@@ -32,7 +32,7 @@ ProducerQueue::Answer to_answer(const Result<AppendResult>& stored) {
   return stored.error().kind() == ErrorKind::kRetry ? ProducerQueue::Answer::kAgain : ProducerQueue::Answer::kFailed;
 }
 
-// As they will be stored.
+// Before compression.
 Result<std::uint64_t> bytes_of(std::span<const RecordView> records) {
   if (records.empty()) return fail(entry::Errc::kBatchEmpty, "a send without a record");
   std::uint64_t sum = 0;
@@ -53,6 +53,7 @@ class Producer::Impl : public std::enable_shared_from_this<Impl> {
   Impl(Client& client, PartitionRef partition, const ProducerOptions& options)
       : client_(client),
         partition_(partition),
+        compresses_(client.compression(partition) != Codec::kNone),
         id_(options.client.value_or(system_random().next_u128())),
         may_change_id_(!options.client),
         clock_(*options.clock),
@@ -160,9 +161,12 @@ class Producer::Impl : public std::enable_shared_from_this<Impl> {
   }
 
   // Writes what is due. One call at a time does, so that batches reach the log in their order; another one leaves it to that.
-  void pump() {
+  void pump(bool on_shard = false) {
     std::unique_lock lock(mutex_);
     if (pumping_ || closed_) return;
+    // Appending compresses the batch, which must not hold up a shard.
+    if (on_shard && compresses_ && batches_.size() > queue_.in_flight())
+      return client_.run_off_shard([self = shared_from_this()] { self->pump(); });
     pumping_ = true;
     while (const auto number = queue_.next(clock_.monotonic())) {
       const Batch& waiting = batches_.at(*number);  // nothing changes it until it is answered
@@ -207,7 +211,7 @@ class Producer::Impl : public std::enable_shared_from_this<Impl> {
         const std::lock_guard lock(self->mutex_);
         if (self->alarm_ == at) self->alarm_.reset();
       }
-      self->pump();
+      self->pump(/*on_shard=*/true);
     });
   }
 
@@ -229,7 +233,7 @@ class Producer::Impl : public std::enable_shared_from_this<Impl> {
       ++answering_;
     }
     finish(std::move(answers));
-    pump();
+    pump(/*on_shard=*/true);
   }
 
   // Whether others have pushed this producer out of the partition's table while it wrote nothing. Whoever names a client's id counts on
@@ -263,6 +267,7 @@ class Producer::Impl : public std::enable_shared_from_this<Impl> {
 
   Client& client_;
   const PartitionRef partition_;
+  const bool compresses_;
   ClientId id_;
   const bool may_change_id_;
   RequestNumber before_id_{0};  // of the queue; its next one is request 1 of id_

@@ -15,16 +15,17 @@ std::size_t weight_of(const RecordView& record) {
 
 }  // namespace
 
-Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome outcome) {
-  const auto owner = std::make_shared<std::vector<entry::SharedEntry>>(std::move(outcome.entries));
+Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome outcome, BatchDecoder& decoder) {
+  const auto owner = std::make_shared<std::vector<std::shared_ptr<const void>>>();
+  owner->reserve(outcome.entries.size());
   const std::size_t records_max = std::max<std::size_t>(request.records_max, 1);
   ReadResult result{.next = request.from, .high_watermark = outcome.high_watermark, .owner = owner};
   std::size_t expected = 0;
-  for (const entry::SharedEntry& entry : *owner) expected += entry.header().message_count;
+  for (const entry::SharedEntry& entry : outcome.entries) expected += entry.header().message_count;
   result.records.reserve(std::min(records_max, expected));
 
   std::uint64_t bytes = 0;
-  for (const entry::SharedEntry& entry : *owner) {
+  for (entry::SharedEntry& entry : outcome.entries) {
     const entry::EntryHeader& header = entry.header();
     if (header.next_offset <= result.next) continue;
     if (header.kind == entry::EntryKind::kGap) {
@@ -32,7 +33,9 @@ Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome 
       result.next = header.next_offset;
       continue;
     }
-    SLUICE_TRY(const entry::BatchView batch, entry::BatchView::parse(entry.view));
+    if (result.records.size() == records_max) break;
+    SLUICE_TRY(const entry::BatchView batch, decoder.decode(entry.view));
+    owner->push_back(batch.inflated() ? std::shared_ptr<const void>(batch.inflated()) : std::move(entry.owner));
     for (auto it = batch.from(result.next); it != batch.end(); ++it) {
       const entry::PositionedRecord found = *it;
       bytes += weight_of(found.record);

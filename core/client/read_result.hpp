@@ -2,12 +2,13 @@
 #pragma once
 
 #include "core/base/result.hpp"
+#include "core/client/batch_decoder.hpp"
 #include "core/client/client.hpp"
 #include "core/node/partition/partition_host.hpp"
 
 namespace sluice::client {
 
 // The records of verified entries from `request.from` on, within the request's limits, as views that the result keeps alive. Any thread.
-[[nodiscard]] Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome outcome);
+[[nodiscard]] Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome outcome, BatchDecoder& decoder);
 
 }  // namespace sluice::client

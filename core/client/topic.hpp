@@ -14,9 +14,11 @@
 
 namespace sluice::client {
 
+using entry::Codec;
 using metadata::kPartitionsMax;
 using metadata::kSegmentBytesMax;
 using metadata::kSegmentBytesMin;
+using metadata::parse_compression;
 using metadata::parse_topic_name;
 using metadata::RetentionOptions;
 using metadata::to_string;

@@ -20,6 +20,41 @@ TimestampUs origin_at(TimestampUs from, std::uint64_t delta) {
   return TimestampUs{static_cast<std::int64_t>(static_cast<std::uint64_t>(from.value()) + delta)};
 }
 
+// Returns the thread's reusable buffer, or a temporary one for a very large batch. Only pages that are written become resident.
+BatchView::Buffer compression_scratch(std::size_t size) {
+  constexpr std::size_t kReusedBytes = 2U << 20;
+  if (size > kReusedBytes) return BatchView::new_buffer(size);
+  thread_local const BatchView::Buffer kReused = BatchView::new_buffer(kReusedBytes);
+  return kReused;
+}
+
+// Replaces the frames in `bytes` with their compressed form, if that is worthwhile.
+void compress_frames(Codec codec, EntryHeader& header, ByteVector& bytes) {
+  const Bytes frames = Bytes(bytes).subspan(kEntryHeaderBytes, header.messages_bytes);
+  if (codec == Codec::kNone || frames.size() < kCompressBytesMin) return;
+  const std::size_t size_max = frames.size() - frames.size() / 8;
+  const BatchView::Buffer scratch = compression_scratch(size_max);
+  auto size = compress(codec, frames, {scratch.get(), size_max});
+  // The format requires a byte per record, so that repair can bound a segment's offsets by its size. zstd can fall below that.
+  if (size && *size < header.message_count) {
+    codec = Codec::kLz4;
+    size = compress(codec, frames, {scratch.get(), size_max});
+  }
+  if (!size || *size < header.message_count) return;
+
+  const Bytes state = Bytes(bytes).subspan(kEntryHeaderBytes + frames.size());
+  header.codec = codec;
+  header.uncompressed_bytes = std::exchange(header.messages_bytes, narrow<std::uint32_t>(*size));
+  header.size = narrow<std::uint32_t>(kEntryHeaderBytes + *size + state.size());
+  ByteVector compressed;
+  compressed.reserve(header.stored_bytes());  // the log's cache counts no spare capacity
+  ByteWriter writer(compressed);
+  writer.put_zeros(kEntryHeaderBytes);
+  writer.put_bytes({scratch.get(), *size});
+  writer.put_bytes(state);
+  bytes = std::move(compressed);
+}
+
 }  // namespace
 
 BatchBuilder::BatchBuilder(std::size_t entry_bytes_max) : bytes_max_(std::min(entry_bytes_max, kEntryBytesMax)) {
@@ -39,7 +74,7 @@ Result<void> BatchBuilder::add(const RecordView& record) {
   return {};
 }
 
-Result<EntryDraft> BatchBuilder::finish(std::optional<Bytes> source_state) && {
+Result<EntryDraft> BatchBuilder::finish(std::optional<Bytes> source_state, Codec codec) && {
   if (count_ == 0 && !SLUICE_MUTATED(kEmptyBatchTaken)) return fail(Errc::kBatchEmpty, "a batch needs at least one record");
   const std::size_t messages_bytes = bytes_.size() - kEntryHeaderBytes;
   if (source_state) {
@@ -64,14 +99,32 @@ Result<EntryDraft> BatchBuilder::finish(std::optional<Bytes> source_state) && {
   header.message_count = count_;
   header.messages_bytes = narrow<std::uint32_t>(messages_bytes);
   header.min_origin_timestamp = min_origin_;
+  compress_frames(codec, header, bytes_);
   return EntryDraft::complete(header, std::move(bytes_));
 }
 
-Result<BatchView> BatchView::parse(const EntryView& entry) {
+BatchView::BatchView(const EntryView& entry, Buffer inflated)
+    : header_(entry.header()),
+      inflated_(std::move(inflated)),
+      frames_(inflated_ ? Bytes(inflated_.get(), header_.uncompressed_bytes) : entry.body().first(header_.messages_bytes)),
+      state_(entry.body().subspan(header_.messages_bytes)) {}
+
+BatchView::Buffer BatchView::new_buffer(std::size_t size) {
+  // Not make_shared: a weak_ptr would keep that memory allocated.
+  return std::make_unique_for_overwrite<std::byte[]>(size);
+}
+
+Result<BatchView> BatchView::parse(const EntryView& entry, Buffer (*allocate)(std::size_t)) {
   const EntryHeader& header = entry.header();
   if (header.kind != EntryKind::kMessages)
     return fail(Errc::kBadShape, fmt::format("expected a record batch, found an entry of kind {}", to_string(header.kind)));
-  const Bytes frames = entry.body().first(header.messages_bytes);
+  Buffer inflated;
+  if (header.codec != Codec::kNone) {
+    inflated = allocate(header.uncompressed_bytes);
+    SLUICE_CHECK(decompress(header.codec, entry.body().first(header.messages_bytes), {inflated.get(), header.uncompressed_bytes}));
+  }
+  BatchView batch(entry, std::move(inflated));
+  const Bytes frames = batch.frames_;
   std::size_t at = 0;
   for (std::uint32_t i = 0; i < header.message_count; ++i) {
     SLUICE_TRY(const Message message, decode_message(frames.subspan(at)));
@@ -81,7 +134,7 @@ Result<BatchView> BatchView::parse(const EntryView& entry) {
   }
   if (at != frames.size() && !SLUICE_MUTATED(kBatchTailIgnored))
     return fail(Errc::kBadShape, fmt::format("{} bytes follow the last message of the batch", frames.size() - at));
-  return BatchView(header, frames, entry.body().subspan(header.messages_bytes));
+  return batch;
 }
 
 PositionedRecord BatchView::Iterator::operator*() const {

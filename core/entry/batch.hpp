@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <optional>
+#include <utility>
 
 #include "core/base/bytes.hpp"
 #include "core/base/result.hpp"
@@ -27,8 +29,9 @@ class BatchBuilder {
   [[nodiscard]] bool empty() const { return count_ == 0; }
   [[nodiscard]] std::size_t bytes() const { return bytes_.size(); }  // of the entry so far
 
+  // Compresses the frames with `codec`, unless they are too small or would shrink by less than an eighth.
   // Errors: entry.batch_empty, entry.state_too_large, entry.batch_full (no room for the state).
-  [[nodiscard]] Result<EntryDraft> finish(std::optional<Bytes> source_state = std::nullopt) &&;
+  [[nodiscard]] Result<EntryDraft> finish(std::optional<Bytes> source_state = std::nullopt, Codec codec = Codec::kNone) &&;
 
  private:
   std::size_t bytes_max_;
@@ -45,7 +48,7 @@ struct PositionedRecord {
 };
 
 // The messages of a verified kMessages entry. Every frame was checked by parse(), so iteration cannot fail. Views live as long as the
-// entry's bytes.
+// entry's bytes, or for a compressed entry as long as inflated().
 class BatchView {
  public:
   class Iterator {
@@ -61,8 +64,15 @@ class BatchView {
     std::uint32_t index_;
   };
 
-  // Errors: entry.bad_shape, entry.bad_record.
-  [[nodiscard]] static Result<BatchView> parse(const EntryView& entry);
+  using Buffer = std::shared_ptr<std::byte[]>;
+  [[nodiscard]] static Buffer new_buffer(std::size_t size);
+
+  // Decompresses a compressed entry into memory from `allocate`. Errors: entry.bad_shape, entry.bad_record.
+  [[nodiscard]] static Result<BatchView> parse(const EntryView& entry, Buffer (*allocate)(std::size_t) = new_buffer);
+  // Skips decompression and checks. `inflated` comes from an earlier parse() of the same entry.
+  [[nodiscard]] static BatchView from_inflated(const EntryView& entry, Buffer inflated) { return {entry, std::move(inflated)}; }
+  // The decompressed frames; null for an uncompressed entry.
+  [[nodiscard]] const Buffer& inflated() const { return inflated_; }
 
   [[nodiscard]] Iterator begin() const { return {this, 0, 0}; }
   [[nodiscard]] Iterator end() const { return {this, frames_.size(), header_.message_count}; }
@@ -74,9 +84,10 @@ class BatchView {
   [[nodiscard]] std::optional<Bytes> source_state() const;
 
  private:
-  BatchView(const EntryHeader& header, Bytes frames, Bytes state) : header_(header), frames_(frames), state_(state) {}
+  BatchView(const EntryView& entry, Buffer inflated);
 
   EntryHeader header_;
+  Buffer inflated_;
   Bytes frames_;
   Bytes state_;
 };

@@ -36,7 +36,8 @@ constexpr std::size_t kRelease = 156;
 constexpr std::size_t kKind = 160;
 constexpr std::size_t kCodec = 161;
 constexpr std::size_t kFlags = 162;
-constexpr std::size_t kReserved = 164;
+constexpr std::size_t kUncompressedBytes = 164;  // reserved in an uncompressed entry
+constexpr std::size_t kReserved = 168;
 }  // namespace at
 
 void store_u128(std::byte* to, U128 value) {
@@ -80,6 +81,7 @@ void encode_header(std::byte* to, EntryHeader& header) {
   store_le(to + at::kKind, static_cast<std::uint8_t>(header.kind));
   store_le(to + at::kCodec, static_cast<std::uint8_t>(header.codec));
   store_le(to + at::kFlags, header.flags);
+  store_le(to + at::kUncompressedBytes, header.uncompressed_bytes);
   std::memset(to + at::kReserved, 0, kEntryHeaderBytes - at::kReserved);
   header.identity = header_identity(to);
   store_u128(to + at::kIdentity, header.identity);
@@ -107,6 +109,14 @@ void load_header(const std::byte* from, EntryHeader& out) {
   out.kind = static_cast<EntryKind>(load_le<std::uint8_t>(from + at::kKind));
   out.codec = static_cast<Codec>(load_le<std::uint8_t>(from + at::kCodec));
   out.flags = load_le<std::uint16_t>(from + at::kFlags);
+  out.uncompressed_bytes = load_le<std::uint32_t>(from + at::kUncompressedBytes);
+}
+
+// Caps the memory that a reader allocates for the batch.
+Result<void> check_compressed_sizes(const EntryHeader& h) {
+  if (h.message_count <= h.messages_bytes && h.messages_bytes < h.uncompressed_bytes && h.inflated_bytes() <= kEntryBytesMax) return {};
+  return fail(Errc::kBadShape, fmt::format("invalid compressed batch: {} records in {} bytes that decompress to {}; the limit is {} bytes",
+                                           h.message_count, h.messages_bytes, h.uncompressed_bytes, kEntryBytesMax));
 }
 
 // The fields that belong together, by kind. The offsets of a kind that holds no messages stand still.
@@ -120,16 +130,17 @@ Result<void> check_shape(const EntryHeader& h) {
     return fail(Errc::kBadShape, "the entry has a client or request number but no client flag");
   const std::uint64_t offsets = h.next_offset - h.base_offset;
   if (h.kind == EntryKind::kMessages) {
-    const bool plausible = h.message_count != 0 && h.messages_bytes <= body && h.messages_bytes / kMessageHeaderBytes >= h.message_count;
+    const std::size_t frames = h.codec == Codec::kNone ? h.messages_bytes : h.uncompressed_bytes;
+    const bool plausible = h.message_count != 0 && h.messages_bytes <= body && frames / kMessageHeaderBytes >= h.message_count;
     if (!plausible || offsets != h.message_count) {
       return fail(Errc::kBadShape, fmt::format("inconsistent batch header: {} records in {} of {} bytes over {} offsets", h.message_count,
                                                h.messages_bytes, body, offsets));
     }
     if (body - h.messages_bytes > kStateSectionBytesMax)
       return fail(Errc::kBadShape, fmt::format("the source state is too large: {} bytes", body - h.messages_bytes));
-    return {};
+    return h.codec == Codec::kNone ? Result<void>() : check_compressed_sizes(h);
   }
-  if (h.message_count != 0 || h.messages_bytes != 0 || h.min_origin_timestamp.value() != 0)
+  if (h.codec != Codec::kNone || h.message_count != 0 || h.messages_bytes != 0 || h.min_origin_timestamp.value() != 0)
     return fail(Errc::kBadShape, "the entry is not a batch but has batch fields set");
   const bool gap = h.kind == EntryKind::kGap;
   if (gap ? body != 0 || offsets == 0 : body == 0 || offsets != 0) {
@@ -179,12 +190,13 @@ Result<void> decode_entry_header(Bytes bytes, EntryHeader& header) {
   if (header.release == 0 || header.release > kEntryRelease)
     return fail(Errc::kNewerRelease,
                 fmt::format("the entry has format version {}; this release supports up to {}", header.release, kEntryRelease));
-  if (header.codec != Codec::kNone) return fail(Errc::kNewerRelease, fmt::format("unknown codec {}", static_cast<unsigned>(header.codec)));
+  if (!is_known(header.codec)) return fail(Errc::kNewerRelease, fmt::format("unknown codec {}", static_cast<unsigned>(header.codec)));
   if (header.kind < EntryKind::kMessages || header.kind > EntryKind::kGap)
     return fail(Errc::kNewerRelease, fmt::format("unknown entry kind {}", static_cast<unsigned>(header.kind)));
   if ((header.flags & ~flag::kAll) != 0 && !SLUICE_MUTATED(kUnknownFlagsIgnored))
     return fail(Errc::kNewerRelease, fmt::format("unknown entry flags {:#x}", header.flags));
-  if (!SLUICE_MUTATED(kReservedBytesIgnored) && !all_zero({from + at::kReserved, kEntryHeaderBytes - at::kReserved}))
+  const std::size_t reserved = header.codec == Codec::kNone ? at::kUncompressedBytes : at::kReserved;
+  if (!SLUICE_MUTATED(kReservedBytesIgnored) && !all_zero({from + reserved, kEntryHeaderBytes - reserved}))
     return fail(Errc::kNewerRelease, "reserved bytes of the entry header are not zero");
   if (header.size < kEntryHeaderBytes || header.size > kEntryBytesMax)
     return fail(Errc::kBadShape, fmt::format("invalid entry size: {} bytes", header.size));

@@ -10,6 +10,7 @@
 #include "core/base/bytes.hpp"
 #include "core/base/ids.hpp"
 #include "core/base/result.hpp"
+#include "core/entry/codec.hpp"
 #include "core/entry/errc.hpp"
 #include "core/entry/limits.hpp"
 
@@ -22,8 +23,6 @@ enum class EntryKind : std::uint8_t {
   kGap = 4,             // offsets [base_offset, next_offset) will never hold a message; no body
 };
 [[nodiscard]] std::string_view to_string(EntryKind kind);
-
-enum class Codec : std::uint8_t { kNone = 1 };  // batch compression, later
 
 inline constexpr std::uint32_t kEntryMagic = 0x45434C53;  // "SLCE"
 inline constexpr std::uint32_t kEntryRelease = 1;
@@ -57,9 +56,14 @@ struct EntryHeader {
   EntryKind kind = EntryKind::kPartitionOp;
   Codec codec = Codec::kNone;
   std::uint16_t flags = 0;
+  std::uint32_t uncompressed_bytes = 0;  // of the frames; 0 if the codec is kNone
 
   [[nodiscard]] bool has(std::uint16_t bit) const { return (flags & bit) != 0; }
   [[nodiscard]] std::size_t stored_bytes() const { return round_up(size, kEntryAlignment); }
+  // The entry's size once its frames are decompressed.
+  [[nodiscard]] std::size_t inflated_bytes() const {
+    return codec == Codec::kNone ? stored_bytes() : round_up(std::size_t{size} - messages_bytes + uncompressed_bytes, kEntryAlignment);
+  }
   friend bool operator==(const EntryHeader&, const EntryHeader&) = default;
 };
 

@@ -65,6 +65,8 @@ struct LogOptions {
   std::shared_ptr<UnsyncedBudget> unsynced;
   // Each flush and each sync covers the index too. Without, it goes to the page cache and is synced when its segment is complete.
   bool index_sync = false;
+  // A hint for sizing reads: most batches are compressed.
+  bool compressed = false;
   // With it and with a timer, a flush waits a little for those whom the one before it has released. Outlives the log.
   const Clock* clock = nullptr;
   // Runs the task on the owner's thread after the delay. Without it, a full disk is tried again only by calls, and what was read ahead for
@@ -96,7 +98,7 @@ struct ReadCursor {
 struct ReadRequest {
   Offset from;
   Op up_to;                            // the reader's commit: nothing beyond is returned
-  std::uint64_t bytes_max = 1u << 20;  // at least one entry is returned even if larger
+  std::uint64_t bytes_max = 1u << 20;  // after decompression; at least one entry is returned even if larger
   std::optional<ReadCursor> cursor;
 };
 

@@ -92,8 +92,8 @@ Entries LogTail::read_cached(const ScanRequest& request) const {
     const entry::EntryHeader& header = at->header();
     if (header.op > request.up_to) break;
     if (!request.from_op && header.kind != entry::EntryKind::kMessages && header.kind != entry::EntryKind::kGap) continue;
-    if (!out.empty() && bytes + header.stored_bytes() > request.bytes_max) break;
-    bytes += header.stored_bytes();
+    if (!out.empty() && bytes + request.weight_of(header) > request.bytes_max) break;
+    bytes += request.weight_of(header);
     out.push_back(*at);
   }
   return out;

@@ -47,6 +47,10 @@ Result<void> Catalog::check(const Command& command) const {
   return std::visit(Overload{
                         [&](const CreateTopic& create) { return check_create(create); },
                         [&](const DeleteTopic& remove) { return check_topic(remove.name); },
+                        [&](const SetRetention& set) -> Result<void> {
+                          SLUICE_CHECK(check_topic(set.name));
+                          return validate(set.retention);
+                        },
                         [&](const SetPaused& set) { return check_paused(set); },
                         [&](const JoinGroup& join) -> Result<void> {
                           SLUICE_CHECK(check_topic(join.group.topic));
@@ -91,6 +95,10 @@ Result<Change> Catalog::apply(Op op, const Command& command) {
   std::visit(Overload{
                  [&](const CreateTopic& create) { change.created = apply_create(create); },
                  [&](const DeleteTopic& remove) { change.deleted = apply_delete(remove); },
+                 [&](const SetRetention& set) {
+                   topics_.at(set.name).options.retention = set.retention;
+                   change.retention_changed = true;
+                 },
                  [&](const SetPaused& set) {
                    if (set.paused) {
                      paused_.insert(set.connector);

@@ -25,6 +25,9 @@ inline constexpr std::size_t kPausedMax = 4096;    // paused connectors
 struct Change {
   std::optional<Topic> created;
   std::optional<Topic> deleted;
+  bool retention_changed = false;
+
+  [[nodiscard]] bool affects_partitions() const { return created || deleted || retention_changed; }
 };
 
 // The state machine of the metadata group: topics with their incarnations and group ids, connectors with their definitions and places,

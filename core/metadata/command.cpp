@@ -2,6 +2,7 @@
 #include "core/metadata/command.hpp"
 
 #include <map>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -20,6 +21,7 @@ enum class CommandKind : std::uint16_t {
   kPlaceConnector = 6,
   kJoinGroup = 7,
   kLeaveGroup = 8,
+  kSetRetention = 9,
   kStoreDefinition = 10
 };
 
@@ -27,6 +29,7 @@ CommandKind kind_of(const Command& command) {
   return std::visit(Overload{
                         [](const CreateTopic&) { return CommandKind::kCreateTopic; },
                         [](const DeleteTopic&) { return CommandKind::kDeleteTopic; },
+                        [](const SetRetention&) { return CommandKind::kSetRetention; },
                         [](const SetPaused&) { return CommandKind::kSetPaused; },
                         [](const DefineConnector&) { return CommandKind::kDefineConnector; },
                         [](const StoreDefinition&) { return CommandKind::kStoreDefinition; },
@@ -40,6 +43,7 @@ CommandKind kind_of(const Command& command) {
 
 // The oldest whose readers know such a command.
 std::uint16_t version_for(CommandKind kind) {
+  if (kind == CommandKind::kSetRetention) return 4;
   if (kind == CommandKind::kStoreDefinition) return 5;
   return kind <= CommandKind::kSetPaused ? 2 : 3;
 }
@@ -62,12 +66,36 @@ std::optional<std::optional<std::uint64_t>> get_optional_u64(ByteReader& reader)
   return *present == 1 ? value : std::nullopt;
 }
 
-// Options added since version 4 follow the fixed fields as {tag u8, value u64}, by ascending tag. Defaults are not written.
-enum class OptionTag : std::uint8_t { kIndexSync = 1 };
+void encode_retention(ByteWriter& fields, const RetentionOptions& retention) {
+  put_optional_u64(fields, retention.bytes);
+  fields.put(static_cast<std::uint8_t>(retention.wait_for_consumers));
+  put_optional_u64(fields, retention.hard_bytes);
+  const auto& age = retention.age;
+  put_optional_u64(fields, age ? std::optional(static_cast<std::uint64_t>(age->count())) : std::nullopt);
+}
+
+Result<RetentionOptions> decode_retention(ByteReader& fields) {
+  const auto bytes = get_optional_u64(fields);
+  const auto wait_for_consumers = fields.get<std::uint8_t>();
+  const auto hard_bytes = get_optional_u64(fields);
+  if (!bytes || !wait_for_consumers || *wait_for_consumers > 1 || !hard_bytes)
+    return malformed_command("retention options are truncated or hold a bad flag");
+  RetentionOptions retention{.bytes = *bytes, .wait_for_consumers = *wait_for_consumers == 1, .hard_bytes = *hard_bytes};
+  if (fields.finished()) return retention;
+
+  const auto age_ms = get_optional_u64(fields);
+  if (!age_ms || (*age_ms && **age_ms > kRetentionAgeMaxMs)) return malformed_command("the retention age is truncated or out of range");
+  if (*age_ms) retention.age = std::chrono::milliseconds(**age_ms);
+  return retention;
+}
+
+// Options added since version 4 follow the fixed fields as {tag u8, value u64}, by ascending tag. An option that is off is not written.
+enum class OptionTag : std::uint8_t { kIndexSync = 1, kCompression = 2 };
 
 std::map<OptionTag, std::uint64_t> tagged_options(const TopicOptions& options) {
   std::map<OptionTag, std::uint64_t> out;
   if (options.index_sync) out[OptionTag::kIndexSync] = 1;
+  if (options.compression != entry::Codec::kNone) out[OptionTag::kCompression] = std::to_underlying(options.compression);
   return out;
 }
 
@@ -77,9 +105,14 @@ Result<void> decode_tagged_options(ByteReader& fields, TopicOptions& options) {
     const auto value = fields.get<std::uint64_t>();
     if (!tag || !value || *tag <= previous) return malformed_command("a topic option is truncated or out of order");
     previous = *tag;
-    if (OptionTag{*tag} != OptionTag::kIndexSync || *value != 1)
+    const bool is_codec = *value == std::to_underlying(entry::Codec::kLz4) || *value == std::to_underlying(entry::Codec::kZstd);
+    if (OptionTag{*tag} == OptionTag::kIndexSync && *value == 1) {
+      options.index_sync = true;
+    } else if (OptionTag{*tag} == OptionTag::kCompression && is_codec) {
+      options.compression = static_cast<entry::Codec>(*value);
+    } else {
       return malformed_command(fmt::format("unknown topic option {} = {}", *tag, *value));
-    options.index_sync = true;
+    }
   }
   return {};
 }
@@ -87,6 +120,13 @@ Result<void> decode_tagged_options(ByteReader& fields, TopicOptions& options) {
 Result<Command> decode_topic_command(CommandKind kind, ByteReader& reader) {
   SLUICE_TRY(TopicName name, decode_topic_name(reader));
   if (kind == CommandKind::kDeleteTopic) return DeleteTopic{std::move(name)};
+  if (kind == CommandKind::kSetRetention) {
+    const auto block = reader.get_sized();
+    ByteReader fields(block.value_or(Bytes()));
+    SLUICE_TRY(const RetentionOptions retention, decode_retention(fields));
+    if (!fields.finished()) return malformed_command("set_retention has trailing bytes");
+    return SetRetention{std::move(name), retention};
+  }
   const auto view = reader.get<std::uint32_t>();
   SLUICE_TRY(TopicOptions options, decode_topic_options(reader));
   return CreateTopic{std::move(name), options, View(*view)};
@@ -129,6 +169,7 @@ Result<Command> decode_body(std::uint16_t kind, std::uint16_t version, ByteReade
   switch (const auto known = static_cast<CommandKind>(kind)) {
     case CommandKind::kCreateTopic:
     case CommandKind::kDeleteTopic:
+    case CommandKind::kSetRetention:
       return decode_topic_command(known, reader);
     case CommandKind::kSetPaused:
     case CommandKind::kDefineConnector:
@@ -162,11 +203,7 @@ void encode(ByteWriter& writer, const TopicOptions& options) {
   fields.put(static_cast<std::uint8_t>(options.enforce_fsync));
   fields.put(narrow<std::uint32_t>(options.flush_interval.count()));
   fields.put(options.segment_bytes);
-  put_optional_u64(fields, options.retention.bytes);
-  fields.put(static_cast<std::uint8_t>(options.retention.wait_for_consumers));
-  put_optional_u64(fields, options.retention.hard_bytes);
-  const auto& age = options.retention.age;
-  put_optional_u64(fields, age ? std::optional(static_cast<std::uint64_t>(age->count())) : std::nullopt);
+  encode_retention(fields, options.retention);
   for (const auto& [tag, value] : tagged_options(options)) {
     fields.put(static_cast<std::uint8_t>(tag));
     fields.put(value);
@@ -196,7 +233,7 @@ Result<TopicOptions> decode_topic_options(ByteReader& reader) {
   const auto block = reader.get_sized();
   if (!block) return malformed_command("topic options run past the end");
   ByteReader fields(*block);
-  TopicOptions options;
+  TopicOptions options{.compression = entry::Codec::kNone};  // topics of older releases stay uncompressed
   const auto partitions = fields.get<std::uint32_t>();
   const auto enforce_fsync = fields.get<std::uint8_t>();
   const auto flush_interval_ms = fields.get<std::uint32_t>();
@@ -208,17 +245,7 @@ Result<TopicOptions> decode_topic_options(ByteReader& reader) {
   options.segment_bytes = *segment_bytes;
   if (fields.finished()) return options;
 
-  const auto bytes = get_optional_u64(fields);
-  const auto wait_for_consumers = fields.get<std::uint8_t>();
-  const auto hard_bytes = get_optional_u64(fields);
-  if (!bytes || !wait_for_consumers || *wait_for_consumers > 1 || !hard_bytes)
-    return malformed_command("retention options are truncated or hold a bad flag");
-  options.retention = {.bytes = *bytes, .wait_for_consumers = *wait_for_consumers == 1, .hard_bytes = *hard_bytes};
-  if (fields.finished()) return options;
-
-  const auto age_ms = get_optional_u64(fields);
-  if (!age_ms || (*age_ms && **age_ms > kRetentionAgeMaxMs)) return malformed_command("the retention age is truncated or out of range");
-  if (*age_ms) options.retention.age = std::chrono::milliseconds(**age_ms);
+  SLUICE_TRY(options.retention, decode_retention(fields));
   SLUICE_CHECK(decode_tagged_options(fields, options));
   return options;
 }
@@ -237,6 +264,13 @@ ByteVector encode(const Command& command) {
                    encode(writer, create.options);
                  },
                  [&](const DeleteTopic& remove) { encode(writer, remove.name); },
+                 [&](const SetRetention& set) {
+                   encode(writer, set.name);
+                   ByteVector block;
+                   ByteWriter fields(block);
+                   encode_retention(fields, set.retention);
+                   writer.put_sized(block);
+                 },
                  [&](const SetPaused& set) {
                    writer.put_sized(set.connector);
                    writer.put(static_cast<std::uint8_t>(set.paused));

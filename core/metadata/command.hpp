@@ -27,6 +27,11 @@ struct DeleteTopic {
   TopicName name;
   friend bool operator==(const DeleteTopic&, const DeleteTopic&) = default;
 };
+struct SetRetention {
+  TopicName name;
+  RetentionOptions retention;
+  friend bool operator==(const SetRetention&, const SetRetention&) = default;
+};
 struct SetPaused {
   std::string connector;
   bool paused = false;
@@ -69,7 +74,7 @@ struct LeaveGroup {
   friend bool operator==(const LeaveGroup&, const LeaveGroup&) = default;
 };
 using Command = std::variant<CreateTopic, DeleteTopic, SetPaused, DefineConnector, RemoveConnector, PlaceConnector, JoinGroup, LeaveGroup,
-                             StoreDefinition>;
+                             SetRetention, StoreDefinition>;
 
 [[nodiscard]] ByteVector encode(const Command& command);
 // Checks shape and version, not meaning: apply does that.

@@ -73,7 +73,17 @@ Result<void> validate(const TopicOptions& options) {
     return fail(Errc::kInvalidOption, fmt::format("segment_bytes = {} is out of range, {} to {} are allowed", options.segment_bytes,
                                                   kSegmentBytesMin, kSegmentBytesMax));
   }
-  const RetentionOptions& retention = options.retention;
+  return validate(options.retention);
+}
+
+Result<entry::Codec> parse_compression(std::string_view name) {
+  for (const entry::Codec codec : {entry::Codec::kLz4, entry::Codec::kZstd, entry::Codec::kNone}) {
+    if (name == entry::to_string(codec)) return codec;
+  }
+  return fail(Errc::kInvalidOption, fmt::format("unknown compression '{}': use lz4, zstd or none", shown_name(name)));
+}
+
+Result<void> validate(const RetentionOptions& retention) {
   if (retention.bytes == 0U || retention.hard_bytes == 0U) {
     return fail(Errc::kInvalidOption, "a retention of 0 bytes keeps nothing: leave it out to keep everything");
   }

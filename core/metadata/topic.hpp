@@ -12,6 +12,7 @@
 
 #include "core/base/ids.hpp"
 #include "core/base/result.hpp"
+#include "core/entry/codec.hpp"
 
 namespace sluice::metadata {
 
@@ -52,6 +53,7 @@ struct TopicOptions {
   std::uint64_t segment_bytes = 1ULL << 30;        // kSegmentBytesMin..kSegmentBytesMax
   RetentionOptions retention{};
   bool index_sync = false;  // fsync the index concurrently with every fsync of the log
+  entry::Codec compression = entry::Codec::kLz4;
 
   friend bool operator==(const TopicOptions&, const TopicOptions&) = default;
 };
@@ -76,6 +78,9 @@ struct Topic {
 
 [[nodiscard]] Result<void> validate(const TopicName& name);
 [[nodiscard]] Result<void> validate(const TopicOptions& options);
+[[nodiscard]] Result<void> validate(const RetentionOptions& retention);
+// Accepts "lz4", "zstd" and "none".
+[[nodiscard]] Result<entry::Codec> parse_compression(std::string_view name);
 // Names of consumer groups and of their members: as a part of a topic's name, but 1..kConsumerNameMax bytes.
 [[nodiscard]] Result<void> validate_consumer_name(std::string_view name);
 // Connector keys: 1..kConnectorKeyMax bytes of [a-z0-9_], first a letter.

@@ -220,6 +220,16 @@ bool Node::has_partition(GroupId group) const {
   return impl_->groups.contains(group);
 }
 
+entry::Codec Node::compression(GroupId group) const {
+  const std::shared_lock lock(impl_->groups_mutex);
+  const auto found = impl_->groups.find(group);
+  return found == impl_->groups.end() ? entry::Codec::kNone : found->second->compression;
+}
+
+void Node::run_off_shard(Shard::Task task) {
+  impl_->io_threads->run(std::move(task));
+}
+
 void Node::after(GroupId group, std::chrono::nanoseconds delay, Shard::Task task) {
   Shard& shard = impl_->shard_of(group);
   shard.post([&shard, delay, task = std::move(task)]() mutable { shard.after(delay, std::move(task)); });
@@ -242,7 +252,7 @@ void Node::propose(const metadata::Command& command, Completion<void> done) {
       impl_->shard_of(kMetadataGroup).post([impl = impl_.get(), command, done = std::move(done)]() mutable {
         if (impl->cluster) return impl->forward_command(command, std::move(done));
         impl->catalog->propose(command, [impl, done = std::move(done)](Result<metadata::Change> outcome) mutable {
-          if (outcome && !outcome->created && !outcome->deleted) return done({});
+          if (outcome && !outcome->affects_partitions()) return done({});
           impl->partitions.when_in_step([impl, outcome = std::move(outcome), done = std::move(done)]() mutable {
             if (!outcome) return done(fail(std::move(outcome).error()));
             done(outcome->created ? impl->check_partitions(*outcome->created) : Result<void>());

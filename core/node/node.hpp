@@ -114,6 +114,10 @@ class Node {
   void inspect(GroupId group, Completion<PartitionView> done);
   // Served or not.
   [[nodiscard]] bool has_partition(GroupId group) const;
+  // The codec of the partition's topic; kNone if there is no such partition.
+  [[nodiscard]] entry::Codec compression(GroupId group) const;
+  // Runs the task on an I/O thread.
+  void run_off_shard(Shard::Task task);
   // Runs the task on the group's shard after the delay, or never if the node stops.
   void after(GroupId group, std::chrono::nanoseconds delay, Shard::Task task);
   // Runs the task on a shard's thread once every shard has come to it, or never if the node stops: one that hangs serves nobody.

@@ -48,8 +48,10 @@ struct GroupSlot {
   GroupDirectory directory;
   std::string name;  // "stream/topic/index"
   Shard* shard = nullptr;
-  Origin origin = Origin::kFresh;  // constant once published, like
-  std::optional<Error> refused{};  // what every call gets
+  entry::Codec compression = entry::Codec::kNone;
+  metadata::RetentionOptions retention{};  // as last sent to the host; used on the catalog's shard
+  Origin origin = Origin::kFresh;          // constant once published, like
+  std::optional<Error> refused{};          // what every call gets
   PendingWork pending_bytes{kPendingBytesMax, "bytes"};
   PendingWork pending_ops{kPendingOpsMax, "operations"};
   std::atomic<bool> must_reopen{false};
@@ -108,6 +110,12 @@ class Node::Impl {
   [[nodiscard]] Result<OpenedPartition> open(Opening& opening);
   // Hands an opened partition to its shard. Later posts to that shard find it there.
   void adopt(const SlotPtr& slot, const metadata::Topic& topic, OpenedPartition opened);
+
+  // node_retention.cpp
+  // Sends the topic's retention to the partition's host if it has changed. [catalog shard]
+  static void update_retention(const SlotPtr& slot, const metadata::Topic& topic);
+  // Implements PartitionHost::Options::confirm_retention. [any thread]
+  void confirm_retention(const std::weak_ptr<GroupSlot>& partition, const metadata::TopicName& name);
 
   // node_room.cpp
   void begin_room();

@@ -66,6 +66,7 @@ log::LogOptions Node::Impl::log_options(const metadata::Topic& topic, GroupId gr
   out.incarnation = topic.incarnation;
   out.segment_bytes = topic.options.segment_bytes;
   out.index_sync = topic.options.index_sync;
+  out.compressed = topic.options.compression != entry::Codec::kNone;
   out.hot_bytes = std::clamp(kHotBytesOfTopic / topic.groups.size(), kHotBytesMin, log::kHotBytesDefault);
   return out;
 }
@@ -75,6 +76,8 @@ OpeningPtr Node::Impl::make_opening(const metadata::Topic& topic, std::size_t in
   slot->directory = {topic.groups[index], topic.incarnation};
   slot->name = fmt::format("{}/{}", to_string(topic.name), index);
   slot->shard = &shard_of(topic.groups[index]);
+  slot->compression = topic.options.compression;
+  slot->retention = topic.options.retention;
   // A replica may have a directory before its catalog has the topic, or the reverse. Its state record decides what it may claim.
   slot->origin = cluster && origin != Origin::kReopened ? Origin::kBegun : origin;
   return std::make_shared<Opening>(Opening{topic, index, std::move(slot)});
@@ -131,7 +134,7 @@ void Node::Impl::adopt(const SlotPtr& slot, const metadata::Topic& topic, Opened
                          .created_view = topic.created_view,
                          .had_log = !opened.report.created,
                          .witness = claim_witness(slot->directory, *opened.log, opened.report)};
-  slot->shard->post([this, slot, topic = topic.options, start, opened = std::move(opened)]() mutable {
+  slot->shard->post([this, slot, name = topic.name, topic = topic.options, start, opened = std::move(opened)]() mutable {
     PartitionHost::Options host_options{
         slot->name,        topic, [this](Error error) { fatal(std::move(error)); }, [this](Error error) { warn(std::move(error)); },
         options.on_damage, &room};
@@ -139,6 +142,7 @@ void Node::Impl::adopt(const SlotPtr& slot, const metadata::Topic& topic, Opened
       must_reopen = true;
       shard_of(kMetadataGroup).post([this] { partitions.notice(); });
     };
+    if (cluster) host_options.confirm_retention = [this, weak = std::weak_ptr(slot), name] { confirm_retention(weak, name); };
     slot->host = std::make_unique<PartitionHost>(std::move(host_options), std::move(opened.log), std::move(opened.state), *slot->shard,
                                                  *options.clock, start, std::move(opened.peers));
     connect_replica(slot->directory.group, slot->agent, *slot->host);

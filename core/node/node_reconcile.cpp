@@ -57,6 +57,7 @@ std::vector<SlotPtr> Node::Impl::withdraw_for_reopening() {
     slot->directory = old->directory;
     slot->name = old->name;
     slot->shard = old->shard;
+    slot->compression = old->compression;
     slot->origin = Origin::kReopened;
     slot->refused = installing_checkpoint(old->name);
   }
@@ -82,6 +83,7 @@ Node::Impl::Difference Node::Impl::compare() {
           out.missing.push_back(make_opening(topic, i, slot == nullptr ? Origin::kFresh : slot->origin));
         } else {
           out.whole = out.whole && is_made(*slot);
+          update_retention(found->second, topic);
         }
       }
     }

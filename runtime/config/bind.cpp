@@ -138,7 +138,8 @@ StreamConfig bind_stream(const Reader& reader) {
                                   .wait_for_consumers = reader.flag({"retention", "wait_for_consumers"}),
                                   .hard_bytes = reader.maybe_size({"retention", "hard_bytes"}),
                                   .age = reader.maybe_duration({"retention", "age"})},
-                    .index_sync = reader.flag({"index_sync"})}};
+                    .index_sync = reader.flag({"index_sync"}),
+                    .compression = client::parse_compression(reader.text({"compression"})).value_or(client::Codec::kLz4)}};
 }
 
 std::optional<ClusterConfig> bind_cluster(const Reader& reader) {

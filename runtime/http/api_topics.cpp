@@ -47,6 +47,10 @@ Result<client::TopicOptions> topic_options(const json::object& body) {
   options.enforce_fsync = fsync.value_or(options.enforce_fsync);
   SLUICE_TRY(const auto index_sync, bool_field(body, "index_sync"));
   options.index_sync = index_sync.value_or(options.index_sync);
+  SLUICE_TRY(const auto compression, string_field(body, "compression"));
+  if (compression) {
+    SLUICE_TRY(options.compression, client::parse_compression(*compression));
+  }
   SLUICE_TRY(const auto flush,
              number_field(body, "flush_interval_ms", metadata::kFlushIntervalMin.count(), metadata::kFlushIntervalMax.count()));
   if (flush) options.flush_interval = std::chrono::milliseconds(*flush);
@@ -59,7 +63,7 @@ Result<client::TopicOptions> topic_options(const json::object& body) {
 Result<Response> create_topic(Api& api, const Request& request) {
   SLUICE_TRY(const auto body,
              body_object(request, {"name", "partitions", "enforce_fsync", "flush_interval_ms", "segment_bytes", "retention_bytes",
-                                   "retention_age_ms", "wait_for_consumers", "hard_bytes", "index_sync"}));
+                                   "retention_age_ms", "wait_for_consumers", "hard_bytes", "index_sync", "compression"}));
   SLUICE_TRY(const auto name_text, string_field(body, "name"));
   if (!name_text) return fail(Errc::kBadRequest, "'name' is missing: the topic as \"stream/topic\"");
   SLUICE_TRY(const auto name, client::parse_topic_name(*name_text));

@@ -177,6 +177,7 @@ json::object topic_json(const client::TopicInfo& topic) {
   options["enforce_fsync"] = topic.options.enforce_fsync;
   options["flush_interval_ms"] = topic.options.flush_interval.count();
   options["index_sync"] = topic.options.index_sync;
+  options["compression"] = entry::to_string(topic.options.compression);
   options["segment_bytes"] = topic.options.segment_bytes;
   json::object retention;
   retention["bytes"] = topic.options.retention.bytes ? json::value(*topic.options.retention.bytes) : json::value(nullptr);

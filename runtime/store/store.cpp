@@ -7,6 +7,10 @@
 
 namespace sluice::store {
 
+Result<client::TopicInfo> TopicAdmin::set_retention(const client::TopicName&, const client::RetentionOptions&) {
+  return fail(sluice::Errc::kInvalidArgument, "this back end cannot change a topic's retention; use the back end's own tools");
+}
+
 Result<client::AppendResult> RecordWriter::append(PartitionRef partition, client::AppendBatch batch) {
   return client::Answer<client::AppendResult>::wait(client::kOperationDeadline,
                                                     [&](auto done) { append_async(partition, std::move(batch), std::move(done)); });

@@ -28,6 +28,8 @@ class TopicAdmin {
   // The topic is durable on return. Errors: kTopicExists.
   [[nodiscard]] virtual Result<client::TopicInfo> create_topic(const client::TopicName& name, const client::TopicOptions& options) = 0;
   [[nodiscard]] virtual Result<void> delete_topic(const client::TopicName& name) = 0;
+  // Replaces all retention settings. The default fails with base.invalid_argument.
+  [[nodiscard]] virtual Result<client::TopicInfo> set_retention(const client::TopicName& name, const client::RetentionOptions& retention);
   // Removes all records. Offsets are not reused.
   [[nodiscard]] virtual Result<client::TopicInfo> purge_topic(const client::TopicName& name) = 0;
   // Errors: kTopicNotFound.

@@ -2,6 +2,7 @@
 #include "core/log/read/prefetcher.hpp"
 
 #include <cstdint>
+#include <limits>
 #include <memory>
 
 namespace sluice::log {
@@ -75,7 +76,8 @@ bool Prefetcher::start_piece(ReadAhead::Reader& reader, Op up_to, const std::opt
   if (bytes > 2 * kAheadPieceBytes || !io_.options().read_ahead->take(bytes)) return false;
 
   auto piece = std::make_shared<AheadPiece>(io_.options().read_ahead, bytes);
-  const ScanRequest request{std::nullopt, reader.reached ? begin->offset : *reader.next, end->op - 1, bytes};
+  const ScanRequest request{std::nullopt, reader.reached ? begin->offset : *reader.next, end->op - 1,
+                            std::numeric_limits<std::uint64_t>::max()};
   io_.run([file = active ? segments_.log_file() : files->log, range, request] { return scan_segment(*file, range, request); },
           [piece, range_end = range.end](Result<ScanResult> found) {
             if (found) {

@@ -19,8 +19,8 @@ std::vector<entry::SharedEntry> AheadPiece::take(Op up_to, std::uint64_t bytes_m
   std::uint64_t bytes = 0;
   for (; taken_ < entries.size(); ++taken_) {
     const entry::EntryHeader& header = entries[taken_].header();
-    if (header.op > up_to || (taken_ != begin && bytes + header.stored_bytes() > bytes_max)) break;
-    bytes += header.stored_bytes();
+    if (header.op > up_to || (taken_ != begin && bytes + header.inflated_bytes() > bytes_max)) break;
+    bytes += header.inflated_bytes();
   }
   if (begin == 0 && is_used_up()) {
     taken_ = 0;

@@ -5,6 +5,7 @@
 #include <mutex>
 #include <new>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace sluice::log {
@@ -19,8 +20,10 @@ class Pool {
  public:
   std::optional<Buffer> take(std::size_t size) {
     const std::lock_guard lock(mutex_);
-    const auto found = std::ranges::find_if(free_, [size](const Buffer& buffer) { return buffer.size >= size; });
-    if (found == free_.end()) return std::nullopt;
+    // Best fit, so that small requests do not occupy the large buffers.
+    const auto found =
+        std::ranges::min_element(free_, {}, [size](const Buffer& buffer) { return std::pair(buffer.size < size, buffer.size); });
+    if (found == free_.end() || found->size < size) return std::nullopt;
     std::swap(*found, free_.back());
     Buffer out = std::move(free_.back());
     free_.pop_back();

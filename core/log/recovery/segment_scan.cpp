@@ -76,8 +76,7 @@ class Scan {
     if (indexed_ && result_.end.position >= end_) misled_ = done_ = true;
     while (!done_ && result_.end.position < end_) {
       const std::uint64_t left = end_ - result_.end.position;
-      const std::uint64_t budget = request_.bytes_max - std::min(request_.bytes_max, collected_);
-      const auto want = static_cast<std::size_t>(std::min(left, std::max({budget, needed_, kScanWindowBytes})));
+      const auto want = static_cast<std::size_t>(std::min(left, std::max({expected_bytes(), needed_, kScanWindowBytes})));
       SLUICE_TRY(const SharedBuffer buffer, read_shared(file_, result_.end.position, want));
       SLUICE_CHECK(take(buffer, want == left || buffer.size < want));
     }
@@ -88,6 +87,12 @@ class Scan {
   [[nodiscard]] bool misled() const { return misled_ && !SLUICE_MUTATED(kIndexIsEvidence); }
 
  private:
+  // Estimates how many stored bytes will use up the request's limit, from the compression ratio so far.
+  [[nodiscard]] std::uint64_t expected_bytes() const {
+    if (collected_ == 0) return request_.compressed ? 0 : request_.bytes_max;
+    return (request_.bytes_max - std::min(request_.bytes_max, collected_)) / (collected_ / collected_stored_);
+  }
+
   // Looks at the whole entries in the buffer. Leaves the position at the first that is not whole; `at_end`: nothing follows the buffer.
   Result<void> take(const SharedBuffer& buffer, bool at_end) {
     std::size_t at = 0;
@@ -119,7 +124,7 @@ class Scan {
         at += stored;
         continue;
       }
-      if (collected_ != 0 && collected_ + stored > request_.bytes_max) {
+      if (collected_ != 0 && collected_ + request_.weight_of(header) > request_.bytes_max) {
         done_ = true;
         return {};
       }
@@ -142,7 +147,8 @@ class Scan {
     if (entries.empty()) entries.reserve(std::min<std::size_t>(bytes.size() / stored + 1, kReservedEntriesMax));
     if (auto verified = next_.take_body(bytes); !verified) return damage(verified.error());
     entries.emplace_back(next_, buffer.bytes);
-    collected_ += stored;
+    collected_ += request_.weight_of(next_.header());
+    collected_stored_ += stored;
     pass(next_.header());
     return {};
   }
@@ -165,6 +171,7 @@ class Scan {
   entry::EntryView next_;        // the entry at the position
   std::optional<LogHead> last_;  // the one before it, once it is known
   std::uint64_t collected_ = 0;
+  std::uint64_t collected_stored_ = 0;
   std::uint64_t needed_ = 0;  // bytes of the entry at the position
   std::optional<IndexEntry> indexed_;
   bool misled_ = false;

@@ -36,6 +36,12 @@ struct ScanRequest {
   Offset from_offset;
   Op up_to;
   std::uint64_t bytes_max = 0;  // at least one entry
+  bool compressed = false;      // see LogOptions
+
+  // Replication reads by op and sends entries as stored. Consumers read by offset and decompress them.
+  [[nodiscard]] std::size_t weight_of(const entry::EntryHeader& header) const {
+    return from_op ? header.stored_bytes() : header.inflated_bytes();
+  }
 };
 struct ScanResult {
   std::vector<entry::SharedEntry> entries;

@@ -115,7 +115,7 @@ class Planner {
           raise(plan_.limit, {header->op, header->next_offset});
       }
     }
-    plan_.limit.offset = plan_.limit.offset + size / entry::kMessageHeaderBytes;
+    plan_.limit.offset = plan_.limit.offset + size;  // a compressed record takes at least one byte
     plan_.limit.op = plan_.limit.op + size / entry::kEntryHeaderBytes;
     plan_.limit = after_largest_step(plan_.limit);
     return {};

@@ -11,6 +11,8 @@ namespace sluice::log {
 
 bool SegmentAppender::Chunk::accepts(const entry::EntryHeader& header) const {
   if (entries.empty()) return true;
+  // Recovery relies on kLimitStepMax. Compressed batches could exceed it within kFlushBytesMax.
+  if (header.next_offset - entries.front().header().base_offset > kEntryOffsetsMax) return false;
   return !header.has(entry::flag::kFirstOfSegment) && header.has(entry::flag::kMustSync) == must_sync &&
          bytes() + header.stored_bytes() <= kFlushBytesMax;
 }

@@ -28,7 +28,9 @@ void CatalogHost::propose(metadata::Command command, Done done) {
   if (in_flight_ >= kCatalogCommandsMax) {
     return done(fail(Errc::kBusy, fmt::format("{} catalog commands are in flight, no more are allowed", kCatalogCommandsMax)));
   }
-  const bool makes_room = std::holds_alternative<metadata::DeleteTopic>(command) && !SLUICE_MUTATED(kTrimsOnFullDisk);
+  const bool makes_room =
+      (std::holds_alternative<metadata::DeleteTopic>(command) || std::holds_alternative<metadata::SetRetention>(command)) &&
+      !SLUICE_MUTATED(kTrimsOnFullDisk);
   if (options_.room != nullptr && !makes_room) {
     if (auto full = options_.room->refuses_operations()) return done(fail(std::move(*full)));
   }
@@ -60,7 +62,7 @@ Result<void> CatalogHost::apply(const entry::EntryView& entry) {
   }
   SLUICE_TRY(const metadata::Command command, metadata::decode_command(entry.body()));
   SLUICE_TRY(last_change_, catalog_.apply(entry.header().op, command));
-  if (last_change_.created || last_change_.deleted) changed_ = entry.header().op;
+  if (last_change_.affects_partitions()) changed_ = entry.header().op;
   return {};
 }
 

@@ -26,7 +26,7 @@ class CatalogHost final : public StateMachine {
     std::function<void(Error)> on_fatal;
     std::function<void(Error)> on_warning;
     const DiskRoom* room = nullptr;  // what may be written; null: everything
-    // Topics were created or deleted: the partitions are out of step. Before anybody else hears of it.
+    // Topics were created, changed or deleted: the partitions are out of step. Before anybody else hears of it.
     std::function<void()> on_change = {};
     std::function<void()> on_begins_anew = {};  // as StateMachine::on_begins_anew
   };
@@ -67,7 +67,7 @@ class CatalogHost final : public StateMachine {
   metadata::Catalog catalog_;
   metadata::Change last_change_;
   std::size_t in_flight_ = 0;
-  Op changed_;  // the newest create or delete; at the start, whatever was newest
+  Op changed_;  // the newest change to a topic; at the start, whatever was newest
   Op told_;
   Op reconciled_;
   GroupHost group_;  // last: its destructor answers what is in flight

@@ -48,7 +48,7 @@ struct AppendRequest {
 
 struct ReadRequest {
   Offset from{};
-  std::uint64_t bytes_max = 1ULL << 20;  // at least one entry is returned even if larger
+  std::uint64_t bytes_max = 1ULL << 20;  // after decompression; at least one entry is returned even if larger
   std::chrono::milliseconds wait_max{0};
 };
 struct ReadOutcome {
@@ -84,6 +84,9 @@ class PartitionHost final : public StateMachine {
     std::function<void(Error)> on_damage = {};  // of each damage that a scrub finds, once
     const DiskRoom* room = nullptr;             // what may be written; null: everything
     std::function<void()> on_begins_anew = {};  // as StateMachine::on_begins_anew
+    // Set in a cluster, where this node may have missed a change of retention. Called before each trim, which then waits for
+    // on_retention_confirmed().
+    std::function<void()> confirm_retention = {};
   };
   // `log` was opened and replayed into `state`. `peers`: as for a GroupHost.
   PartitionHost(Options options, std::unique_ptr<log::EntryLog> log, partition::PartitionState state, Shard& shard, const Clock& clock,
@@ -115,6 +118,8 @@ class PartitionHost final : public StateMachine {
   void close(std::move_only_function<void(Result<void>)> done);
   // At the start: removes segments that an earlier run has trimmed, and looks what has to go now. Later the host does that by itself.
   void resume_retention();
+  void set_retention(const metadata::RetentionOptions& retention);
+  void on_retention_confirmed(bool confirmed);
 
  private:
   struct Waiter {
@@ -161,7 +166,7 @@ class PartitionHost final : public StateMachine {
   // Appends what was admitted. It begins a segment if the active one is too old.
   void append_draft(entry::EntryDraft draft, bool must_sync, ProposeDone done);
   // partition_retention.cpp
-  void apply_retention();
+  void apply_retention(bool confirmed = false);
   [[nodiscard]] Retained retained() const;
   void trim(const RetentionVerdict& verdict);
   void look_again(std::optional<std::chrono::nanoseconds> in);

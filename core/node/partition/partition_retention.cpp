@@ -18,6 +18,20 @@ void PartitionHost::resume_retention() {
   apply_retention();
 }
 
+void PartitionHost::set_retention(const metadata::RetentionOptions& retention) {
+  options_.topic.retention = retention;
+  retention_due_ = true;
+  apply_retention();
+}
+
+void PartitionHost::on_retention_confirmed(bool confirmed) {
+  trimming_ = false;
+  if (group_.closing()) return;
+  if (!confirmed) return look_again(kRetentionLookMin);
+  retention_due_ = true;
+  apply_retention(/*confirmed=*/true);
+}
+
 Retained PartitionHost::retained() const {
   Offset unread = state_.next_offset();
   for (const auto& [group, position] : state_.consumers()) unread = std::min(unread, position.committed_next);
@@ -29,7 +43,7 @@ Retained PartitionHost::retained() const {
           .unread = unread};
 }
 
-void PartitionHost::apply_retention() {
+void PartitionHost::apply_retention(bool confirmed) {
   if (!retention_due_ || trimming_ || group_.closing() || group_.fenced()) return;
   // The primary decides. This replica may be the next one, and nothing may be written by then.
   if (!group_.leads()) {
@@ -43,7 +57,10 @@ void PartitionHost::apply_retention() {
   if (!options.age && !exceeds(options.bytes) && !exceeds(options.hard_bytes)) return;
   const RetentionVerdict verdict = judge_retention(options, retained(), clock_.wall());
   look_again(verdict.look_again);
-  if (verdict.floor > state_.floor_offset()) trim(verdict);
+  if (verdict.floor <= state_.floor_offset()) return;
+  if (confirmed || !options_.confirm_retention) return trim(verdict);
+  trimming_ = true;
+  options_.confirm_retention();
 }
 
 void PartitionHost::trim(const RetentionVerdict& verdict) {

@@ -284,6 +284,11 @@ std::vector<Schema> topic_members() {
        .description =
            "Fsync the index concurrently with every fsync of the log. Records are equally durable without it: recovery rebuilds the index.",
        .default_toml = "false"},
+      {.name = "compression",
+       .kind = Kind::kString,
+       .description = "Compression of record batches in the log. `zstd` stores less than `lz4` and uses more CPU.",
+       .default_toml = "\"lz4\"",
+       .choices = {"lz4", "zstd", "none"}},
       {.name = "segment_bytes",
        .kind = Kind::kSize,
        .description = "Size at which the log rolls to a new segment file.",

@@ -26,6 +26,9 @@ class NativeStore final : public TopicAdmin,
     return client_.create_topic(name, options);
   }
   Result<void> delete_topic(const client::TopicName& name) override { return client_.delete_topic(name); }
+  Result<client::TopicInfo> set_retention(const client::TopicName& name, const client::RetentionOptions& retention) override {
+    return client_.set_retention(name, retention);
+  }
   Result<client::TopicInfo> purge_topic(const client::TopicName& name) override { return client_.purge_topic(name); }
   Result<client::TopicInfo> describe_topic(const client::TopicName& name) override { return client_.describe_topic(name); }
   Result<std::vector<client::TopicInfo>> list_topics() override { return client_.list_topics(); }

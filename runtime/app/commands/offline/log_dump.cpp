@@ -53,14 +53,20 @@ std::string flag_names(const entry::EntryHeader& header) {
   return out;
 }
 
+std::string compression_note(const entry::EntryHeader& header) {
+  if (header.codec == entry::Codec::kNone) return "";
+  return fmt::format("  {} from {} B", entry::to_string(header.codec), header.uncompressed_bytes);
+}
+
 void print_entry(const Console& console, const log::DumpedEntry& dumped) {
   const entry::EntryHeader& header = dumped.view.header();
   const std::uint64_t state_bytes = dumped.view.body().size() - std::min<std::size_t>(header.messages_bytes, dumped.view.body().size());
   if (!console.json()) {
-    console.print(fmt::format(
-        "{:>12}  op {:<8} view {:<3} {:<15} offsets {}..{}  {:>6} records  {:>10} B  state {} B  {}  {}\n", dumped.position, header.op,
-        header.view, entry::to_string(header.kind), header.base_offset, header.next_offset, header.message_count, header.size,
-        header.kind == entry::EntryKind::kMessages ? state_bytes : 0, format_rfc3339(header.base_timestamp), flag_names(header)));
+    console.print(fmt::format("{:>12}  op {:<8} view {:<3} {:<15} offsets {}..{}  {:>6} records  {:>10} B  state {} B  {}  {}{}\n",
+                              dumped.position, header.op, header.view, entry::to_string(header.kind), header.base_offset,
+                              header.next_offset, header.message_count, header.size,
+                              header.kind == entry::EntryKind::kMessages ? state_bytes : 0, format_rfc3339(header.base_timestamp),
+                              flag_names(header), compression_note(header)));
     return;
   }
   json::object out;
@@ -76,6 +82,8 @@ void print_entry(const Console& console, const log::DumpedEntry& dumped) {
   out["message_count"] = header.message_count;
   out["size"] = header.size;
   out["messages_bytes"] = header.messages_bytes;
+  out["compression"] = entry::to_string(header.codec);
+  out["uncompressed_bytes"] = header.codec == entry::Codec::kNone ? header.messages_bytes : header.uncompressed_bytes;
   out["timestamp"] = format_rfc3339(header.base_timestamp);
   out["flags"] = flag_names(header);
   console.print(json::serialize(out) + "\n");
@@ -117,6 +125,7 @@ Result<ExitCode> log_dump(const Console& console, const LogDump& dump) {
       const auto printed = log::visit_records(dumped.view, Offset(dump.from_offset),
                                               [&](const RecordView& record) { console.print(http::record_to_json(record) + "\n"); });
       if (!printed) console.report(printed.error());
+      sound = sound && printed.has_value();
       return true;
     });
     if (!result) {

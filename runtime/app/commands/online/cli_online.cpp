@@ -74,6 +74,7 @@ void add_topic_commands(CLI::App& app, CommandLine& line) {
   command->add_option("--partitions", create.partitions, "Number of partitions, 1 to 4096; default 1");
   command->add_flag("--no-fsync", create.no_fsync, "Acknowledge records before fsync; a power failure can lose them");
   command->add_flag("--index-sync", create.index_sync, "Fsync the index concurrently with every fsync of the log");
+  command->add_option("--compression", create.compression, "Batch compression: lz4, zstd or none; default lz4");
   command->add_option("--flush-interval-ms", create.flush_interval_ms, "Fsync interval with --no-fsync");
   command->add_option("--segment-bytes", create.segment_bytes, "Maximum size of a segment file");
   command->add_option("--retention-bytes", create.retention_bytes, "Retention size per partition; default unlimited");

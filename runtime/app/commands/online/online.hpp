@@ -17,6 +17,7 @@ struct TopicCreate {
   std::optional<std::uint64_t> partitions;
   bool no_fsync = false;
   bool index_sync = false;
+  std::optional<std::string> compression;
   std::optional<std::uint64_t> flush_interval_ms;
   std::optional<std::uint64_t> segment_bytes;
   std::optional<std::uint64_t> retention_bytes;

@@ -75,6 +75,7 @@ void print_topic(const Console& console, const json::value& topic) {
                           {"incarnation", text_field(topic, "incarnation")},
                           {"fsync before acknowledgement", text_field(options, "enforce_fsync")},
                           {"index sync", text_field(options, "index_sync")},
+                          {"compression", text_field(options, "compression")},
                           {"segment size", format_bytes(number_or_zero(options, "segment_bytes"))},
                           {"retention size", keep},
                           {"retention time", keep_for},
@@ -101,6 +102,7 @@ Result<ExitCode> topic_create(const Console& console, const ServerOptions& serve
   if (topic.partitions) body["partitions"] = *topic.partitions;
   if (topic.no_fsync) body["enforce_fsync"] = false;
   if (topic.index_sync) body["index_sync"] = true;
+  if (topic.compression) body["compression"] = *topic.compression;
   if (topic.flush_interval_ms) body["flush_interval_ms"] = *topic.flush_interval_ms;
   if (topic.segment_bytes) body["segment_bytes"] = *topic.segment_bytes;
   if (topic.retention_bytes) body["retention_bytes"] = *topic.retention_bytes;

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "core/entry/codec.hpp"
+
+#include <memory>
+#include <new>
+
+#include <fmt/format.h>
+#include <lz4.h>
+#include <zstd.h>
+
+#include "core/entry/errc.hpp"
+
+namespace sluice::entry {
+namespace {
+
+constexpr int kZstdLevel = 1;
+
+// Each thread that uses zstd keeps its contexts, because creating one costs more than compressing a small batch.
+template <typename Context, Context* (*Create)(), std::size_t (*Free)(Context*)>
+Context* zstd_context() {
+  thread_local std::unique_ptr<Context, decltype(Free)> context(nullptr, Free);
+  if (!context) context.reset(Create());
+  if (!context) throw std::bad_alloc();
+  return context.get();
+}
+
+std::optional<std::size_t> zstd_size(std::size_t result) {
+  return ZSTD_isError(result) != 0 ? std::nullopt : std::optional(result);
+}
+
+std::optional<std::size_t> call_lz4(int (*function)(const char*, char*, int, int), Bytes input, MutableBytes output) {
+  const int size =
+      function(as_text(input).data(), reinterpret_cast<char*>(output.data()), narrow<int>(input.size()), narrow<int>(output.size()));
+  return size <= 0 ? std::nullopt : std::optional(static_cast<std::size_t>(size));
+}
+
+std::optional<std::size_t> decompress_zstd(Bytes input, MutableBytes output) {
+  // libzstd would also decode its legacy formats, and several concatenated frames.
+  if (input.size() < sizeof(std::uint32_t) || load_le<std::uint32_t>(input.data()) != ZSTD_MAGICNUMBER) return std::nullopt;
+  if (ZSTD_findFrameCompressedSize(input.data(), input.size()) != input.size()) return std::nullopt;
+  auto* const context = zstd_context<ZSTD_DCtx, ZSTD_createDCtx, ZSTD_freeDCtx>();
+  return zstd_size(ZSTD_decompressDCtx(context, output.data(), output.size(), input.data(), input.size()));
+}
+
+}  // namespace
+
+std::string_view to_string(Codec codec) {
+  switch (codec) {
+    case Codec::kNone:
+      return "none";
+    case Codec::kLz4:
+      return "lz4";
+    case Codec::kZstd:
+      return "zstd";
+  }
+  return "unknown";
+}
+
+std::optional<std::size_t> compress(Codec codec, Bytes input, MutableBytes output) {
+  if (codec == Codec::kLz4) return call_lz4(LZ4_compress_default, input, output);
+  SLUICE_ASSERT(codec == Codec::kZstd, "codec {}", to_string(codec));
+  auto* const context = zstd_context<ZSTD_CCtx, ZSTD_createCCtx, ZSTD_freeCCtx>();
+  return zstd_size(ZSTD_compressCCtx(context, output.data(), output.size(), input.data(), input.size(), kZstdLevel));
+}
+
+Result<void> decompress(Codec codec, Bytes input, MutableBytes output) {
+  const auto size = codec == Codec::kLz4 ? call_lz4(LZ4_decompress_safe, input, output) : decompress_zstd(input, output);
+  if (size == output.size()) return {};
+  return fail(Errc::kBadShape,
+              fmt::format("the {} data of the batch does not decompress to the declared {} bytes", to_string(codec), output.size()));
+}
+
+}  // namespace sluice::entry
