@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/client/batch_decoder.hpp"
 
+#include <bit>
 #include <utility>
 
 #include "core/log/read/read_buffers.hpp"
@@ -12,7 +13,7 @@ constexpr std::size_t kLargeBatchBytes = 64U << 10;
 
 // Rounds up, so that batches of similar size can reuse each other's buffers.
 entry::BatchView::Buffer pooled_buffer(std::size_t size) {
-  return log::take_read_buffer(round_up(size, kLargeBatchBytes));
+  return log::take_read_buffer(round_up(size, std::bit_floor(size) / 4));
 }
 
 }  // namespace

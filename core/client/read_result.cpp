@@ -22,7 +22,7 @@ Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome 
   ReadResult result{.next = request.from, .high_watermark = outcome.high_watermark, .owner = owner};
   std::size_t expected = 0;
   for (const entry::SharedEntry& entry : outcome.entries) expected += entry.header().message_count;
-  result.records.reserve(std::min(records_max, expected));
+  result.records.reserve(request.whole_entries ? expected : std::min(records_max, expected));
 
   std::uint64_t bytes = 0;
   for (entry::SharedEntry& entry : outcome.entries) {
@@ -33,13 +33,14 @@ Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome 
       result.next = header.next_offset;
       continue;
     }
-    if (result.records.size() == records_max) break;
+    if (result.records.size() >= records_max) break;
     SLUICE_TRY(const entry::BatchView batch, decoder.decode(entry.view));
     owner->push_back(batch.inflated() ? std::shared_ptr<const void>(batch.inflated()) : std::move(entry.owner));
     for (auto it = batch.from(result.next); it != batch.end(); ++it) {
       const entry::PositionedRecord found = *it;
       bytes += weight_of(found.record);
-      if (result.records.size() == records_max || (bytes > request.bytes_max && !result.records.empty())) return result;
+      const bool full = result.records.size() >= records_max || (bytes > request.bytes_max && !result.records.empty());
+      if (full && !request.whole_entries) return result;
       result.records.push_back({found.offset, found.timestamp, found.record});
       result.next = found.offset.next();
     }

@@ -75,6 +75,9 @@ struct ReadRequest {
   std::uint32_t records_max = 1000;       // at least 1
   std::uint64_t bytes_max = 4ULL << 20;   // of keys and payloads; at least one record is returned even if larger
   std::chrono::milliseconds wait_max{0};  // long poll: completes when a record is there, or empty after this
+  // Checks the limits only between stored batches, so that a sequential reader decompresses each batch once. The result can exceed the
+  // limits by one batch.
+  bool whole_entries = false;
 };
 
 // A committed record as stored. Views point into `ReadResult::owner`.

@@ -31,10 +31,14 @@ class ReleasedData(unittest.TestCase):
         self.assert_serves(daemon, expected)
         appended = {"partition": 1, "payload": "after the upgrade"}
         daemon.run_json("produce", "s/t", stdin=json.dumps(appended).encode() + b"\n")
+        self.assertEqual(daemon.run_json("topic", "describe", "s/t")["options"]["compression"], "none")
+        self.assertEqual(daemon.run_json("topic", "create", "s/new")["options"]["compression"], "lz4")
+        daemon.run_json("produce", "s/new", "--lines", stdin=b"x" * 5000)
         self.assertEqual(daemon.stop(), 0)
 
         daemon.start()
         self.assert_serves(daemon, [*expected, appended])
+        self.assertEqual(json.loads(daemon.run("consume", "s/new")[1])["payload"], "x" * 5000)
         self.assertEqual(daemon.stop(), 0)
 
     def assert_serves(self, daemon, expected):

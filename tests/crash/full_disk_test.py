@@ -6,8 +6,10 @@ the full disk change nothing, a stop waits for no room, and with room again ever
     tests/crash/full_disk_test.py [--build build/release]
 """
 import argparse
+import base64
 import json
 import os
+import random
 import shutil
 import subprocess
 import sys
@@ -41,8 +43,13 @@ def configure(daemon, root):
                  f'key = "file_out"\ntype = "sink"\nplugin = "file_sink"\n{topic}[plugin_config]\npath = "{root}/out/lines.ndjson"\nformat = "ndjson"\n')
 
 
+def filler(seed, stored_bytes):
+    """Text that LZ4 shrinks by a third, to about stored_bytes."""
+    return base64.b64encode(random.Random(seed).randbytes(stored_bytes * 3 // 4)).decode() + "x" * (stored_bytes // 2)
+
+
 def line(number):
-    return f"{number}:".ljust(LINE_BYTES - 1, "x")
+    return f"{number}:{filler(number, LINE_BYTES + 100)}"
 
 
 def delivered(root):
@@ -87,7 +94,7 @@ class Producer(threading.Thread):
         self.ending = threading.Event()
 
     def run(self):
-        body = (json.dumps({"payload": "y" * 100_000}) + "\n").encode()
+        body = (json.dumps({"payload": filler(0, 100_000)}) + "\n").encode()
         while not self.ending.is_set():
             request = urllib.request.Request(f"http://127.0.0.1:{self.daemon_world.port()}/api/v1/topics/{self.topic}/records", method="POST",
                                              data=body, headers={"Content-Type": "application/x-ndjson", "X-Sluice-Request": "1"})

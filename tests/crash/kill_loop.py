@@ -16,6 +16,7 @@ import os
 import random
 import shutil
 import signal
+import subprocess
 import sys
 import tempfile
 import time
@@ -120,6 +121,12 @@ def audit(daemon):
         wrong = [row for row in rows if not row["consistent"]]
         if wrong:
             raise AssertionError(f"audit of {key}: {wrong}")
+
+
+def check_compressed(build, root):
+    dump = subprocess.check_output([os.path.join(build, "bin/sluice"), "log", "dump", "--json", os.path.join(root, "data")])
+    if b'"compression":"lz4"' not in dump:
+        raise AssertionError("the log has no compressed batch")
 
 
 def in_flight(daemon, lines_before, receiver):
@@ -231,6 +238,7 @@ class Loop:
             raise AssertionError(f"SIGTERM: exit {status}\n{self.daemon.log_tail()}")
         check_file(self.daemon.root, self.writer.written)
         check_http(self.receiver, self.writer.written)
+        check_compressed(self.arguments.build, self.daemon.root)
 
     def exercise(self):
         self.random_kills()

@@ -24,26 +24,26 @@ class Pool {
     const auto found =
         std::ranges::min_element(free_, {}, [size](const Buffer& buffer) { return std::pair(buffer.size < size, buffer.size); });
     if (found == free_.end() || found->size < size) return std::nullopt;
-    std::swap(*found, free_.back());
-    Buffer out = std::move(free_.back());
-    free_.pop_back();
+    Buffer out = std::move(*found);
+    free_.erase(found);
+    bytes_ -= out.size;
     return out;
   }
   void give_back(Buffer buffer) {
     if (buffer.size > kPooledBufferBytesMax) return;
     const std::lock_guard lock(mutex_);
-    // The one that came last is warm, and the larger ones are of use to more readers.
-    if (free_.size() >= kPooledBuffersMax) {
-      const auto smallest = std::ranges::min_element(free_, {}, &Buffer::size);
-      if (smallest->size < buffer.size) std::swap(*smallest, buffer);
-      return;
-    }
+    bytes_ += buffer.size;
     free_.push_back(std::move(buffer));
+    while (free_.size() > kPooledBuffersMax || bytes_ > kPooledBytesMax) {
+      bytes_ -= free_.front().size;
+      free_.erase(free_.begin());
+    }
   }
 
  private:
   std::mutex mutex_;
-  std::vector<Buffer> free_;
+  std::vector<Buffer> free_;  // least recently used first
+  std::size_t bytes_ = 0;
 };
 
 }  // namespace

@@ -27,7 +27,8 @@ void PartitionReader::read_ahead(Instant now, std::uint64_t bytes_max) {
   client::ReadRequest request{.from = lane_.read_next(),
                               .records_max = std::max(batch_records, kReadRecordsMin),
                               .bytes_max = std::clamp(wanted_bytes, std::min(kReadBytesMin, bytes_max), bytes_max),
-                              .wait_max = kReadWaitMax};
+                              .wait_max = kReadWaitMax,
+                              .whole_entries = session_.transformer() == nullptr && !redrive_end_};
   if (redrive_end_) request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(request.records_max, *redrive_end_ - request.from));
   const auto handle = [this](Result<client::UndecodedRead> found) { on_read(std::move(found)); };
   session_.store().reader.read_async(assignment_.ref, request, session_.on_worker<client::UndecodedRead>(handle));

@@ -148,7 +148,7 @@ class Copies(BackupCase):
     def test_a_backup_under_load_cuts_all_partitions_at_one_instant(self):
         self.daemon.run_json("topic", "create", "s/wide", "--partitions", "8", "--no-fsync")
         size = str(1 << 20)
-        self.daemon.run_json("topic", "create", "s/trimmed", "--segment-bytes", size, "--retention-bytes", size)
+        self.daemon.run_json("topic", "create", "s/trimmed", "--segment-bytes", size, "--retention-bytes", size, "--compression", "none")
         done, acknowledged = threading.Event(), []
 
         def append(topic, record):

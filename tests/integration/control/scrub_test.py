@@ -30,7 +30,7 @@ class ScrubTest(unittest.TestCase):
         daemon = Daemon({})
         self.addCleanup(daemon.remove)
         daemon.start()
-        self.assertEqual(daemon.run("topic", "create", TOPIC, "--partitions", "1", "--segment-bytes", str(1 << 20))[0], 0)
+        self.assertEqual(daemon.run("topic", "create", TOPIC, "--partitions", "1", "--segment-bytes", str(1 << 20), "--compression", "none")[0], 0)
         for i in range(RECORDS):
             self.assertEqual(daemon.run("produce", TOPIC, "--lines", stdin=b"%06d" % i * (RECORD_BYTES // 6) + b"\n")[0], 0)
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
@@ -81,7 +81,7 @@ class ScrubTest(unittest.TestCase):
         daemon = Daemon({}, extra='[recovery]\nverify = "full"')
         self.addCleanup(daemon.remove)
         daemon.start()
-        self.assertEqual(daemon.run("topic", "create", TOPIC, "--partitions", "1", "--segment-bytes", str(1 << 20))[0], 0)
+        self.assertEqual(daemon.run("topic", "create", TOPIC, "--partitions", "1", "--segment-bytes", str(1 << 20), "--compression", "none")[0], 0)
         for i in range(15):
             self.assertEqual(daemon.run("produce", TOPIC, "--lines", stdin=b"%06d" % i * (RECORD_BYTES // 6) + b"\n")[0], 0)
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))

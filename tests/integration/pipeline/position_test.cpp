@@ -102,6 +102,7 @@ class TrimmedSinkPosition : public PipelineTest {
     client::TopicOptions options;
     options.enforce_fsync = false;
     options.segment_bytes = client::kSegmentBytesMin;
+    options.compression = client::Codec::kNone;  // repeated bytes must fill segments
     options.retention.bytes = 1 << 20;
     ASSERT_TRUE(client_->create_topic(kTopic, options));
     backend_.sink_capabilities |= SLUICE_CAPABILITY_OWN_POSITIONS;

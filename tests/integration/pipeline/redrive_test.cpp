@@ -76,6 +76,7 @@ TEST_F(Redrive, GoesOnWhereRetentionHasLeftSomething) {
   client::TopicOptions options;
   options.enforce_fsync = false;
   options.segment_bytes = client::kSegmentBytesMin;
+  options.compression = client::Codec::kNone;  // repeated bytes must fill segments
   options.retention.bytes = 3 << 20;
   ASSERT_TRUE(client_->create_topic(dead_letter_topic("out"), options));
   failing_ = true;

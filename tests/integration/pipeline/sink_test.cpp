@@ -561,6 +561,7 @@ TEST_F(SinkPipeline, RecordsRemovedBeforeTheyWereReadAreAnErrorWithTheirCount) {
   client::TopicOptions options;
   options.enforce_fsync = false;
   options.segment_bytes = client::kSegmentBytesMin;
+  options.compression = client::Codec::kNone;  // repeated bytes must fill segments
   options.retention.bytes = 1 << 20;
   ASSERT_TRUE(client_->create_topic(kTopic, options));
   // The sink is known, but it was away while retention went on.

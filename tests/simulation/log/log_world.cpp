@@ -7,20 +7,15 @@
 
 #include "core/log/format/chain.hpp"
 #include "core/log/read/read_ahead.hpp"
+#include "tests/simulation/log/sample_batch.hpp"
 
 namespace sluice::sim {
 namespace {
 
 entry::EntryDraft numbered_batch(std::uint64_t number, std::size_t bytes) {
-  entry::BatchBuilder builder;
-  RecordView record;
-  record.id = U128{number, 1};
   std::string text = fmt::format("record {} ", number);
   text.resize(std::max(text.size(), bytes), static_cast<char>('a' + number % 26));
-  record.payload = as_bytes(text);
-  const auto added = builder.add(record);
-  SLUICE_ASSERT(added.has_value(), "{}", added.error().to_string());
-  return *std::move(builder).finish();
+  return sample_batch(std::move(text));
 }
 
 }  // namespace

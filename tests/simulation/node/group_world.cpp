@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 
 #include "core/base/assert.hpp"
-#include "core/entry/batch.hpp"
 #include "core/node/errc.hpp"
+#include "tests/simulation/log/sample_batch.hpp"
 
 namespace sluice::sim {
 namespace {
@@ -20,13 +20,7 @@ constexpr std::uint64_t kStepsOfCalmDisk = 20;  // in a millisecond
 entry::EntryDraft batch_numbered(std::uint64_t number, std::size_t bytes) {
   std::string text = fmt::format("record {} ", number);
   text.resize(std::max(text.size(), bytes), static_cast<char>('a' + number % 26));
-  entry::BatchBuilder builder;
-  RecordView record;
-  record.id = U128{number, 1};
-  record.payload = as_bytes(text);
-  const auto added = builder.add(record);
-  SLUICE_ASSERT(added.has_value(), "{}", added.error().to_string());
-  return *std::move(builder).finish();
+  return sample_batch(std::move(text));
 }
 
 }  // namespace

@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 
 #include "core/base/assert.hpp"
-#include "core/entry/batch.hpp"
 #include "core/log/read/read_ahead.hpp"
 #include "core/node/group/open_group.hpp"
+#include "tests/simulation/log/sample_batch.hpp"
 
 namespace sluice::sim {
 
@@ -84,15 +84,7 @@ void HostWorld::on_acknowledged(Op op, U128 body, bool durable) {
 }
 
 entry::EntryDraft HostWorld::draft_of(const std::string& text, std::uint32_t records, std::optional<Bytes> state) const {
-  entry::BatchBuilder builder;
-  for (std::uint32_t i = 0; i < records; ++i) {
-    RecordView record;
-    record.id = U128{i, 1};
-    record.payload = as_bytes(text);
-    const auto added = builder.add(record);
-    SLUICE_ASSERT(added.has_value(), "{}", added.error().to_string());
-  }
-  return *std::move(builder).finish(state);
+  return sample_batch(text, records, state);
 }
 
 std::string HostWorld::next_text(std::size_t bytes) {

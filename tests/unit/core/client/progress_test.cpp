@@ -12,7 +12,7 @@ class StartProgress : public ClientTest {
   // Three partitions, the first with one complete segment.
   void SetUp() override {
     ClientTest::SetUp();
-    const TopicInfo topic = create("a", {.partitions = 3, .segment_bytes = kSegmentBytesMin});
+    const TopicInfo topic = create("a", {.partitions = 3, .segment_bytes = kSegmentBytesMin, .compression = Codec::kNone});
     for (int i = 0; i < 3; ++i) append(topic.partitions[0].ref, {std::string(kSegmentBytesMin / 2 - 100'000, 'x')});
     for (const PartitionInfo& partition : client_->describe_topic({"s", "a"})->partitions) size_ += partition.size_bytes;
     stop();

@@ -13,7 +13,7 @@ class NodeScrub : public ClientTest {
  protected:
   // Two partitions with two complete segments each.
   void fill() {
-    topic_ = create("a", {.partitions = 2, .segment_bytes = kSegmentBytesMin});
+    topic_ = create("a", {.partitions = 2, .segment_bytes = kSegmentBytesMin, .compression = Codec::kNone});
     for (const PartitionInfo& partition : topic_.partitions) {
       for (int i = 0; i < 5; ++i) append(partition.ref, {std::string(kSegmentBytesMin / 2 - 100'000, 'x')});
     }

@@ -97,7 +97,7 @@ void fill(Client& client, PartitionRef partition, int records) {
 }
 
 TopicOptions small_segments(const RetentionOptions& retention) {
-  return {.enforce_fsync = false, .segment_bytes = kMiB, .retention = retention};
+  return {.enforce_fsync = false, .segment_bytes = kMiB, .retention = retention, .compression = Codec::kNone};
 }
 
 TEST_F(RetentionTest, KeepsAPartitionAtItsSizeAndSaysWhatIsGone) {

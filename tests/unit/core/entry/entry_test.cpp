@@ -118,7 +118,9 @@ TEST(Entry, RefusesFieldsThatDoNotBelongTogetherEvenWithARightChecksum) {
       {156, 2, 4, "entry.newer_release"},
       {160, 0, 1, "entry.newer_release"},
       {160, 5, 1, "entry.newer_release"},
-      {161, 2, 1, "entry.newer_release"},
+      {161, 4, 1, "entry.newer_release"},
+      {161, 2, 1, "entry.bad_shape"},
+      {164, 1, 1, "entry.newer_release"},
       {162, 8, 2, "entry.newer_release"},
       {191, 1, 1, "entry.newer_release"},
   };

@@ -19,7 +19,10 @@ std::string hex(Bytes bytes) {
 
 // The worked examples of docs/internals/catalog-format.md.
 TEST(Command, CreateTopicHasTheDocumentedBytes) {
-  const CreateTopic create{{"s", "t"}, {.partitions = 4, .retention = {.bytes = 1ULL << 20, .age = std::chrono::hours(24)}}, View(0)};
+  const CreateTopic create{
+      {"s", "t"},
+      {.partitions = 4, .retention = {.bytes = 1ULL << 20, .age = std::chrono::hours(24)}, .compression = entry::Codec::kNone},
+      View(0)};
   EXPECT_EQ(hex(encode(create)),
             "02 00 01 00 01 00 00 00 73 01 00 00 00 74 00 00 00 00 "
             "2d 00 00 00 04 00 00 00 01 e8 03 00 00 00 00 00 40 00 00 00 00 "
@@ -42,7 +45,7 @@ TEST(Command, LeaveGroupHasTheDocumentedBytes) {
 // One of each kind.
 std::vector<Command> commands() {
   const ConsumerGroupName group{{"a", "b"}, "g"};
-  return {CreateTopic{{"s", "t"}, {}, View(0)},
+  return {CreateTopic{{"s", "t"}, {.compression = entry::Codec::kNone}, View(0)},
           DeleteTopic{{"a", "b"}},
           SetPaused{"key", true},
           DefineConnector{"key", Op(3), ByteVector(5, std::byte{1})},
@@ -100,11 +103,23 @@ TEST(Command, ReadsVersionOneAsATopicThatKeepsRecordsHoweverOldTheyGet) {
                                                    0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00});
   const auto command = decode_command(std::as_bytes(std::span(bytes)));
   ASSERT_TRUE(command.has_value()) << command.error().to_string();
-  EXPECT_EQ(*command, Command(CreateTopic{{"s", "t"}, {.partitions = 4, .retention = {.bytes = 1ULL << 20}}, View(0)}));
+  EXPECT_EQ(*command, Command(CreateTopic{
+                          {"s", "t"}, {.partitions = 4, .retention = {.bytes = 1ULL << 20}, .compression = entry::Codec::kNone}, View(0)}));
+}
+
+TEST(Command, CompressionAndRetentionChangesNeedVersionFour) {
+  const RetentionOptions retention{.bytes = 5, .wait_for_consumers = true, .hard_bytes = 6, .age = std::chrono::hours(5)};
+  for (const Command& command : {Command(CreateTopic{{"s", "t"}, {}, View(0)}), Command(SetRetention{{"s", "t"}, retention}),
+                                 Command(CreateTopic{{"s", "t"}, {.index_sync = true, .compression = entry::Codec::kZstd}, View(0)})}) {
+    const ByteVector bytes = encode(command);
+    EXPECT_EQ(load_le<std::uint16_t>(bytes.data()), 4);
+    EXPECT_EQ(decode_command(bytes).value(), command);
+    for (std::size_t size = 0; size < bytes.size(); ++size) EXPECT_FALSE(decode_command(Bytes(bytes).first(size))) << size;
+  }
 }
 
 TEST(Command, RefusesAnAgeThatNoTopicMayHave) {
-  ByteVector bytes = encode(CreateTopic{{"s", "t"}, {.retention = {.age = kRetentionAgeMax}}, View(0)});
+  ByteVector bytes = encode(CreateTopic{{"s", "t"}, {.retention = {.age = kRetentionAgeMax}, .compression = entry::Codec::kNone}, View(0)});
   ASSERT_TRUE(decode_command(bytes).has_value());
   bytes.back() = std::byte{0xff};
   EXPECT_FALSE(decode_command(bytes).has_value());

@@ -29,11 +29,12 @@ Catalog expected(std::uint16_t version) {
                            .enforce_fsync = false,
                            .flush_interval = std::chrono::milliseconds(100),
                            .segment_bytes = 1ULL << 20,
-                           .index_sync = version >= 4};
+                           .index_sync = version >= 4,
+                           .compression = entry::Codec::kNone};
   std::vector<Command> history{CreateTopic{{"s", "a"}, quick, View(3)},
                                SetPaused{"orders", true},
                                SetPaused{"audit", true},
-                               CreateTopic{{"s", "b"}, {.retention = retention}, View(0)},
+                               CreateTopic{{"s", "b"}, {.retention = retention, .compression = entry::Codec::kNone}, View(0)},
                                CreateTopic{{"s", "c"}, {}, View(0)},
                                DeleteTopic{{"s", "c"}}};
   if (version >= 3) {

@@ -23,6 +23,7 @@ class PartitionFixture : public HostFixture {
     PartitionHost::Options host_options{"s/a/0", topic, [this](Error error) { fatal_.push_back(std::move(error)); },
                                         [this](Error error) { warnings_.push_back(std::move(error)); },
                                         [this](Error error) { damage_.push_back(std::move(error)); }};
+    host_options.confirm_retention = confirm_retention_;
     host_ = std::make_unique<PartitionHost>(std::move(host_options), std::move(opened->log), std::move(opened->state), shard_, clock_,
                                             states_.start());
   }
@@ -34,6 +35,7 @@ class PartitionFixture : public HostFixture {
 
   storage::IoThreads threads_{1};
   Shard shard_{0, threads_};
+  std::function<void()> confirm_retention_;
   std::vector<Error> fatal_;
   std::vector<Error> warnings_;
   std::vector<Error> damage_;

@@ -43,6 +43,28 @@ TEST_F(PartitionRetention, AQuietPartitionExpires) {
   EXPECT_TRUE(warnings_.empty());
 }
 
+TEST_F(PartitionRetention, AClusterNodeDoesNotTrimByOutdatedSettings) {
+  int asked = 0;
+  confirm_retention_ = [&] { ++asked; };
+  open();
+  append();
+  clock_.advance(hours(5));
+  look();
+  host_->on_retention_confirmed(false);
+  look();
+  host_->set_retention({.age = hours(6)});
+  host_->on_retention_confirmed(true);
+  queue_.run_all();
+  EXPECT_EQ(first(), Offset(0));
+
+  clock_.advance(hours(2));
+  look();
+  host_->on_retention_confirmed(true);
+  queue_.run_all();
+  EXPECT_EQ(first(), host_->inspect()->state->next_offset());
+  EXPECT_EQ(asked, 3);
+}
+
 TEST_F(PartitionRetention, ASlowButSteadyPartitionExpiresToo) {
   for (int i = 0; i < 12; ++i) {
     append();

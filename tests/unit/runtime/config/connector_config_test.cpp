@@ -64,6 +64,7 @@ TEST_F(ConnectorFiles, GiveTheDefaultsOfTheStructs) {
   EXPECT_EQ(loaded.streams[0].topic.enforce_fsync, options.enforce_fsync);
   EXPECT_EQ(loaded.streams[0].topic.flush_interval, options.flush_interval);
   EXPECT_EQ(loaded.streams[0].topic.segment_bytes, options.segment_bytes);
+  EXPECT_EQ(loaded.streams[0].topic.compression, options.compression);
   EXPECT_EQ(loaded.streams[0].topic.retention.bytes, std::nullopt);
   EXPECT_EQ(loaded.streams[0].topic.retention.age, std::nullopt);
   EXPECT_TRUE(loaded.streams[0].topic.retention.wait_for_consumers);

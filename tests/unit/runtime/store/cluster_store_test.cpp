@@ -106,6 +106,29 @@ TEST(ClusterCatalog, ANodeThatInstallsACheckpointOpensThePartitionsItNeverHad) {
   EXPECT_TRUE(cluster.offers_catalog_checkpoint("n2"));
 }
 
+TEST(ClusterCatalog, ABackupForwardsCompressedBatchesAndRetentionChanges) {
+  ThreeNodes cluster;
+  const Store& store = cluster.store();
+  const client::TopicName name{"s", "t"};
+  const PartitionRef partition = store.topics.create_topic(name, {}).value().partitions.at(0).ref;
+  const std::string payload(100'000, 'x');
+  RecordView record;
+  record.payload = as_bytes(payload);
+  client::AppendBatch batch;
+  ASSERT_TRUE(batch.add(record));
+  ASSERT_TRUE(store.writer.append(partition, batch));
+  client::Client other(cluster.first());
+  EXPECT_LT(other.describe_topic(name).value().partitions.at(0).size_bytes, 10'000U);
+  const client::ReadResult read = other.read(partition, {}).value();
+  EXPECT_EQ(as_text(*read.records.at(0).record.payload), payload);
+
+  ASSERT_TRUE(store.topics.set_retention(name, {.age = std::chrono::seconds(1)}));
+  EXPECT_TRUE(eventually([&] {
+    const auto topic = other.describe_topic(name);
+    return topic && topic->partitions.at(0).first_offset == Offset(1);
+  }));
+}
+
 }  // namespace
 
 INSTANTIATE_TEST_SUITE_P(Cluster, StoreContract, testing::Values(&make_three_nodes));
