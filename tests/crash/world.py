@@ -174,7 +174,7 @@ class LineWriter(threading.Thread):
 
     def _line(self, name):
         key = (name, self.generation[name])
-        filler = "x" * self.random.randint(0, 120)
+        filler = "x" * self.random.randint(0, 120) + self.random.randbytes(self.random.randint(0, 150)).hex()  # compressible, but fills segments
         line = f"{name}.{key[1]}:{self.written[key]}:{filler}\n".encode()
         cut = self.random.randint(1, len(line) - 1) if self.random.random() < 0.1 else len(line)
         self.files[name].write(line[:cut])  # now and then in two parts: the reader must wait for the newline
