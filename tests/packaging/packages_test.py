@@ -22,6 +22,9 @@ class Packages(unittest.TestCase):
                 minimums = re.findall(r"libcurl4\S* \(>= (\d+)\.(\d+)", depends(package))
                 self.assertGreaterEqual(max((int(major), int(minor)) for major, minor in minimums), (7, 87), package)
 
+    def test_lintian_reports_no_errors(self):
+        subprocess.run(["lintian", "--allow-root", "--fail-on", "error", *PACKAGES.values()], check=True)
+
     def test_the_daemon_needs_no_database_or_broker_client(self):
         self.assertNotRegex(depends("sluice"), "libpq|librdkafka")
 

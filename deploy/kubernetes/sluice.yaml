@@ -1,0 +1,142 @@
+# SPDX-License-Identifier: Apache-2.0
+# A three-node cluster. docs/guides/deploy.md has the steps for its first start.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: sluice
+data:
+  sluice.toml: |
+    data_dir = "/var/lib/sluice"
+    connectors_dir = "/etc/sluice-connectors"
+
+    [http]
+    tcp = false
+    metrics_address = "0.0.0.0:9464"
+
+    [log]
+    format = "json"
+
+    [cluster]
+    name = "sluice"
+    secret = "${env:CLUSTER_SECRET}"
+    listen = "0.0.0.0:7401"
+    members = [
+      { name = "sluice-0", address = "sluice-0.sluice:7401" },
+      { name = "sluice-1", address = "sluice-1.sluice:7401" },
+      { name = "sluice-2", address = "sluice-2.sluice:7401" },
+    ]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: sluice
+  labels: {app.kubernetes.io/name: sluice}
+spec:
+  clusterIP: None
+  # The nodes must find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: sluice}
+  ports:
+    - {name: cluster, port: 7401}
+    - {name: metrics, port: 9464}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: sluice
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: sluice}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: sluice
+spec:
+  serviceName: sluice
+  replicas: 3
+  podManagementPolicy: Parallel
+  # Time for a restarted node to catch up before a rolling update stops the next one.
+  minReadySeconds: 30
+  selector:
+    matchLabels: {app.kubernetes.io/name: sluice}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: sluice}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 90
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: sluice}
+      containers:
+        - name: sluice
+          image: registry.example.com/sluice:VERSION
+          workingDir: /etc/sluice
+          # An empty volume joins the existing cluster, unless the ConfigMap sluice-bootstrap says "init".
+          command:
+            - sh
+            - -ec
+            - |
+              [ -e /var/lib/sluice/member ] || sluice cluster "${BOOTSTRAP:-join}"
+              exec sluice run
+          env:
+            - name: SLUICE__CLUSTER__NODE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: CLUSTER_SECRET
+              valueFrom:
+                secretKeyRef: {name: sluice, key: cluster-secret}
+            - name: BOOTSTRAP
+              valueFrom:
+                configMapKeyRef: {name: sluice-bootstrap, key: mode, optional: true}
+          ports:
+            - {name: cluster, containerPort: 7401}
+            - {name: metrics, containerPort: 9464}
+          # /health also answers during log recovery, so no startup probe is needed.
+          livenessProbe:
+            httpGet: {path: /health, port: metrics}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /ready, port: metrics}
+            timeoutSeconds: 5
+          # No CPU limit: throttling delays heartbeats and causes elections.
+          resources:
+            requests: {cpu: "1", memory: 512Mi}
+            limits: {memory: 2Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/sluice}
+            - {name: config, mountPath: /etc/sluice}
+            - {name: connectors, mountPath: /etc/sluice-connectors}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - name: config
+          configMap: {name: sluice}
+        - name: connectors
+          configMap: {name: sluice-connectors, optional: true}
+        - name: tmp
+          emptyDir: {}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 20Gi}

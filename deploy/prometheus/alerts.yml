@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: Apache-2.0
+# SluiceDown expects the scrape job to be named "sluice".
+groups:
+  - name: sluice
+    rules:
+      - alert: SluiceDown
+        expr: up{job="sluice"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}. Check the service and its log."
+
+      - alert: SluiceConnectorFailed
+        expr: sum without (state) (sluice_connector_state{state="error"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Connector {{ $labels.connector }} has failed. Run `sluice why {{ $labels.connector }}`."
+
+      - alert: SluiceConnectorNotRunning
+        expr: sum without (state) (sluice_connector_state{state=~"starting|connecting|retrying|stalled|error"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Connector {{ $labels.connector }} has not run normally for 10 minutes. Run `sluice why {{ $labels.connector }}`."
+
+      - alert: SluiceConnectorRestarting
+        expr: increase(sluice_connector_restarts_total[15m]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: "Connector {{ $labels.connector }} restarts repeatedly. Run `sluice why {{ $labels.connector }}`."
+
+      - alert: SluiceSinkLagging
+        expr: max without (topic, partition) (sluice_sink_lag_seconds) > 900
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Sink {{ $labels.connector }} is more than 15 minutes behind."
+
+      - alert: SluiceDeadLetters
+        expr: |
+          sum without (topic, partition, outcome) (
+            increase(sluice_sink_records_total{outcome="dead_lettered"}[15m])
+            or increase(sluice_source_records_total{outcome="dead_lettered"}[15m])
+          ) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Connector {{ $labels.connector }} has new dead letters. Run `sluice dlq list {{ $labels.connector }}`."
+
+      - alert: SluiceRecordsExpired
+        expr: sum without (topic, partition, outcome) (increase(sluice_sink_records_total{outcome="expired"}[15m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Retention deleted records before sink {{ $labels.connector }} read them."
+
+      - alert: SluiceDiskFull
+        expr: sluice_storage_low > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects records. Free disk space or lower retention."
+
+      - alert: SluiceDiskFilling
+        expr: predict_linear(sluice_storage_free_bytes[1h], 4 * 3600) < 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within 4 hours."
+
+      - alert: SluicePartitionOffline
+        expr: sluice_partition_refused + sluice_partition_unavailable > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partition {{ $labels.topic }}/{{ $labels.partition }} is offline. See `sluice topic describe`."
+
+      - alert: SluiceCorruptSegment
+        expr: sluice_log_scrub_damaged_segments > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partition {{ $labels.topic }}/{{ $labels.partition }} has a corrupt segment. The daemon log names it."
+
+      - alert: SluiceNoQuorum
+        expr: sluice_cluster_quorum == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach a majority. Run `sluice cluster status`."
+
+      - alert: SluicePeerDown
+        expr: sluice_cluster_peer_up == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach node {{ $labels.peer }}."
+
+      - alert: SluiceReplicaLagging
+        expr: max without (group) (sluice_replica_lag_entries) > 1000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is behind its primaries. Run `sluice cluster status --replicas`."

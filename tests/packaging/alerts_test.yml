@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: Apache-2.0
+# Each alert must fire for the instance "bad" and stay silent for "good".
+rule_files: [../../deploy/prometheus/alerts.yml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="good",job="sluice"}', values: '1x40'}
+      - {series: 'up{instance="bad",job="sluice"}', values: '0x40'}
+    alert_rule_test:
+      - alertname: SluiceDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: "sluice", instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "Prometheus cannot scrape bad. Check the service and its log."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_connector_state{instance="good",connector="a",state="error"}', values: '1 0x39'}
+      - {series: 'sluice_connector_state{instance="bad",connector="a",state="error"}', values: '1x40'}
+    alert_rule_test:
+      - alertname: SluiceConnectorFailed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {connector: "a", instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "Connector a has failed. Run `sluice why a`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_connector_state{instance="good",connector="a",state="retrying"}', values: '1x5 0x34'}
+      - {series: 'sluice_connector_state{instance="good",connector="a",state="paused"}', values: '0x5 1x34'}
+      - {series: 'sluice_connector_state{instance="bad",connector="a",state="retrying"}', values: '1x15 0x24'}
+      - {series: 'sluice_connector_state{instance="bad",connector="a",state="stalled"}', values: '0x15 1x24'}
+    alert_rule_test:
+      - alertname: SluiceConnectorNotRunning
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {connector: "a", instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "Connector a has not run normally for 10 minutes. Run `sluice why a`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_connector_restarts_total{instance="good",connector="a"}', values: '0x10 1x30'}
+      - {series: 'sluice_connector_restarts_total{instance="bad",connector="a"}', values: '0+1x40'}
+    alert_rule_test:
+      - alertname: SluiceConnectorRestarting
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {connector: "a", instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "Connector a restarts repeatedly. Run `sluice why a`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_sink_lag_seconds{instance="good",connector="a",topic="s/t",partition="0"}', values: '300x40'}
+      - {series: 'sluice_sink_lag_seconds{instance="bad",connector="a",topic="s/t",partition="0"}', values: '901x40'}
+    alert_rule_test:
+      - alertname: SluiceSinkLagging
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {connector: "a", instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "Sink a is more than 15 minutes behind."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_source_records_total{instance="good",connector="a",outcome="dead_lettered"}', values: '7x40'}
+      - {series: 'sluice_source_records_total{instance="bad",connector="a",outcome="dead_lettered"}', values: '7x10 8x30'}
+    alert_rule_test:
+      - alertname: SluiceDeadLetters
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {connector: "a", instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "Connector a has new dead letters. Run `sluice dlq list a`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_sink_records_total{instance="good",connector="a",topic="s/t",partition="0",outcome="expired"}', values: '7x40'}
+      - {series: 'sluice_sink_records_total{instance="bad",connector="a",topic="s/t",partition="0",outcome="expired"}', values: '7x10 8x30'}
+    alert_rule_test:
+      - alertname: SluiceRecordsExpired
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {connector: "a", instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "Retention deleted records before sink a read them."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_storage_low{instance="good"}', values: '0x40'}
+      - {series: 'sluice_storage_low{instance="bad"}', values: '1x40'}
+    alert_rule_test:
+      - alertname: SluiceDiskFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "bad rejects records. Free disk space or lower retention."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_storage_free_bytes{instance="good"}', values: '1000-1x40'}
+      - {series: 'sluice_storage_free_bytes{instance="bad"}', values: '1000-10x40'}
+    alert_rule_test:
+      - alertname: SluiceDiskFilling
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "The disk of bad will be full within 4 hours."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_partition_refused{instance="good",topic="s/t",partition="0"}', values: '0x40'}
+      - {series: 'sluice_partition_refused{instance="bad",topic="s/t",partition="0"}', values: '1x40'}
+      - {series: 'sluice_partition_unavailable{instance="good",topic="s/t",partition="0"}', values: '0x40'}
+      - {series: 'sluice_partition_unavailable{instance="bad",topic="s/t",partition="0"}', values: '0x40'}
+    alert_rule_test:
+      - alertname: SluicePartitionOffline
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {topic: "s/t", partition: "0", instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "Partition s/t/0 is offline. See `sluice topic describe`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_log_scrub_damaged_segments{instance="good",topic="s/t",partition="0"}', values: '1 0x39'}
+      - {series: 'sluice_log_scrub_damaged_segments{instance="bad",topic="s/t",partition="0"}', values: '1x40'}
+    alert_rule_test:
+      - alertname: SluiceCorruptSegment
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {topic: "s/t", partition: "0", instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "Partition s/t/0 has a corrupt segment. The daemon log names it."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_cluster_quorum{instance="good"}', values: '1x40'}
+      - {series: 'sluice_cluster_quorum{instance="bad"}', values: '0x40'}
+    alert_rule_test:
+      - alertname: SluiceNoQuorum
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "bad cannot reach a majority. Run `sluice cluster status`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_cluster_peer_up{instance="good",peer="b"}', values: '1x17 0x3'}
+      - {series: 'sluice_cluster_peer_up{instance="bad",peer="b"}', values: '0x40'}
+    alert_rule_test:
+      - alertname: SluicePeerDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {peer: "b", instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "bad cannot reach node b."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_replica_lag_entries{instance="good",group="catalog"}', values: '5x40'}
+      - {series: 'sluice_replica_lag_entries{instance="bad",group="catalog"}', values: '1001x40'}
+    alert_rule_test:
+      - alertname: SluiceReplicaLagging
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "bad is behind its primaries. Run `sluice cluster status --replicas`."}
