@@ -9,7 +9,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 build_packages=(
-  libcsv-dev libflatbuffers-dev libprotobuf-dev
+  libcsv-dev libflatbuffers-dev libprotobuf-dev libjs-chart.js
   clang-19 libclang-rt-19-dev mold ccache cmake ninja-build pkg-config git ca-certificates python3 dpkg-dev file
   g++-12 libstdc++-12-dev libboost1.81-dev libboost-json1.81-dev libboost-url1.81-dev libtomlplusplus-dev libfmt-dev libspdlog-dev libcli11-dev
   liblz4-dev libzstd-dev
@@ -24,6 +24,8 @@ test_packages=(
 packages=("${build_packages[@]}")
 if [ $# -eq 0 ]; then
   packages+=("${test_packages[@]}")
+  # Only the linters need Node.js. Debian's npm conflicts with other Node.js packages, so an installed one is kept.
+  command -v npm >/dev/null || packages+=(nodejs npm)
   mapfile -t lists < <(find connectors tests -name packages.txt)
 elif [ "$1" = --build ]; then
   shift

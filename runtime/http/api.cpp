@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "runtime/http/api_json.hpp"
+#include "runtime/http/console_routes.hpp"
 #include "runtime/http/errc.hpp"
 #include "runtime/http/status_json.hpp"
 #include "runtime/metrics/exposition.hpp"
@@ -55,6 +56,7 @@ Result<Response> metrics_text(Api& api) {
 
 void add_health_routes(Router& router, Api& api) {
   add_version_routes(router, api.version);
+  add_console_routes(router);
   router.add({.method = "GET", .pattern = "/ready", .handler = answer_with([&api](const Request&) { return ready_of_all(api); })});
   router.add(
       {.method = "GET", .pattern = "/ready/{key}", .handler = answer_with([&api](const Request& r) { return ready_of_one(api, r); })});

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "runtime/http/api_json.hpp"
+#include "runtime/http/console_routes.hpp"
 #include "runtime/http/errc.hpp"
 
 namespace sluice::http {
@@ -34,6 +35,7 @@ Router make_starting_router(std::string version, std::function<StartProgress()> 
   router.add({.method = "GET", .pattern = "/ready", .handler = [progress = std::move(progress)](const Request&) {
                 return not_ready(progress());
               }});
+  add_console_routes(router);
   router.refuse_others(Error(Errc::kNotReady, "the daemon is still opening its log; GET /ready shows the progress"));
   return router;
 }

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import node_tools
 import tidy
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -53,6 +54,16 @@ def check_shell(files: list[Path]) -> bool:
     return run(["shellcheck", "--external-sources"], scripts_in(files, ".sh", rb"(ba)?sh\b"))
 
 
+def check_javascript(files: list[Path]) -> bool:
+    if not any(file.suffix in (".js", ".ts") for file in files):
+        return True
+    modules = node_tools.install(Path(os.environ["SLUICE_LINT_CACHE"]))
+    os.environ["NODE_PATH"] = str(modules)
+    os.environ["PATH"] = f"{modules}/.bin:{os.environ['PATH']}"
+    eslint = ["eslint", "--config", "scripts/lint-js/eslint.config.js", "--max-warnings=0"]
+    return all([run(eslint, [file for file in files if file.suffix == ".js"]), run(["tsc", "--project"], [Path("runtime/console/jsconfig.json")])])
+
+
 def check_headers(files: list[Path]) -> bool:
     """Compiles each library header on its own, because unity builds hide a missing include."""
     command = ["clang++-19", "-std=c++23", "-fsyntax-only", "-DFMT_SHARED", "-I.", "-Isdk/include", "-Isdk/testing/include", "-xc++-header"]
@@ -67,7 +78,7 @@ def check_cpp(files: list[Path]) -> bool:
 
 
 CHECKS: dict[str, Callable[[list[Path]], bool]] = {
-    "format": check_format, "python": check_python, "shell": check_shell, "tidy": check_cpp, "headers": check_headers,
+    "format": check_format, "python": check_python, "shell": check_shell, "javascript": check_javascript, "tidy": check_cpp, "headers": check_headers,
 }
 
 
@@ -83,7 +94,7 @@ def main() -> int:
             parser.error(f"{path} is not a file or folder of this repository")
     os.chdir(ROOT)
     selected = git_paths("ls-files", "--cached", "--others", "--exclude-standard", "--", *map(str, paths))
-    failed = [name for name in arguments.only or ("format", "python", "shell", "tidy")
+    failed = [name for name in arguments.only or ("format", "python", "shell", "javascript", "tidy")
               if not CHECKS[name](sorted(selected if name == "format" else selected & new_files()))]
     print(f"lint: FAILED: {', '.join(failed)}" if failed else "lint: passed")
     return 1 if failed else 0

@@ -50,7 +50,7 @@ INCLUDES.update({
     "runtime/transform": ["core/base", "core/entry", "runtime/base"] + PURE_SDK,
     "runtime/pipeline": STORE_USER + ["runtime/transform"],
     "runtime/metrics": STORE_USER + ["runtime/pipeline"],
-    "runtime/http": STORE_USER + ["runtime/pipeline", "runtime/metrics"],
+    "runtime/http": STORE_USER + ["runtime/console", "runtime/pipeline", "runtime/metrics"],
     "runtime": RUNTIME,
 })
 INCLUDES["runtime/definitions"] = STORE_USER + ["runtime/pipeline", "runtime/store/definition_store.hpp"]

@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include "runtime/app/commands/cli_commands.hpp"
+#include "runtime/app/commands/init/init.hpp"
 #include "runtime/app/commands/offline/backup.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/transforms/transform_commands.hpp"
@@ -23,6 +24,17 @@ CLI::App* add_command(CLI::App& parent, CommandLine& line, const std::string& na
   add_json_option(*command, line);
   command->callback([&line, run = std::move(run)] { line.run = run; });
   return command;
+}
+
+void add_init_command(CLI::App& app, CommandLine& line) {
+  auto& init = line.make<InitOptions>();
+  CLI::App* command = add_command(app, line, "init", "Write a commented configuration for a source and a sink",
+                                  [&init](const Console& console) { return init_job(console, init); });
+  command->add_option("--source", init.source, "Source plugin, such as file or kafka_source; see `sluice plugin list`")->required();
+  command->add_option("--sink", init.sink, "Sink plugin, such as stdout or postgres_sink")->required();
+  command->add_option("--topic", init.topic, "The stream/topic between them")->capture_default_str();
+  command->add_option("--dir", init.dir, "Directory to write to; created if missing")->capture_default_str();
+  command->add_option("--plugin-path", init.plugin_path, "Search this directory for plugins first; may be repeated");
 }
 
 void add_daemon_commands(CLI::App& app, CommandLine& line) {
@@ -170,6 +182,7 @@ void add_other_commands(CLI::App& app, CommandLine& line) {
 }  // namespace
 
 void add_offline_commands(CLI::App& app, CommandLine& line) {
+  add_init_command(app, line);
   add_daemon_commands(app, line);
   add_transform_commands(app, line);
   add_backup_commands(app, line);

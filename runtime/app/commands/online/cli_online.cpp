@@ -10,6 +10,8 @@
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/app/commands/online/online_definitions.hpp"
 #include "runtime/app/commands/online/online_reload.hpp"
+#include "runtime/app/commands/top/activity.hpp"
+#include "runtime/app/commands/top/top.hpp"
 
 namespace sluice::app {
 
@@ -39,6 +41,17 @@ CLI::App& add_group(CLI::App& app, const std::string& name, const std::string& h
   CLI::App* group = app.add_subcommand(name, help);
   group->require_subcommand(1);
   return *group;
+}
+
+void add_top_command(CLI::App& app, CommandLine& line) {
+  auto& top = line.make<TopOptions>();
+  CLI::App* command = add_remote_command(app, line, "top", "Watch the rate, lag and problems of all connectors",
+                                         [&](const Console& c) { return show_top(c, line.server, top); });
+  command->add_option("--interval", top.interval_seconds, "Seconds between samples")->capture_default_str()->check(CLI::Range(0.1, 3600.0));
+  command->add_option("--sort", top.sort, "Order of the rows")
+      ->capture_default_str()
+      ->check(CLI::IsMember(std::vector<std::string>(kActivityOrders.begin(), kActivityOrders.end())));
+  command->add_flag("--once", top.once, "Print one sample and exit; the default without a terminal");
 }
 
 void add_cluster_commands(CLI::App& app, CommandLine& line) {
@@ -264,6 +277,7 @@ void add_reload_commands(CLI::App& app, CommandLine& line) {
 }  // namespace
 
 void add_online_commands(CLI::App& app, CommandLine& line) {
+  add_top_command(app, line);
   add_topic_commands(app, line);
   add_cluster_commands(app, line);
   add_record_commands(app, line);

@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: Apache-2.0
+# sluice_embed_files(TARGET FUNCTION NAME=PATH…) compiles files into TARGET, and defines
+# `std::span<const sluice::EmbeddedFile> sluice::embedded::FUNCTION()`. The build runs this file as a script to generate the source.
+if(NOT CMAKE_SCRIPT_MODE_FILE)
+  function(sluice_embed_files target function)
+    set(output ${CMAKE_CURRENT_BINARY_DIR}/${function}.cpp)
+    list(TRANSFORM ARGN REPLACE "^[^=]+=(.*)$" "\\1" OUTPUT_VARIABLE paths)
+    add_custom_command(OUTPUT ${output} DEPENDS ${paths} ${CMAKE_CURRENT_FUNCTION_LIST_FILE} VERBATIM
+      COMMAND ${CMAKE_COMMAND} -DOUTPUT=${output} -DFUNCTION=${function} "-DFILES=${ARGN}" -P ${CMAKE_CURRENT_FUNCTION_LIST_FILE})
+    target_sources(${target} PRIVATE ${output})
+    set_source_files_properties(${output} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON
+      COMPILE_OPTIONS -Wno-overlength-strings)
+  endfunction()
+  return()
+endif()
+
+foreach(entry IN LISTS FILES)
+  string(REGEX MATCH "^([^=]+)=(.*)$" entry "${entry}")
+  set(name "${CMAKE_MATCH_1}")
+  file(READ "${CMAKE_MATCH_2}" bytes HEX)
+  string(REGEX REPLACE "(..)" "\\\\x\\1" bytes "${bytes}")
+  string(APPEND rows "    {\"${name}\", \"${bytes}\"sv},\n")
+endforeach()
+file(WRITE ${OUTPUT} "#include <span>
+#include \"runtime/base/embedded_file.hpp\"
+namespace sluice::embedded {
+std::span<const EmbeddedFile> ${FUNCTION}() {
+  using namespace std::string_view_literals;
+  static constexpr EmbeddedFile kFiles[] = {
+${rows}  };
+  return kFiles;
+}
+}
+")

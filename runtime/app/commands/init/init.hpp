@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "runtime/app/console.hpp"
+
+namespace sluice::app {
+
+struct InitOptions {
+  std::string source{};  // a plugin id with or without "_source", or a path
+  std::string sink{};
+  std::string topic = "main/records";
+  std::filesystem::path dir = ".";
+  std::vector<std::filesystem::path> plugin_path{};
+};
+
+// `sluice init`: writes sluice.toml and two connector files, then validates them. Writes nothing if one of them exists.
+[[nodiscard]] Result<ExitCode> init_job(const Console& console, const InitOptions& options);
+
+}  // namespace sluice::app

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/init/job_files.hpp"
+
+#include <boost/json.hpp>
+
+#include "runtime/app/commands/init/commented_toml.hpp"
+
+namespace sluice::app {
+namespace json = boost::json;
+namespace {
+
+constexpr const char* kDaemonTemplate = R"(# The daemon's settings. Relative paths start at this file's directory.
+# Run `sluice check` after each change.
+
+# Topics, offsets and connector state are stored here.
+data_dir = "data"
+
+# Each *.toml file in this directory defines one connector.
+connectors_dir = "connectors.d"
+
+[http]
+# Serves the web console, the API and /metrics. Every local user can connect until you add [[http.api_keys]].
+address = "127.0.0.1:8090"
+)";
+
+constexpr const char* kTransformTemplate = R"(
+# Transforms reshape or filter records, in order. Try them with `sluice preview`.
+#[[transforms]]
+#type = "add_fields"
+#fields = { env = "prod" }
+)";
+
+std::string text_assignment(std::string_view key, std::string_view text) {
+  return toml_assignment(key, json::string(text));
+}
+
+std::string job_connector_text(const JobConnector& connector, const std::string& streams) {
+  const plugin::ConnectorDescriptor& descriptor = connector.descriptor;
+  std::string out = toml_comment(descriptor.summary) + text_assignment("key", connector.key) +
+                    text_assignment("type", descriptor.is_sink ? "sink" : "source") + text_assignment("plugin", connector.plugin);
+  if (descriptor.id != connector.plugin) out += text_assignment("connector", descriptor.id);
+  if (!connector.preset.ordering.empty()) out += text_assignment("ordering", connector.preset.ordering);
+  out += "\n" + streams + kTransformTemplate;
+  if (!connector.preset.batching.empty()) out += "\n[batching]\n";
+  for (const auto& member : connector.preset.batching) out += toml_assignment(member.key(), member.value());
+  boost::system::error_code no_schema;
+  const std::string settings = commented_settings(json::parse(descriptor.config_schema_json, no_schema), connector.preset.plugin_config);
+  if (!settings.empty())
+    out += "\n# Keep secrets out of this file with \"${env:NAME}\" or \"${file:/path}\".\n[plugin_config]\n" + settings;
+  return out;
+}
+
+}  // namespace
+
+std::string daemon_file_text(const std::vector<std::filesystem::path>& plugin_path) {
+  json::array directories;
+  for (const auto& directory : plugin_path) directories.emplace_back(std::filesystem::absolute(directory).lexically_normal().string());
+  return kDaemonTemplate + (directories.empty() ? "" : "\n[plugins]\n" + toml_assignment("path", directories));
+}
+
+std::string source_file_text(const JobConnector& source, const client::TopicName& topic) {
+  const char* purpose = source.preset.change_topics.empty()
+                            ? "The topic that this source writes. It keeps all records unless you set a retention."
+                            : "This topic holds the source's position. Each table gets its own topic in the same stream.";
+  return job_connector_text(source, toml_comment(purpose) + "[[streams]]\n" + text_assignment("stream", topic.stream) +
+                                        text_assignment("topic", topic.topic) + "#retention.age = \"7d\"\n");
+}
+
+std::string sink_file_text(JobConnector sink, const JobConnector& source, const client::TopicName& topic) {
+  if (!sink.descriptor.ordered) sink.preset.ordering = "none";
+  const std::string streams = "# The records that this sink reads.\n[[streams]]\n" + text_assignment("stream", topic.stream);
+  if (source.preset.change_topics.empty()) return job_connector_text(sink, streams + text_assignment("topic", topic.topic));
+  for (const auto& member : sink.preset.for_change_events) sink.preset.plugin_config[member.key()] = member.value();
+  return job_connector_text(sink, streams + text_assignment("topic_pattern", source.preset.change_topics));
+}
+
+}  // namespace sluice::app

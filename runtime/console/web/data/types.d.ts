@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+// The parts of the API's responses that the console reads.
+
+/** A JSON integer. It is a bigint if a number would round it. */
+type Int64 = number | bigint;
+type Tone = 'good' | 'idle' | 'warn' | 'bad';
+type Child = Node | string | null | undefined | false | Child[];
+
+interface Identity { auth_required: boolean; role: 'admin' | 'read_only' | null; key_name: string | null }
+interface Problem { code: string; text: string; hint: string }
+interface Finding { severity: 'error' | 'warning'; message: string; line: number | null }
+
+interface ConnectorState {
+  key: string;
+  type: 'source' | 'sink' | null;
+  plugin: string | null;
+  state: string;
+  since: string;
+  node?: string | null;
+  /** In a cluster, why no node runs the connector. */
+  unavailable?: string;
+  conditions: (Problem & { severity: string; subject: string })[];
+  config_rejected: string | null;
+  last_error: (Problem & { at: string }) | null;
+  retries: Int64;
+}
+
+interface Connector extends ConnectorState {
+  topics: string[];
+  out: Int64;
+  dead_lettered: Int64;
+  lag_records: Int64;
+  lag_seconds: number;
+}
+
+interface ConnectorDetail extends ConnectorState {
+  plugin_version: string;
+  last_success_at: string | null;
+  restarts: Int64;
+  possible_duplicates: Int64;
+  bytes_out: Int64;
+  source: { splits: { name: string; in: Int64; appended: Int64 }[] } | null;
+  partitions: { topic: string; partition: number; committed_next: Int64; high_watermark: Int64; lag_records: Int64 }[];
+}
+
+interface Why extends ConnectorState {
+  hint: string;
+  next_retry_at: string | null;
+  waiting: { topic: string; partition: number; head_offset: Int64; waiting_seconds: number }[];
+}
+
+interface Topic {
+  name: string;
+  options: { retention: { bytes: Int64 | null; age_ms: number | null } };
+  partitions: { partition: number; first_offset: Int64; next_offset: Int64; records: Int64; size_bytes: Int64; refused: string | null }[];
+}
+
+interface RecordContent {
+  key?: string | null;
+  key_base64?: string;
+  payload?: string | null;
+  payload_base64?: string;
+  headers?: { name: string; value?: string | null; value_base64?: string }[];
+}
+
+interface StoredRecord extends RecordContent { offset: Int64; timestamp: string }
+
+interface DeadLetter extends StoredRecord {
+  /** Set instead of the fields below if the record is not a valid dead letter. */
+  problem?: string;
+  reason?: Problem;
+  source?: { topic: string; partition?: number; offset?: Int64 };
+  cuts?: unknown[];
+  record?: RecordContent;
+  replaces?: Int64 | null;
+  replaced?: boolean;
+  retried?: boolean;
+}
+
+interface Schema {
+  type?: string;
+  description?: string;
+  format?: string;
+  default?: unknown;
+  enum?: unknown[];
+  writeOnly?: boolean;
+  deprecated?: boolean;
+  required?: string[];
+  items?: Schema;
+  properties?: Record<string, Schema>;
+  additionalProperties?: Schema | boolean;
+}
+
+interface PluginConnector { id: string; type: string; summary: string; ordered: boolean; node_local: boolean; config_schema: Schema | null }
+interface PluginList { plugins: { id: string; connectors: PluginConnector[] }[]; errors: { id: string; error: string }[] }
+interface Definition { key: string; managed_by: string; file: string | null; version: Int64 | null; toml: string }
+interface PreviewResult { input: RecordContent; outputs: RecordContent[]; filtered: boolean; error: string | null }
+
+interface ClusterMember {
+  name: string;
+  address: string;
+  state: string;
+  primaries: Int64;
+  lag: Int64;
+  replicas: Record<string, { state: string; lag: Int64 } | undefined>;
+}
+
+interface Cluster {
+  name: string;
+  node: string;
+  healthy: boolean;
+  quorum: boolean;
+  problems: string[];
+  members: ClusterMember[];
+  connectors: { key: string; node: string | null; pinned: boolean; standby: string[] }[];
+}
+
+/** JSON source text access, which TypeScript's library does not declare. */
+interface JSON {
+  parse(text: string, reviver: (key: string, value: unknown, context: { source: string }) => unknown): any;
+  rawJSON(text: string): unknown;
+}

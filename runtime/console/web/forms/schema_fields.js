@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+// Turns a plugin's JSON Schema into form fields. The daemon validates the values.
+import { stringifyJson } from '../data/json.js';
+import { tomlScalar, tomlTable } from '../data/toml.js';
+import { button, field, select } from '../ui/controls.js';
+import { h } from '../ui/dom.js';
+import { muted, prose, stack } from '../ui/widgets.js';
+
+/** @typedef {{element: HTMLElement, toml: () => string}} Editor `toml` returns '' while the setting has no value */
+
+const OPEN_SETTINGS_MAX = 6;
+
+/** @param {Schema} schema */
+function defaultText({ default: value = '' }) {
+  return [value].flat().map((item) => (typeof item === 'string' ? item : stringifyJson(item))).join('\n');
+}
+
+/** @param {Schema} schema @param {string} name @returns {Editor} */
+function scalarEditor(schema, name) {
+  const choices = schema.type === 'boolean' ? [true, false] : schema.enum;
+  const placeholder = defaultText(schema);
+  const element = choices
+    ? select(name, [['', placeholder && `${placeholder} (default)`], ...choices.map((choice) => [String(choice)])])
+    : h('input', { name, placeholder, ...(schema.writeOnly && { type: 'password', autocomplete: 'new-password' }) });
+  return { element, toml: () => element.value && tomlScalar(element.value, schema.type) };
+}
+
+/** @param {Schema} schema @param {string} name @returns {Editor} */
+function listEditor(schema, name) {
+  const element = h('textarea', { name, rows: 2, placeholder: defaultText(schema) || 'One per line' });
+  const items = () => element.value.split('\n').map((line) => line.trim()).filter(Boolean);
+  return { element, toml: () => (items().length ? `[${items().map((item) => tomlScalar(item, schema.items?.type)).join(', ')}]` : '') };
+}
+
+/** @param {Schema} schema @param {string} name @returns {Editor} */
+function mapEditor({ additionalProperties: values }, name) {
+  /** @type {{key: HTMLInputElement, value: Editor}[]} */
+  const entries = [];
+  const add = button('Add entry', () => {
+    const key = h('input', { placeholder: 'Name', 'aria-label': 'Name' });
+    const value = scalarEditor(typeof values === 'object' ? values : {}, name);
+    value.element.ariaLabel = 'Value';
+    entries.push({ key, value });
+    add.before(h('div', { class: 'pair' }, key, value.element));
+    key.focus();
+  });
+  return {
+    element: h('div', { role: 'group', 'aria-label': name }, add),
+    toml: () => tomlTable(entries.map(({ key, value }) => [key.value.trim(), value.toml()])),
+  };
+}
+
+/** @param {string} title @param {Child[]} content */
+const collapsed = (title, ...content) => h('details', {}, h('summary', {}, title), stack(content));
+
+/** @param {string} key @param {Schema} schema @param {string} name @returns {Editor} */
+function settingEditor(key, schema, name) {
+  const description = schema.description?.replace(/, absolute or relative to the connector file/, '') ?? '';
+  if (schema.properties) {
+    const { element, toml } = schemaEditor(schema, name);
+    return { element: collapsed(key, muted(prose(description)), element), toml };
+  }
+  const create = { array: listEditor, object: mapEditor }[schema.type ?? ''] ?? scalarEditor;
+  const { element, toml } = create(schema, name);
+  const isPath = (schema.items ?? schema).format?.startsWith('sluice-path');
+  return { element: field(key, element, description + (isPath ? ' Use an absolute path within `definitions.allowed_paths`.' : '')), toml };
+}
+
+/**
+ * Shows the required settings and the first optional ones, and folds the rest away.
+ * @param {Schema} schema of a table @param {string} path its dotted name
+ * @returns {Editor}
+ */
+export function schemaEditor({ properties = {}, required = [] }, path) {
+  const rank = (/** @type {string} */ key) => (required.includes(key) ? 0 : 1 + Number('properties' in properties[key]));
+  const keys = Object.keys(properties).filter((key) => !properties[key].deprecated).sort((a, b) => rank(a) - rank(b));
+  const editors = keys.map((key) => settingEditor(key, properties[key], `${path}.${key}`));
+  const shown = editors.map((editor) => editor.element);
+  shown.slice(0, required.length).forEach((element) => element.classList.add('required'));
+  const folded = shown.splice(Math.max(required.length, OPEN_SETTINGS_MAX));
+  return {
+    element: stack(
+      keys.length ? h('div', { class: 'fields' }, shown) : muted('This plugin has no settings.'),
+      folded.length > 0 && collapsed(`More settings (${folded.length})`, h('div', { class: 'fields' }, folded))),
+    toml: () => tomlTable(keys.map((key, index) => [key, editors[index].toml()])),
+  };
+}

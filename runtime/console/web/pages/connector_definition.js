@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+// Shows a connector's definition, and edits or deletes one that was created through the API.
+import { api } from '../data/api.js';
+import { monitor } from '../data/monitor.js';
+import { session } from '../data/session.js';
+import { previewPanel } from '../forms/preview.js';
+import { button, field, form, submitButton } from '../ui/controls.js';
+import { confirmAction } from '../ui/dialogs.js';
+import { h } from '../ui/dom.js';
+import { loadedOnce } from '../ui/regions.js';
+import { card, muted, notice, prose, stack } from '../ui/widgets.js';
+
+/** @param {Definition} definition @param {string} path */
+function editor({ key, toml, version }, path) {
+  const input = h('textarea', { name: 'definition', rows: 14 }, toml);
+  const current = { expected_version: version };
+  async function save() {
+    const applied = await api.put(path, { definition: input.value, ...current });
+    current.expected_version = applied.version;
+    monitor.refresh();
+    return notice('good', applied.action === 'unchanged' ? 'Nothing changed.' : `Saved as version ${applied.version}.`, ...applied.warnings);
+  }
+  async function remove() {
+    await api.delete(path, current);
+    monitor.refresh();
+    location.hash = '#/';
+    return `Deleted ${key}.`;
+  }
+  const question = { title: `Delete ${key}`, content: 'The connector stops. Its topics and offsets are kept.', verb: 'Delete', danger: true };
+  const help = 'Saving restarts the connector. Secrets are shown as `***`; leave them like that to keep their values.';
+  const buttons = [submitButton('Save'), button('Delete…', () => confirmAction(question, remove))];
+  return stack(
+    card('', form(field('Definition, in TOML', input, help), buttons, save)),
+    card('Transform preview', previewPanel(() => input.value, () => monitor.connectors.get(key)?.topics[0] ?? '')));
+}
+
+/** @param {Definition} definition */
+function howToChange({ managed_by: owner, file }) {
+  if (owner === 'file') return ['To change it, edit ', h('code', {}, file), prose(' and run `sluice reload`.')];
+  return owner === 'provider' ? 'The configuration provider manages this definition.' : 'Changing it needs an admin key.';
+}
+
+/** @param {string} key */
+export function definitionTab(key) {
+  const path = `definitions/${encodeURIComponent(key)}`;
+  return loadedOnce(async () => {
+    /** @type {Definition} */
+    const definition = await api.get(path);
+    if (definition.managed_by === 'api' && session.isAdmin) return editor(definition, path);
+    return card('', h('pre', { tabindex: 0 }, definition.toml), muted('Secrets are masked. ', howToChange(definition)));
+  });
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+// What holds a connector back, with its figures, charts and offsets.
+/** @import { LiveConnector } from '../data/monitor.js' */
+import { api, connectorPath } from '../data/api.js';
+import { healthOf, stateTone, urgency } from '../data/health.js';
+import { monitor } from '../data/monitor.js';
+import { chartCard } from '../ui/chart.js';
+import { h } from '../ui/dom.js';
+import { age, bytes, duration, exact, rate } from '../ui/format.js';
+import { recordLink, topicHref } from '../ui/links.js';
+import { monitored, polled } from '../ui/regions.js';
+import { card, facts, notice, prose, stack, stats, table } from '../ui/widgets.js';
+
+/** @param {Why} why */
+function blockedNotice(why) {
+  const [oldest] = why.waiting.toSorted((a, b) => b.waiting_seconds - a.waiting_seconds);
+  const retryIn = why.next_retry_at && duration(Math.max(1, (Date.parse(why.next_retry_at) - Date.now()) / 1000));
+  return notice(stateTone(why.state), healthOf(why).problem, prose(why.hint), facts({
+    'Error code': why.last_error?.code && h('code', {}, why.last_error.code),
+    'Oldest pending record': oldest && recordLink(oldest.topic, oldest.partition, oldest.head_offset),
+    'Next attempt': retryIn && `in ${retryIn}`,
+  }));
+}
+
+/** @param {Why} why */
+function diagnosis(why) {
+  return [
+    urgency(stateTone(why.state)) > 0 && blockedNotice(why),
+    why.type && why.config_rejected && notice('warn', 'The latest change to the definition was rejected', why.config_rejected),
+    why.conditions.map(({ severity, text, subject, hint }) => notice(severity === 'info' ? 'idle' : 'warn', text, subject, prose(hint))),
+  ];
+}
+
+/** @param {LiveConnector} connector */
+function figures(connector) {
+  const isSink = connector.type === 'sink';
+  const behind = connector.lag_seconds < 1 ? 'under a second' : `${duration(connector.lag_seconds)} behind`;
+  return stats(
+    ['Throughput', rate(connector.history.rate), 'records'],
+    [isSink ? 'Delivered' : 'Appended', exact(connector.out), 'records in total'],
+    ...(isSink ? [['Lag', exact(connector.lag_records), behind]] : []),
+    ['Dead-lettered', exact(connector.dead_lettered), 'records in total']);
+}
+
+/** @param {string} key @param {AbortSignal} signal */
+function charts(key, signal) {
+  /** @param {string} title @param {string} color @param {'rate' | 'lag'} figure */
+  const chart = (title, color, figure) => chartCard(title, color, signal, (draw) => monitor.watch(signal, () => {
+    const samples = monitor.connectors.get(key)?.history.samples ?? [];
+    const newest = samples.at(-1)?.at ?? 0;
+    draw(samples.map((sample) => ({ x: (newest - sample.at) / 1000, y: sample[figure] })).reverse());
+  }));
+  const lag = chart('Lag in records', '#8b7ae0', 'lag');
+  const both = h('div', { class: 'columns', hidden: true }, chart('Records per second', '#1499b8', 'rate'), lag);
+  monitor.watch(signal, () => {
+    const type = monitor.connectors.get(key)?.type;
+    both.hidden = !type;
+    lag.hidden = type !== 'sink';
+  });
+  return both;
+}
+
+/** @param {ConnectorDetail} detail */
+function details(detail) {
+  const { partitions, source, last_error: error } = detail;
+  return detail.type && h('div', { class: 'columns' },
+    card('Details', facts({
+      State: `${detail.state} for ${age(detail.since)}`,
+      'Last success': detail.last_success_at ? `${age(detail.last_success_at)} ago` : 'none yet',
+      'Last error': error && `${age(error.at)} ago: ${error.text}`,
+      Written: bytes(detail.bytes_out),
+      Retries: exact(detail.retries),
+      Restarts: exact(detail.restarts),
+      'Possible duplicates': exact(detail.possible_duplicates),
+      'Plugin version': detail.plugin_version,
+    })),
+    partitions.length > 0 && table(partitions, [
+      ['Topic', (row) => h('a', { href: topicHref(row.topic, row.partition) }, row.topic)],
+      ['Partition', (row) => String(row.partition), 'number'],
+      ['Committed', (row) => String(row.committed_next), 'number'],
+      ['End offset', (row) => String(row.high_watermark), 'number'],
+      ['Lag', (row) => exact(row.lag_records), 'number'],
+    ]),
+    source && source.splits.length > 0 && table(source.splits, [
+      ['Split', (split) => split.name, 'wrap'],
+      ['Read', (split) => exact(split.in), 'number'],
+      ['Appended', (split) => exact(split.appended), 'number'],
+    ]));
+}
+
+/** @param {string} key @param {AbortSignal} signal */
+export function statusTab(key, signal) {
+  return stack(
+    polled(signal, async () => diagnosis(await api.get(`${connectorPath(key)}/why`))),
+    monitored(signal, () => {
+      const connector = monitor.connectors.get(key);
+      return connector?.type && figures(connector);
+    }),
+    charts(key, signal),
+    // The diagnosis above reports a connector that is missing or unreachable.
+    polled(signal, () => api.get(connectorPath(key)).then(details, () => null)));
+}

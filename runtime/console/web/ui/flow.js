@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+// Draws pipelines as sources → topics → sinks. All rows have one height, so the edges need no measuring.
+/** @import { LiveConnector } from '../data/monitor.js' */
+/** @import { Pipeline } from '../data/pipelines.js' */
+import { healthOf, urgency } from '../data/health.js';
+import { monitor } from '../data/monitor.js';
+import { h, svg } from './dom.js';
+import { bytes, compact, plural, rate } from './format.js';
+import { connectorHref, topicHref } from './links.js';
+import { badge, sparkline } from './widgets.js';
+
+const CENTERED_ROWS_MAX = 5;
+const ROOMY_ROWS_MAX = 12;
+
+/** @param {Pipeline} pipeline */
+const rowCount = ({ sources, topics, sinks }) => Math.max(sources.length, topics.length, sinks.length);
+
+/** @param {LiveConnector} connector */
+function connectorNode(connector) {
+  const { key, history, dead_lettered: dead } = connector;
+  const { tone, label, problem } = healthOf(connector);
+  return h('a', { class: `node ${tone}`, href: connectorHref(key), title: `${key}: ${problem || label}` },
+    h('span', { class: 'name' }, h('strong', {}, key), tone !== 'good' && badge(tone, label)),
+    h('span', { class: 'detail' }, connector.plugin ?? 'invalid definition', dead > 0 && ` · ${plural(dead, 'dead letter', compact)}`),
+    sparkline(history),
+    h('span', { class: 'rate' }, rate(history.rate)),
+    h('span', { class: 'count' }, connector.type === 'sink' ? `lag ${compact(connector.lag_records)}` : `${compact(connector.out)} total`));
+}
+
+/** @param {string} name */
+function topicNode(name) {
+  const topic = monitor.topics.get(name);
+  return h('a', { class: `node topic ${topic?.problem ? 'bad' : ''}`, href: topicHref(name), title: topic?.problem || name },
+    h('span', { class: 'name' }, h('strong', {}, name), topic?.problem && badge('bad', 'offline')),
+    h('span', { class: 'detail' }, topic ? plural(topic.records, 'record', compact) : 'not available yet'),
+    h('span', { class: 'rate' }, rate(topic?.history.rate)),
+    h('span', { class: 'count' }, topic && bytes(topic.bytes)));
+}
+
+/** @param {Pipeline} pipeline @param {'sources' | 'sinks'} side */
+function edges(pipeline, side) {
+  const rows = rowCount(pipeline);
+  const firstY = (/** @type {unknown[]} */ column) => 0.5 + (rows <= CENTERED_ROWS_MAX ? (rows - column.length) / 2 : 0);
+  const topicY = new Map(pipeline.topics.map((name, index) => [name, firstY(pipeline.topics) + index]));
+  const [from, to] = side === 'sources' ? [0, 1] : [1, 0];
+  const paths = pipeline[side].flatMap((connector, index) => {
+    const { tone } = healthOf(connector);
+    const style = urgency(tone) || connector.history.rate ? tone : 'idle';
+    const y = firstY(pipeline[side]) + index;
+    return connector.topics.map((name) => topicY.get(name))
+      .map((end) => svg('path', { class: style, d: `M${from} ${y}C.5 ${y} .5 ${end} ${to} ${end}` }));
+  });
+  return h('div', { class: 'edges', 'aria-hidden': 'true' },
+    svg('svg', { viewBox: `0 0 1 ${rows}`, preserveAspectRatio: 'none' }, paths.reverse()));
+}
+
+/** @param {Pipeline} pipeline */
+function pipelineRow(pipeline) {
+  const column = (/** @type {string} */ label, /** @type {Node[]} */ nodes) => h('div', { role: 'group', 'aria-label': label }, nodes);
+  return h('div', { class: `pipeline ${rowCount(pipeline) <= CENTERED_ROWS_MAX ? 'centered' : ''}` },
+    column('Sources', pipeline.sources.map(connectorNode)), edges(pipeline, 'sources'),
+    column('Topics', pipeline.topics.map(topicNode)), edges(pipeline, 'sinks'),
+    column('Sinks', pipeline.sinks.map(connectorNode)));
+}
+
+/** @param {Pipeline[]} pipelines */
+export function flowDiagram(pipelines) {
+  const rows = pipelines.reduce((total, pipeline) => total + rowCount(pipeline), 0);
+  return h('section', { class: `card flow ${rows > ROOMY_ROWS_MAX ? 'dense' : ''}`, 'aria-label': 'Pipelines' },
+    h('header', { 'aria-hidden': 'true' }, ['Sources', '→', 'Topics', '→', 'Sinks'].map((text) => h('span', {}, text))),
+    pipelines.map(pipelineRow));
+}

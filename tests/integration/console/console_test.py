@@ -1,0 +1,290 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The web console in headless Chromium, against real daemons. Usage: console_test.py BUILD SOURCE [TEST...]"""
+import json
+import re
+import sys
+import unittest
+from urllib.parse import quote
+
+sys.path += [f"{sys.argv[2]}/scripts/lib", f"{sys.argv[2]}/tests/integration/cluster"]
+import chromium
+from back_end import BackEnd
+from cluster_fixture import Cluster, connector, wait_for
+from page import Page
+from selenium.webdriver.common.keys import Keys
+
+KEYS = {"admin": "admin-key-of-the-console-test", "read_only": "reader-key-of-the-console-test"}
+BEYOND_DOUBLE = 2**53 + 1
+page = Page(None)
+
+
+def setUpModule():
+    page.driver = chromium.start()
+    unittest.addModuleCleanup(page.driver.quit)
+
+
+def markup(place):
+    return f"<img class=injected src=x onerror=alert(1)><b class=injected>{place}&amp;</b>"
+
+
+def port_of(node):
+    return int((node.data / "http.port").read_text())
+
+
+class BrowserTest(unittest.TestCase):
+    def tearDown(self):
+        self.assertEqual(page.script_errors(), [])
+
+
+class Standalone(BrowserTest):
+    @classmethod
+    def setUpClass(cls):
+        cluster = Cluster(sys.argv[1], size=1)
+        cls.addClassCleanup(cluster.remove)
+        cls.node = cluster.nodes[0]
+        with (cls.node.root / "sluice.toml").open("a") as config:
+            config.writelines(f'[[http.api_keys]]\nname = "{role}"\nrole = "{role}"\nkey = "{key}"\n' for role, key in KEYS.items())
+        cls.node.start()
+        cls.addClassCleanup(cls.node.stop)
+        wait_for(lambda: cls.node.request("GET", "/ready"), "the daemon")
+        page.load(port_of(cls.node))
+        cls.sign_in(KEYS["admin"])
+        page.see("No connectors yet")
+
+    @staticmethod
+    def sign_in(key):
+        if page.count(".top"):
+            page.go("")
+            page.click("Sign out")
+        page.fill("api_key", key + Keys.ENTER)
+        page.find(".top, [role=alert]")
+
+    def back_end(self):
+        server = BackEnd()
+        self.addCleanup(server.close)
+        return server
+
+    def define(self, key, plugin, topic, config=""):
+        self.node.post("definitions", definition=connector(key, plugin, topic, config=config))
+        self.addCleanup(self.node.request, "DELETE", f"/api/v1/definitions/{key}", "{}")
+        wait_for(lambda: self.node.get(f"connectors/{key}")["state"] == "running", key)
+
+    def produce(self, topic, *records):
+        self.node.request("POST", f"/api/v1/topics/{topic}/records", "\n".join(map(json.dumps, records)))
+
+    def start_form(self, plugin, key, topic):
+        page.go("")
+        page.click("New connector")
+        page.click(plugin)
+        page.fill("key", key)
+        page.fill("streams", topic)
+
+    def create_job(self, url):
+        self.start_form("random_source", "orders", "shop/orders")
+        page.fill("plugin_config.seed", str(BEYOND_DOUBLE))
+        page.fill("plugin_config.rate", 'a "lot"')
+        page.click("Create connector")
+        page.find("[name='plugin_config.rate'][aria-invalid=true]")
+        page.fill("plugin_config.rate", "3")
+        page.click("Create connector")
+        page.find("h1", "orders")
+        self.assertEqual(self.node.get("definitions/orders")["definition"]["plugin_config"], {"rate": 3, "seed": BEYOND_DOUBLE})
+
+        self.start_form("http_sink", "billing", "shop/orders")
+        page.fill("plugin_config.url", url)
+        page.click(None, "summary")
+        page.click("Add entry")
+        page.press("Authorization", Keys.TAB, "Bearer s3cret-token")
+        page.click("Create connector")
+        page.find("h1", "billing")
+
+    def test_create_a_job_diagnose_an_outage_and_repair_a_dead_letter(self):
+        back_end = self.back_end()
+        self.create_job(back_end.url)
+        page.click("Overview")
+        page.until(lambda: [bool(re.match("[1-9]", rate)) for rate in page.texts(".node .rate")] == [True] * 3, "three rates")
+        self.assertEqual(page.texts(".node strong"), ["orders", "shop/orders", "billing"])
+        self.assertEqual(page.count(".edges path"), 2)
+
+        back_end.outage = "down for maintenance " + markup("outage")
+        page.see(back_end.outage, ".alert")
+        self.assertEqual(page.texts(".node:is(.warn, .bad) strong"), ["billing"])
+        page.click(None, ".alert")
+        page.see(back_end.outage, ".notice")
+        back_end.outage = ""
+        page.until(lambda: page.driver.execute_script(
+            "return Object.values(window.Chart?.instances ?? {}).filter((c) => c.data.datasets[0].data.some(({y}) => y > 0)).length") == 2,
+            "a rate and a lag in the charts")
+
+        page.click("Definition")
+        self.assertIn("***", page.find("textarea").get_property("value"))
+        self.assertNotIn("s3cret", page.driver.page_source)
+        page.find("textarea").send_keys("\n[batching]\nmax_records = 77\n")
+        page.click("Save")
+        page.see("Saved as version 2")
+
+        self.produce("shop/orders", {"payload": '{"total": "invalid"}'})
+        page.click("Dead letters")
+        page.see("422", "td")
+        page.click("0")
+        repaired = f'{{"total": 1.10, "id": {BEYOND_DOUBLE}}}'
+        page.fill("payload", repaired)
+        page.click("Retry")
+        page.see("replaced", "td")
+        wait_for(lambda: repaired.encode() in back_end.received, "the repaired record")
+        self.assertEqual(back_end.authorization, "Bearer s3cret-token")
+
+        for key in ("orders", "billing"):
+            page.go(f"connectors/{key}/definition")
+            page.click("Delete…")
+            page.click("Delete")
+            page.find("h1", "Overview")
+        page.see("No connectors yet")
+
+    def test_markup_stays_text(self):
+        def shows(within, *places):
+            for place in places:
+                page.see(markup(place), within)
+            self.assertEqual(page.count(".injected"), 0)
+
+        back_end = self.back_end()
+        self.define("strict", "http_sink", "web/markup", f'url = "{back_end.url}"')
+        payload = "invalid</textarea>" + markup("payload")
+        self.produce("web/markup", {"key": markup("key"), "payload": payload, "headers": [{"name": markup("name"), "value": markup("value")}]},
+                     {"payload": "invalid\r\nline"})
+        page.go("topics/web/markup")
+        shows("td", "key", "payload")
+        page.click("0")
+        shows("dialog", "key", "payload", "name", "value")
+        page.go("connectors/strict/dead-letters")
+        shows("td", "key", "payload")
+        page.click("0")
+        shows("dialog", "payload", "name", "value")
+        self.assertEqual(page.find("[name=payload]").get_property("value"), payload)
+        page.press(Keys.ESCAPE)
+
+        page.click("1")
+        page.fill("payload", page.find("[name=payload]").get_property("value").replace("invalid", "good"))
+        page.click("Retry")
+        wait_for(lambda: back_end.received == [b"good\r\nline"], "an edit that keeps the carriage return")
+
+        page.go("connectors/strict/logs")
+        page.see("dead letter", "td")
+        page.go("connectors/strict/definition")
+        page.click("Preview")
+        shows(".output", "key", "payload", "value")
+        page.go("connectors/" + quote(markup("url"), safe=""))
+        page.find("[role=alert]")
+        shows("h1", "url")
+
+    def test_the_browser_refuses_to_parse_markup(self):
+        self.assertEqual(page.evaluate("ui/dom.js", "try { m.h('p').innerHTML = '<b>'; } catch (error) { return error.name; }"), "TypeError")
+        self.assertIn("TrustedHTML", "".join(page.until(page.script_errors, "a policy violation")))
+
+    def test_records_are_paged_tailed_and_exact(self):
+        def lists(newest, oldest):
+            page.until(lambda: page.texts("td button") == [str(n) for n in range(newest, oldest - 1, -1)], f"offsets {newest} to {oldest}")
+
+        self.node.create_topic("web/pages")
+        self.produce("web/pages", *[{"payload": str(n)} for n in range(60)])
+        page.go("topics/web/pages")
+        lists(59, 35)
+        for label, newest, oldest in (("Older", 34, 10), ("Oldest", 24, 0), ("Newer", 49, 25), ("Live tail", 59, 35)):
+            page.click(label)
+            lists(newest, oldest)
+        self.produce("web/pages", {"payload": f'{{"b":{BEYOND_DOUBLE},"1":[1.10,1e400],"b":"x, \\"y\\""}}'}, {"payload_base64": "/wA="})
+        page.see("base64 /wA=", "td")
+        self.assertEqual(page.driver.switch_to.active_element.text, "Live tail", "a refresh keeps the focus")
+        page.find("button", "60").send_keys(Keys.ENTER)
+        page.find("pre", f'{{\n  "b": {BEYOND_DOUBLE},\n  "1": [\n    1.10,\n    1e400\n  ],\n  "b": "x, \\"y\\""\n}}')
+        page.press(Keys.ESCAPE)
+        page.press("/", "30", Keys.ENTER)
+        lists(30, 6)
+
+    def test_paging_crosses_gaps_at_64_bit_offsets(self):
+        offsets = [start + n for start in (BEYOND_DOUBLE, 2**60, 2**60 + 40) for n in range(30)]
+        records = json.dumps([{"offset": offset} for offset in offsets])
+        for per_response in (1, 7, 100):
+            found = page.evaluate("data/logs.js", """
+                const json = await import('/console/data/json.js');
+                const all = json.parseJson(arguments[0]);
+                const log = {read: async (from, limit) => all.filter((r) => r.offset >= from).slice(0, Math.min(limit, arguments[1]))};
+                const seen = [];
+                for (let more; (more = await m.readBefore(log, 0n, seen[0]?.offset ?? 2n ** 62n)).length;) seen.unshift(...more);
+                return json.stringifyJson(seen.map((r) => r.offset));""", records, per_response)
+            self.assertEqual(json.loads(found), offsets)
+
+    def test_a_counter_reset_gives_no_rate(self):
+        self.assertEqual(page.evaluate("data/history.js", """
+            const history = new m.RateHistory();
+            [2n ** 60n, 2n ** 60n + 6n, 4n, null, 900n, 902n].forEach((total, n) => history.add(n * 2000, total));
+            return history.samples.map((sample) => sample.rate);"""), [None, 3, None, None, None, 1])
+
+    def test_pause_resume_seek_and_restart(self):
+        back_end = self.back_end()
+        self.define("replay", "http_sink", "web/replay", f'url = "{back_end.url}"')
+        page.go("connectors/replay")
+        page.click("Pause")
+        page.find(".badge", "paused")
+        self.produce("web/replay", {"payload": "a"}, {"payload": "b"})
+        page.click("Resume")
+        wait_for(lambda: back_end.received == [b"a", b"b"], "delivery")
+        page.click("Seek…")
+        page.fill("target", "offset")
+        page.fill("position", "1")
+        page.click("Reset offsets")
+        page.see("Reset the offsets of replay")
+        wait_for(lambda: back_end.received == [b"a", b"b", b"b"], "the replay")
+        page.click("Restart")
+        page.see("Restarted replay")
+
+    def test_every_plugin_has_a_form_and_transforms_are_previewed(self):
+        for plugin in self.node.get("plugins")["plugins"]:
+            for offered in plugin["connectors"]:
+                page.go(f"new/{plugin['id']}/{offered['id']}")
+                page.find("form")
+                self.assertCountEqual(page.texts(".required:not(details *) > :first-child"), (offered["config_schema"] or {}).get("required", []))
+        page.go("new/null_sink")
+        page.click("filter")
+        page.click("mask")
+        page.fill("samples", f'{{"status":500,"email":"a@b","id":{BEYOND_DOUBLE}}}\n{{"status":200}}\nplain')
+        page.click("Preview")
+        page.see(f'"email": "***",\n  "id": {BEYOND_DOUBLE}', ".output")
+        page.see("Filtered out", ".output")
+        page.see("transforms[0]", ".output .bad")
+
+    def test_wrong_and_read_only_keys(self):
+        self.define("watched", "null_sink", "web/watched")
+        self.addCleanup(self.sign_in, KEYS["admin"])
+        self.sign_in("not-a-key-of-this-daemon")
+        page.see("not valid", "[role=alert]")
+        page.fill("api_key", KEYS["read_only"] + Keys.ENTER)
+        page.click("watched")
+        page.click("Definition")
+        page.see("needs an admin key")
+        self.assertEqual(page.texts("main button"), [])
+        page.click("Cluster")
+        page.see("standalone node")
+
+
+class ThreeNodes(BrowserTest):
+    def test_a_lost_node_and_a_lost_connection_are_shown(self):
+        cluster = Cluster(sys.argv[1])
+        self.addCleanup(cluster.remove)
+        cluster.deploy("pinned", connector("pinned", "null_sink", "web/pinned", top='node = "n3"'))
+        cluster.form()
+        page.load(port_of(cluster.nodes[0]))
+        page.find(".node.good")
+        page.click("Cluster")
+        page.see("is healthy")
+        page.see("lag 0", "td")
+        cluster.nodes[2].kill()
+        page.find(".badge", "unreachable")
+        page.click("Overview")
+        page.see("unavailable", ".alert.bad")
+        cluster.kill_all()
+        page.see("Cannot reach the daemon", ".banner")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:], verbosity=2)

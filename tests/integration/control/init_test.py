@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`sluice init` writes a valid job for every plugin."""
+import itertools
+import json
+import os
+import re
+import subprocess
+import tempfile
+import tomllib
+import unittest
+from pathlib import Path
+
+from daemon_fixture import BUILD, PROGRAM, main
+
+
+class Init(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix='sluice "init" ')))
+
+    def sluice(self, *arguments, code=0):
+        done = subprocess.run([PROGRAM, *arguments], cwd=self.root, capture_output=True, text=True, timeout=120, check=False,
+                              env={**os.environ, "SLUICE__HTTP__ADDRESS": "127.0.0.1:0"})
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stderr if code else done.stdout
+
+    def init(self, source, sink, *arguments, code=0):
+        return self.sluice("init", "--source", source, "--sink", sink, "--plugin-path", f"{BUILD}/plugins", *arguments, code=code)
+
+    def test_every_plugin_is_valid_and_its_optional_lines_can_be_uncommented(self):
+        sources, sinks = (sorted(path.stem for path in Path(BUILD, "plugins").glob(f"*_{kind}.so")) for kind in ("source", "sink"))
+        self.assertTrue(sources and sinks)
+        for number, (source, sink) in enumerate(itertools.zip_longest(sources, sinks, fillvalue="file")):
+            with self.subTest(source=source, sink=sink):
+                result = json.loads(self.init(source, sink, "--dir", f"jobs/{number}", "--json"))
+                self.assertEqual((result["ok"], result["findings"]), (True, []))
+                for name in result["files"][1:]:
+                    uncommented = tomllib.loads(re.sub(r"(?m)^#(?=\S)", "", (self.root / name).read_text()))
+                    self.assertEqual(uncommented["streams"][0]["stream"], "main")
+
+    def test_a_file_job_runs_as_written(self):
+        self.init("file", "file")
+        (self.root / "input/app.log").write_text("one\ntwo\n")
+        self.sluice("run", "--until-drained", "--idle-seconds", "2")
+        lines = (self.root / "output/records.ndjson").read_text().splitlines()
+        self.assertEqual([json.loads(line)["payload"] for line in lines], ["one", "two"])
+
+    def test_a_sink_follows_the_tables_of_change_capture(self):
+        self.init("postgres_cdc", "postgres", "--topic", "shop/capture")
+        sink = tomllib.loads((self.root / "connectors.d/postgres_sink.toml").read_text())
+        self.assertEqual((sink["streams"], sink["plugin_config"]["mode"]), ([{"stream": "shop", "topic_pattern": "public.*"}], "cdc"))
+
+    def test_mistakes_write_nothing(self):
+        self.assertRegex(self.init("null_sink", "null", code=1), "not an installed source plugin; choose one of .*file_source")
+        self.assertIn("no_slash", self.init("file", "null", "--topic", "no_slash", code=1))
+        existing = self.root / "connectors.d/null_sink.toml"
+        existing.parent.mkdir()
+        existing.write_text("mine")
+        self.assertIn("null_sink.toml already exists", self.init("file", "null", code=1))
+        self.assertEqual((sorted(self.root.rglob("*")), existing.read_text()), ([existing.parent, existing], "mine"))
+
+
+if __name__ == "__main__":
+    main()
