@@ -10,7 +10,7 @@ missing=()
 command -v java >/dev/null || missing+=(default-jre-headless)
 command -v kcat >/dev/null || missing+=(kcat)
 command -v openssl >/dev/null || missing+=(openssl)
-[[ -d $target ]] || command -v mvn >/dev/null || missing+=(maven)
+[[ -d $target && -d $target-tools ]] || command -v mvn >/dev/null || missing+=(maven)
 if ((${#missing[@]})); then
   as_root=()
   ((EUID == 0)) || as_root=(sudo)
@@ -18,13 +18,17 @@ if ((${#missing[@]})); then
   "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
 fi
 
-if [[ ! -d $target ]]; then
+# fetch_jars POM DIRECTORY
+fetch_jars() (
+  [[ ! -d $2 ]] || exit 0
   mkdir -p "$(dirname "$target")"
   staging=$(mktemp -d "$target.XXXXXX")
   trap 'rm -rf "$staging"' EXIT
-  cp "$here/pom.xml" "$staging"
+  cp "$here/$1" "$staging/pom.xml"
   MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn --batch-mode --quiet --strict-checksums --file "$staging/pom.xml" \
     org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies -DoutputDirectory="$staging/libs"
-  mv -T "$staging/libs" "$target"
-fi
+  mv -T "$staging/libs" "$2"
+)
+fetch_jars pom.xml "$target"
+fetch_jars tools-pom.xml "$target-tools" # the command-line tools and Kafka Connect
 echo "Apache Kafka is in $target"

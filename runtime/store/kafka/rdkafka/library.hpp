@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+
+#include <librdkafka/rdkafka.h>
+
+#include "core/base/result.hpp"
+
+namespace sluice::store::kafka {
+
+//FUNCTIONS
+
+// The functions of librdkafka, without their prefix. The library is loaded on demand, so the embedded log does not depend on it.
+struct Library {
+#define SLUICE_RDKAFKA_MEMBER(name) decltype(&rd_kafka_##name) name = nullptr;  // NOLINT(bugprone-macro-parentheses)
+  SLUICE_RDKAFKA_FUNCTIONS(SLUICE_RDKAFKA_MEMBER)
+#undef SLUICE_RDKAFKA_MEMBER
+  decltype(&rd_kafka_new) create = nullptr;
+};
+
+[[nodiscard]] Result<void> load_library();
+// Requires a successful load_library().
+[[nodiscard]] const Library& rd();
+
+struct Destroy {
+  void operator()(rd_kafka_t* client) const { rd().destroy_flags(client, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE); }
+  void operator()(rd_kafka_conf_t* conf) const { rd().conf_destroy(conf); }
+  void operator()(rd_kafka_error_t* error) const { rd().error_destroy(error); }
+  void operator()(rd_kafka_event_t* event) const { rd().event_destroy(event); }
+  void operator()(rd_kafka_message_t* message) const { rd().message_destroy(message); }
+  void operator()(const rd_kafka_metadata_t* metadata) const { rd().metadata_destroy(metadata); }
+  void operator()(rd_kafka_queue_t* queue) const { rd().queue_destroy(queue); }
+  void operator()(rd_kafka_topic_t* topic) const { rd().topic_destroy(topic); }
+  void operator()(rd_kafka_topic_partition_list_t* list) const { rd().topic_partition_list_destroy(list); }
+  void operator()(rd_kafka_AdminOptions_t* options) const { rd().AdminOptions_destroy(options); }
+  void operator()(rd_kafka_NewTopic_t* topic) const { rd().NewTopic_destroy(topic); }
+  void operator()(rd_kafka_DeleteTopic_t* topic) const { rd().DeleteTopic_destroy(topic); }
+  void operator()(rd_kafka_DeleteRecords_t* records) const { rd().DeleteRecords_destroy(records); }
+  void operator()(rd_kafka_ConfigResource_t* resource) const { rd().ConfigResource_destroy(resource); }
+};
+
+template <typename T>
+using Handle = std::unique_ptr<T, Destroy>;
+
+struct TopicPartition {
+  std::string topic{};  // Kafka's name
+  std::int32_t index = 0;
+  friend auto operator<=>(const TopicPartition&, const TopicPartition&) = default;
+};
+
+class PartitionList {
+ public:
+  rd_kafka_topic_partition_t& add(const TopicPartition& partition, std::int64_t offset = RD_KAFKA_OFFSET_INVALID) {
+    rd_kafka_topic_partition_t* item = rd().topic_partition_list_add(get(), partition.topic.c_str(), partition.index);
+    item->offset = offset;
+    return *item;
+  }
+  [[nodiscard]] rd_kafka_topic_partition_list_t* get() const { return list_.get(); }
+
+ private:
+  Handle<rd_kafka_topic_partition_list_t> list_{rd().topic_partition_list_new(1)};
+};
+
+[[nodiscard]] std::span<const rd_kafka_topic_partition_t> items_of(const rd_kafka_topic_partition_list_t* list);
+// Returns `overall` if it is an error, and otherwise the first error of a partition.
+[[nodiscard]] rd_kafka_resp_err_t first_error(rd_kafka_resp_err_t overall, const rd_kafka_topic_partition_list_t* list);
+
+}  // namespace sluice::store::kafka
