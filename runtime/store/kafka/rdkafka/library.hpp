@@ -12,7 +12,26 @@
 
 namespace sluice::store::kafka {
 
-//FUNCTIONS
+// clang-format off
+#define SLUICE_RDKAFKA_FUNCTIONS(X) \
+  X(AdminOptions_destroy) X(AdminOptions_new) X(AdminOptions_set_request_timeout) X(AlterConfigs) X(AlterConfigs_result_resources) \
+  X(ConfigEntry_name) X(ConfigEntry_source) X(ConfigEntry_value) X(ConfigResource_configs) X(ConfigResource_destroy) \
+  X(ConfigResource_error) X(ConfigResource_new) X(ConfigResource_set_config) X(CreateTopics) X(CreateTopics_result_topics) \
+  X(DeleteRecords) X(DeleteRecords_destroy) X(DeleteRecords_new) X(DeleteRecords_result_offsets) X(DeleteTopic_destroy) \
+  X(DeleteTopic_new) X(DeleteTopics) X(DeleteTopics_result_topics) X(DescribeConfigs) X(DescribeConfigs_result_resources) \
+  X(NewTopic_destroy) X(NewTopic_new) X(NewTopic_set_config) X(abort_transaction) X(assign) X(begin_transaction) X(commit_queue) \
+  X(commit_transaction) X(committed) X(conf_destroy) X(conf_new) X(conf_set) X(conf_set_background_event_cb) X(conf_set_events) \
+  X(conf_set_log_cb) X(conf_set_opaque) X(conf_set_rebalance_cb) X(consume_batch_queue) X(consume_queue) X(consume_start_queue) \
+  X(consume_stop) X(consumer_close) X(consumer_poll) X(default_topic_conf_dup) X(destroy_flags) X(err2str) X(error_code) \
+  X(error_destroy) X(error_string) X(event_destroy) X(event_error) X(event_error_string) X(event_message_next) \
+  X(event_topic_partition_list) X(event_type) X(get_watermark_offsets) X(header_add) X(header_cnt) X(header_get_all) \
+  X(headers_destroy) X(headers_new) X(init_transactions) X(last_error) X(mem_malloc) X(message_destroy) X(message_headers) \
+  X(message_status) X(message_timestamp) X(metadata) X(metadata_destroy) X(offsets_for_times) X(producev) X(queue_cb_event_enable) \
+  X(queue_destroy) X(queue_forward) X(queue_get_background) X(queue_get_main) X(queue_length) X(queue_new) X(queue_poll) \
+  X(subscribe) X(topic_conf_set) X(topic_destroy) X(topic_name) X(topic_new) X(topic_partition_list_add) \
+  X(topic_partition_list_destroy) X(topic_partition_list_new) X(topic_result_error) X(topic_result_error_string) X(unsubscribe) \
+  X(version)
+// clang-format on
 
 // The functions of librdkafka, without their prefix. The library is loaded on demand, so the embedded log does not depend on it.
 struct Library {

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/store/kafka/topics.hpp"
+
+#include <chrono>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "runtime/store/kafka/names.hpp"
+#include "core/base/random.hpp"
+#include "runtime/base/parse_number.hpp"
+
+namespace sluice::store::kafka {
+
+namespace {
+
+constexpr unsigned kPartitionBits = 20;
+constexpr std::uint64_t kFirstIncarnation = 1ULL << 32;  // above those of migrated topics: sinks expect incarnations to grow
+constexpr std::chrono::seconds kSettingsLifetime{60};
+
+std::string registration_prefix(const std::string& topic) { return "topic/" + topic + "/"; }
+
+std::string new_registration(const std::string& topic) { return registration_prefix(topic) + to_hex(system_random().next_u128()); }
+
+Result<Properties> retention_settings(const client::RetentionOptions& retention) {
+  if (retention.hard_bytes || (retention.wait_for_consumers && (retention.bytes || retention.age))) {
+    return fail(Errc::kSetup, "Kafka's retention does not wait for sinks: set wait_for_consumers to false and omit hard_bytes");
+  }
+  return Properties{{"retention.bytes", retention.bytes ? std::to_string(*retention.bytes) : "-1"},
+                    {"retention.ms", retention.age ? std::to_string(retention.age->count()) : "-1"}};
+}
+
+client::TopicOptions options_from(Properties settings, std::size_t partitions) {
+  client::TopicOptions options{.partitions = narrow<std::uint32_t>(partitions), .enforce_fsync = false};
+  options.segment_bytes = parse_number<std::uint64_t>(settings["segment.bytes"]).value_or(options.segment_bytes);
+  options.retention.bytes = parse_number<std::uint64_t>(settings["retention.bytes"]);
+  if (const auto age = parse_number<std::uint64_t>(settings["retention.ms"])) options.retention.age = std::chrono::milliseconds(*age);
+  options.compression = client::parse_compression(settings["compression.type"]).value_or(client::Codec::kNone);
+  return options;
+}
+
+}  // namespace
+
+Result<std::string> Topics::kafka_name(const client::TopicName& name) const { return to_kafka_name(name, internal_.config().topic_prefix); }
+
+Result<client::TopicInfo> Topics::create_topic(const client::TopicName& name, const client::TopicOptions& options) {
+  SLUICE_TRY(const std::string topic, kafka_name(name));
+  SLUICE_CHECK(metadata::validate(options));
+  SLUICE_TRY(Properties settings, retention_settings(options.retention));
+  settings.insert({{"cleanup.policy", "delete"},
+                   {"max.message.bytes", std::to_string(kMessageBytesMax)},
+                   {"segment.bytes", std::to_string(std::max<std::uint64_t>(options.segment_bytes, kMessageBytesMax))}});
+  if (options.compression != client::Codec::kNone) settings["compression.type"] = to_string(options.compression);
+  SLUICE_CHECK(internal_.meta().sync());
+  const Properties stale = tombstones(topic);  // left over if another tool deleted the topic
+  SLUICE_CHECK(internal_.admin().create(topic, narrow<int>(options.partitions), settings));
+  SLUICE_CHECK(internal_.meta().put(stale));
+  cache_settings(topic, std::move(settings));
+  return describe_topic(name);
+}
+
+Result<void> Topics::delete_topic(const client::TopicName& name) {
+  SLUICE_TRY(const std::string topic, kafka_name(name));
+  SLUICE_CHECK(internal_.meta().sync());
+  const Properties registrations = tombstones(topic);
+  SLUICE_CHECK(internal_.admin().remove(topic));
+  return internal_.meta().put(registrations);
+}
+
+Result<client::TopicInfo> Topics::purge_topic(const client::TopicName& name) {
+  SLUICE_TRY(const std::string topic, kafka_name(name));
+  SLUICE_TRY(const TopicLayout layout, internal_.admin().describe(topic));
+  SLUICE_CHECK(internal_.admin().delete_records(layout));
+  return describe_topic(name);
+}
+
+Result<client::TopicInfo> Topics::describe_topic(const client::TopicName& name) {
+  SLUICE_TRY(const std::string topic, kafka_name(name));
+  SLUICE_TRY(const TopicLayout layout, internal_.admin().describe(topic));
+  SLUICE_TRY(auto found, inspect({&layout, 1}));
+  found.front().name = name;
+  return std::move(found.front());
+}
+
+Result<std::vector<client::TopicInfo>> Topics::list_topics() {
+  SLUICE_TRY(auto layouts, internal_.admin().list());
+  const std::string& prefix = internal_.config().topic_prefix;
+  std::erase_if(layouts, [&](const TopicLayout& layout) { return !from_kafka_name(layout.name, prefix); });
+  SLUICE_TRY(auto found, inspect(layouts));
+  for (std::size_t i = 0; i < found.size(); ++i) found[i].name = *from_kafka_name(layouts[i].name, prefix);
+  std::ranges::sort(found, {}, &client::TopicInfo::name);
+  return found;
+}
+
+Result<client::TopicInfo> Topics::set_retention(const client::TopicName& name, const client::RetentionOptions& retention) {
+  SLUICE_TRY(const std::string topic, kafka_name(name));
+  SLUICE_CHECK(metadata::validate(client::TopicOptions{.retention = retention}));
+  SLUICE_TRY(Properties settings, retention_settings(retention));
+  SLUICE_CHECK(internal_.admin().change_settings(topic, settings));
+  settings.merge(settings_of(topic));
+  cache_settings(topic, std::move(settings));
+  return describe_topic(name);
+}
+
+bool Topics::is_compacted(const client::TopicName& name) {
+  const auto topic = kafka_name(name);
+  return topic && settings_of(*topic)["cleanup.policy"].contains("compact");
+}
+
+Result<client::TopicInfo> Topics::adopt(const client::TopicInfo& original) {
+  SLUICE_TRY(const std::string topic, kafka_name(original.name));
+  auto found = describe_topic(original.name);
+  if (!found && found.error().is(client::Errc::kTopicNotFound)) found = create_topic(original.name, original.options);
+  if (!found || found->incarnation == original.incarnation) return found;
+  const auto unused = [](const client::PartitionInfo& partition) { return !partition.refused && partition.next_offset == Offset(0); };
+  if (found->partitions.size() != original.partitions.size() || !std::ranges::all_of(found->partitions, unused)) {
+    return fail(Errc::kSetup, fmt::format("Kafka topic {} already has records or another partition count; set `backend.topic_prefix`", topic));
+  }
+  Numbers identity{original.incarnation.value()};
+  for (const client::PartitionInfo& partition : original.partitions) identity.push_back(partition.first_offset.value());
+  Properties rows = tombstones(topic);
+  rows[new_registration(topic)] = encode_numbers(identity);
+  SLUICE_CHECK(internal_.meta().put(rows));
+  return describe_topic(original.name);
+}
+
+Result<Route> Topics::route(const TopicPartition& partition) {
+  const Table::Row row = internal_.meta().oldest(registration_prefix(partition.topic));
+  if (row.revision == 0) return fail(client::Errc::kPartitionNotFound, fmt::format("Kafka topic {} was deleted", partition.topic));
+  SLUICE_TRY(const Numbers identity, decode_numbers(row.value, 1));
+  const auto index = static_cast<std::uint64_t>(partition.index);
+  Route found{{GroupId(row.revision << kPartitionBits | index)}, partition, Offset(index + 1 < identity.size() ? identity[index + 1] : 0)};
+  // The broker stores a batch as it is if the producer used the topic's codec.
+  const std::lock_guard lock(mutex_);
+  const std::string& codec = settings_[partition.topic].values["compression.type"];
+  if (codec != "producer" && codec != "uncompressed") found.compression = codec;
+  return found;
+}
+
+Result<Route> Topics::route(PartitionRef ref) {
+  const std::uint64_t revision = ref.group.value() >> kPartitionBits;
+  std::unique_lock lock(mutex_);
+  if (!names_.contains(revision)) {
+    for (const auto& [key, row] : internal_.meta().with_prefix("topic/")) names_[row.revision] = key.substr(0, key.find('/'));
+  }
+  const TopicPartition partition{names_[revision], narrow<std::int32_t>(ref.group.value() - (revision << kPartitionBits))};
+  lock.unlock();
+  auto found = route(partition);
+  if (found && found->ref != ref) return fail(client::Errc::kPartitionNotFound, fmt::format("Kafka topic {} was recreated", partition.topic));
+  return found;
+}
+
+Properties Topics::tombstones(const std::string& topic) {
+  Properties rows;
+  for (const auto& [key, row] : internal_.meta().with_prefix(registration_prefix(topic))) rows[registration_prefix(topic) + key] = "";
+  return rows;
+}
+
+Result<void> Topics::register_missing(std::span<const TopicLayout> layouts) {
+  Properties rows;
+  for (const TopicLayout& layout : layouts) {
+    if (internal_.meta().oldest(registration_prefix(layout.name)).revision == 0) rows[new_registration(layout.name)] = encode_numbers({0});
+  }
+  return internal_.meta().put(rows);
+}
+
+Result<std::vector<client::TopicInfo>> Topics::inspect(std::span<const TopicLayout> layouts) {
+  SLUICE_CHECK(register_missing(layouts));
+  std::vector<TopicPartition> online;
+  for (const TopicLayout& layout : layouts) {
+    for (std::size_t i = 0; i < layout.has_leader.size(); ++i) {
+      if (layout.has_leader[i]) online.push_back({layout.name, narrow<std::int32_t>(i)});
+    }
+  }
+  SLUICE_TRY(const auto firsts, internal_.admin().offsets(online, RD_KAFKA_OFFSET_BEGINNING));
+  SLUICE_TRY(const auto ends, internal_.admin().offsets(online, RD_KAFKA_OFFSET_END));
+  std::vector<client::TopicInfo> topics;
+  std::size_t next = 0;
+  for (const TopicLayout& layout : layouts) {
+    const Table::Row row = internal_.meta().oldest(registration_prefix(layout.name));
+    SLUICE_TRY(const Numbers identity, decode_numbers(row.value, 1));
+    client::TopicInfo& topic = topics.emplace_back();
+    topic.incarnation = Incarnation(identity[0] != 0 ? identity[0] : kFirstIncarnation + row.revision);
+    topic.options = options_from(settings_of(layout.name), layout.has_leader.size());
+    for (std::uint32_t i = 0; i < topic.options.partitions; ++i) {
+      SLUICE_TRY(const Route to, route(TopicPartition{layout.name, narrow<std::int32_t>(i)}));
+      auto& partition = topic.partitions.emplace_back(client::PartitionInfo{PartitionIndex(i), to.ref});
+      if (layout.has_leader[i]) {
+        partition.first_offset = to.from_kafka(firsts[next]);
+        partition.next_offset = to.from_kafka(ends[next++]);
+      } else {
+        partition.refused = Error(Errc::kUnavailable, fmt::format("partition {} of Kafka topic {} has no leader", i, layout.name));
+      }
+    }
+  }
+  return topics;
+}
+
+Properties Topics::settings_of(const std::string& topic) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (const CachedSettings& cached = settings_[topic]; Steady::now() < cached.expires) return cached.values;
+  }
+  // A user may be allowed to read a topic but not its settings.
+  Properties values = internal_.admin().settings(topic).value_or(TopicSettings{}).effective;
+  cache_settings(topic, values);
+  return values;
+}
+
+void Topics::cache_settings(const std::string& topic, Properties values) {
+  const std::lock_guard lock(mutex_);
+  settings_[topic] = {std::move(values), Steady::now() + kSettingsLifetime};
+}
+
+}  // namespace sluice::store::kafka

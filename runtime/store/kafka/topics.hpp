@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <mutex>
+#include <span>
+#include <string>
+#include <vector>
+
+
+#include "runtime/store/kafka/codec.hpp"
+#include "runtime/store/kafka/internal_topics.hpp"
+#include "runtime/store/store.hpp"
+
+namespace sluice::store::kafka {
+
+// Where a PartitionRef lives in Kafka.
+struct Route {
+  PartitionRef ref{};
+  TopicPartition partition{};
+  Offset base{};              // Sluice's offset for Kafka's offset 0; nonzero only after the migration of a trimmed log
+  std::string compression{};  // empty: as the producer is configured
+
+  [[nodiscard]] Offset from_kafka(std::int64_t offset) const { return base + static_cast<std::uint64_t>(std::max<std::int64_t>(offset, 0)); }
+  [[nodiscard]] std::int64_t to_kafka(Offset offset) const { return static_cast<std::int64_t>(offset - base); }
+};
+
+// librdkafka 2.0 does not expose topic ids. So each topic is registered in the meta table when it is first seen, and the revision of that row identifies it.
+class Topics final : public TopicAdmin {
+ public:
+  explicit Topics(InternalTopics& internal) : internal_(internal) {}
+
+  Result<client::TopicInfo> create_topic(const client::TopicName& name, const client::TopicOptions& options) override;
+  Result<void> delete_topic(const client::TopicName& name) override;
+  Result<client::TopicInfo> purge_topic(const client::TopicName& name) override;
+  Result<client::TopicInfo> describe_topic(const client::TopicName& name) override;
+  Result<std::vector<client::TopicInfo>> list_topics() override;
+  Result<client::TopicInfo> set_retention(const client::TopicName& name, const client::RetentionOptions& retention) override;
+  bool is_compacted(const client::TopicName& name) override;
+
+  // Prepares an empty topic that keeps the incarnation and first offsets of `original`. May be repeated.
+  [[nodiscard]] Result<client::TopicInfo> adopt(const client::TopicInfo& original);
+  [[nodiscard]] Result<std::string> kafka_name(const client::TopicName& name) const;
+  // These two do not block. Errors: kPartitionNotFound.
+  [[nodiscard]] Result<Route> route(PartitionRef ref);
+  [[nodiscard]] Result<Route> route(const TopicPartition& partition);
+
+ private:
+  struct CachedSettings {
+    Properties values{};
+    Steady::time_point expires{};
+  };
+
+  [[nodiscard]] Result<void> register_missing(std::span<const TopicLayout> layouts);
+  [[nodiscard]] Properties tombstones(const std::string& topic);
+  [[nodiscard]] Result<std::vector<client::TopicInfo>> inspect(std::span<const TopicLayout> layouts);
+  [[nodiscard]] Properties settings_of(const std::string& topic);
+  void cache_settings(const std::string& topic, Properties values);
+
+  InternalTopics& internal_;
+  std::mutex mutex_;
+  std::map<std::uint64_t, std::string> names_;  // by revision of the registration
+  std::map<std::string, CachedSettings> settings_;
+};
+
+}  // namespace sluice::store::kafka
