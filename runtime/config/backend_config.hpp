@@ -6,8 +6,6 @@
 #include <string>
 #include <vector>
 
-
-
 namespace sluice::config {
 
 // [backend] with type = "kafka".

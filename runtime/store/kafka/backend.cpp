@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/store/kafka/backend.hpp"
 
-
-
 #include "runtime/base/logging.hpp"
 
 namespace sluice::store::kafka {

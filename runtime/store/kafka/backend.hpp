@@ -7,7 +7,6 @@
 #include <string>
 #include <utility>
 
-
 #include "runtime/store/kafka/definitions.hpp"
 #include "runtime/store/kafka/offsets.hpp"
 #include "runtime/store/kafka/reader.hpp"

@@ -11,8 +11,6 @@
 #include <utility>
 #include <vector>
 
-
-
 namespace sluice::store::kafka {
 
 // Named queues, each with a thread that takes all waiting jobs at once. An idle queue releases its thread and its State. Thread-safe.

@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "runtime/store/kafka/errc.hpp"
 #include "runtime/base/parse_number.hpp"
+#include "runtime/store/kafka/errc.hpp"
 
 namespace sluice::store::kafka {
 
@@ -92,7 +92,8 @@ std::string encode_source(const partition::SourcePosition& source) {
 Result<partition::SourcePosition> decode_source(std::string_view text) {
   const std::size_t newline = text.find('\n');
   SLUICE_TRY(const Numbers numbers, decode_numbers(text.substr(0, newline), kAccountingFields + 2));
-  partition::SourcePosition source{.epoch = Epoch(numbers[kAccountingFields + 1]), .forgotten = {numbers[kAccountingFields], leading_accounting(numbers)}};
+  partition::SourcePosition source{.epoch = Epoch(numbers[kAccountingFields + 1]),
+                                   .forgotten = {numbers[kAccountingFields], leading_accounting(numbers)}};
   if (newline == std::string_view::npos) return source;
   SLUICE_TRY(auto envelope, partition::decode_envelope(as_bytes(text.substr(newline + 1))));
   source.state = std::move(envelope.state);

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <vector>
 
-
 #include "core/client/types.hpp"
 
 namespace sluice::store::kafka {

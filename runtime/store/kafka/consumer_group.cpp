@@ -5,7 +5,6 @@
 
 #include <cstring>
 
-
 namespace sluice::store::kafka {
 
 struct ConsumerGroup::Shared {
@@ -14,7 +13,7 @@ struct ConsumerGroup::Shared {
     if (event == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS) {
       owned.emplace();
       for (const auto& item : items_of(list)) owned->insert({item.topic, item.partition});
-      membership = {owned, membership.generation + 1};
+      membership = {owned};
       rd().assign(handle, PartitionList().get());
     } else if (closing) {
       rd().assign(handle, nullptr);
@@ -32,8 +31,11 @@ struct ConsumerGroup::Shared {
 };
 
 Result<std::shared_ptr<ConsumerGroup>> ConsumerGroup::open(const std::shared_ptr<Connection>& connection, const std::string& id) {
-  const Properties role{{"group.id", id}, {"enable.auto.commit", "false"}, {"partition.assignment.strategy", "roundrobin"},
-                        {"session.timeout.ms", std::to_string(connection->config().session_timeout.count())}, {"heartbeat.interval.ms", "500"}};
+  const Properties role{{"group.id", id},
+                        {"enable.auto.commit", "false"},
+                        {"partition.assignment.strategy", "roundrobin"},
+                        {"session.timeout.ms", std::to_string(connection->config().session_timeout.count())},
+                        {"heartbeat.interval.ms", "500"}};
   const auto shared = std::make_shared<Shared>();
   SLUICE_TRY(Client client, Client::open(connection, RD_KAFKA_CONSUMER, role, {.rebalance = std::bind_front(&Shared::rebalance, shared)}));
   return std::make_shared<ConsumerGroup>(id, std::move(client), shared);
@@ -97,9 +99,11 @@ Result<void> ConsumerGroup::commit(const std::map<TopicPartition, Committed>& of
     item.metadata = std::memcpy(rd().mem_malloc(nullptr, item.metadata_size), position.metadata.data(), item.metadata_size);
   }
   const auto queue = client_.new_queue();
-  if (const auto code = rd().commit_queue(client_.get(), list.get(), queue.get(), nullptr, nullptr)) return fail(client_.connection().error(action, code));
+  if (const auto code = rd().commit_queue(client_.get(), list.get(), queue.get(), nullptr, nullptr))
+    return fail(client_.connection().error(action, code));
   SLUICE_TRY(const auto reply, client_.await(queue.get(), action));
-  if (const auto code = first_error({}, rd().event_topic_partition_list(reply.get()))) return fail(client_.connection().error(action, code));
+  if (const auto code = first_error({}, rd().event_topic_partition_list(reply.get())))
+    return fail(client_.connection().error(action, code));
   return {};
 }
 

@@ -9,13 +9,13 @@
 #include <string>
 #include <utility>
 
-
 #include "runtime/store/kafka/rdkafka/client.hpp"
 
 namespace sluice::store::kafka {
 
-// A client of one Kafka consumer group. It takes part in assignment and commits offsets, but fetches nothing. Kafka accepts its commits while it is a current member, or while the group has no members.
-// One thread calls subscribe(), poll() and release(); the rest is thread-safe.
+// A client of one Kafka consumer group. It takes part in assignment and commits offsets, but fetches nothing. Kafka accepts its commits
+// while it is a current member, or while the group has no members. One thread calls subscribe(), poll() and release(); the rest is
+// thread-safe.
 class ConsumerGroup {
  public:
   struct Committed {
@@ -24,12 +24,12 @@ class ConsumerGroup {
   };
   struct Membership {
     std::optional<std::set<TopicPartition>> assigned{};  // absent during a rebalance
-    std::uint64_t generation = 0;                        // counts the assignments
     std::optional<Error> problem{};
   };
   struct Shared;
 
-  ConsumerGroup(std::string id, Client client, std::shared_ptr<Shared> shared) : id_(std::move(id)), client_(std::move(client)), shared_(std::move(shared)) {}
+  ConsumerGroup(std::string id, Client client, std::shared_ptr<Shared> shared)
+      : id_(std::move(id)), client_(std::move(client)), shared_(std::move(shared)) {}
   [[nodiscard]] static Result<std::shared_ptr<ConsumerGroup>> open(const std::shared_ptr<Connection>& connection, const std::string& id);
   ~ConsumerGroup();
 

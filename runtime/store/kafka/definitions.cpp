@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/store/kafka/definitions.hpp"
 
-
 #include <fmt/format.h>
 
 #include "core/base/random.hpp"
@@ -15,7 +14,9 @@ namespace {
 constexpr std::size_t kDocumentBytesMax = 256U << 10;
 constexpr char kDocumentTag = '=';  // keeps a deleted document's row, and so its generation, from being a tombstone
 
-std::string definition_prefix(const std::string& connector) { return "definition/" + connector + "/"; }
+std::string definition_prefix(const std::string& connector) {
+  return "definition/" + connector + "/";
+}
 
 struct CurrentDefinition {
   std::uint64_t generation = 0;
@@ -31,7 +32,9 @@ struct CurrentDefinition {
       row = candidate;
     }
   }
-  [[nodiscard]] StoredDefinition stored() const { return row.value.size() > 1 ? StoredDefinition{row.revision, row.value.substr(1)} : StoredDefinition{}; }
+  [[nodiscard]] StoredDefinition stored() const {
+    return row.value.size() > 1 ? StoredDefinition{row.revision, row.value.substr(1)} : StoredDefinition{};
+  }
 };
 
 }  // namespace
@@ -51,8 +54,11 @@ Result<StoredDefinition> Definitions::read_definition(const std::string& connect
 }
 
 Result<void> Definitions::write_definition(const std::string& connector, std::uint64_t replaces, const std::string& document) {
-  if (document.size() > kDocumentBytesMax) return fail(metadata::Errc::kDefinitionTooLarge, fmt::format("the definition of '{}' exceeds {} bytes", connector, kDocumentBytesMax));
-  const auto conflict = [&] { return fail(metadata::Errc::kRevisionChanged, fmt::format("another request changed the definition of '{}'", connector)); };
+  if (document.size() > kDocumentBytesMax)
+    return fail(metadata::Errc::kDefinitionTooLarge, fmt::format("the definition of '{}' exceeds {} bytes", connector, kDocumentBytesMax));
+  const auto conflict = [&] {
+    return fail(metadata::Errc::kRevisionChanged, fmt::format("another request changed the definition of '{}'", connector));
+  };
   const std::string prefix = definition_prefix(connector);
   SLUICE_CHECK(meta_.sync());
   const CurrentDefinition before(meta_.with_prefix(prefix));

@@ -4,13 +4,13 @@
 #include <cstdint>
 #include <string>
 
-
-#include "runtime/store/kafka/table.hpp"
 #include "runtime/store/definition_store.hpp"
+#include "runtime/store/kafka/table.hpp"
 
 namespace sluice::store::kafka {
 
-// Kafka has no compare-and-set. A write is a new row `definition/<key>/<generation>/<random>`, and the oldest row of the highest generation is the document.
+// Kafka has no compare-and-set. A write is a new row `definition/<key>/<generation>/<random>`, and the oldest row of the highest generation
+// is the document.
 class Definitions final : public DefinitionStore {
  public:
   explicit Definitions(Table& meta) : meta_(meta) {}

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 
-
 #include "core/base/error.hpp"
 
 namespace sluice::store::kafka {

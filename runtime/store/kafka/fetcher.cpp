@@ -7,9 +7,8 @@
 #include <span>
 #include <utility>
 
-#include <pthread.h>
 #include <fmt/format.h>
-
+#include <pthread.h>
 
 namespace sluice::store::kafka {
 
@@ -42,9 +41,15 @@ Fetcher::Fetcher(Client client, const Admin& admin, bool streaming)
     : client_(std::move(client)), admin_(admin), streaming_(streaming), thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
 Result<std::unique_ptr<Fetcher>> Fetcher::open(InternalTopics& internal, bool streaming) {
-  const Properties role{{"enable.partition.eof", "true"}, {"auto.commit.enable", "false"}, {"enable.auto.offset.store", "false"}, {"auto.offset.reset", "error"}, {"check.crcs", "true"},
-                        {"fetch.wait.max.ms", streaming ? "100" : "10"}, {"fetch.error.backoff.ms", "50"},
-                        {"queued.min.messages", streaming ? "10000" : "100"}, {"queued.max.messages.kbytes", "4096"}};
+  const Properties role{{"enable.partition.eof", "true"},
+                        {"auto.commit.enable", "false"},
+                        {"enable.auto.offset.store", "false"},
+                        {"auto.offset.reset", "error"},
+                        {"check.crcs", "true"},
+                        {"fetch.wait.max.ms", streaming ? "100" : "10"},
+                        {"fetch.error.backoff.ms", "50"},
+                        {"queued.min.messages", streaming ? "10000" : "100"},
+                        {"queued.max.messages.kbytes", "4096"}};
   SLUICE_TRY(Client client, Client::open(internal.connection(), RD_KAFKA_CONSUMER, role, {}));
   return std::make_unique<Fetcher>(std::move(client), internal.admin(), streaming);
 }
@@ -162,8 +167,10 @@ Result<void> Fetcher::check_range(Cursor& cursor) const {
   SLUICE_TRY(const auto end, admin_.offset(route.partition, RD_KAFKA_OFFSET_END));
   cursor.end = route.from_kafka(end);
   if (from >= route.from_kafka(first) && from <= *cursor.end) return {};
-  return fail(Error(client::Errc::kOutOfRange, fmt::format("partition {} of Kafka topic {} has no offset {}", route.partition.index, route.partition.topic, from))
-                  .with("earliest", fmt::to_string(route.from_kafka(first))).with("next", fmt::to_string(*cursor.end)));
+  return fail(Error(client::Errc::kOutOfRange,
+                    fmt::format("partition {} of Kafka topic {} has no offset {}", route.partition.index, route.partition.topic, from))
+                  .with("earliest", fmt::to_string(route.from_kafka(first)))
+                  .with("next", fmt::to_string(*cursor.end)));
 }
 
 Result<void> Fetcher::reopen(Cursor& cursor) {
@@ -175,7 +182,8 @@ Result<void> Fetcher::reopen(Cursor& cursor) {
   cursor.partition = route.partition.index;
   cursor.queue = client_.new_queue();
   rd().queue_cb_event_enable(cursor.queue.get(), [](rd_kafka_t*, void* self) { static_cast<Fetcher*>(self)->wake(); }, this);
-  if (rd().consume_start_queue(cursor.topic.get(), cursor.partition, route.to_kafka(cursor.read->request.from), cursor.queue.get()) == 0) return {};
+  if (rd().consume_start_queue(cursor.topic.get(), cursor.partition, route.to_kafka(cursor.read->request.from), cursor.queue.get()) == 0)
+    return {};
   return fail(client_.connection().error("read Kafka topic " + route.partition.topic, rd().last_error()));
 }
 

@@ -10,7 +10,6 @@
 #include <thread>
 #include <vector>
 
-
 #include "runtime/store/kafka/records.hpp"
 
 namespace sluice::store::kafka {

@@ -13,7 +13,9 @@
 namespace sluice::store::kafka {
 
 InternalTopics::InternalTopics(const std::shared_ptr<Connection>& connection, std::unique_ptr<Admin> admin)
-    : connection_(connection), admin_(std::move(admin)), producer_(connection),
+    : connection_(connection),
+      admin_(std::move(admin)),
+      producer_(connection),
       meta_("_" + config().name + ".meta", *connection, *admin_, producer_),
       state_("_" + config().name + ".state", *connection, *admin_, producer_),
       calls_("_" + config().name + ".calls") {}
@@ -48,7 +50,8 @@ Result<void> InternalTopics::ensure(const std::string& topic, Properties setting
 
 Result<void> InternalTopics::subscribe() {
   SLUICE_TRY(const auto calls_end, admin_->offset({calls_}, RD_KAFKA_OFFSET_END));
-  const Properties role{{"enable.partition.eof", "true"}, {"auto.commit.enable", "false"}, {"auto.offset.reset", "earliest"}, {"check.crcs", "true"}, {"fetch.wait.max.ms", "100"}, {"fetch.error.backoff.ms", "50"}};
+  const Properties role{{"enable.partition.eof", "true"}, {"auto.commit.enable", "false"}, {"auto.offset.reset", "earliest"},
+                        {"check.crcs", "true"},           {"fetch.wait.max.ms", "100"},    {"fetch.error.backoff.ms", "50"}};
   SLUICE_TRY(Client consumer, Client::open(connection_, RD_KAFKA_CONSUMER, role, {}));
   std::vector<Handle<rd_kafka_topic_t>> topics;
   for (const std::string& name : {meta_.topic(), state_.topic(), calls_}) {

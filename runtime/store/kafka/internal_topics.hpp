@@ -10,7 +10,6 @@
 #include <thread>
 #include <vector>
 
-
 #include "runtime/store/kafka/table.hpp"
 
 namespace sluice::store::kafka {

@@ -18,7 +18,9 @@ namespace {
 enum RequestField : std::uint8_t { kRequestNumber = 3, kRequestChecksum, kRequestBase, kRequestNext, kRequestFields };
 
 // The highest epoch counter and state sequence of a connector's deleted sources.
-std::string retired_key(PartitionRef ref, std::string_view source) { return fmt::format("retired/{}/{}", ref.group, partition::key_of(source)); }
+std::string retired_key(PartitionRef ref, std::string_view source) {
+  return fmt::format("retired/{}/{}", ref.group, partition::key_of(source));
+}
 
 Numbers::const_iterator last_request_of(const Numbers& requests, const Ledger::Request& request) {
   for (auto at = requests.begin(); requests.end() - at >= kRequestFields; at += kRequestFields) {
@@ -29,7 +31,9 @@ Numbers::const_iterator last_request_of(const Numbers& requests, const Ledger::R
 
 }  // namespace
 
-std::string sources_prefix(PartitionRef ref) { return fmt::format("source/{}/", ref.group); }
+std::string sources_prefix(PartitionRef ref) {
+  return fmt::format("source/{}/", ref.group);
+}
 
 std::string Ledger::value(const std::string& key) const {
   for (const Properties* rows : {&changes_, &written_}) {
@@ -54,8 +58,10 @@ Result<client::BegunSource> Ledger::begin(PartitionRef ref, const BeginSource& r
 
 Result<partition::SourcePosition> Ledger::owned(PartitionRef ref, const std::string& source, Epoch epoch) const {
   SLUICE_TRY(auto found, decode_source(value(sources_prefix(ref) + source)));
-  if (epoch < found.epoch) return fail(client::Errc::kFenced, fmt::format("source '{}' has epoch {}, but epoch {} has taken over", source, epoch, found.epoch));
-  if (epoch > found.epoch) return fail(partition::Errc::kUnknownSource, fmt::format("source '{}' is not registered in this partition", source));
+  if (epoch < found.epoch)
+    return fail(client::Errc::kFenced, fmt::format("source '{}' has epoch {}, but epoch {} has taken over", source, epoch, found.epoch));
+  if (epoch > found.epoch)
+    return fail(partition::Errc::kUnknownSource, fmt::format("source '{}' is not registered in this partition", source));
   return found;
 }
 
@@ -63,7 +69,8 @@ Result<void> Ledger::store(PartitionRef ref, const partition::StateEnvelope& env
   const client::SourceState& state = envelope.state;
   SLUICE_TRY(auto source, owned(ref, state.connector, envelope.epoch));
   if (source.state && state.sequence <= source.state->sequence) {
-    return fail(client::Errc::kStateSequence, fmt::format("source '{}' sent state {}, but state {} is stored", state.connector, state.sequence, source.state->sequence));
+    return fail(client::Errc::kStateSequence,
+                fmt::format("source '{}' sent state {}, but state {} is stored", state.connector, state.sequence, source.state->sequence));
   }
   source.state = state;
   put(ref, state.connector, source);
@@ -73,7 +80,8 @@ Result<void> Ledger::store(PartitionRef ref, const partition::StateEnvelope& env
 Result<void> Ledger::retire(PartitionRef ref, const std::string& source) {
   SLUICE_TRY(const auto found, decode_source(value(sources_prefix(ref) + source)));
   SLUICE_TRY(const Numbers retired, decode_numbers(value(retired_key(ref, source)), 2));
-  changes_[retired_key(ref, source)] = encode_numbers({std::max(retired[0], partition::counter_of(found.epoch).value()), std::max(retired[1], found.state ? found.state->sequence : 0)});
+  changes_[retired_key(ref, source)] = encode_numbers(
+      {std::max(retired[0], partition::counter_of(found.epoch).value()), std::max(retired[1], found.state ? found.state->sequence : 0)});
   changes_[sources_prefix(ref) + source] = "";
   return {};
 }
@@ -103,7 +111,8 @@ Result<std::optional<client::AppendResult>> Ledger::find_request(const Request& 
   const std::uint64_t last = known == requests.end() ? 0 : known[kRequestNumber];
   const std::uint64_t number = request.id.number.value();
   if (number == last + 1) return std::nullopt;
-  const std::string text = fmt::format("producer {} sent request {}, and its last one on this worker is {}", to_hex(request.id.client), number, last);
+  const std::string text =
+      fmt::format("producer {} sent request {}, and its last one on this worker is {}", to_hex(request.id.client), number, last);
   if (last == 0) return fail(client::Errc::kProducerUnknown, text);
   if (number != last) return fail(number > last ? client::Errc::kOutOfSequence : client::Errc::kDuplicateNoResult, text);
   if (known[kRequestChecksum] != request.checksum) return fail(client::Errc::kRequestReuse, text + ", which had other records");
@@ -113,7 +122,8 @@ Result<std::optional<client::AppendResult>> Ledger::find_request(const Request& 
 Result<void> Ledger::remember_request(const Request& request, client::AppendResult result) {
   SLUICE_TRY(Numbers requests, decode_numbers(value("requests/" + request.node), 0));
   if (const auto known = last_request_of(requests, request); known != requests.end()) requests.erase(known, known + kRequestFields);
-  requests.insert(requests.begin(), {request.ref.group.value(), request.id.client.low, request.id.client.high, request.id.number.value(), request.checksum, result.base_offset.value(), result.next_offset.value()});
+  requests.insert(requests.begin(), {request.ref.group.value(), request.id.client.low, request.id.client.high, request.id.number.value(),
+                                     request.checksum, result.base_offset.value(), result.next_offset.value()});
   requests.resize(std::min(requests.size(), partition::kClientsMax * kRequestFields));
   changes_["requests/" + request.node] = encode_numbers(requests);
   return {};

@@ -5,7 +5,6 @@
 #include <optional>
 #include <string>
 
-
 #include "runtime/store/kafka/codec.hpp"
 #include "runtime/store/kafka/table.hpp"
 #include "runtime/store/store.hpp"
@@ -15,7 +14,8 @@ namespace sluice::store::kafka {
 // The prefix of the rows that hold a partition's sources.
 [[nodiscard]] std::string sources_prefix(PartitionRef ref);
 
-// Applies the rules for source epochs, states and numbered requests to a table, and collects the rows to write. A refused call changes nothing. No I/O.
+// Applies the rules for source epochs, states and numbered requests to a table, and collects the rows to write. A refused call changes
+// nothing. No I/O.
 class Ledger {
  public:
   // `written` has this writer's committed rows, which the table may not have received yet.

@@ -15,7 +15,8 @@ Result<std::string> to_kafka_name(const client::TopicName& name, std::string_vie
   if (name.stream == kVerbatimStream) return name.topic;
   if (name.stream.contains('.')) return fail(Errc::kSetup, fmt::format("the stream name `{}` cannot contain a dot on Kafka", name.stream));
   std::string mapped = fmt::format("{}{}.{}", prefix, name.stream, name.topic);
-  if (mapped.size() > kKafkaNameMax) return fail(Errc::kSetup, fmt::format("the Kafka topic name `{}` exceeds {} bytes", mapped, kKafkaNameMax));
+  if (mapped.size() > kKafkaNameMax)
+    return fail(Errc::kSetup, fmt::format("the Kafka topic name `{}` exceeds {} bytes", mapped, kKafkaNameMax));
   return mapped;
 }
 

@@ -5,7 +5,6 @@
 #include <string>
 #include <string_view>
 
-
 #include "core/client/types.hpp"
 
 namespace sluice::store::kafka {

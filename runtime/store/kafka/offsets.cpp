@@ -18,17 +18,25 @@ constexpr std::chrono::seconds kCommitQueueIdleMax{60};
 constexpr std::string_view kForgotten = "forgotten";
 
 // The position when the partition was last assigned.
-std::string claim_key(PartitionRef ref, const std::string& sink) { return fmt::format("claim/{}/{}", sink, ref.group); }
+std::string claim_key(PartitionRef ref, const std::string& sink) {
+  return fmt::format("claim/{}/{}", sink, ref.group);
+}
 
-std::string seek_key(PartitionRef ref, const std::string& sink) { return fmt::format("seek/{}/{}", sink, ref.group); }
+std::string seek_key(PartitionRef ref, const std::string& sink) {
+  return fmt::format("seek/{}/{}", sink, ref.group);
+}
 
-void restart_at(client::GroupPosition& position, Offset offset) { position = {position.epoch.next(), offset, offset}; }
+void restart_at(client::GroupPosition& position, Offset offset) {
+  position = {position.epoch.next(), offset, offset};
+}
 
 }  // namespace
 
 Offsets::Offsets(InternalTopics& internal, Topics& topics)
-    : internal_(internal), topics_(topics),
-      commits_(kCommitQueueIdleMax, [this](const std::string& sink, std::monostate, std::vector<Commit>& commits) { commit_all(sink, commits); }) {}
+    : internal_(internal),
+      topics_(topics),
+      commits_(kCommitQueueIdleMax,
+               [this](const std::string& sink, std::monostate, std::vector<Commit>& commits) { commit_all(sink, commits); }) {}
 
 Result<std::shared_ptr<ConsumerGroup>> Offsets::join(const std::string& sink) {
   SLUICE_CHECK(observer(sink));  // connects while the member joins
@@ -100,7 +108,8 @@ Result<void> Offsets::save(const std::string& sink, const Updates& updates, bool
     if (claims || is_redrive(route, sink)) rows[claim_key(ref, sink)] = encode_position(update.stored);
     if (is_redrive(route, sink)) continue;
     if (!group->may_commit(route.partition)) {
-      return fail(client::Errc::kFenced, fmt::format("partition {} of Kafka topic {} is no longer assigned to this worker", route.partition.index, route.partition.topic));
+      return fail(client::Errc::kFenced, fmt::format("partition {} of Kafka topic {} is no longer assigned to this worker",
+                                                     route.partition.index, route.partition.topic));
     }
     offsets[route.partition] = {route.to_kafka(update.stored.position.committed_next), encode_position(update.stored)};
   }
@@ -125,7 +134,8 @@ Result<client::GroupPosition> Offsets::begin_assignment(PartitionRef ref, const 
 
 Result<std::optional<client::GroupPosition>> Offsets::position(PartitionRef ref, const std::string& sink) {
   SLUICE_TRY(const Route route, topics_.route(ref));
-  if (internal_.meta().get(claim_key(ref, sink)).revision == 0 && internal_.meta().get(seek_key(ref, sink)).revision == 0) return std::nullopt;
+  if (internal_.meta().get(claim_key(ref, sink)).revision == 0 && internal_.meta().get(seek_key(ref, sink)).revision == 0)
+    return std::nullopt;
   SLUICE_TRY(const Found found, load(route, sink));
   return found.exists ? std::optional(found.stored.position) : std::nullopt;
 }
@@ -165,14 +175,17 @@ Result<void> Offsets::stage(const Commit& commit, Updates& updates) {
     stored = found.stored;
   }
   SLUICE_TRY(const SinkPosition claim, decode_position(internal_.meta().get(key).value));
-  if (request.epoch != std::max(stored.position.epoch, claim.position.epoch) || internal_.meta().get(seek_key(commit.ref, request.group)).revision > stored.seek_revision) {
+  if (request.epoch != std::max(stored.position.epoch, claim.position.epoch) ||
+      internal_.meta().get(seek_key(commit.ref, request.group)).revision > stored.seek_revision) {
     return fail(client::Errc::kFenced, fmt::format("sink '{}' was reassigned or moved after epoch {}", request.group, request.epoch));
   }
   if (request.committed_next < stored.position.committed_next) {
-    return fail(client::Errc::kCommitBackwards, fmt::format("sink '{}' has already committed offset {}", request.group, stored.position.committed_next));
+    return fail(client::Errc::kCommitBackwards,
+                fmt::format("sink '{}' has already committed offset {}", request.group, stored.position.committed_next));
   }
   if (request.accounting.sum() != request.committed_next - stored.position.start_offset) {
-    return fail(client::Errc::kAccountingMismatch, fmt::format("the counts of sink '{}' do not add up to offset {}", request.group, request.committed_next));
+    return fail(client::Errc::kAccountingMismatch,
+                fmt::format("the counts of sink '{}' do not add up to offset {}", request.group, request.committed_next));
   }
   stored.position.committed_next = request.committed_next;
   stored.position.accounting = request.accounting;

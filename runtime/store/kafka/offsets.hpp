@@ -8,7 +8,6 @@
 #include <string>
 #include <vector>
 
-
 #include "runtime/store/kafka/batch_queues.hpp"
 #include "runtime/store/kafka/consumer_group.hpp"
 #include "runtime/store/kafka/topics.hpp"
@@ -17,7 +16,8 @@ namespace sluice::store::kafka {
 
 // Keeps a sink's offsets in its Kafka consumer group, with the epoch and accounting as commit metadata.
 //
-// Only a partition's owner may commit, but any worker may seek. A seek is therefore a row in the meta table, which overrides the committed offset until the owner has applied it.
+// Only a partition's owner may commit, but any worker may seek. A seek is therefore a row in the meta table, which overrides the committed
+// offset until the owner has applied it.
 class Offsets final : public OffsetStore {
  public:
   Offsets(InternalTopics& internal, Topics& topics);

@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-
 namespace sluice::store::kafka {
 
 void Reader::read_async(PartitionRef partition, const client::ReadRequest& request, Completion<client::UndecodedRead> done) {
@@ -31,7 +30,8 @@ Result<void> Reader::submit(PendingRead& read) {
     for (const auto fit : {Fetcher::Fit::kContinues, Fetcher::Fit::kBuffered, Fetcher::Fit::kNewCursor}) {
       if (std::ranges::any_of(fetchers, [&](const auto& fetcher) { return fetcher->offer(read, fit); })) return {};
     }
-    if (fetchers.size() == kFetchersMax) return fail(client::Errc::kBusy, fmt::format("this worker already has {} readers of the partition", kFetchersMax));
+    if (fetchers.size() == kFetchersMax)
+      return fail(client::Errc::kBusy, fmt::format("this worker already has {} readers of the partition", kFetchersMax));
     SLUICE_TRY(fetchers.emplace_back(), Fetcher::open(internal_, streaming));
   }
 }

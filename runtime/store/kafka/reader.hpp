@@ -5,7 +5,6 @@
 #include <mutex>
 #include <vector>
 
-
 #include "runtime/store/kafka/fetcher.hpp"
 
 namespace sluice::store::kafka {

@@ -59,7 +59,8 @@ Result<void> keep_headers(Chunk& chunk, const rd_kafka_message_t& message, Recor
 
 }  // namespace
 
-Result<Producer::Ticket> send_records(Producer& producer, const Route& to, std::size_t count, const std::function<client::LogRecord()>& next) {
+Result<Producer::Ticket> send_records(Producer& producer, const Route& to, std::size_t count,
+                                      const std::function<client::LogRecord()>& next) {
   return producer.send(to.partition, to.compression, count, [&] {
     const client::LogRecord stored = next();
     rd_kafka_headers_t* const headers = rd().headers_new(1);
@@ -73,15 +74,18 @@ Result<void> Chunk::add(const Route& route, const rd_kafka_message_t& message) {
   const Offset offset = route.from_kafka(message.offset);
   if (offset < next) return {};
   next = offset;
-  const TimestampUs timestamp(std::clamp<std::int64_t>(rd().message_timestamp(&message, nullptr), 0, INT64_MAX / kMicrosPerMilli) * kMicrosPerMilli);
+  const TimestampUs timestamp(std::clamp<std::int64_t>(rd().message_timestamp(&message, nullptr), 0, INT64_MAX / kMicrosPerMilli) *
+                              kMicrosPerMilli);
   RecordView record;
   record.id = {offset.value(), route.ref.group.value()};
   record.origin_timestamp = timestamp;
   Result<void> fits = keep_headers(*this, message, record);
   const std::size_t size = message.key_len + message.len + record.headers.encoded().size();
-  if (size > entry::kRecordBytesMax) fits = fail(sluice::Errc::kLimit, fmt::format("it has {} bytes, and the limit is {}", size, entry::kRecordBytesMax));
+  if (size > entry::kRecordBytesMax)
+    fits = fail(sluice::Errc::kLimit, fmt::format("it has {} bytes, and the limit is {}", size, entry::kRecordBytesMax));
   if (!fits) {
-    return fail(Errc::kRecordTooLarge, fmt::format("cannot read offset {} in partition {} of Kafka topic {}: {}", offset, route.partition.index, route.partition.topic, fits.error().message()));
+    return fail(Errc::kRecordTooLarge, fmt::format("cannot read offset {} in partition {} of Kafka topic {}: {}", offset,
+                                                   route.partition.index, route.partition.topic, fits.error().message()));
   }
   record.key = keep_bytes(*this, message.key, message.key_len);
   record.payload = keep_bytes(*this, message.payload, message.len);

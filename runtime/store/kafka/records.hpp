@@ -7,13 +7,13 @@
 #include <memory>
 #include <vector>
 
-
 #include "runtime/store/kafka/topics.hpp"
 
 namespace sluice::store::kafka {
 
 // Queues `count` records, which `next` returns in order. A timestamp of 0 means now; the offset is not used.
-[[nodiscard]] Result<Producer::Ticket> send_records(Producer& producer, const Route& to, std::size_t count, const std::function<client::LogRecord()>& next);
+[[nodiscard]] Result<Producer::Ticket> send_records(Producer& producer, const Route& to, std::size_t count,
+                                                    const std::function<client::LogRecord()>& next);
 
 // The records of the offsets [from, next), copied out of librdkafka.
 struct Chunk {

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/store/kafka/table.hpp"
 
-
-
-
 namespace sluice::store::kafka {
 
 Table::Row Table::get(const std::string& key) const {
@@ -15,7 +12,8 @@ Table::Row Table::get(const std::string& key) const {
 Table::Rows Table::with_prefix(const std::string& prefix) const {
   const std::lock_guard lock(mutex_);
   Rows found;
-  for (auto row = rows_.lower_bound(prefix); row != rows_.end() && row->first.starts_with(prefix); ++row) found[row->first.substr(prefix.size())] = row->second;
+  for (auto row = rows_.lower_bound(prefix); row != rows_.end() && row->first.starts_with(prefix); ++row)
+    found[row->first.substr(prefix.size())] = row->second;
   return found;
 }
 
@@ -44,7 +42,8 @@ Result<void> Table::await(std::int64_t position, std::chrono::milliseconds timeo
   std::unique_lock lock(mutex_);
   while (!advanced_.wait_for(lock, kSlice, [&] { return position_ >= position; })) {
     SLUICE_CHECK(connection_.check());
-    if (Steady::now() >= deadline) return fail(connection_.error("read to the end of Kafka topic " + topic_, read_error_ ? read_error_ : RD_KAFKA_RESP_ERR__TIMED_OUT));
+    if (Steady::now() >= deadline)
+      return fail(connection_.error("read to the end of Kafka topic " + topic_, read_error_ ? read_error_ : RD_KAFKA_RESP_ERR__TIMED_OUT));
   }
   return {};
 }

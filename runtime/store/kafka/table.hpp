@@ -10,7 +10,6 @@
 #include <string_view>
 #include <utility>
 
-
 #include "runtime/store/kafka/rdkafka/admin.hpp"
 #include "runtime/store/kafka/rdkafka/producer.hpp"
 
@@ -56,7 +55,11 @@ class Table {
   rd_kafka_resp_err_t read_error_{};
 };
 
-[[nodiscard]] inline std::string_view key_of(const rd_kafka_message_t& message) { return {static_cast<const char*>(message.key), message.key_len}; }
-[[nodiscard]] inline std::string_view value_of(const rd_kafka_message_t& message) { return {static_cast<const char*>(message.payload), message.len}; }
+[[nodiscard]] inline std::string_view key_of(const rd_kafka_message_t& message) {
+  return {static_cast<const char*>(message.key), message.key_len};
+}
+[[nodiscard]] inline std::string_view value_of(const rd_kafka_message_t& message) {
+  return {static_cast<const char*>(message.payload), message.len};
+}
 
 }  // namespace sluice::store::kafka

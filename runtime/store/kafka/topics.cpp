@@ -6,9 +6,9 @@
 
 #include <fmt/format.h>
 
-#include "runtime/store/kafka/names.hpp"
 #include "core/base/random.hpp"
 #include "runtime/base/parse_number.hpp"
+#include "runtime/store/kafka/names.hpp"
 
 namespace sluice::store::kafka {
 
@@ -18,9 +18,13 @@ constexpr unsigned kPartitionBits = 20;
 constexpr std::uint64_t kFirstIncarnation = 1ULL << 32;  // above those of migrated topics: sinks expect incarnations to grow
 constexpr std::chrono::seconds kSettingsLifetime{60};
 
-std::string registration_prefix(const std::string& topic) { return "topic/" + topic + "/"; }
+std::string registration_prefix(const std::string& topic) {
+  return "topic/" + topic + "/";
+}
 
-std::string new_registration(const std::string& topic) { return registration_prefix(topic) + to_hex(system_random().next_u128()); }
+std::string new_registration(const std::string& topic) {
+  return registration_prefix(topic) + to_hex(system_random().next_u128());
+}
 
 Result<Properties> retention_settings(const client::RetentionOptions& retention) {
   if (retention.hard_bytes || (retention.wait_for_consumers && (retention.bytes || retention.age))) {
@@ -41,7 +45,9 @@ client::TopicOptions options_from(Properties settings, std::size_t partitions) {
 
 }  // namespace
 
-Result<std::string> Topics::kafka_name(const client::TopicName& name) const { return to_kafka_name(name, internal_.config().topic_prefix); }
+Result<std::string> Topics::kafka_name(const client::TopicName& name) const {
+  return to_kafka_name(name, internal_.config().topic_prefix);
+}
 
 Result<client::TopicInfo> Topics::create_topic(const client::TopicName& name, const client::TopicOptions& options) {
   SLUICE_TRY(const std::string topic, kafka_name(name));
@@ -114,7 +120,8 @@ Result<client::TopicInfo> Topics::adopt(const client::TopicInfo& original) {
   if (!found || found->incarnation == original.incarnation) return found;
   const auto unused = [](const client::PartitionInfo& partition) { return !partition.refused && partition.next_offset == Offset(0); };
   if (found->partitions.size() != original.partitions.size() || !std::ranges::all_of(found->partitions, unused)) {
-    return fail(Errc::kSetup, fmt::format("Kafka topic {} already has records or another partition count; set `backend.topic_prefix`", topic));
+    return fail(Errc::kSetup,
+                fmt::format("Kafka topic {} already has records or another partition count; set `backend.topic_prefix`", topic));
   }
   Numbers identity{original.incarnation.value()};
   for (const client::PartitionInfo& partition : original.partitions) identity.push_back(partition.first_offset.value());
@@ -146,7 +153,8 @@ Result<Route> Topics::route(PartitionRef ref) {
   const TopicPartition partition{names_[revision], narrow<std::int32_t>(ref.group.value() - (revision << kPartitionBits))};
   lock.unlock();
   auto found = route(partition);
-  if (found && found->ref != ref) return fail(client::Errc::kPartitionNotFound, fmt::format("Kafka topic {} was recreated", partition.topic));
+  if (found && found->ref != ref)
+    return fail(client::Errc::kPartitionNotFound, fmt::format("Kafka topic {} was recreated", partition.topic));
   return found;
 }
 

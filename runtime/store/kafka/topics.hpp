@@ -9,7 +9,6 @@
 #include <string>
 #include <vector>
 
-
 #include "runtime/store/kafka/codec.hpp"
 #include "runtime/store/kafka/internal_topics.hpp"
 #include "runtime/store/store.hpp"
@@ -23,11 +22,14 @@ struct Route {
   Offset base{};              // Sluice's offset for Kafka's offset 0; nonzero only after the migration of a trimmed log
   std::string compression{};  // empty: as the producer is configured
 
-  [[nodiscard]] Offset from_kafka(std::int64_t offset) const { return base + static_cast<std::uint64_t>(std::max<std::int64_t>(offset, 0)); }
+  [[nodiscard]] Offset from_kafka(std::int64_t offset) const {
+    return base + static_cast<std::uint64_t>(std::max<std::int64_t>(offset, 0));
+  }
   [[nodiscard]] std::int64_t to_kafka(Offset offset) const { return static_cast<std::int64_t>(offset - base); }
 };
 
-// librdkafka 2.0 does not expose topic ids. So each topic is registered in the meta table when it is first seen, and the revision of that row identifies it.
+// librdkafka 2.0 does not expose topic ids. So each topic is registered in the meta table when it is first seen, and the revision of that
+// row identifies it.
 class Topics final : public TopicAdmin {
  public:
   explicit Topics(InternalTopics& internal) : internal_(internal) {}

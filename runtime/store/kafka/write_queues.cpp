@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <chrono>
 
-
 #include "runtime/store/kafka/records.hpp"
 
 namespace sluice::store::kafka {
@@ -90,12 +89,14 @@ void complete_writes(std::span<Write> writes, const Result<void>& shared) {
 
 WriteQueues::WriteQueues(InternalTopics& internal)
     : internal_(internal),
-      transactional_(kProducerIdleMax, [this](const std::string& owner, Session& session, std::vector<Write>& writes) {
-        if (!writes.front().request) return run_transactional(owner, session, writes);
-        // Numbered requests come from unrelated clients, and one may repeat the one before it.
-        for (Write& write : writes) run_transactional(owner, session, {&write, 1});
-      }),
-      plain_(kPlainQueueIdleMax, [this](const std::string&, std::monostate, std::vector<Write>& writes) { complete_writes(writes, run_plain(writes)); }) {}
+      transactional_(kProducerIdleMax,
+                     [this](const std::string& owner, Session& session, std::vector<Write>& writes) {
+                       if (!writes.front().request) return run_transactional(owner, session, writes);
+                       // Numbered requests come from unrelated clients, and one may repeat the one before it.
+                       for (Write& write : writes) run_transactional(owner, session, {&write, 1});
+                     }),
+      plain_(kPlainQueueIdleMax,
+             [this](const std::string&, std::monostate, std::vector<Write>& writes) { complete_writes(writes, run_plain(writes)); }) {}
 
 void WriteQueues::run_transactional(const std::string& owner, Session& session, std::span<Write> writes) {
   const bool had_producer = session.producer != nullptr;

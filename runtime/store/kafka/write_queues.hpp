@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-
 #include "runtime/store/kafka/batch_queues.hpp"
 #include "runtime/store/kafka/ledger.hpp"
 #include "runtime/store/kafka/topics.hpp"

@@ -21,7 +21,9 @@ namespace {
 
 constexpr std::array<std::string_view, 2> kSinkMarkers{"#rollback", "#delivered"};
 
-bool is_sink_marker(std::string_view source) { return std::ranges::count(kSinkMarkers, partition::split_of(source)) > 0; }
+bool is_sink_marker(std::string_view source) {
+  return std::ranges::count(kSinkMarkers, partition::split_of(source)) > 0;
+}
 
 Result<Write::Records> seal_records(const Route& to, entry::BatchBuilder builder) {
   SLUICE_TRY(entry::EntryDraft draft, std::move(builder).finish());
@@ -45,7 +47,8 @@ void Writer::push(const std::string& source, Write write) {
 }
 
 Result<void> Writer::apply(const std::string& source, const std::function<Result<void>(Ledger&)>& change) {
-  SLUICE_CHECK(client::Answer<client::AppendResult>::wait(client::kOperationDeadline, [&](auto done) { push(source, {.change = change, .done = std::move(done)}); }));
+  SLUICE_CHECK(client::Answer<client::AppendResult>::wait(client::kOperationDeadline,
+                                                          [&](auto done) { push(source, {.change = change, .done = std::move(done)}); }));
   return {};
 }
 
@@ -70,7 +73,8 @@ Result<std::string> Writer::prepare(std::vector<PartitionBatch> batches, Write& 
   if (source.empty() && write.records.empty()) return fail(sluice::Errc::kInvalidArgument, "a batch needs records or a state");
   if (source.empty()) return source;
   if (write.request) return fail(sluice::Errc::kInvalidArgument, "a source's batch cannot have a request number");
-  if (is_sink_marker(source) && !write.records.empty()) return fail(Errc::kSetup, fmt::format("the split name in '{}' is reserved", source));
+  if (is_sink_marker(source) && !write.records.empty())
+    return fail(Errc::kSetup, fmt::format("the split name in '{}' is reserved", source));
   write.change = [source, fences = std::move(fences), state = std::move(state)](Ledger& ledger) -> Result<void> {
     for (const auto& [ref, epoch] : fences) SLUICE_CHECK(ledger.owned(ref, source, epoch));
     return state ? ledger.store(state->first, state->second) : Result<void>();
@@ -121,7 +125,9 @@ void Writer::begin_source_async(PartitionRef ref, const BeginSource& request, Co
 void Writer::forget_split_async(PartitionRef ref, const client::ForgetSplit& request, Completion<void> done) {
   Write write;
   write.change = [ref, request](Ledger& ledger) { return ledger.forget_split(ref, request); };
-  write.done = [done = std::move(done)](const Result<client::AppendResult>& stored) mutable { done(stored ? Result<void>() : fail(stored.error())); };
+  write.done = [done = std::move(done)](const Result<client::AppendResult>& stored) mutable {
+    done(stored ? Result<void>() : fail(stored.error()));
+  };
   push(request.source, std::move(write));
 }
 

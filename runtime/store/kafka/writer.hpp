@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-
 #include "runtime/store/kafka/write_queues.hpp"
 
 namespace sluice::store::kafka {

@@ -3,7 +3,6 @@
 
 #include <chrono>
 
-
 #include "core/client/types.hpp"
 
 namespace sluice::store::kafka {
@@ -16,7 +15,8 @@ constexpr std::chrono::milliseconds kAdminRetryDelay{25};
 TopicLayout layout_of(const rd_kafka_metadata_topic_t& topic) {
   TopicLayout layout{topic.topic, std::vector<bool>(static_cast<std::size_t>(topic.partition_cnt))};
   for (const auto& partition : std::span(topic.partitions, layout.has_leader.size())) {
-    if (partition.id >= 0 && partition.id < topic.partition_cnt) layout.has_leader[static_cast<std::size_t>(partition.id)] = partition.leader >= 0;
+    if (partition.id >= 0 && partition.id < topic.partition_cnt)
+      layout.has_leader[static_cast<std::size_t>(partition.id)] = partition.leader >= 0;
   }
   return layout;
 }
@@ -44,15 +44,18 @@ Result<void> Admin::topic_result(Results results, const rd_kafka_event_t* reply,
   std::size_t count = 0;
   const rd_kafka_topic_result_t** topics = results(reply, &count);
   if (count != 1) return fail(client_.connection().error(action, RD_KAFKA_RESP_ERR__PARTIAL));
-  if (const auto code = rd().topic_result_error(*topics)) return fail(client_.connection().error(action, code, rd().topic_result_error_string(*topics)));
+  if (const auto code = rd().topic_result_error(*topics))
+    return fail(client_.connection().error(action, code, rd().topic_result_error_string(*topics)));
   return {};
 }
 
 template <typename Results>
-Result<const rd_kafka_ConfigResource_t*> Admin::config_result(Results results, const rd_kafka_event_t* reply, std::string_view action) const {
+Result<const rd_kafka_ConfigResource_t*> Admin::config_result(Results results, const rd_kafka_event_t* reply,
+                                                              std::string_view action) const {
   std::size_t count = 0;
   const rd_kafka_ConfigResource_t** resources = results(reply, &count);
-  if (const auto code = count == 1 ? rd().ConfigResource_error(*resources) : RD_KAFKA_RESP_ERR__PARTIAL) return fail(client_.connection().error(action, code));
+  if (const auto code = count == 1 ? rd().ConfigResource_error(*resources) : RD_KAFKA_RESP_ERR__PARTIAL)
+    return fail(client_.connection().error(action, code));
   return *resources;
 }
 
@@ -89,7 +92,8 @@ Result<void> Admin::await_metadata(const std::string& topic, bool exists) const 
 
 Result<void> Admin::create(const std::string& topic, int partitions, const Properties& settings) const {
   const std::string action = "create Kafka topic " + topic;
-  const Handle<rd_kafka_NewTopic_t> item(rd().NewTopic_new(topic.c_str(), partitions, client_.connection().config().replication_factor, nullptr, 0));
+  const Handle<rd_kafka_NewTopic_t> item(
+      rd().NewTopic_new(topic.c_str(), partitions, client_.connection().config().replication_factor, nullptr, 0));
   for (const auto& [name, value] : settings) rd().NewTopic_set_config(item.get(), name.c_str(), value.c_str());
   SLUICE_TRY(const auto reply, request(rd().CreateTopics, item, action));
   auto created = topic_result(rd().CreateTopics_result_topics, reply.get(), action);
@@ -109,7 +113,8 @@ Result<void> Admin::delete_records(const TopicLayout& topic) const {
   PartitionList ends;
   for (std::size_t i = 0; i < topic.has_leader.size(); ++i) ends.add({topic.name, narrow<std::int32_t>(i)}, RD_KAFKA_OFFSET_END);
   SLUICE_TRY(const auto reply, request(rd().DeleteRecords, Handle<rd_kafka_DeleteRecords_t>(rd().DeleteRecords_new(ends.get())), action));
-  if (const auto code = first_error({}, rd().DeleteRecords_result_offsets(reply.get()))) return fail(client_.connection().error(action, code));
+  if (const auto code = first_error({}, rd().DeleteRecords_result_offsets(reply.get())))
+    return fail(client_.connection().error(action, code));
   return {};
 }
 
@@ -125,7 +130,8 @@ Result<TopicSettings> Admin::settings(const std::string& topic) const {
     const char* value = rd().ConfigEntry_value(entry);
     if (value == nullptr) continue;
     found.effective[rd().ConfigEntry_name(entry)] = value;
-    if (rd().ConfigEntry_source(entry) == RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG) found.overrides[rd().ConfigEntry_name(entry)] = value;
+    if (rd().ConfigEntry_source(entry) == RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG)
+      found.overrides[rd().ConfigEntry_name(entry)] = value;
   }
   return found;
 }

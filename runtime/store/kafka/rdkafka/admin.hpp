@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-
 #include "runtime/store/kafka/rdkafka/client.hpp"
 
 namespace sluice::store::kafka {
@@ -41,7 +40,8 @@ class Admin {
   [[nodiscard]] Result<TopicSettings> settings(const std::string& topic) const;
   [[nodiscard]] Result<void> change_settings(const std::string& topic, Properties changes) const;
 
-  // `at` is a time in milliseconds, RD_KAFKA_OFFSET_BEGINNING or RD_KAFKA_OFFSET_END. The end includes open transactions. A time after the last record gives -1.
+  // `at` is a time in milliseconds, RD_KAFKA_OFFSET_BEGINNING or RD_KAFKA_OFFSET_END. The end includes open transactions. A time after the
+  // last record gives -1.
   [[nodiscard]] Result<std::vector<std::int64_t>> offsets(std::span<const TopicPartition> partitions, std::int64_t at) const;
   [[nodiscard]] Result<std::int64_t> offset(const TopicPartition& partition, std::int64_t at) const;
 
@@ -51,7 +51,8 @@ class Admin {
   template <typename Results>
   [[nodiscard]] Result<void> topic_result(Results results, const rd_kafka_event_t* reply, std::string_view action) const;
   template <typename Results>
-  [[nodiscard]] Result<const rd_kafka_ConfigResource_t*> config_result(Results results, const rd_kafka_event_t* reply, std::string_view action) const;
+  [[nodiscard]] Result<const rd_kafka_ConfigResource_t*> config_result(Results results, const rd_kafka_event_t* reply,
+                                                                       std::string_view action) const;
   [[nodiscard]] Result<void> await_metadata(const std::string& topic, bool exists) const;
 
   Client client_;

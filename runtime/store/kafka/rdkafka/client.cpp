@@ -21,13 +21,16 @@ constexpr int kAwaitSliceMs = 100;
 
 void Client::install_callbacks(rd_kafka_conf_t* conf, State& state) {
   rd().conf_set_opaque(conf, &state);
-  rd().conf_set_log_cb(conf, [](const rd_kafka_t*, int, const char* facility, const char* text) { logging::Logger().debug("librdkafka: {} {}", facility, text); });
+  rd().conf_set_log_cb(conf, [](const rd_kafka_t*, int, const char* facility, const char* text) {
+    logging::Logger().debug("librdkafka: {} {}", facility, text);
+  });
   rd().conf_set_events(conf, RD_KAFKA_EVENT_ERROR | (state.callbacks.deliveries ? RD_KAFKA_EVENT_DR : 0));
   rd().conf_set_background_event_cb(conf, [](rd_kafka_t*, rd_kafka_event_t* event, void* opaque) {
     const Handle<rd_kafka_event_t> owned(event);
     const State& self = *static_cast<State*>(opaque);
     if (rd().event_type(event) == RD_KAFKA_EVENT_DR) self.callbacks.deliveries(event);
-    if (rd().event_type(event) == RD_KAFKA_EVENT_ERROR) self.connection->note_client_error(rd().event_error(event), rd().event_error_string(event));
+    if (rd().event_type(event) == RD_KAFKA_EVENT_ERROR)
+      self.connection->note_client_error(rd().event_error(event), rd().event_error_string(event));
   });
   if (!state.callbacks.rebalance) return;
   rd().conf_set_rebalance_cb(conf, [](rd_kafka_t* handle, rd_kafka_resp_err_t event, rd_kafka_topic_partition_list_t* list, void* opaque) {
@@ -79,7 +82,8 @@ Result<Handle<rd_kafka_topic_t>> Client::topic(const std::string& name, const st
 
 Result<Handle<const rd_kafka_metadata_t>> Client::metadata(rd_kafka_topic_t* topic, int timeout_ms) const {
   const rd_kafka_metadata_t* reply = nullptr;
-  if (const auto code = rd().metadata(get(), topic == nullptr ? 1 : 0, topic, &reply, timeout_ms)) return fail(connection().error("reach Kafka", code));
+  if (const auto code = rd().metadata(get(), topic == nullptr ? 1 : 0, topic, &reply, timeout_ms))
+    return fail(connection().error("reach Kafka", code));
   Handle<const rd_kafka_metadata_t> owned(reply);
   if (topic == nullptr) return owned;
   const auto code = reply->topic_cnt == 1 ? reply->topics->err : RD_KAFKA_RESP_ERR__PARTIAL;

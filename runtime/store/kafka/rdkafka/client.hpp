@@ -7,7 +7,6 @@
 #include <string_view>
 #include <utility>
 
-
 #include "runtime/store/kafka/rdkafka/connection.hpp"
 
 namespace sluice::store::kafka {
@@ -21,7 +20,8 @@ class Client {
     std::function<void(rd_kafka_t*, rd_kafka_resp_err_t, const rd_kafka_topic_partition_list_t*)> rebalance{};  // runs inside a poll
   };
 
-  [[nodiscard]] static Result<Client> open(std::shared_ptr<Connection> connection, rd_kafka_type_t type, Properties role, Callbacks callbacks);
+  [[nodiscard]] static Result<Client> open(std::shared_ptr<Connection> connection, rd_kafka_type_t type, Properties role,
+                                           Callbacks callbacks);
   Client(Client&&) = default;
   Client& operator=(Client&&) = delete;
   ~Client();

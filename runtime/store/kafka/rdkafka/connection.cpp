@@ -24,7 +24,8 @@ Result<Handle<rd_kafka_conf_t>> Connection::make_conf(Properties role) const {
       std::array<char, 512> reason{};
       if (rd().conf_set(conf.get(), name.c_str(), value.c_str(), reason.data(), reason.size()) == RD_KAFKA_CONF_OK) continue;
       const bool secret = std::ranges::count(config_.secrets, value) > 0;
-      return fail(Errc::kSetup, fmt::format("librdkafka rejects the [backend] property `{}`: {}", name, secret ? "unknown name or invalid value" : reason.data()));
+      return fail(Errc::kSetup, fmt::format("librdkafka rejects the [backend] property `{}`: {}", name,
+                                            secret ? "unknown name or invalid value" : reason.data()));
     }
   }
   return conf;

@@ -9,7 +9,6 @@
 #include <string_view>
 #include <utility>
 
-
 #include "runtime/config/backend_config.hpp"
 #include "runtime/store/kafka/errc.hpp"
 #include "runtime/store/kafka/rdkafka/library.hpp"

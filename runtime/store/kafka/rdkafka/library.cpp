@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/store/kafka/rdkafka/library.hpp"
 
-
 #include <dlfcn.h>
 #include <fmt/format.h>
 
@@ -42,7 +41,9 @@ Result<void> load_library() {
   return {};
 }
 
-const Library& rd() { return *loaded_library(); }
+const Library& rd() {
+  return *loaded_library();
+}
 
 std::span<const rd_kafka_topic_partition_t> items_of(const rd_kafka_topic_partition_list_t* list) {
   if (list == nullptr) return {};

@@ -5,8 +5,6 @@
 #include <condition_variable>
 #include <vector>
 
-
-
 namespace sluice::store::kafka {
 
 struct Producer::Deliveries {
@@ -88,7 +86,8 @@ Result<rd_kafka_topic_t*> Producer::open_topic(const TopicPartition& to, const s
   return topic.handle.get();
 }
 
-Result<Producer::Ticket> Producer::send(const TopicPartition& to, const std::string& compression, std::size_t count, const std::function<OutgoingMessage()>& next) {
+Result<Producer::Ticket> Producer::send(const TopicPartition& to, const std::string& compression, std::size_t count,
+                                        const std::function<OutgoingMessage()>& next) {
   SLUICE_TRY(rd_kafka_topic_t* const topic, open_topic(to, compression));
   std::unique_lock lock(deliveries_->mutex);
   const Ticket ticket = ++deliveries_->last;
@@ -115,7 +114,8 @@ Result<Producer::Ticket> Producer::send(const TopicPartition& to, const std::str
 }
 
 Result<Producer::Ticket> Producer::send_value(const std::string& topic, std::string_view key, std::string_view value) {
-  return send({topic}, {}, 1, [&] { return OutgoingMessage{as_bytes(key), value.empty() ? std::nullopt : std::optional(as_bytes(value))}; });
+  return send({topic}, {}, 1,
+              [&] { return OutgoingMessage{as_bytes(key), value.empty() ? std::nullopt : std::optional(as_bytes(value))}; });
 }
 
 Result<std::int64_t> Producer::await(Ticket ticket) {

@@ -11,7 +11,6 @@
 #include <string_view>
 #include <utility>
 
-
 #include "core/base/bytes.hpp"
 #include "runtime/store/kafka/rdkafka/client.hpp"
 
@@ -32,11 +31,13 @@ class Producer {
   struct Deliveries;
 
   Producer(Client client, std::shared_ptr<Deliveries> deliveries) : client_(std::move(client)), deliveries_(std::move(deliveries)) {}
-  [[nodiscard]] static Result<std::unique_ptr<Producer>> open(std::shared_ptr<Connection> connection, const std::string& transactional_id = {});
+  [[nodiscard]] static Result<std::unique_ptr<Producer>> open(std::shared_ptr<Connection> connection,
+                                                              const std::string& transactional_id = {});
   ~Producer();
 
   // Queues the `count` messages that `next` returns.
-  [[nodiscard]] Result<Ticket> send(const TopicPartition& to, const std::string& compression, std::size_t count, const std::function<OutgoingMessage()>& next);
+  [[nodiscard]] Result<Ticket> send(const TopicPartition& to, const std::string& compression, std::size_t count,
+                                    const std::function<OutgoingMessage()>& next);
   // An empty value is a tombstone.
   [[nodiscard]] Result<Ticket> send_value(const std::string& topic, std::string_view key, std::string_view value);
   // Returns the offset of the ticket's first message once all are acknowledged.

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <filesystem>
+#include <functional>
+
+#include "core/storage/storage.hpp"
+#include "runtime/config/daemon_config.hpp"
+#include "runtime/store/kafka/backend.hpp"
+
+namespace sluice::workers {
+
+inline constexpr const char* kMigratedFile = "migrated-to-kafka";  // in the data directory
+inline constexpr const char* kMigrationKey = "migration";          // in the meta table
+inline constexpr const char* kMigrationRunning = "running";
+
+[[nodiscard]] bool has_embedded_log(const std::filesystem::path& data_dir);
+// Refuses a back end that does not hold this data directory's positions.
+[[nodiscard]] Result<void> check_backend_choice(const config::DaemonConfig& daemon);
+[[nodiscard]] Result<storage::LockPtr> lock_data_dir(const std::filesystem::path& data_dir);
+// Retries until Kafka can be used, and reports each failed attempt. Returns the cluster id.
+[[nodiscard]] Result<U128> wait_for_kafka(store::kafka::Backend& backend, const std::filesystem::path& data_dir,
+                                          const std::function<void(const Error&)>& on_failure);
+
+}  // namespace sluice::workers
