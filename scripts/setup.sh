@@ -14,7 +14,7 @@ build_packages=(
   g++-12 libstdc++-12-dev libboost1.81-dev libboost-json1.81-dev libboost-url1.81-dev libtomlplusplus-dev libfmt-dev libspdlog-dev libcli11-dev
   liblz4-dev libzstd-dev
   libcurl4-openssl-dev libssl-dev libvalijson-dev libxxhash-dev prometheus-cpp-dev zlib1g-dev libgtest-dev libgmock-dev libsqlite3-dev
-  libjq-dev libre2-dev
+  libjq-dev librdkafka-dev libre2-dev
 )
 test_packages=(
   e2fsprogs mount gcc-12 clang-tidy-19 clang-format-19 llvm-19 strace binutils openssl iproute2 util-linux curl

@@ -41,6 +41,15 @@ class AppendBatch {
   [[nodiscard]] std::size_t size_bytes() const { return builder_.bytes(); }  // of the records, before compression
   [[nodiscard]] bool has_state() const { return state_.has_value(); }
 
+  struct Contents {
+    entry::BatchBuilder records;
+    std::optional<partition::StateEnvelope> state;
+    std::optional<std::pair<std::string, Epoch>> fence;
+    std::optional<RequestId> request;
+  };
+  // For a back end other than Client.
+  [[nodiscard]] Contents release() && { return {std::move(builder_), std::move(state_), std::move(fence_), request_}; }
+
  private:
   friend class Client;
   entry::BatchBuilder builder_;

@@ -19,6 +19,7 @@
 #include "runtime/http/errc.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/plugin/plugin.hpp"
+#include "runtime/store/kafka/errc.hpp"
 
 namespace sluice::app {
 
@@ -45,6 +46,7 @@ std::vector<const ErrorInfo*> collect() {
   append_codes<pipeline::Errc>(out);
   append_codes<definitions::Errc>(out);
   append_codes<http::Errc>(out);
+  append_codes<store::kafka::Errc>(out);
   for (const ErrorInfo& info : outcome_codes()) out.push_back(&info);
   // core/client hands on the rows of the libraries below it.
   std::ranges::sort(out, {}, [](const ErrorInfo* info) { return info->name; });

@@ -19,7 +19,8 @@ config::SchemaSource schemas_of(std::shared_ptr<plugin::PluginCatalog> plugins) 
       out.push_back({.id = connector.id,
                      .type = connector.is_sink ? config::ConnectorType::kSink : config::ConnectorType::kSource,
                      .config_schema_json = connector.config_schema_json,
-                     .node_local = connector.node_local});
+                     .node_local = connector.node_local,
+                     .parallel = connector.parallel});
     }
     return out;
   };

@@ -19,23 +19,6 @@ constexpr std::chrono::seconds kCatalogTimeout{15};
 constexpr std::chrono::seconds kSpreadGrace{3};
 constexpr std::chrono::seconds kIsolationGrace{2};  // without a quorum for this long, a node stops the connectors that others may take
 
-std::map<std::string, Change> diff_files(const pipeline::DesiredState& before, const pipeline::DesiredState& after) {
-  std::map<std::string, Change> changes;
-  std::map<std::string, const pipeline::DesiredConnector*> old;
-  for (const auto& connector : before.connectors) {
-    old[connector.config.key] = &connector;
-    changes[connector.config.key] = {connector.config.key, Change::Action::kRemoved};
-  }
-  for (const auto& connector : after.connectors) {
-    const std::string& key = connector.config.key;
-    Change& change = changes[key] = {key, Change::Action::kAdded, connector.config_rejected};
-    if (old.contains(key))
-      change.action = pipeline::needs_restart(*old[key], connector) ? Change::Action::kChanged : Change::Action::kUnchanged;
-  }
-  for (const auto& rejected : after.rejected) changes[rejected.key] = {rejected.key, Change::Action::kRejected, rejected.message};
-  return changes;
-}
-
 // The catalog commands that are this node's to propose. A claim defines first, which fails if another node claimed in the meantime.
 std::vector<metadata::Command> commands_for(std::size_t self, const Assignments& assignments, const std::vector<NodeState>& nodes,
                                             const std::vector<pipeline::ConnectorStatus>& running) {

@@ -56,4 +56,22 @@ pipeline::DesiredState LocalConnectors::select(const std::map<std::string, Epoch
   return out;
 }
 
+std::map<std::string, pipeline::Change> diff_files(const pipeline::DesiredState& before, const pipeline::DesiredState& after) {
+  using pipeline::Change;
+  std::map<std::string, Change> changes;
+  std::map<std::string, const pipeline::DesiredConnector*> old;
+  for (const auto& connector : before.connectors) {
+    old[connector.config.key] = &connector;
+    changes[connector.config.key] = {connector.config.key, Change::Action::kRemoved};
+  }
+  for (const auto& connector : after.connectors) {
+    const std::string& key = connector.config.key;
+    Change& change = changes[key] = {key, Change::Action::kAdded, connector.config_rejected};
+    if (old.contains(key))
+      change.action = pipeline::needs_restart(*old[key], connector) ? Change::Action::kChanged : Change::Action::kUnchanged;
+  }
+  for (const auto& rejected : after.rejected) changes[rejected.key] = {rejected.key, Change::Action::kRejected, rejected.message};
+  return changes;
+}
+
 }  // namespace sluice::cluster

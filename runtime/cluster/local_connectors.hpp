@@ -21,4 +21,7 @@ struct LocalConnectors {
   [[nodiscard]] pipeline::DesiredState select(const std::map<std::string, Epoch>& owned) const;
 };
 
+// What a reload changes in the files, by connector key.
+[[nodiscard]] std::map<std::string, pipeline::Change> diff_files(const pipeline::DesiredState& before, const pipeline::DesiredState& after);
+
 }  // namespace sluice::cluster

@@ -28,7 +28,8 @@ namespace sluice::config {
 
 // Whether `node` pins a connector to another member. Only that member reads the connector's [plugin_config].
 [[nodiscard]] inline bool is_pinned_elsewhere(const DaemonConfig& daemon, std::string_view node) {
-  return daemon.cluster && !node.empty() && node != kEveryNode && node != daemon.cluster->node;
+  if (node.empty() || node == kEveryNode) return false;
+  return daemon.kafka ? node != daemon.kafka->node : daemon.cluster && node != daemon.cluster->node;
 }
 
 }  // namespace sluice::config

@@ -118,6 +118,8 @@ struct ConnectorConfig {
   Origin origin;                                        // of the file
   std::map<std::string, Origin> plugin_config_origins;  // JSON pointer → place, to map a plugin's config error back
   std::string transforms_json{};                        // transforms and formats, secrets resolved; empty if there are none
+  bool node_local = false;                              // these two are declared by the plugin; see PluginConnector
+  bool parallel = false;
   friend bool operator==(const ConnectorConfig&, const ConnectorConfig&) = default;
 };
 

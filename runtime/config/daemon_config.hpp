@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/config/backend_config.hpp"
 #include "runtime/config/http_config.hpp"
 #include "runtime/config/keys/definitions_config.hpp"
 
@@ -67,6 +68,7 @@ struct DaemonConfig {
   DefinitionsConfig definitions{};
   std::optional<ClusterConfig> cluster{};  // absent on a single node
   MessageBusConfig message_bus{};
+  std::optional<KafkaConfig> kafka{};    // absent with the embedded log
   std::shared_ptr<const Tree> defaults;  // [defaults] as written, validated; laid below every connector file. Null if there is none.
 };
 

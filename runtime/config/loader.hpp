@@ -30,6 +30,7 @@ struct PluginConnector {
   ConnectorType type = ConnectorType::kSource;
   std::string config_schema_json;  // JSON Schema of [plugin_config]; empty = takes no configuration
   bool node_local = false;         // uses files or ports of the host that it runs on
+  bool parallel = false;           // several instances of the sink may share its partitions
 };
 // `plugin = "…"` of a connector file → the connectors in that plugin. Called at most once per plugin name and load, for several names at
 // once from threads of their own; its errors become the connector's error, at the position of `plugin`.

@@ -15,6 +15,7 @@
 #include "runtime/config/environment.hpp"
 #include "runtime/config/json_schema.hpp"
 #include "runtime/config/judges.hpp"
+#include "runtime/config/keys/backend_schema.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/known_plugins.hpp"
 #include "runtime/config/plugin_config.hpp"
@@ -173,6 +174,7 @@ class ConnectorReader {
     check_pinned_node(daemon_, tree, plugin && plugin->node_local, keys, reading_.findings);
     check_written(tree, reading_.findings);
     if (daemon_.defaults != nullptr) apply_defaults(tree, *daemon_.defaults);
+    if (daemon_.kafka) check_on_kafka(*daemon_.kafka, tree, reading_.findings);
     fill_defaults(tree, connector_schema());
     check_relations(tree, reading_.findings);
     finish(read_chain());

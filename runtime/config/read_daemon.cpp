@@ -8,6 +8,7 @@
 #include "runtime/config/client_config.hpp"
 #include "runtime/config/environment.hpp"
 #include "runtime/config/judges.hpp"
+#include "runtime/config/keys/backend_schema.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/keys/definitions_schema.hpp"
 #include "runtime/config/keys/http_schema.hpp"
@@ -86,6 +87,7 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   check_socket(out.config, tree, out.findings);
   if (out.config.cluster) check_cluster(*out.config.cluster, *tree.find("cluster"), out.findings);
   if (!for_client) out.config.definitions = bind_definitions(*tree.find("definitions"), out.config, out.findings);
+  if (!for_client) out.config.kafka = read_backend(tree, absolute, out.findings);
   Secrets secrets;
   collect_secrets(tree, daemon_schema(), "", secrets);
   warn_of_literals(absolute.string(), secrets.literals, out.findings);

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include <set>
 #include "core/base/clock.hpp"
 #include "core/base/random.hpp"
 #include "runtime/base/logging.hpp"
@@ -57,7 +58,8 @@ struct WorkerContext {
   std::chrono::milliseconds list_splits_every{kListSplitsEvery};      // sources
   std::chrono::milliseconds forget_splits_after{kForgetSplitsAfter};  // that have ended so long ago, once the log is short of room
   U128 cluster_id;
-  Epoch placement{};  // see DesiredConnector
+  Epoch placement{};                                           // see DesiredConnector
+  std::optional<std::set<client::PartitionRef>> partitions{};  // see DesiredConnector
   RetryPolicies retries;
   std::chrono::milliseconds shutdown_deadline{30'000};  // for winding down after a failure
   Clock* clock = &system_clock();

@@ -11,6 +11,11 @@ Result<client::TopicInfo> TopicAdmin::set_retention(const client::TopicName&, co
   return fail(sluice::Errc::kInvalidArgument, "this back end cannot change a topic's retention; use the back end's own tools");
 }
 
+void RecordWriter::append_transaction(std::vector<PartitionBatch> batches, Completion<client::AppendResult> done) {
+  SLUICE_ASSERT(batches.size() == 1, "this back end has no transactions");
+  append_async(batches.front().partition, std::move(batches.front().batch), std::move(done));
+}
+
 Result<client::AppendResult> RecordWriter::append(PartitionRef partition, client::AppendBatch batch) {
   return client::Answer<client::AppendResult>::wait(client::kOperationDeadline,
                                                     [&](auto done) { append_async(partition, std::move(batch), std::move(done)); });

@@ -35,6 +35,13 @@ class TopicAdmin {
   // Errors: kTopicNotFound.
   [[nodiscard]] virtual Result<client::TopicInfo> describe_topic(const client::TopicName& name) = 0;
   [[nodiscard]] virtual Result<std::vector<client::TopicInfo>> list_topics() = 0;
+  // Whether the back end removes records that a later one with the same key replaces.
+  [[nodiscard]] virtual bool is_compacted(const client::TopicName& /*name*/) { return false; }
+};
+
+struct PartitionBatch {
+  PartitionRef partition{};
+  client::AppendBatch batch{};
 };
 
 class RecordWriter {
@@ -46,6 +53,10 @@ class RecordWriter {
   virtual void append_async(PartitionRef partition, client::AppendBatch batch, Completion<client::AppendResult> done) = 0;
   // Copies the records and stores them contiguously, possibly in one batch with those of other callers. Blocks while the buffer is full.
   virtual void send(PartitionRef partition, std::span<const RecordView> records, Completion<client::AppendResult> done) = 0;
+
+  [[nodiscard]] virtual bool has_transactions() const { return false; }
+  // Stores one source's batches atomically. Only the last may have a state. Several batches require has_transactions().
+  virtual void append_transaction(std::vector<PartitionBatch> batches, Completion<client::AppendResult> done);
 
   [[nodiscard]] Result<client::AppendResult> append(PartitionRef partition, client::AppendBatch batch);
 };

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "core/base/random.hpp"
+#include "core/storage/posix_storage.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/base/logging.hpp"
 

@@ -17,7 +17,7 @@ QUICK_START = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 class Broker:
     """Has the listeners PLAINTEXT, SSL (requires a client certificate) and SASL_SSL (PLAIN and SCRAM)."""
 
-    def __init__(self, root: Path, jvm_options: tuple[str, ...] = QUICK_START) -> None:
+    def __init__(self, root: Path, jvm_options: tuple[str, ...] = QUICK_START, settings: str = "") -> None:
         if not JARS.is_dir():
             raise SystemExit("Apache Kafka is not installed; run tests/servers/kafka/install.sh")
         self.root = root
@@ -29,7 +29,7 @@ class Broker:
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=127.0.0.1",
                         "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", self.key, "-out", self.certificate], check=True, capture_output=True)
         (root / "keystore.pem").write_bytes(self.key.read_bytes() + self.certificate.read_bytes())
-        self.config.write_text(self.properties())
+        self.config.write_text(self.properties() + settings)
         subprocess.run([*self.java, "kafka.tools.StorageTool", "format", "-t", "c2x1aWNlLXRlc3QtMDAwMQ", "-c", self.config,
                         "--add-scram", f"SCRAM-SHA-256=[name={USER},password={PASSWORD}]"], check=True, stdout=subprocess.DEVNULL)
         self.start()
@@ -90,6 +90,12 @@ listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config={security}.scram.ScramLogi
     def kcat(self, *arguments: str, stdin: bytes = b"") -> bytes:
         command = ["kcat", "-q", "-b", self.address(), *arguments]
         return subprocess.run(command, input=stdin, stdout=subprocess.PIPE, check=True, timeout=120).stdout
+
+    def tool(self, name: str, *arguments: str) -> str:
+        """Runs one of Kafka's command-line tools, given its class."""
+        command = ["java", *QUICK_START, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", f"{JARS}/*:{JARS}-tools/*", name,
+                   "--bootstrap-server", self.address(), *arguments]
+        return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=180).stdout
 
     def count(self, topic: str) -> int:
         """The sum of the topic's end offsets."""

@@ -21,6 +21,7 @@
 
 #include <fmt/format.h>
 
+#include <csignal>
 #include "core/client/client.hpp"
 #include "core/node/node.hpp"
 #include "runtime/app/commands/offline/check_connector.hpp"
@@ -50,6 +51,8 @@
 #include "runtime/pipeline/supervisor/crash_journal.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/store/native/native_store.hpp"
+#include "runtime/workers/startup.hpp"
+#include "runtime/workers/workers_api.hpp"
 
 namespace sluice::app {
 
@@ -115,24 +118,29 @@ class Daemon {
   Result<void> start() {
     if (options_.until_drained && config_.cluster)
       return fail(Errc::kInvalidArgument, "--until-drained cannot be used on a cluster member");
+    if (options_.until_drained && config_.kafka)
+      return fail(Errc::kInvalidArgument, "--until-drained cannot be used on the Kafka back end");
+    SLUICE_CHECK(workers::check_backend_choice(config_));
     departure_.watch_start([this] { published_.remove(); });
-    const auto opened = open_log();
+    const auto opened = config_.kafka ? open_kafka() : open_log();
     departure_.end_watch();
     if (!opened) return opened;
-    log_recovery(node_->recovery(), daemon_log());
     auto crashes = pipeline::CrashJournal::open(config_.data_dir, system_clock());
     if (!crashes) daemon_log().warn("crash-loop quarantine is disabled: {}", crashes.error().to_string());
-    client_ = std::make_unique<client::Client>(*node_);
-    store_ = store::make_native_store(*client_);
     plugins_ = make_plugin_catalog(config_, config_.data_dir / "plugins");
     const auto connector_deadline = std::chrono::duration_cast<std::chrono::milliseconds>(config_.shutdown_deadline * kConnectorShare);
-    supervisor_ = std::make_unique<pipeline::Supervisor>(pipeline::Supervisor::Options{.store = store_.get(),
-                                                                                       .plugins = plugins_.get(),
-                                                                                       .cluster_id = node_->cluster_id(),
-                                                                                       .shutdown_deadline = connector_deadline,
-                                                                                       .crashes = crashes ? *crashes : nullptr,
-                                                                                       .check_plugins = options_.check_plugins});
-    if (node_->cluster() != nullptr) coordinator_ = std::make_unique<cluster::Coordinator>(*node_, *supervisor_);
+    supervisor_ =
+        std::make_unique<pipeline::Supervisor>(pipeline::Supervisor::Options{.store = store_.get(),
+                                                                             .plugins = plugins_.get(),
+                                                                             .cluster_id = cluster_id_,
+                                                                             .shutdown_deadline = connector_deadline,
+                                                                             .crashes = crashes ? *crashes : nullptr,
+                                                                             .check_plugins = options_.check_plugins,
+                                                                             .amend_status = [this](pipeline::ConnectorStatus& status) {
+                                                                               if (scheduler_) scheduler_->amend(status);
+                                                                             }});
+    if (kafka_) scheduler_ = std::make_unique<workers::Scheduler>(*kafka_, *supervisor_, [this] { on_replaced(); });
+    if (node_ && node_->cluster() != nullptr) coordinator_ = std::make_unique<cluster::Coordinator>(*node_, *supervisor_);
     if (options_.until_drained) drain_watch_.emplace(*supervisor_, *store_, std::chrono::duration<double>(options_.idle_seconds));
     make_connector_inputs();
     api_.reset(new http::Api{.store = *store_,
@@ -145,6 +153,7 @@ class Daemon {
                              .random = system_random(),
                              .reload = [this](bool dry_run) { return reload(dry_run); }});
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
+    if (scheduler_) workers_api_ = std::make_unique<workers::WorkersApi>(kafka_->internal(), *scheduler_, router);
     if (coordinator_) cluster_api_ = std::make_unique<cluster::ClusterApi>(*node_->cluster(), *coordinator_, router);
     http::add_whoami_route(router);
     http::add_openapi_route(router, std::string(version()));
@@ -167,7 +176,9 @@ class Daemon {
     departure_.set_step("drain");
     if (drain_watch_) drain_watch_->stop();
     if (coordinator_) coordinator_->request_stop();
+    if (scheduler_) scheduler_->request_stop();
     if (supervisor_) report = supervisor_->stop();
+    if (scheduler_) scheduler_->leave();
     if (coordinator_) node_->cluster()->drain(config_.shutdown_deadline / 20);
     departure_.set_step("start of the connectors");
     if (starter_.joinable()) starter_.join();
@@ -180,6 +191,7 @@ class Daemon {
     credentials_.reset();
     server_.reset();
     cluster_api_.reset();
+    workers_api_.reset();
     departure_.set_step("log");
     if (node_) {
       const auto left = std::max<std::chrono::nanoseconds>(deadline - std::chrono::steady_clock::now(), std::chrono::milliseconds(100));
@@ -199,10 +211,12 @@ class Daemon {
     definitions_.reset();
     reloader_.reset();
     coordinator_.reset();
+    scheduler_.reset();
     supervisor_.reset();
     plugins_.reset();
     api_.reset();
     store_.reset();
+    kafka_.reset();
     client_.reset();
     node_.reset();
   }
@@ -213,7 +227,7 @@ class Daemon {
     reloader_->request();
   }
 
-  [[nodiscard]] bool stopped_early() const { return drain_watch_ && !drain_watch_->drained(); }
+  [[nodiscard]] bool stopped_early() const { return replaced_ || (drain_watch_ && !drain_watch_->drained()); }
   [[nodiscard]] bool closed_cleanly() const { return closed_cleanly_; }
   [[nodiscard]] std::optional<Error> fatal() const { return node_ ? node_->fatal() : std::nullopt; }
 
@@ -232,6 +246,31 @@ class Daemon {
                                         .scrub_bytes_per_second = config_.recovery.scrub_bytes_per_second,
                                         .scrub_interval = config_.recovery.scrub_interval,
                                         .cluster = cluster::options_of(config_)}));
+    log_recovery(node_->recovery(), daemon_log());
+    cluster_id_ = node_->cluster_id();
+    client_ = std::make_unique<client::Client>(*node_);
+    store_ = store::make_native_store(*client_);
+    return {};
+  }
+
+  void on_replaced() {
+    daemon_log().error("another process has joined as worker '{}'; give each worker its own `backend.node`", config_.kafka->node);
+    replaced_ = true;
+    kill(getpid(), SIGTERM);
+  }
+
+  Result<void> open_kafka() {
+    SLUICE_TRY(data_dir_lock_, workers::lock_data_dir(config_.data_dir));
+    SLUICE_TRY(kafka_, store::kafka::Backend::create(*config_.kafka));
+    SLUICE_CHECK(start_http());
+    const auto show = [this](const Error& why) {
+      http::Router router =
+          http::make_starting_router(std::string(version()), [] { return http::StartProgress{}; }, config_.http.allowed_hosts);
+      router.refuse_others(why);
+      server_->replace_routes(std::move(router));
+    };
+    SLUICE_TRY(cluster_id_, workers::wait_for_kafka(*kafka_, config_.data_dir, show));
+    store_ = {kafka_, &kafka_->store()};
     return {};
   }
 
@@ -286,7 +325,7 @@ class Daemon {
   void make_connector_inputs() {
     reloader_ = std::make_unique<Reloader>(config_, Reloader::Options{.schemas = schemas_of(plugins_),
                                                                       .store = store_->definitions,
-                                                                      .shared_store = coordinator_ != nullptr,
+                                                                      .shared_store = coordinator_ || scheduler_,
                                                                       .apply = [this](const pipeline::DesiredState& desired, bool dry_run) {
                                                                         return apply(desired, dry_run);
                                                                       }});
@@ -295,12 +334,17 @@ class Daemon {
         .loader = *reloader_,
         .schemas = schemas_of(plugins_),
         .check = [this](const config::ConnectorConfig& connector) { return check_connector(connector, *plugins_); },
-        .node_with_file = [this](const std::string& key) { return coordinator_ ? coordinator_->node_with_file(key) : std::nullopt; }});
+        .node_with_file =
+            [this](const std::string& key) {
+              if (scheduler_) return scheduler_->node_with_file(key);
+              return coordinator_ ? coordinator_->node_with_file(key) : std::nullopt;
+            }});
     if (config_.definitions.provider && !options_.until_drained)
       provider_ = std::make_unique<definitions::Provider>(*config_.definitions.provider, *definitions_);
   }
 
   std::vector<pipeline::Change> apply(const pipeline::DesiredState& desired, bool dry_run) {
+    if (scheduler_) return scheduler_->apply(desired, dry_run);
     if (coordinator_) return coordinator_->apply(desired, dry_run);
     if (dry_run) return supervisor_->plan(desired);
     auto changes = supervisor_->reconcile(desired);
@@ -316,7 +360,7 @@ class Daemon {
     daemon_log().info("ready");
     tell_service("READY=1");
     if (const auto interval = notify_socket_.watchdog_interval()) {
-      watchdog_.emplace(*interval, Heartbeat([this](Heartbeat::Answer answer) { node_->beat(std::move(answer)); }),
+      watchdog_.emplace(*interval, Heartbeat([this](Heartbeat::Answer answer) { node_ ? node_->beat(std::move(answer)) : answer(); }),
                         [this] { tell_service("WATCHDOG=1"); });
     }
   }
@@ -333,21 +377,27 @@ class Daemon {
   std::shared_ptr<node::RecoveryProgress> progress_ = std::make_shared<node::RecoveryProgress>();
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<client::Client> client_;
+  storage::LockPtr data_dir_lock_;
+  std::shared_ptr<store::kafka::Backend> kafka_;  // takes the place of node_ and client_
+  U128 cluster_id_;
   std::shared_ptr<const store::Store> store_;
   std::shared_ptr<plugin::PluginCatalog> plugins_;
   std::unique_ptr<pipeline::Supervisor> supervisor_;
   std::unique_ptr<cluster::Coordinator> coordinator_;  // null on a standalone node
+  std::unique_ptr<workers::Scheduler> scheduler_;      // null with the embedded log
   std::optional<DrainWatch> drain_watch_;
   std::unique_ptr<Reloader> reloader_;
   std::unique_ptr<definitions::Service> definitions_;
   std::unique_ptr<definitions::Provider> provider_;
   std::unique_ptr<http::Api> api_;
+  std::unique_ptr<workers::WorkersApi> workers_api_;
   std::unique_ptr<cluster::ClusterApi> cluster_api_;
   std::unique_ptr<http::Server> server_;
   std::optional<CredentialReloader> credentials_;
   std::optional<Watchdog> watchdog_;  // the starter's, until that has ended
   std::thread starter_;
   std::atomic<bool> leaving_ = false;
+  std::atomic<bool> replaced_ = false;
   PublishedFiles published_;
   bool closed_cleanly_ = true;
 };

@@ -168,7 +168,7 @@ void check_pinned_node(const DaemonConfig& daemon, const Tree& connector, bool n
       check_keys_on_nodes(*daemon.cluster, *key, keys, findings);
   } else if (daemon.cluster) {
     require_member(*daemon.cluster, "node", *node, findings);
-  } else {
+  } else if (!daemon.kafka) {
     findings.push_back(error_at(node->origin, "`node` names a cluster member, but the daemon has no [cluster] table; remove `node`"));
   }
 }

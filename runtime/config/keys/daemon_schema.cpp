@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/config/judges.hpp"
+#include "runtime/config/keys/backend_schema.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/keys/definitions_schema.hpp"
 #include "runtime/config/keys/http_schema.hpp"
@@ -147,6 +148,7 @@ const Schema& daemon_schema() {
           recovery_schema(),
           reload_schema(),
           definitions_schema(),
+          backend_schema(),
           cluster_schema(),
           message_bus_schema(),
           defaults_schema(),

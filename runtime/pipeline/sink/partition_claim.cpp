@@ -35,6 +35,13 @@ Result<PartitionClaim> claim_partition(SinkSession& session, const client::Topic
                         .log_end = std::max(partition.next_offset, position.committed_next)};
 }
 
+bool is_in_share(const WorkerContext& context, std::size_t topic, const client::PartitionInfo& partition) {
+  if (!context.partitions) return context.share.has(topic, partition.index);
+  const auto found = context.partitions->find(partition.ref);
+  return found != context.partitions->end() &&
+         std::distance(context.partitions->begin(), found) % context.share.count == context.share.index;
+}
+
 void show_refused(SinkSession& session, const client::TopicName& topic, PartitionIndex partition, const Error& error) {
   PartitionStatus shown;
   shown.topic = topic;
@@ -79,7 +86,7 @@ plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(Sink
     const std::size_t place =
         named == config.streams.end() ? topic->incarnation.value() : static_cast<std::size_t>(named - config.streams.begin());
     for (const client::PartitionInfo& partition : topic->partitions) {
-      if (!session.context().share.has(place, partition.index)) continue;
+      if (!is_in_share(session.context(), place, partition)) continue;
       if (!claims) claims.emplace();
       auto claim = claim_partition(session, *topic, partition, config.start_from);
       if (claim) {

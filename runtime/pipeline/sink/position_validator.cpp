@@ -122,7 +122,7 @@ Result<bool> PositionValidator::never_had_any(const plugin::Assignment& part, Of
       const Offset end = std::min(first, part.committed_next);
       const auto letters_there =
           std::min(letters_left, static_cast<std::uint64_t>(std::distance(dead_lettered.lower_bound(at), dead_lettered.lower_bound(end))));
-      if (end - at > position.accounting.expired + letters_there) return false;
+      if (end - at > position.accounting.expired + position.accounting.gap + letters_there) return false;
       letters_left -= letters_there;
       at = end;
       continue;

@@ -44,14 +44,22 @@ Result<void> SourceWorker::append_all(Polled& polled) {
     SLUICE_TRY(const Epoch epoch, epoch_for(split, parts[i]));
     parts[i].batch.set_fence(split.state.connector, epoch);
   }
-  for (std::size_t i = 0; i + 1 < parts.size(); ++i) start_append(parts[i].to, std::move(parts[i].batch));
+  std::vector<store::PartitionBatch> with_state;
+  for (std::size_t i = 0; i + 1 < parts.size(); ++i) {
+    if (context_.store->writer.has_transactions()) {
+      with_state.push_back({parts[i].to, std::move(parts[i].batch)});
+    } else {
+      start_append(parts[i].to, std::move(parts[i].batch));
+    }
+  }
   SLUICE_CHECK(await_appends());
 
   client::SourceState next = next_state(polled, split);
   PolledRecords::Part& last = parts.back();
   SLUICE_CHECK(last.batch.set_state(next, split.epochs[last.place]));
   split.sequence_tried = next.sequence;
-  start_append(last.to, std::move(last.batch));
+  with_state.push_back({last.to, std::move(last.batch)});
+  context_.store->writer.append_transaction(std::move(with_state), counted());
   if (polled.report.records > 0) poll_ahead();  // an origin that has nothing is asked at its own pace
   const auto appended = await_appends();
   if (!appended && appended.error().is(client::Errc::kPartitionLimit)) split.refused = appended.error();

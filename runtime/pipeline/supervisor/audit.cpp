@@ -52,7 +52,7 @@ Result<Scanned> scan(const store::Store& store, client::PartitionRef partition, 
   return out;
 }
 
-std::string judge(const AuditRow& row, bool dead_letters_complete) {
+std::string judge(const AuditRow& row, bool dead_letters_complete, bool compacted) {
   const std::uint64_t covered = row.committed_next - row.start_offset;
   if (row.committed.sum() != covered) {
     return fmt::format("the outcome counts add up to {}, but {} offsets are committed", row.committed.sum(), covered);
@@ -61,7 +61,7 @@ std::string judge(const AuditRow& row, bool dead_letters_complete) {
     return fmt::format("the log has {} records, {} gaps and {} trimmed offsets where {} are committed", row.log_records, row.log_gaps,
                        row.log_trimmed, covered);
   }
-  if (row.committed.gap > row.log_gaps + row.log_trimmed || (row.log_trimmed == 0 && row.committed.gap != row.log_gaps)) {
+  if (row.committed.gap > row.log_gaps + row.log_trimmed || (row.log_trimmed == 0 && !compacted && row.committed.gap != row.log_gaps)) {
     return fmt::format("{} offsets were counted as gaps, the log has {}", row.committed.gap, row.log_gaps);
   }
   if (row.committed.expired > row.log_trimmed) {
@@ -102,7 +102,7 @@ Result<AuditRow> audit_partition(const store::Store& store, const config::Connec
     row.dead_letters_found =
         static_cast<std::uint64_t>(std::distance(offsets.lower_bound(row.start_offset), offsets.lower_bound(row.committed_next)));
   }
-  row.finding = judge(row, buried.complete);
+  row.finding = judge(row, buried.complete, store.topics.is_compacted(topic.name));
   row.consistent = row.finding.empty();
   return row;
 }

@@ -48,7 +48,8 @@ DesiredState to_desired_state(config::ConnectorSet loaded, const DesiredState& p
 }
 
 bool needs_restart(const DesiredConnector& current, const DesiredConnector& desired) {
-  return current.placement != desired.placement || effective_settings(current.config) != effective_settings(desired.config);
+  return current.placement != desired.placement || current.partitions != desired.partitions ||
+         effective_settings(current.config) != effective_settings(desired.config);
 }
 
 std::string_view to_string(Change::Action action) {

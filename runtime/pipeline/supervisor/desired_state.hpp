@@ -7,14 +7,17 @@
 #include <string_view>
 #include <vector>
 
+#include <optional>
+#include <set>
 #include "runtime/config/loader.hpp"
 
 namespace sluice::pipeline {
 
 struct DesiredConnector {
   config::ConnectorConfig config{};
-  Epoch placement{};              // under which the cluster placed the connector on this node; 0 = none
-  std::string config_rejected{};  // why a newer version of the definition is not used; empty if there is none
+  Epoch placement{};                                           // under which the cluster placed the connector on this node; 0 = none
+  std::string config_rejected{};                               // why a newer version of the definition is not used; empty if there is none
+  std::optional<std::set<client::PartitionRef>> partitions{};  // a sink's share on this node; absent = all
 };
 
 struct DesiredState {

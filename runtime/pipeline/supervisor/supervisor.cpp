@@ -67,6 +67,11 @@ struct Supervisor::Impl {
   [[nodiscard]] std::optional<plugin::Outcome> held_back(const config::ConnectorConfig& config) const;
   [[nodiscard]] Instant now() const { return options.clock->monotonic(); }
   [[nodiscard]] Result<Crew> find(const std::string& key) const;
+  [[nodiscard]] ConnectorStatus snapshot(const Crew& crew) const {
+    ConnectorStatus status = crew.snapshot();
+    if (options.amend_status) options.amend_status(status);
+    return status;
+  }
   // What it shows, and what waits for it in the log.
   [[nodiscard]] ConnectorStatus look_at(const Crew& crew) const;
   template <typename Look>
@@ -258,6 +263,7 @@ void Supervisor::Impl::launch(const DesiredConnector& connector, bool paused) {
   context.config = std::make_shared<const config::ConnectorConfig>(config);
   context.cluster_id = options.cluster_id;
   context.placement = connector.placement;
+  context.partitions = connector.partitions;
   context.retries = options.retries;
   context.list_splits_every = options.list_splits_every;
   context.forget_splits_after = options.forget_splits_after;
@@ -309,7 +315,7 @@ Result<config::ConnectorConfig> Supervisor::Impl::config_of(const std::string& k
 }
 
 std::vector<ConnectorStatus> Supervisor::glance() const {
-  return impl_->list([](const Crew& crew) { return crew.snapshot(); });
+  return impl_->list([this](const Crew& crew) { return impl_->snapshot(crew); });
 }
 
 std::vector<ConnectorStatus> Supervisor::list() const {
@@ -317,7 +323,7 @@ std::vector<ConnectorStatus> Supervisor::list() const {
 }
 
 ConnectorStatus Supervisor::Impl::look_at(const Crew& crew) const {
-  ConnectorStatus status = crew.snapshot();
+  ConnectorStatus status = snapshot(crew);
   if (status.type == config::ConnectorType::kSink) show_lag(*options.store, crew.config(), options.clock->wall(), status);
   const std::lock_guard lock(mutex);
   if (const auto found = defined.find(status.key); found != defined.end()) status.config_rejected = found->second.config_rejected;
@@ -366,6 +372,16 @@ Result<void> Supervisor::resume(const std::string& key) {
   SLUICE_CHECK(impl_->options.store->connectors.set_paused(key, false));
   crew.set_paused(false);
   return {};
+}
+
+void Supervisor::refresh_paused() {
+  const std::lock_guard pausing(impl_->pause_mutex);
+  const auto paused = impl_->options.store->connectors.paused_connectors();
+  if (!paused) return;
+  const std::lock_guard lock(impl_->mutex);
+  for (const auto& [key, crew] : impl_->crews) {
+    if (crew.paused() != paused->contains(key)) crew.set_paused(paused->contains(key));
+  }
 }
 
 Result<void> Supervisor::restart(const std::string& key) {

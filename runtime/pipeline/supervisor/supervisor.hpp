@@ -80,6 +80,7 @@ class Supervisor {
     std::chrono::milliseconds list_splits_every{kListSplitsEvery};
     std::chrono::milliseconds forget_splits_after{kForgetSplitsAfter};
     Clock* clock = &system_clock();
+    std::function<void(ConnectorStatus&)> amend_status{};  // adds what only the back end knows; must not block
   };
 
   explicit Supervisor(Options options);
@@ -101,6 +102,8 @@ class Supervisor {
   [[nodiscard]] Result<ConnectorStatus> status(const std::string& key) const;
   [[nodiscard]] Result<void> pause(const std::string& key);
   [[nodiscard]] Result<void> resume(const std::string& key);
+  // Applies the stored pause flags, which another node may have changed.
+  void refresh_paused();
   // Stops and starts the instance again; a rebuilt plugin file is picked up. One that was held back for its crashes may start again. kBusy
   // if a restart is under way.
   [[nodiscard]] Result<void> restart(const std::string& key);

@@ -57,8 +57,10 @@ INCLUDES["runtime/definitions"] = STORE_USER + ["runtime/pipeline", "runtime/sto
 INCLUDES["runtime/http"] += ["runtime/definitions", "runtime/transform/chain.hpp"]
 INCLUDES["runtime/format"] = ["runtime/transform", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp"] + PURE_SDK
 INCLUDES["runtime/cluster"] = INCLUDES["runtime/app"] + ["core/metadata", "core/bus", "core/cluster"]
+INCLUDES["runtime/store/kafka"] = RUNTIME + ["core/partition", "core/metadata/errc.hpp"]
+INCLUDES["runtime/workers"] = INCLUDES["runtime/app"]
 ASIO_ALLOWED = ("core/bus", "core/cluster", "core/node", "core/client", "runtime", "connectors", "tests")
-DLL_ALLOWED = ("runtime/plugin", "tests/abi")
+DLL_ALLOWED = ("runtime/plugin", "runtime/store/kafka/rdkafka", "tests/abi")
 PURE = ("core/entry", "core/metadata", "core/partition", "core/vsr")
 PURE_FORBIDDEN = {"thread", "mutex", "condition_variable", "fstream", "filesystem", "iostream", "random", "future", "fcntl.h", "unistd.h"}
 # Inside core/, system calls on files live in core/storage alone.

@@ -46,6 +46,7 @@ void print_backup_summary(const Console& console, std::string_view verb, const s
 
 Result<ExitCode> create_backup(const Console& console, const BackupOptions& options) {
   SLUICE_TRY(const auto daemon, config::load_daemon_config(options.config, config::process_environment()));
+  if (daemon.kafka) return fail(Errc::kInvalidArgument, "`sluice backup` cannot be used on the Kafka back end; the data is in Kafka");
   // One member's replicas lag by different amounts and are stamped by different clocks, so they have no common instant.
   if (daemon.cluster)
     return fail(Errc::kInvalidArgument, "`sluice backup` supports a single node only; this configuration is a cluster member's");

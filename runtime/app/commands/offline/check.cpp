@@ -10,7 +10,9 @@
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/loader.hpp"
+#include "runtime/config/validate.hpp"
 #include "runtime/http/access/certificate.hpp"
+#include "runtime/store/kafka/rdkafka/connection.hpp"
 
 namespace sluice::app {
 
@@ -51,6 +53,10 @@ Result<ExitCode> check(const Console& console, const std::filesystem::path& conf
   auto report = config::check(config, config::process_environment(), make_schemas,
                               [&](const config::ConnectorConfig& connector) { return check_connector(connector, *plugins); });
   check_certificate(loaded, report.findings);
+  if (loaded.kafka) {
+    const auto conf = store::kafka::Connection(*loaded.kafka).make_conf({});
+    if (!conf) report.findings.push_back(config::error_at({loaded.file.string(), 0, 0, {}}, conf.error().message()));
+  }
   const ExitCode code = report.ok() ? ExitCode::kOk : ExitCode::kConfigInvalid;
   if (console.json()) {
     json::object out;

@@ -8,6 +8,7 @@
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/init/init.hpp"
 #include "runtime/app/commands/offline/backup.hpp"
+#include "runtime/app/commands/offline/migrate.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/transforms/transform_commands.hpp"
 #include "runtime/app/daemon/daemon.hpp"
@@ -89,7 +90,9 @@ void add_backup_commands(CLI::App& app, CommandLine& line) {
                                   [&options](const Console& console) { return restore_backup(console, options); });
   CLI::Option* from = restore->add_option("DIR", options.directory, "A backup, or a copy of a data directory");
   restore->add_flag("--in-place", options.in_place, "data_dir already holds an older copy: only renew its dedup keys")->excludes(from);
-  for (CLI::App* command : {create, restore}) command->add_option("--config", options.config, kConfigHelp)->capture_default_str();
+  CLI::App* migrate = add_command(app, line, "migrate", "Copy a stopped node's log and positions to the Kafka back end",
+                                  [&options](const Console& console) { return migrate_to_kafka(console, options.config); });
+  for (CLI::App* command : {create, restore, migrate}) command->add_option("--config", options.config, kConfigHelp)->capture_default_str();
 }
 
 void add_plugin_commands(CLI::App& app, CommandLine& line) {
