@@ -1,0 +1,252 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The Kafka back end against a real broker. Usage: backend_test.py BUILD_DIR [unittest arguments]"""
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts/lib"))
+from kafka_broker import PASSWORD, USER, Broker
+from kafka_worker import Worker
+from postgres_mirror import TABLES, connector_file, create_pgbench, load, mirror_files, wait_until_equal
+from postgres_server import Postgres, wait_until
+
+BUILD = Path(sys.argv.pop(1)).resolve()
+ACLS = """authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+allow.everyone.if.no.acl.found=true
+super.users=User:ANONYMOUS
+"""
+GROUP_TOOL = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"
+LINES = 'topic = "lines"'
+ONLY_JSON = 'transforms = [{ type = "mask", fields = ["secret"] }]'
+
+
+def wait(condition, what):
+    wait_until(condition, what, interval=0.25)
+
+
+def counted(worker, key, outcome="delivered"):
+    return sum(partition["accounting"][outcome] for partition in worker.api(f"connectors/{key}").get("partitions", []))
+
+
+class Backend(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.broker = Broker(Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="sluice-kafka-"))), settings=ACLS)
+        cls.addClassCleanup(cls.broker.kill)
+
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="sluice-backend-")))
+        self.name = self.id().rsplit(".test_", 1)[1][:30]
+        self.topic = f"{self.name}.db.lines"
+        self.written = []
+        self.files = {"tail": connector_file("tail", "file_source", LINES, paths=[str(self.root / "in")]),
+                      "copy": connector_file("copy", "file_sink", LINES, path=str(self.root / "out"), format="raw")}
+
+    def daemon(self, files):
+        worker = self.enterContext(Worker(BUILD, files))
+        self.addCleanup(lambda: worker.process and print(worker.log()[-6000:]))  # shown only after a failure
+        return worker
+
+    def worker(self, files, node="a", listener="PLAINTEXT", settings=""):
+        worker = self.daemon(files)
+        worker.use_kafka(self.broker.address(listener), self.name, node, f'session_timeout = "4s"\n{settings}')
+        worker.start()
+        return worker
+
+    def write(self, count, padding=0):
+        lines = [f'{{"n":{len(self.written) + n},"text":"{"x" * padding}"}}' for n in range(count)]
+        self.written += lines
+        with (self.root / "in").open("a") as file:
+            file.writelines(line + "\n" for line in lines)
+
+    def assert_copied(self):
+        out = self.root / "out"
+        wait(lambda: out.exists() and out.read_text().count("\n") >= len(self.written), "the copy")
+        self.assertEqual(out.read_text().splitlines(), self.written)
+
+    def await_error(self, worker, code, text):
+        wait(lambda: code in worker.cli("why", "tail"), code)
+        self.assertIn(text, worker.cli("why", "tail"))
+
+    def test_store_contract(self):
+        def run(shard):
+            env = {**os.environ, "KAFKA_BROKERS": self.broker.address(), "GTEST_TOTAL_SHARDS": "4", "GTEST_SHARD_INDEX": str(shard)}
+            return subprocess.run([BUILD / "bin/kafka_store_test"], env=env, text=True, capture_output=True, timeout=600, check=False)
+        with ThreadPoolExecutor(4) as pool:
+            failed = [result.stdout + result.stderr for result in pool.map(run, range(4)) if result.returncode]
+        self.assertEqual(len(failed), 0, "\n".join(failed))
+
+    def test_kafka_tools_see_records_and_lag(self):
+        self.write(3000)
+        worker = self.worker(self.files)
+        self.assert_copied()
+        self.assertEqual(self.broker.kcat("-Ce", "-t", self.topic).decode().splitlines(), self.written)
+        wait(lambda: all(row["lag_records"] == 0 for row in worker.api("connectors")["connectors"]), "no lag")
+        worker.cli("connector", "pause", "copy")
+        wait(lambda: worker.api("connectors/copy")["state"] == "paused", "the pause")
+        self.broker.kcat("-P", "-t", self.topic, stdin=b"from\nanother\nclient\n")
+        self.written += ["from", "another", "client"]
+        table = self.broker.tool(GROUP_TOOL, "--describe", "--group", f"{self.name}.copy")
+        row = dict(zip(*(line.split() for line in table.strip().splitlines()), strict=True))
+        self.assertEqual((row["TOPIC"], row["LAG"], row["CLIENT-ID"]), (self.topic, "3", f"{self.name}-a"))
+        self.assertEqual(worker.api("connectors/copy")["partitions"][0]["lag_records"], 3)
+        worker.cli("connector", "resume", "copy")
+        (self.root / "more").write_text('{"payload": "produced"}\n')
+        worker.cli("produce", "db/lines", str(self.root / "more"))
+        self.written.append("produced")
+        self.assert_copied()
+        self.assertEqual([json.loads(line)["payload"] for line in worker.cli("consume", "db/lines").splitlines()], self.written)
+        for key in self.files:
+            self.assertTrue(worker.api(f"connectors/{key}/audit")["consistent"])
+
+        # A node-local connector does not move, and a second process with a worker's name replaces it.
+        other = self.worker(self.files, "b")
+        self.assertEqual(worker.stop(), 0)
+        wait(lambda: "pinned to worker 'a'" in other.cli("why", "tail"), "the pin")
+        self.worker({}, "b")
+        self.assertEqual(other.process.wait(timeout=60), 1)
+        self.assertIn("backend.node", other.log())
+
+    def test_any_worker_controls_a_shared_sink(self):
+        def produce(text):
+            for partition in "012":
+                self.broker.kcat("-P", "-t", "existing", "-p", partition, stdin=text)
+        produce(b"{}\nnot json\n{}\n")
+        first, second = self.worker({}), self.worker({}, "b")
+        wait(lambda: len(first.api("cluster").get("members", [])) == 2, "both workers")
+        (self.root / "drop.toml").write_text(connector_file("drop", "null_sink", 'topic = "existing"', ONLY_JSON).replace('"db"', '"kafka"'))
+        print(first.cli("connector", "apply", str(self.root / "drop.toml")))
+        wait(lambda: all(f"running, {n} partitions" in first.log() + second.log() for n in (1, 2)), "both shares")
+        wait(lambda: (counted(second, "drop"), counted(second, "drop", "dead_lettered")) == (6, 3), "the records")
+        self.assertEqual(sorted(second.api("connectors/drop")["nodes"]), ["a", "b"])
+        self.assertEqual(len(second.api("connectors/drop/dead-letters")["dead_letters"]), 3)
+        self.assertTrue(first.api("connectors/drop/audit")["consistent"])
+        second.api("connectors/drop/dead-letters/retry", {})
+        wait(lambda: len(first.api("connectors/drop/dead-letters")["dead_letters"]) == 6, "the retried records to fail again")
+        second.cli("connector", "pause", "drop")
+        wait(lambda: first.api("connectors/drop")["state"] == "paused", "the pause")
+        produce(b"{}\n")
+        first.cli("connector", "seek", "drop", "--offset", "2")
+        wait(lambda: second.api("connectors")["connectors"][0]["lag_records"] == 6, "the seek")
+        first.cli("connector", "resume", "drop")
+        wait(lambda: (counted(first, "drop"), counted(first, "drop", "dead_lettered")) == (6, 0), "the replay")
+        self.assertEqual((first.stop(), second.stop()), (0, 0))
+
+    def test_denied_topic_and_oversized_record(self):
+        def acl(*words):
+            self.broker.tool("org.apache.kafka.tools.AclCommand", *words, "--topic", self.topic, "--allow-principal", f"User:{USER}",
+                             "--operation", "Read")
+        self.broker.kcat("-P", "-t", self.topic, "-p0", stdin=b"first\n")  # the topic gets Kafka's limit of 1 MiB
+        self.written.append("first")
+        acl("--add")
+        self.files["tail"] += 'max_line_bytes = "4MiB"\n'
+        self.write(10)
+        worker = self.worker(self.files, listener="SASL_SSL", settings=(
+            f'tls = {{ enabled = true, ca_file = "{self.broker.certificate}" }}\n'
+            f'sasl = {{ mechanism = "PLAIN", username = "{USER}", password = "{PASSWORD}" }}'))
+        self.await_error(worker, "backend.access_denied", self.topic)
+        self.write(1, padding=2 << 20)
+        self.write(10)
+        acl("--remove", "--force")
+        self.await_error(worker, "backend.record_too_large", self.topic)
+        self.broker.tool("kafka.admin.ConfigCommand", "--alter", "--topic", self.topic, "--add-config", "max.message.bytes=5000000")
+        wait(lambda: counted(worker, "copy") >= len(self.written), "the copy")
+        self.assertCountEqual((self.root / "out").read_text().splitlines(), self.written)
+
+    def test_migration(self):
+        worker = self.daemon(self.files)
+        self.write(100)
+        worker.start()
+        wait(lambda: counted(worker, "copy") == 100, "the commit")
+        worker.cli("topic", "purge", "db/lines", "--yes")
+        self.write(100)
+        self.assert_copied()
+        worker.cli("connector", "pause", "copy")
+        wait(lambda: worker.api("connectors/copy")["state"] == "paused", "the pause")
+        self.write(100)
+        wait(lambda: worker.api("connectors/tail")["source"]["in"] == 300, "the backlog")
+        worker.kill()
+        self.write(100)
+        embedded = worker.config.read_text()
+        worker.use_kafka(self.broker.address(), self.name)
+        self.assertIn("sluice migrate", worker.cli("run"))
+        self.assertIn("Copied 200 record", worker.cli("migrate"))
+        # As if the first run had been interrupted before its last step.
+        self.broker.kcat("-P", "-t", f"_{self.name}.meta", "-K=", stdin=b"migration=running\n")
+        self.assertIn("Copied 0 record(s) of 3", worker.cli("migrate"))
+        worker.start()
+        wait(lambda: worker.api("connectors/copy").get("state") == "paused", "the migrated pause")
+        worker.cli("connector", "resume", "copy")
+        self.assert_copied()
+        self.assertTrue(worker.api("connectors/copy/audit")["consistent"])
+        self.assertEqual(worker.stop(), 0)
+        self.assertIn("already migrated", worker.cli("migrate"))
+        worker.config.write_text(embedded)
+        self.assertIn("was migrated to Kafka", worker.cli("run"))
+
+    def test_check_names_what_kafka_cannot_do(self):
+        worker = self.daemon({"drop": connector_file("drop", "null_sink", LINES + """
+enforce_fsync = true
+retention = { age = "1h", bytes = "1GiB", hard_bytes = "2GiB" }""").replace('"db"', '"a.b"')})
+        worker.use_kafka(self.broker.address(), self.name, settings='properties = { "acks" = "1", "no.such" = "1" }\ntls.ca_file = "ca"')
+        report = worker.cli("check")
+        for name in ("enforce_fsync", "retention.age", "retention.hard_bytes", "stream", "acks", "no.such", "backend.tls.ca_file"):
+            self.assertRegex(report, f"error: .*`{name}`")
+
+    def test_mirror_under_faults(self):
+        # The timeouts free the replication slot and the row locks of a frozen worker.
+        server = self.enterContext(Postgres(wal_sender_timeout="5s", idle_in_transaction_session_timeout="5s"))
+        create_pgbench(server, 1000)
+        files = mirror_files(server, TABLES)
+        workers = {node: self.worker(files, node) for node in "abc"}
+
+        def rows(database):
+            return int(server.digest(database, "pgbench_history").replace("missing", "0").split("|")[0])
+
+        def await_progress(after):
+            now = rows("shop")
+            wait(lambda: rows("mirror") > now, f"new rows in the mirror after {after}")
+
+        def take_source_owner():
+            connectors = next(iter(workers.values())).api("cluster")["connectors"]
+            return workers.pop(next(row["node"] for row in connectors if row["key"] == "capture"))
+
+        with load(server, 20):
+            await_progress("the start")
+            take_source_owner().kill()
+            workers["d"] = self.worker(files, "d")
+            await_progress("a kill")
+            frozen = take_source_owner()
+            frozen.process.send_signal(signal.SIGSTOP)
+            await_progress("a freeze")
+            frozen.process.send_signal(signal.SIGCONT)
+            await_progress("a thaw")
+            self.broker.kill()
+            try:
+                late = self.worker(files, "e")
+                wait(lambda: all("backend.unavailable" in worker.cli("why", "mirror") for worker in (frozen, late)), "the outage to show")
+                self.assertIn(self.broker.address(), late.cli("why", "mirror"))
+            finally:
+                self.broker.start()
+            await_progress("the broker's restart")
+        wait_until_equal(server, TABLES)
+
+        # Every transaction of a source includes its state. No state follows one of a later owner, and no change was stored twice.
+        states = self.broker.kcat("-Ce", "-t", f"_{self.name}.state", "-f", r"\n@@%s\n").split(b"\n@@v1")[1:]
+        placements = [int(state.split()[7]) >> 24 for state in states]
+        self.assertEqual(placements, sorted(placements))
+        self.assertGreaterEqual(len(set(placements)), 3)
+        events = self.broker.kcat("-Ce", "-t", f"{self.name}.db.public.pgbench_history").splitlines()
+        inserts = [json.dumps(event["after"]) for event in map(json.loads, events) if event["op"] == "c"]
+        self.assertGreater(len(inserts), 0)
+        self.assertEqual(len(inserts), len(set(inserts)))
+
+
+if __name__ == "__main__":
+    unittest.main(buffer=True, verbosity=2)
