@@ -178,6 +178,9 @@ class ConnectorReader {
     fill_defaults(tree, connector_schema());
     check_relations(tree, reading_.findings);
     finish(read_chain());
+    if (!reading_.config || !plugin) return;
+    reading_.config->node_local = plugin->node_local;
+    reading_.config->parallel = plugin->parallel;
   }
 
   void read_only_transforms() {

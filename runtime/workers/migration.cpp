@@ -21,7 +21,6 @@ namespace {
 
 namespace kafka = store::kafka;
 
-constexpr const char* kMigrationDone = "done";
 constexpr std::uint32_t kMigrationBatchRecords = 50'000;
 
 class Migration {
@@ -43,12 +42,17 @@ class Migration {
                                                    to_.internal().config().name));
     }
     kafka::Table& meta = to_.internal().meta();
-    if (meta.get(kMigrationKey).value == kMigrationDone)
-      return MigrationReport{.warnings = {"this log was already migrated; nothing was copied"}};
+    const std::string done = fmt::format("done {}", offsets_sum_);
+    const std::string earlier = meta.get(kMigrationKey).value;
+    if (earlier.starts_with("done") && earlier != done) {
+      return fail(kafka::Errc::kSetup,
+                  "the log has changed since it was migrated; choose another `backend.name` and `backend.topic_prefix`");
+    }
+    if (earlier == done) return MigrationReport{.warnings = {"this log was already migrated; nothing was copied"}};
     SLUICE_CHECK(meta.put({{kMigrationKey, kMigrationRunning}}));
     for (const client::TopicInfo& topic : topics) SLUICE_CHECK(copy_topic(topic));
     SLUICE_CHECK(copy_connectors());
-    SLUICE_CHECK(meta.put({{kMigrationKey, kMigrationDone}}));
+    SLUICE_CHECK(meta.put({{kMigrationKey, done}}));
     return report_;
   }
 
@@ -77,6 +81,7 @@ class Migration {
       if (part.refused) return fail(*part.refused);
       SLUICE_TRY(const auto state, state_of(part.ref));
       for (const auto& [source, position] : state.sources()) keys_.emplace(partition::key_of(source));
+      offsets_sum_ += part.next_offset.value();
       if (!part.gaps.empty()) {
         part.first_offset = std::max(part.first_offset, part.gaps.back().to);  // a producer cannot skip offsets
         report_.warnings.push_back(
@@ -84,6 +89,7 @@ class Migration {
       }
       for (const auto& [sink, position] : state.consumers()) {
         keys_.insert(sink);
+        offsets_sum_ += position.committed_next.value();
         if (position.committed_next >= part.first_offset) continue;
         const std::string text =
             fmt::format("sink '{}' has not reached offset {} in partition {} of {}", sink, part.first_offset, part.index, name);
@@ -160,7 +166,8 @@ class Migration {
   client::Client client_;
   std::shared_ptr<const store::Store> from_;
   kafka::Backend& to_;
-  std::set<std::string> keys_;  // of the connectors that have a position
+  std::set<std::string> keys_;     // of the connectors that have a position
+  std::uint64_t offsets_sum_ = 0;  // grows if the log is used again
   MigrationReport report_;
 };
 
