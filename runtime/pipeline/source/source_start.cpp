@@ -22,6 +22,9 @@ Ending SourceWorker::work(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
     const config::BatchingConfig batching = effective_batching(config().batching, descriptor_.bulk);
     // Transforms copy every record and are bound by the CPU, so larger polls would only cost memory.
     records_max_ = transformer_ ? config().batching.records_max : batching.records_max;
+    if (context_.store->writer.has_transactions() && descriptor_.bulk && batching.records_is_default) {
+      records_max_ *= 10;  // a transaction takes tens of milliseconds, whatever its size
+    }
     pacer_ = PollPacer(batching.min_interval);
     context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) { status.plugin_version = descriptor_.version; });
     if (auto stopped = prepare_outputs()) return stopped;
@@ -52,8 +55,9 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
                                                               .refused = config().failure.record,
                                                               .seed = system_random().next(),
                                                               .open_topic = open_topic});
-  if (records_max_ > config().batching.records_max) batch_->limit_growth_beyond(config().batching.records_max);
-  if (transformer_) transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, config().batching.records_max);
+  if (records_max_ > config().batching.records_max && !context_.store->writer.has_transactions())
+    batch_->limit_growth_beyond(config().batching.records_max);
+  if (transformer_) transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, records_max_);
   partitions_.clear();
   for (const config::StreamConfig& stream : config().streams) {
     const auto topic = ensure_topic(stream.name, stream.topic);
