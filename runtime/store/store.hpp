@@ -56,6 +56,7 @@ class RecordWriter {
 
   [[nodiscard]] virtual bool has_transactions() const { return false; }
   // Stores one source's batches atomically. Only the last may have a state. Several batches require has_transactions().
+  // A split must wait for the result before it sends its next state, which would otherwise cover a failed append.
   virtual void append_transaction(std::vector<PartitionBatch> batches, Completion<client::AppendResult> done);
 
   [[nodiscard]] Result<client::AppendResult> append(PartitionRef partition, client::AppendBatch batch);

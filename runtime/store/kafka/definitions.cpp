@@ -41,15 +41,16 @@ struct CurrentDefinition {
 
 Result<DefinitionStore::Revisions> Definitions::definition_revisions() {
   Revisions revisions;
-  for (const auto& [key, row] : meta_.with_prefix("definition/")) {
+  for (const auto& [key, row] : meta_.with_prefix("definition/", 0)) {
     const std::string connector = key.substr(0, key.find('/'));
-    SLUICE_TRY(const StoredDefinition stored, read_definition(connector));
+    const StoredDefinition stored = CurrentDefinition(meta_.with_prefix(definition_prefix(connector), sizeof kDocumentTag + 1)).stored();
     if (stored.revision != 0) revisions[connector] = stored.revision;
   }
   return revisions;
 }
 
 Result<StoredDefinition> Definitions::read_definition(const std::string& connector) {
+  (void)meta_.sync();  // during an outage, the local copy is the best there is
   return CurrentDefinition(meta_.with_prefix(definition_prefix(connector))).stored();
 }
 

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "core/partition/epoch.hpp"
+#include "runtime/base/logging.hpp"
 
 namespace sluice::store::kafka {
 
@@ -63,7 +64,7 @@ Result<std::shared_ptr<ConsumerGroup>> Offsets::committer(const std::string& sin
 
 // Kafka would expire this position, because the group does not subscribe to its dead letters. The claim row holds it instead.
 bool Offsets::is_redrive(const Route& route, const std::string& sink) const {
-  return route.partition.topic == internal_.config().topic_prefix + "dlq." + sink;
+  return route.partition.topic == internal_.config().topic_prefix + "dlq.dlq." + sink;
 }
 
 Result<Offsets::Found> Offsets::load(const Route& route, const std::string& sink) {
@@ -84,9 +85,11 @@ Result<Offsets::Found> Offsets::load(const Route& route, const std::string& sink
         restart_at(found.stored.position, route.from_kafka(committed.offset));  // another tool set the offset
       }
     } else if (found.exists) {
-      // Kafka expired or deleted the offset. `start_from` could skip records now.
-      SLUICE_TRY(const auto first, internal_.admin().offset(route.partition, RD_KAFKA_OFFSET_BEGINNING));
-      restart_at(found.stored.position, route.from_kafka(first));
+      // Kafka expired or deleted the offset. The claim is a lower bound, unless the topic was recreated.
+      SLUICE_TRY(const auto end, internal_.admin().offset(route.partition, RD_KAFKA_OFFSET_END));
+      if (found.stored.position.committed_next > route.from_kafka(end)) restart_at(found.stored.position, route.base);
+      logging::Logger(sink).warn("Kafka has no committed offset for partition {} of {} any more; using offset {}", route.partition.index,
+                                 route.partition.topic, found.stored.position.committed_next);
     }
   }
   const Table::Row moved = internal_.meta().get(seek_key(route.ref, sink));

@@ -9,11 +9,11 @@ Table::Row Table::get(const std::string& key) const {
   return found == rows_.end() ? Row{} : found->second;
 }
 
-Table::Rows Table::with_prefix(const std::string& prefix) const {
+Table::Rows Table::with_prefix(const std::string& prefix, std::size_t bytes_max) const {
   const std::lock_guard lock(mutex_);
   Rows found;
   for (auto row = rows_.lower_bound(prefix); row != rows_.end() && row->first.starts_with(prefix); ++row)
-    found[row->first.substr(prefix.size())] = row->second;
+    found[row->first.substr(prefix.size())] = {row->second.value.substr(0, bytes_max), row->second.revision};
   return found;
 }
 

@@ -29,8 +29,8 @@ class Table {
 
   [[nodiscard]] const std::string& topic() const { return topic_; }
   [[nodiscard]] Row get(const std::string& key) const;
-  // The keys of the result lack the prefix.
-  [[nodiscard]] Rows with_prefix(const std::string& prefix) const;
+  // The keys of the result lack the prefix, and its values are cut to `bytes_max`.
+  [[nodiscard]] Rows with_prefix(const std::string& prefix, std::size_t bytes_max = std::string::npos) const;
   // The oldest row with the prefix. Workers agree on a value by each writing it under a unique key and taking this one.
   [[nodiscard]] Row oldest(const std::string& prefix) const;
 

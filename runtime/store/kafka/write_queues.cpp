@@ -54,6 +54,7 @@ Result<void> send_write(Producer& producer, Write& write, std::vector<SentRecord
 
 Result<void> await_records(Producer& producer, const SentRecords& sent) {
   SLUICE_TRY(const auto offset, producer.await(sent.ticket));
+  if (offset < 0) return fail(sluice::Errc::kTimeout, "Kafka acknowledged resent records without their offset");
   const Offset base = sent.records->to.from_kafka(offset);
   sent.write->outcome = client::AppendResult{base, base + sent.records->view.count()};
   return {};
@@ -101,7 +102,8 @@ WriteQueues::WriteQueues(InternalTopics& internal)
 void WriteQueues::run_transactional(const std::string& owner, Session& session, std::span<Write> writes) {
   const bool had_producer = session.producer != nullptr;
   Result<void> stored = transact(owner, session, writes);
-  if (!stored && had_producer && !stored.error().is(sluice::Errc::kTimeout)) {
+  const bool all_refused = std::ranges::all_of(writes, [](const Write& write) { return write.change && !write.outcome; });
+  if (had_producer && (stored ? all_refused : !stored.error().is(sluice::Errc::kTimeout))) {
     session = {};  // it may have been fenced; the stored epochs decide whether these writes still count
     stored = transact(owner, session, writes);
   }

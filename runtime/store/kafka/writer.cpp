@@ -38,7 +38,7 @@ Result<Write::Records> seal_records(const Route& to, entry::BatchBuilder builder
 }  // namespace
 
 bool Writer::is_dead_letter_writer(const Route& route, const std::string& source) const {
-  return route.partition.topic == internal_.config().topic_prefix + "dlq." + source;
+  return route.partition.topic == internal_.config().topic_prefix + "dlq.dlq." + source;
 }
 
 void Writer::push(const std::string& source, Write write) {
