@@ -10,6 +10,7 @@
 
 #include "core/client/answer.hpp"
 #include "core/client/client.hpp"
+#include "runtime/definitions/stored_connectors.hpp"
 #include "runtime/store/kafka/records.hpp"
 #include "runtime/store/native/native_store.hpp"
 #include "runtime/workers/roster.hpp"
@@ -25,24 +26,20 @@ constexpr std::uint32_t kMigrationBatchRecords = 50'000;
 
 class Migration {
  public:
-  Migration(node::Node& node, kafka::Backend& backend)
-      : node_(node), client_(node), from_(store::make_native_store(client_)), to_(backend) {}
+  Migration(node::Node& node, kafka::Backend& backend, const MigrationOptions& options)
+      : node_(node), client_(node), from_(store::make_native_store(client_)), to_(backend), options_(options) {}
 
-  Result<MigrationReport> run(const std::vector<config::ConnectorConfig>& connectors) {
+  Result<MigrationReport> run() {
     SLUICE_TRY(auto topics, from_->topics.list_topics());
     for (client::TopicInfo& topic : topics) SLUICE_CHECK(plan(topic));
-    for (const config::ConnectorConfig& connector : connectors) {
-      if (connector.node != config::kEveryNode || !keys_.contains(connector.key)) continue;
-      return fail(kafka::Errc::kSetup,
-                  fmt::format("node = \"*\" would give connector '{}' a new key without its position; remove `node`", connector.key));
-    }
+    SLUICE_CHECK(check_connectors());
     SLUICE_TRY(const U128 id, to_.connect(node_.cluster_id()));
     if (id != node_.cluster_id()) {
       return fail(kafka::Errc::kSetup, fmt::format("other workers have already used the name '{}'; choose another `backend.name`",
                                                    to_.internal().config().name));
     }
     kafka::Table& meta = to_.internal().meta();
-    const std::string done = fmt::format("done {}", offsets_sum_);
+    const std::string done = fmt::format("done {}", fingerprint_);
     const std::string earlier = meta.get(kMigrationKey).value;
     if (earlier.starts_with("done") && earlier != done) {
       return fail(kafka::Errc::kSetup,
@@ -66,6 +63,34 @@ class Migration {
     });
   }
 
+  Result<void> check_connectors() {
+    definitions::StoredConnectors stored(from_->definitions, options_.schemas);
+    SLUICE_CHECK(stored.refresh(options_.daemon));
+    const pipeline::DesiredState all =
+        stored.merge(pipeline::to_desired_state(config::load_connectors(options_.daemon, config::process_environment(), options_.schemas)));
+    if (!all.rejected.empty()) return fail(config::Errc::kInvalid, all.rejected.front().message);
+    for (const pipeline::DesiredConnector& connector : all.connectors) {
+      if (connector.config.node != config::kEveryNode || !keys_.contains(connector.config.key)) continue;
+      return fail(kafka::Errc::kSetup, fmt::format("node = \"*\" would give connector '{}' a new key without its position; remove `node`",
+                                                   connector.config.key));
+    }
+    SLUICE_TRY(const auto revisions, from_->definitions.definition_revisions());
+    for (const auto& [key, revision] : revisions) fingerprint_ += revision;
+    return {};
+  }
+
+  // A producer cannot skip offsets, so the copy starts after the last gap.
+  Result<void> skip_gaps(const std::string& topic, client::PartitionInfo& part) {
+    const Offset start = std::max(part.first_offset, part.gaps.back().to);
+    const std::uint64_t lost = part.records_between(std::exchange(part.first_offset, start), start);
+    if (lost == 0) return {};
+    const std::string text = fmt::format("{} records in partition {} of {} precede a gap that ends at offset {}, and cannot be copied",
+                                         lost, part.index, topic, start);
+    if (!options_.accept_loss) return fail(kafka::Errc::kSetup, text + "; once they are delivered, repeat with --accept-loss");
+    report_.warnings.push_back(text);
+    return {};
+  }
+
   // Adapts the topic to Kafka, or refuses it before anything is written.
   Result<void> plan(client::TopicInfo& topic) {
     const std::string name = client::to_string(topic.name);
@@ -81,20 +106,14 @@ class Migration {
       if (part.refused) return fail(*part.refused);
       SLUICE_TRY(const auto state, state_of(part.ref));
       for (const auto& [source, position] : state.sources()) keys_.emplace(partition::key_of(source));
-      offsets_sum_ += part.next_offset.value();
-      if (!part.gaps.empty()) {
-        part.first_offset = std::max(part.first_offset, part.gaps.back().to);  // a producer cannot skip offsets
-        report_.warnings.push_back(
-            fmt::format("partition {} of {} is copied from its last gap, at offset {}", part.index, name, part.first_offset));
-      }
+      fingerprint_ += part.next_offset.value();
+      if (!part.gaps.empty()) SLUICE_CHECK(skip_gaps(name, part));
       for (const auto& [sink, position] : state.consumers()) {
         keys_.insert(sink);
-        offsets_sum_ += position.committed_next.value();
+        fingerprint_ += position.committed_next.value();
         if (position.committed_next >= part.first_offset) continue;
-        const std::string text =
-            fmt::format("sink '{}' has not reached offset {} in partition {} of {}", sink, part.first_offset, part.index, name);
-        if (!part.gaps.empty()) return fail(kafka::Errc::kSetup, text + ", where a gap ends; let it catch up first");
-        report_.warnings.push_back(text + "; the earlier records were removed and count as expired");
+        report_.warnings.push_back(fmt::format("sink '{}' counts the records before offset {} in partition {} of {} as expired", sink,
+                                               part.first_offset, part.index, name));
       }
     }
     return {};
@@ -149,9 +168,14 @@ class Migration {
   }
 
   Result<void> copy_connectors() {
+    // An interrupted run may have copied pauses and definitions that are gone by now.
     SLUICE_TRY(const auto paused, from_->connectors.paused_connectors());
-    for (const std::string& key : paused) SLUICE_CHECK(to_.set_paused(key, true));
-    SLUICE_TRY(const auto revisions, from_->definitions.definition_revisions());
+    SLUICE_TRY(auto flags, to_.paused_connectors());
+    flags.insert(paused.begin(), paused.end());
+    for (const std::string& key : flags) SLUICE_CHECK(to_.set_paused(key, paused.contains(key)));
+    SLUICE_TRY(auto revisions, from_->definitions.definition_revisions());
+    SLUICE_TRY(auto copied, to_.store().definitions.definition_revisions());
+    revisions.merge(copied);
     for (const auto& [key, revision] : revisions) {
       SLUICE_TRY(const auto original, from_->definitions.read_definition(key));
       SLUICE_TRY(const auto earlier, to_.store().definitions.read_definition(key));
@@ -166,15 +190,16 @@ class Migration {
   client::Client client_;
   std::shared_ptr<const store::Store> from_;
   kafka::Backend& to_;
+  const MigrationOptions& options_;
   std::set<std::string> keys_;     // of the connectors that have a position
-  std::uint64_t offsets_sum_ = 0;  // grows if the log is used again
+  std::uint64_t fingerprint_ = 0;  // changes if the log is used again
   MigrationReport report_;
 };
 
 }  // namespace
 
-Result<MigrationReport> migrate(node::Node& node, kafka::Backend& backend, const std::vector<config::ConnectorConfig>& connectors) {
-  return Migration(node, backend).run(connectors);
+Result<MigrationReport> migrate(node::Node& node, kafka::Backend& backend, const MigrationOptions& options) {
+  return Migration(node, backend, options).run();
 }
 
 }  // namespace sluice::workers

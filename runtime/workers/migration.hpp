@@ -6,10 +6,16 @@
 #include <vector>
 
 #include "core/node/node.hpp"
-#include "runtime/config/connector_config.hpp"
+#include "runtime/config/loader.hpp"
 #include "runtime/store/kafka/backend.hpp"
 
 namespace sluice::workers {
+
+struct MigrationOptions {
+  config::DaemonConfig daemon{};
+  config::SchemaSource schemas{};
+  bool accept_loss = false;  // leave out the records before an offset gap
+};
 
 struct MigrationReport {
   std::uint64_t topics = 0;
@@ -19,7 +25,6 @@ struct MigrationReport {
 
 // Copies an embedded log to Kafka with its cluster id, incarnations and offsets, so that positions in destinations and deduplication keys
 // stay valid. An interrupted run can be repeated.
-[[nodiscard]] Result<MigrationReport> migrate(node::Node& node, store::kafka::Backend& backend,
-                                              const std::vector<config::ConnectorConfig>& connectors);
+[[nodiscard]] Result<MigrationReport> migrate(node::Node& node, store::kafka::Backend& backend, const MigrationOptions& options);
 
 }  // namespace sluice::workers

@@ -264,14 +264,20 @@ class Daemon {
     SLUICE_TRY(kafka_, store::kafka::Backend::create(*config_.kafka));
     SLUICE_CHECK(start_http());
     const auto show = [this](const Error& why) {
-      http::Router router =
-          http::make_starting_router(std::string(version()), [] { return http::StartProgress{}; }, config_.http.allowed_hosts);
+      http::Router router = starting_router();
       router.refuse_others(why);
       server_->replace_routes(std::move(router));
     };
     SLUICE_TRY(cluster_id_, workers::wait_for_kafka(*kafka_, config_.data_dir, show));
     store_ = {kafka_, &kafka_->store()};
     return {};
+  }
+
+  [[nodiscard]] http::Router starting_router() const {
+    http::Router router =
+        http::make_starting_router(std::string(version()), [progress = progress_] { return seen(*progress); }, config_.http.allowed_hosts);
+    http::add_whoami_route(router);
+    return router;
   }
 
   // Before the log is open, so that `/ready` says how far it is.
@@ -283,9 +289,7 @@ class Daemon {
       socket.clear();
     }
     const auto log_admin = [](const std::string& line) { logging::Logger().info("admin: {}", line); };
-    http::Router router =
-        http::make_starting_router(std::string(version()), [progress = progress_] { return seen(*progress); }, config_.http.allowed_hosts);
-    http::add_whoami_route(router);
+    http::Router router = starting_router();
     SLUICE_TRY(auto credentials, credentials_.emplace(config_).load());
     SLUICE_TRY(server_, http::Server::start({.address = config_.http.tcp ? config_.http.address : "",
                                              .socket = socket,

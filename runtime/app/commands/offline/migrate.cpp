@@ -15,15 +15,13 @@
 
 namespace sluice::app {
 
-Result<ExitCode> migrate_to_kafka(const Console& console, const std::filesystem::path& config_file) {
+Result<ExitCode> migrate_to_kafka(const Console& console, const std::filesystem::path& config_file, bool accept_loss) {
   const config::Environment environment = config::process_environment();
   SLUICE_TRY(const auto daemon, config::load_daemon_config(config_file, environment));
   if (!daemon.kafka)
     return fail(config::Errc::kInvalid, fmt::format("{} needs a [backend] table with type = \"kafka\"", daemon.file.string()));
   if (!workers::has_embedded_log(daemon.data_dir))
     return fail(Errc::kNotFound, fmt::format("{} holds no embedded log", daemon.data_dir.string()));
-  const config::ConnectorSet connectors = config::load_connectors(daemon, environment, schemas_of(make_plugin_catalog(daemon, {})));
-  if (!connectors.rejected.empty()) return fail(config::Errc::kInvalid, connectors.rejected.front().message);
 
   SLUICE_TRY(const auto backend, store::kafka::Backend::create(*daemon.kafka));
   SLUICE_TRY(const auto embedded,
@@ -31,7 +29,7 @@ Result<ExitCode> migrate_to_kafka(const Console& console, const std::filesystem:
                                .runtime_dir = daemon.runtime_dir.empty() ? default_runtime_dir() : daemon.runtime_dir.string(),
                                .verify_sealed = false,
                                .scrub_bytes_per_second = 0}));
-  SLUICE_TRY(const auto report, workers::migrate(*embedded, *backend, connectors.connectors));
+  SLUICE_TRY(const auto report, workers::migrate(*embedded, *backend, {daemon, schemas_of(make_plugin_catalog(daemon, {})), accept_loss}));
   SLUICE_CHECK(files::write_atomically(daemon.data_dir / workers::kMigratedFile, to_hex(embedded->cluster_id()) + "\n"));
   if (console.json()) {
     console.print_json(boost::json::object{
