@@ -27,7 +27,28 @@ std::size_t utf8_character_bytes(std::string_view text) {
   return bytes;
 }
 
+namespace {
+
+bool is_ascii(std::string_view bytes) {
+  std::uint64_t seen = 0;
+  std::uint64_t word = 0;
+  if (bytes.size() < sizeof(word)) {
+    for (const char byte : bytes) seen |= static_cast<unsigned char>(byte);
+  } else {
+    // The last word may overlap the one before it.
+    std::memcpy(&seen, bytes.data() + bytes.size() - sizeof(word), sizeof(word));
+    for (std::size_t at = 0; at + sizeof(word) < bytes.size(); at += sizeof(word)) {
+      std::memcpy(&word, bytes.data() + at, sizeof(word));
+      seen |= word;
+    }
+  }
+  return (seen & 0x8080808080808080ULL) == 0;
+}
+
+}  // namespace
+
 bool is_utf8(std::string_view bytes) {
+  if (is_ascii(bytes)) return true;
   while (!bytes.empty()) {
     std::uint64_t word = 0;
     if (bytes.size() >= sizeof(word)) {

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 #include <strings.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
@@ -48,7 +49,24 @@ struct Shared {
   ListenerHandler handler;
   std::unique_ptr<asio::ssl::context> tls = make_tls_context(options.tls);
   bool stopping = false;
+  std::chrono::sys_seconds date_second{};
+  std::string date{};  // the Date header of that second
 };
+
+std::string format_response(Shared& shared, const HttpAnswer& answer, bool keep_alive, bool head_only) {
+  const auto second = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  if (std::exchange(shared.date_second, second) != second) shared.date = format_http_date(second);
+  std::string extra;
+  if (answer.status == 405) extra = "Allow: POST, HEAD\r\n";
+  if (answer.status == 415) extra = "Accept-Encoding: gzip\r\n";
+  if (answer.status == 503) extra = fmt::format("Retry-After: {}\r\n", shared.options.retry_after.count());
+  if (!keep_alive) extra += "Connection: close\r\n";
+  const std::string_view reason = http::obsolete_reason(static_cast<http::status>(answer.status));
+  const std::string body = head_only ? std::string() : answer.text + '\n';
+  return fmt::format(
+      "HTTP/1.1 {} {}\r\nServer: sluice\r\nDate: {}\r\nContent-Type: text/plain; charset=utf-8\r\n{}Content-Length: {}\r\n\r\n{}",
+      answer.status, reason, shared.date, extra, body.size(), body);
+}
 
 class Session {
  public:
@@ -157,6 +175,12 @@ class Session {
   }
 
   asio::awaitable<beast::error_code> read_body(Parser& parser) {
+    // A small body arrives with its head.
+    if (const auto length = parser.content_length(); length && *length <= buffer_.size()) {
+      beast::error_code failure;
+      buffer_.consume(parser.put(buffer_.data(), failure));
+      if (failure || parser.is_done()) co_return failure;
+    }
     stream_.tcp().expires_after(shared_.options.timeout);
     if (parser.get().version() >= 11 && beast::iequals(parser.get()[http::field::expect], "100-continue")) {
       const std::string_view go_ahead = "HTTP/1.1 100 Continue\r\n\r\n";
@@ -182,23 +206,21 @@ class Session {
     co_return HttpAnswer{503, "timed out while storing the records; retry the request, which may create duplicates"};
   }
 
+  // Saves a timer and a trip through the event loop. Returns the bytes sent; the write of the rest reports an error.
+  std::size_t send_without_waiting(std::string_view text) {
+    if (stream_.tls() != nullptr) return 0;
+    const ssize_t sent = ::send(stream_.tcp().socket().native_handle(), text.data(), text.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    return sent > 0 ? static_cast<std::size_t>(sent) : 0;
+  }
+
   asio::awaitable<bool> write(HttpAnswer answer, bool keep_alive, bool head_only) {
     shared_.handler.answers(answer);
-    http::response<http::string_body> message(static_cast<http::status>(answer.status), 11);
-    message.set(http::field::server, "sluice");
-    message.set(http::field::date, format_http_date(std::chrono::system_clock::now()));
-    message.set(http::field::content_type, "text/plain; charset=utf-8");
-    if (answer.status == 405) message.set(http::field::allow, "POST, HEAD");
-    if (answer.status == 415) message.set(http::field::accept_encoding, "gzip");
-    if (answer.status == 503) message.set(http::field::retry_after, std::to_string(shared_.options.retry_after.count()));
-    message.keep_alive(keep_alive);
-    if (!head_only) message.body() = std::move(answer.text) + '\n';
-    message.prepare_payload();
-    stream_.tcp().expires_after(shared_.options.timeout);
     // One buffer makes one TLS record.
-    std::ostringstream text;
-    text << message;
-    const auto [error, bytes] = co_await asio::async_write(stream_, asio::buffer(text.view()), kTuple);
+    const std::string text = format_response(shared_, answer, keep_alive, head_only);
+    const std::size_t sent = send_without_waiting(text);
+    if (sent == text.size()) co_return true;
+    stream_.tcp().expires_after(shared_.options.timeout);
+    const auto [error, bytes] = co_await asio::async_write(stream_, asio::buffer(text) + sent, kTuple);
     co_return !error;
   }
 
