@@ -25,7 +25,7 @@ from job_runs import Copier, fluent_bit_copy, run, sluice, sluice_copy
 Figures = dict[str, float]
 TAIL_RATE = 1000
 CONNECTIONS = "64"
-BODY = "x" * 100
+BODY = '{"order":1017,"customer":"c-52811","status":"paid","total":"149.90","time":"2026-01-05T10:15:42.25Z"}'
 
 
 @contextlib.contextmanager
@@ -80,12 +80,15 @@ def copy(copier: Copier, source: Path, lines: int, directory: Path) -> Figures:
     inputs = list(source.glob("*.log"))
     total = sum(map(size, inputs))
     with copier(source / "*.log", directory) as job:
-        seconds = job.wait_until(lambda: size(directory / "output") >= total)
+        job.wait_until(lambda: size(directory / "output") >= total)
+        with (directory / "output").open("rb") as output:
+            os.fdatasync(output)
+        seconds = time.monotonic() - job.started
         figures = {"lines/s": lines / seconds, "seconds": seconds, "CPU s": job.cpu_seconds(),
                    "peak MiB": job.counter("status", "VmHWM") / 1024, "writes/input": job.counter("io", "write_bytes") / total}
     check_output(inputs, directory)
-    stored = sum(file.stat().st_blocks * 512 for file in (directory / "data").rglob("*"))
-    return figures | {"stored MiB": stored / 2**20, "stored/input": stored / total}
+    stored = sum(file.stat().st_blocks * 512 for file in (directory / "data/groups").rglob("*"))
+    return figures | {"stored MiB": stored / 2**20, "stored/input": stored / total} if stored else figures
 
 
 def dd(source: Path, lines: int, directory: Path) -> Figures:
@@ -157,7 +160,7 @@ def listens(port: int) -> bool:
 
 def webhook(options: argparse.Namespace, directory: Path) -> Figures:
     port = free_port()
-    (directory / "post.lua").write_text(f'wrk.method = "POST"\nwrk.body = "{BODY}"\n')
+    (directory / "post.lua").write_text(f'wrk.method = "POST"\nwrk.body = [[{BODY}]]\n')
     with sluice(options.build, directory, webhook_source={"port": port}) as job:
         job.wait_until(lambda: listens(port))
         report = subprocess.check_output(["wrk", "-t1", "-c", CONNECTIONS, f"-d{options.seconds}", "-s", "post.lua",
@@ -195,7 +198,7 @@ def main() -> None:
     parser.add_argument("build", type=lambda path: Path(path).resolve(), help="release build directory")
     parser.add_argument("--jobs", nargs="+", choices=jobs, default=list(jobs))
     parser.add_argument("--logs", nargs="+", type=Path, default=[Path(__file__).parent / "sample/access.log"],
-                        help="UTF-8 log files, repeated to make the input")
+                        help="UTF-8 log files, repeated to make the input; the default is a generated sample")
     parser.add_argument("--lines", type=int, default=4_000_000)
     parser.add_argument("--seconds", type=int, default=4, help="length of a tail or webhook round")
     parser.add_argument("--rounds", type=int, default=3)

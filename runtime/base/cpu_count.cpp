@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/base/cpu_count.hpp"
 
-#include "runtime/base/cpu_count.hpp"
-
 #include <sched.h>
 
 #include <algorithm>

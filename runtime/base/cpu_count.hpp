@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#pragma once
-
 #include <cstddef>
 #include <optional>
 #include <string>

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/pipeline/bulk.hpp"
 
-#include "runtime/pipeline/bulk.hpp"
-
 #include <algorithm>
 
 namespace sluice::pipeline {

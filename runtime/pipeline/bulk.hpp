@@ -2,8 +2,6 @@
 // Batch sizes and pacing for connectors with the `bulk` capability. No I/O.
 #pragma once
 
-#pragma once
-
 #include <chrono>
 #include <cstdint>
 

@@ -19,13 +19,11 @@ class Running:
     process: subprocess.Popen[bytes]
     started: float
 
-    def wait_until(self, done: Callable[[], bool]) -> float:
-        """Returns the seconds since the process started."""
+    def wait_until(self, done: Callable[[], bool]) -> None:
         while not done():
             if self.process.poll() is not None or time.monotonic() - self.started > TIMEOUT_SECONDS:
                 raise SystemExit(f"{self.process.args!r} did not finish its job")
             time.sleep(0.005)
-        return time.monotonic() - self.started
 
     def cpu_seconds(self) -> float:
         return time.clock_gettime((~self.process.pid << 3) | 2)  # the id that clock_getcpuclockid() returns
