@@ -24,6 +24,22 @@ bool start_curl_once() {
 
 }  // namespace
 
+std::string HttpResult::header(std::string_view name) const {
+  std::string value;
+  bool matches = false;
+  for (std::string_view rest = header_lines; !rest.empty();) {
+    std::string_view line = rest.substr(0, rest.find('\n'));
+    rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+    const bool folded = line.starts_with(' ') || line.starts_with('\t');
+    if (!folded) matches = line.find(':') == name.size() && curl_strnequal(line.data(), name.data(), name.size()) != 0;
+    const std::size_t first = line.find_first_not_of(" \t\r", folded ? 0 : name.size() + 1);
+    if (!matches || first == std::string_view::npos) continue;
+    if (!value.empty()) value += folded ? " " : ", ";
+    value += line.substr(first, line.find_last_not_of(" \t\r") + 1 - first);
+  }
+  return value;
+}
+
 class HttpClient::Impl {
  public:
   Impl(HttpOptions options, std::stop_token stop) : options_(std::move(options)), stop_(std::move(stop)) {

@@ -268,6 +268,12 @@ std::size_t HttpTransfer::on_header(char* data, std::size_t size, std::size_t co
   if (line == "\r\n" || line == "\n") transfer.headers_complete_ = true;
   std::uint64_t& total = transfer.answer_header_bytes_;
   total += size * count;
+  try {
+    if (line.starts_with("HTTP/")) transfer.result_.header_lines.clear();
+    transfer.result_.header_lines += line;
+  } catch (...) {
+    return 0;
+  }
   return total > kAnswerHeaderBytesMax ? 0 : size * count;
 }
 

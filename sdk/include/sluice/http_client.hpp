@@ -59,11 +59,15 @@ struct HttpResult {
   HttpEnd end = HttpEnd::kNotSent;
   int status = 0;
   std::string body;
-  bool body_cut = false;    // longer than max_body, or see needs_response_body
-  Duration retry_after{0};  // the answer's Retry-After; 0 = no hint
-  std::string problem;      // why there was no answer, for a person; without the URL
-  std::string hint;         // what to do about it
-  bool resent = false;      // a kept connection broke, and the request was sent again on a new one
+  bool body_cut = false;          // longer than max_body, or see needs_response_body
+  Duration retry_after{0};        // the answer's Retry-After; 0 = no hint
+  std::string problem;            // why there was no answer, for a person; without the URL
+  std::string hint;               // what to do about it
+  bool resent = false;            // a kept connection broke, and the request was sent again on a new one
+  std::string header_lines = {};  // of the final response, as received; may hold secrets
+
+  // The value of a response header, in any case, or "". Repeated headers are joined with ", ".
+  [[nodiscard]] std::string header(std::string_view name) const;
 };
 
 struct HttpFinished {

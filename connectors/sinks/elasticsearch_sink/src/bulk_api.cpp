@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "bulk_api.hpp"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+
+namespace sluice::elasticsearch_sink {
+namespace {
+
+// The server also reports problems of the index or the cluster with status 400, and some of them have no error type of their own.
+bool is_document_error(int status, std::string_view type, std::string_view reason) {
+  constexpr auto kDocumentTypes = std::to_array<std::string_view>(
+      {"mapper_parsing_exception", "document_parsing_exception", "strict_dynamic_mapping_exception", "fail_processor_exception"});
+  constexpr auto kIndexTypes =
+      std::to_array<std::string_view>({"index_closed_exception", "validation_exception", "routing_missing_exception"});
+  constexpr auto kIndexReasons =
+      std::to_array<std::string_view>({"only write ops with an op_type", "no write index", "pipeline with id", "Validation Failed"});
+  if (std::ranges::find(kDocumentTypes, type) != kDocumentTypes.end()) return true;
+  return status == 400 && std::ranges::find(kIndexTypes, type) == kIndexTypes.end() &&
+         std::ranges::none_of(kIndexReasons, [reason](std::string_view start) { return reason.starts_with(start); });
+}
+
+// Returns the rejection of a document, or nothing on success. Throws ConnectorError if the item must be retried.
+std::optional<Outcome> classify_item(JsonValue item) {
+  const JsonValue result = item.begin() == item.end() ? JsonValue() : *item.begin();
+  const int status = static_cast<int>(std::clamp<std::int64_t>(result["status"].as_int64().value_or(0), 0, 599));
+  const JsonValue error = result["error"];
+  const std::string_view type = error["type"].text();
+  if (status / 100 == 2 || (result.key() == "create" && status == 409)) return std::nullopt;
+  if (result.key() == "delete" && status == 404 && (type.empty() || type == "index_not_found_exception")) return std::nullopt;
+  std::string text = "bulk item failed with status " + std::to_string(status) + ": ";
+  text.append(type).append(": ").append(error["reason"].text().substr(0, 500));
+  if (const auto cause = error["caused_by"]["reason"].text(); !cause.empty()) text.append(": ").append(cause.substr(0, 300));
+  if (!is_document_error(status, type, error["reason"].text()))
+    throw ConnectorError("elasticsearch.unavailable", text, {.http_status = status});
+  return RecordError("elasticsearch.rejected", text, {.http_status = status}).outcome();
+}
+
+}  // namespace
+
+void append_action(std::string_view action, std::string_view index, std::string_view id, std::string& out) {
+  out.append(R"({")").append(action).append(R"(":{"_index":)");
+  append_json_string(index, out);
+  out += R"(,"_id":)";
+  append_json_string(id, out);
+  out += "}}\n";
+}
+
+BulkApi::BulkApi(const Settings& settings, const Context& context)
+    : settings_(settings),
+      service_(settings, context.stop(), 16 * kMiB),
+      bulk_url_(settings.endpoint("/_bulk?filter_path=items.*.status,items.*.error")) {
+  service_.authorize("ApiKey", settings.api_key);
+  if (!settings.pipeline.empty()) append_query_parameter(bulk_url_, "pipeline", settings.pipeline);
+}
+
+JsonValue BulkApi::parse(const HttpResult& response) {
+  if (response.status != 200) throw_http_error(response);
+  try {
+    return response_.parse(response.body);
+  } catch (const RecordError&) {
+    throw_http_error(response, "check that url is the REST endpoint of Elasticsearch or OpenSearch");
+  }
+}
+
+void BulkApi::probe() {
+  const HttpResult& response = service_.send({.url = settings_.endpoint("/")});
+  // The user is authenticated, but lacks the monitor privilege, which writing does not need.
+  if (response.status == 403 && response.body.find("cluster:monitor/main") != std::string::npos) return;
+  if (!parse(response)["version"].exists()) throw_http_error(response, "give the server's base URL, without an index");
+}
+
+void BulkApi::send(BulkBody& body) {
+  body.send(settings_.max_request_size, [&](std::uint32_t first, std::uint32_t end) { send_rows(body, first, end); });
+}
+
+void BulkApi::send_rows(BulkBody& body, std::uint32_t first, std::uint32_t end) {
+  const HttpResult& response = post_bulk(service_, bulk_url_, "application/x-ndjson", body.bytes(first, end), settings_.gzip);
+  // The server parses the documents of update items before it executes any item.
+  const bool unparsable = response.status == 400 && response.body.find("[UpdateRequest]") != std::string::npos;
+  if (response.status == 413 || unparsable || (response.status == 200 && response.body_cut)) {
+    throw RecordError("elasticsearch.rejected",
+                      "the request failed with status " + std::to_string(response.status) + ": " + response.body.substr(0, 500),
+                      {.http_status = response.status});
+  }
+  const JsonValue items = parse(response)["items"];
+  std::int64_t unanswered = 0;
+  for (std::uint32_t row = first; row < end; ++row) unanswered += body.bytes(row, row + 1).empty() ? 0 : 1;
+  for (auto item = items.begin(); item != items.end(); ++item) --unanswered;
+  if (unanswered != 0) throw_http_error(response, "the response lacks a result per document: check url and any proxy");
+  // Items after a retried one are sent again even if they succeeded, so that the last write to an ID wins.
+  auto item = items.begin();
+  for (std::uint32_t row = first; row < end; body.settle_until(++row)) {
+    if (body.bytes(row, row + 1).empty()) continue;
+    if (const auto rejection = classify_item(*item)) body.reject(row, *rejection);
+    ++item;
+  }
+}
+
+// Unlike _delete_by_query, each step fits in the request timeout, and nothing keeps running on the server after a failure.
+void BulkApi::truncate(const std::string& index) {
+  const std::string url = settings_.endpoint('/' + url_encode(index));
+  const auto on_all_shards = [&](const char* path) {
+    const HttpResult& response = service_.send({.method = "POST", .url = url + path});
+    if (response.status == 404 && response.body.find("index_not_found_exception") != std::string::npos) return JsonValue();
+    const JsonValue root = parse(response);
+    if (root["_shards"]["failed"].as_int64() != 0) throw_http_error(response, "check the health of the index");
+    return root;
+  };
+  while (on_all_shards("/_refresh").exists()) {
+    const JsonValue hits = on_all_shards("/_search?size=5000&_source=false&allow_partial_search_results=false")["hits"]["hits"];
+    if (hits.begin() == hits.end()) return;
+    if (!settings_.apply_truncate) {
+      throw RecordError("elasticsearch.rejected", "the table was truncated or snapshotted again, but the index " + index + " has documents",
+                        {.hint = "set apply_truncate if the index holds only this table; do not retry this dead letter"});
+    }
+    BulkBody deletes;
+    for (const JsonValue hit : hits) {
+      if (hit["_routing"].exists())
+        throw ConnectorError("elasticsearch.unavailable", "cannot truncate an index with custom routing: " + index);
+      deletes.add([&](std::string& out) { append_action("delete", hit["_index"].text(), hit["_id"].text(), out); });
+    }
+    send(deletes);
+    if (!deletes.rejected().empty()) throw ConnectorError("elasticsearch.unavailable", deletes.rejected().begin()->second.text);
+  }
+}
+
+}  // namespace sluice::elasticsearch_sink

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <sluice/http_bulk.hpp>
+
+#include "settings.hpp"
+
+namespace sluice::elasticsearch_sink {
+
+// Appends the first line of a bulk item.
+void append_action(std::string_view action, std::string_view index, std::string_view id, std::string& out);
+
+// The requests that the sink makes, and the classification of their errors.
+class BulkApi {
+ public:
+  BulkApi(const Settings& settings, const Context& context);
+
+  void probe();
+  // Sends the unsettled rows, each of which is one bulk item or empty. Throws at the first item that must be retried.
+  void send(BulkBody& body);
+  // Deletes all documents. Without apply_truncate, throws RecordError if there are any.
+  void truncate(const std::string& index);
+
+ private:
+  void send_rows(BulkBody& body, std::uint32_t first, std::uint32_t end);
+  // Throws ConnectorError unless the response is a 200 with valid JSON.
+  JsonValue parse(const HttpResult& response);
+
+  const Settings& settings_;
+  HttpService service_;
+  std::string bulk_url_;
+  JsonDocument response_;
+};
+
+}  // namespace sluice::elasticsearch_sink

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "elasticsearch_sink.hpp"
+
+#include <utility>
+#include <vector>
+
+#include <sluice/utf8.hpp>
+
+namespace sluice::elasticsearch_sink {
+namespace {
+
+constexpr std::string_view kMergePrefix = R"({"doc_as_upsert":true,"doc":)";
+
+void append_object(const std::vector<JsonValue>& members, std::string& out) {
+  out += '{';
+  for (const JsonValue& member : members) {
+    if (&member != members.data()) out += ',';
+    append_json_string(member.key(), out);
+    out += ':';
+    member.append_json(out);
+  }
+  out += '}';
+}
+
+}  // namespace
+
+ElasticsearchSink::ElasticsearchSink(Config config, Context& context)
+    : settings_(std::move(config)),
+      context_(context),
+      api_(settings_, context),
+      index_template_("/index", settings_.index),
+      id_template_("/id", settings_.id),
+      payload_(settings_.text_field) {}
+
+void ElasticsearchSink::open() {
+  check_connectivity(context_, settings_.connect.policy(), [this] { api_.probe(); });
+}
+
+void ElasticsearchSink::write(const Batch& batch, WriteResult& result) {
+  body_.write(result, [&] {
+    for (const Record record : batch) {
+      body_.add([&](std::string& out) {
+        settings_.mode == Mode::kCdc ? encode_change(batch, record, out) : encode_document(batch, record, out);
+      });
+    }
+    api_.send(body_);
+  });
+}
+
+void ElasticsearchSink::select_index(const Batch& batch, const Record& record) {
+  if (!index_.empty() && index_template_.is_constant()) return;
+  index_template_.render(batch, record, index_);
+  for (char& c : index_) {
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  }
+  if (!is_index_name(index_))
+    throw RecordError("record.invalid_name", "invalid index name: " + index_.substr(0, 255), {.hint = kIndexNameRule});
+}
+
+void ElasticsearchSink::begin_item(std::string_view action, std::string& out) const {
+  // The server would reject the whole request.
+  if (id_.size() > 512 || !is_utf8(id_)) throw RecordError("record.invalid_name", "the document ID is longer than 512 bytes or not UTF-8");
+  append_action(action, index_, id_, out);
+}
+
+void ElasticsearchSink::encode_document(const Batch& batch, const Record& record, std::string& out) {
+  select_index(batch, record);
+  if (settings_.id.empty()) {
+    id_.clear();
+    append_dedup_key(batch, record, id_);
+  } else {
+    id_template_.render(batch, record, id_);
+    if (record.is_tombstone() && settings_.mode != Mode::kDataStream) return begin_item("delete", out);
+  }
+  const JsonValue document = payload_.read(record);
+  if (settings_.mode == Mode::kUpsert) {
+    begin_item("update", out);
+    out += kMergePrefix;
+    payload_.append_to(out);
+    out += '}';
+  } else if (settings_.mode == Mode::kDataStream) {
+    begin_item("create", out);
+    const std::int64_t time_us = record.origin_timestamp_us() != 0 ? record.origin_timestamp_us() : record.timestamp_us();
+    payload_.append_to(out, document["@timestamp"].exists() ? "" : "@timestamp", std::to_string(time_us / 1000));
+  } else {
+    begin_item("index", out);
+    payload_.append_to(out);
+  }
+  out += '\n';
+}
+
+void ElasticsearchSink::encode_change(const Batch& batch, const Record& record, std::string& out) {
+  const ChangeEvent* event = changes_.read(record);
+  if (event == nullptr) return;
+  select_index(batch, record);
+  if (event->operation == ChangeOperation::kTruncate) {
+    if (record.abi().origin != nullptr)
+      throw RecordError("elasticsearch.rejected", "a retried truncate event would delete newer documents");
+    api_.send(body_);
+    return api_.truncate(index_);
+  }
+  if (event->match_whole_row)
+    throw RecordError("elasticsearch.rejected", "the change event has no key", {.hint = "give the table a primary key"});
+  id_ = event->match.size() == 1 ? event->match[0].text() : "";
+  if (id_.empty()) append_object(event->match, id_);
+  if (event->operation == ChangeOperation::kDelete) return begin_item("delete", out);
+  const bool merge = event->operation == ChangeOperation::kUpdate;
+  if (merge && event->expect_new) {
+    context_.set_condition({.code = "elasticsearch.incomplete_document",
+                            .subject = index_,
+                            .text = "document " + id_ + " in " + index_ + " lacks TOAST columns after a change of its primary key",
+                            .hint = "set REPLICA IDENTITY FULL on the table, then update the row"});
+  }
+  begin_item(merge ? "update" : "index", out);
+  if (merge) out += kMergePrefix;
+  append_object(event->values, out);
+  out += merge ? "}\n" : "\n";
+}
+
+}  // namespace sluice::elasticsearch_sink

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include <sluice/change_event.hpp>
+#include <sluice/name_template.hpp>
+#include <sluice/plugin.hpp>
+
+#include "bulk_api.hpp"
+#include "settings.hpp"
+
+namespace sluice::elasticsearch_sink {
+
+// Turns each record into one bulk item whose ID is the same on every attempt.
+class ElasticsearchSink : public Sink {
+ public:
+  using Config = Settings;
+  static constexpr Descriptor kDescriptor{.id = "elasticsearch_sink",
+                                          .summary = "Indexes JSON documents in Elasticsearch or OpenSearch",
+                                          .replay_idempotent = true,
+                                          .parallel = true};
+
+  ElasticsearchSink(Config config, Context& context);
+
+  void open() override;
+  void write(const Batch& batch, WriteResult& result) override;
+
+ private:
+  void encode_document(const Batch& batch, const Record& record, std::string& out);
+  void encode_change(const Batch& batch, const Record& record, std::string& out);
+  void select_index(const Batch& batch, const Record& record);
+  void begin_item(std::string_view action, std::string& out) const;
+
+  Settings settings_;
+  Context& context_;
+  BulkApi api_;
+  NameTemplate index_template_;
+  NameTemplate id_template_;
+  PayloadObject payload_;
+  ChangeEventReader changes_{"elasticsearch.rejected", KeyChanges::kDeleteAndInsert};
+  BulkBody body_;
+  std::string index_;  // of the record being encoded
+  std::string id_;
+};
+
+}  // namespace sluice::elasticsearch_sink

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "settings.hpp"
+
+#include <algorithm>
+
+#include <sluice/name_template.hpp>
+#include <sluice/utf8.hpp>
+
+namespace sluice::elasticsearch_sink {
+
+void Settings::bind(Binding<Settings>& b) {
+  b.required<std::string>("url", &Settings::url, {.min = 1, .max = 2048}, "Base URL of a node or load balancer.");
+  b.required("index", &Settings::index, {.min = 1, .max = 1024}, "Name template of the index, alias or data stream.");
+  b.optional("mode", &Settings::mode, Mode::kIndex, "How records become documents.");
+  b.optional("id", &Settings::id, "", {.min = 0, .max = 1024},
+             "Name template of the document ID, such as `{key}`. Empty means the record's position in the log.");
+  b.optional("pipeline", &Settings::pipeline, "", {.min = 0, .max = 255}, "Ingest pipeline.");
+  b.optional("apply_truncate", &Settings::apply_truncate, false, "In `cdc` mode, a truncate event deletes every document of the index.");
+  b.optional("api_key", &Settings::api_key, Secret(), {.min = 0, .max = 4096}, "Elasticsearch API key, in its Base64 `encoded` form.");
+  bind_bulk(b, 5 * kMiB);
+}
+
+void Settings::validate() const {
+  validate_bulk("api_key", api_key);
+  if (!is_index_name(NameTemplate("/index", index).example())) throw ConfigError("/index", "the index name is invalid", kIndexNameRule);
+  if (!id.empty() && !NameTemplate("/id", id).uses_content()) {
+    throw ConfigError("/id", "records would overwrite each other, because they get the same ID",
+                      "use {key}, {field.NAME} or {header.NAME}");
+  }
+  if (mode == Mode::kUpsert && id.empty()) throw ConfigError("/mode", "upsert mode requires id", R"(for example, id = "{key}")");
+  if (mode == Mode::kCdc && !(id.empty() && text_field.empty())) throw ConfigError("/mode", "cdc mode allows neither id nor text_field");
+  if (mode != Mode::kCdc && apply_truncate) throw ConfigError("/apply_truncate", "apply_truncate requires cdc mode");
+}
+
+bool is_index_name(std::string_view name) {
+  return !name.empty() && name.size() <= 255 && name.find_first_of("._-+") != 0 &&
+         name.find_first_of(R"(\/*?"<>|,#:)") == std::string_view::npos && is_utf8(name) &&
+         std::ranges::none_of(name, [](char c) { return static_cast<unsigned char>(c) <= ' '; });
+}
+
+}  // namespace sluice::elasticsearch_sink

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <sluice/http_bulk.hpp>
+
+namespace sluice::elasticsearch_sink {
+
+enum class Mode : std::uint8_t { kIndex, kUpsert, kDataStream, kCdc };
+constexpr auto enum_names(Mode) {
+  return std::to_array<EnumName<Mode>>(
+      {{"index", Mode::kIndex}, {"upsert", Mode::kUpsert}, {"data_stream", Mode::kDataStream}, {"cdc", Mode::kCdc}});
+}
+
+struct Settings : BulkSettings {
+  std::string index{};
+  Mode mode = Mode::kIndex;
+  std::string id{};
+  std::string pipeline{};
+  bool apply_truncate = false;
+  Secret api_key{};
+
+  static void bind(Binding<Settings>& b);
+  void validate() const;
+};
+
+// False for a system index, and for a name that the server would read as a pattern, a list or date math.
+[[nodiscard]] bool is_index_name(std::string_view name);
+inline constexpr const char* kIndexNameRule = R"(use at most 255 bytes, no space and none of \/*?"<>|,#: and do not start with . _ - or +)";
+
+}  // namespace sluice::elasticsearch_sink

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "influxdb_sink.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "line_protocol.hpp"
+#include "timestamp.hpp"
+
+namespace sluice::influxdb_sink {
+namespace {
+
+std::string write_url_of(const Settings& settings) {
+  std::string url = settings.endpoint(settings.bucket.empty() ? "/write" : "/api/v2/write");
+  const auto add = [&](const char* name, const std::string& value) {
+    if (!value.empty()) append_query_parameter(url, name, value);
+  };
+  add("db", settings.database);
+  add("rp", settings.retention_policy);
+  add("bucket", settings.bucket);
+  add("org", settings.org);
+  return url;  // both APIs default to nanoseconds
+}
+
+// A 400 can also mean a wrong parameter, and the response has no code that tells the difference.
+bool is_point_error(const HttpResult& response) {
+  constexpr std::array kPhrases{"partial write", "unable to parse", "field type conflict", "line protocol", "parsing failed"};
+  const auto mentions = [&](const char* phrase) { return response.body.find(phrase) != std::string::npos; };
+  return response.status == 413 || response.status == 422 || (response.status == 400 && std::ranges::any_of(kPhrases, mentions));
+}
+
+}  // namespace
+
+InfluxdbSink::InfluxdbSink(Config config, Context& context)
+    : settings_(std::move(config)),
+      context_(context),
+      service_(settings_, context.stop()),
+      write_url_(write_url_of(settings_)),
+      measurement_template_("/measurement", settings_.measurement),
+      payload_(settings_.text_field),
+      integer_fields_(settings_.integer_fields.begin(), settings_.integer_fields.end()) {
+  service_.authorize("Token", settings_.token);
+  for (const std::string& tag : settings_.tags) tags_.try_emplace(tag);
+}
+
+void InfluxdbSink::open() {
+  // Unlike /ping, an empty write checks the credentials and the database. Some versions then complain that it is empty.
+  check_connectivity(context_, settings_.connect.policy(), [this] {
+    const HttpResult& response = service_.send({.method = "POST", .url = write_url_});
+    const bool only_empty = response.body.find("requires points") != std::string::npos || response.body.find("empty") != std::string::npos;
+    if (response.status == 204 || (response.status == 400 && only_empty)) return;
+    throw_http_error(response, response.status == 404 ? "check url, and that the database or bucket exists" : "");
+  });
+}
+
+void InfluxdbSink::write(const Batch& batch, WriteResult& result) {
+  partition_ = url_encode(batch.stream()) + '/' + url_encode(batch.topic()) + '/' + std::to_string(batch.partition());
+  body_.write(result, [&] {
+    for (const Record record : batch) body_.add([&](std::string& out) { encode(batch, record, out); });
+    body_.send(settings_.max_request_size, [this](std::uint32_t first, std::uint32_t end) { post(body_.bytes(first, end)); });
+  });
+}
+
+void InfluxdbSink::post(std::string_view lines) {
+  const HttpResult& response = post_bulk(service_, write_url_, "text/plain; charset=utf-8", lines, settings_.gzip);
+  if (response.status == 204) return;
+  if (!is_point_error(response)) throw_http_error(response);
+  throw RecordError("influxdb.rejected",
+                    "the write failed with status " + std::to_string(response.status) + ": " + response.body.substr(0, 800),
+                    {.http_status = response.status});
+}
+
+void InfluxdbSink::split_members(JsonValue object) {
+  for (auto& tag : tags_) tag.second = {};
+  fields_.clear();
+  for (const JsonValue member : object) {
+    if (member.is_null() || (!settings_.time_field.empty() && member.key() == settings_.time_field)) continue;
+    if (const auto tag = tags_.find(member.key()); tag == tags_.end()) {
+      fields_ += fields_.empty() ? ' ' : ',';
+      append_field(member, integer_fields_.contains(member.key()), fields_);
+    } else if (member.kind() == JsonKind::kArray || member.kind() == JsonKind::kObject) {
+      throw RecordError("influxdb.rejected", "the tag " + tag->first + " is an array or an object");
+    } else {
+      tag->second = member.text();
+    }
+  }
+  if (fields_.empty()) throw RecordError("influxdb.rejected", "the record has no value besides its tags and time");
+}
+
+std::int64_t InfluxdbSink::time_of(const Record& record, JsonValue object) const {
+  // Records appended together share a timestamp. The offset fills the digits below a millisecond, so that none overwrites another.
+  if (settings_.time_field.empty())
+    return record.timestamp_us() / 1000 * 1'000'000 + static_cast<std::int64_t>(record.offset() % 1'000'000);
+  const std::string_view text = object[settings_.time_field].text();
+  if (const auto time = parse_timestamp(text, static_cast<int>(settings_.precision))) return *time;
+  throw RecordError("influxdb.rejected",
+                    "the field " + settings_.time_field + " has no valid time: \"" + std::string(text.substr(0, 100)) + '"',
+                    {.hint = "use RFC 3339 with a time zone, or Unix time in the unit of `precision`, in the years 1678 to 2261"});
+}
+
+void InfluxdbSink::encode(const Batch& batch, const Record& record, std::string& out) {
+  const JsonValue object = payload_.read(record);
+  split_members(object);
+  measurement_template_.render(batch, record, measurement_);
+  append_name(NameKind::kMeasurement, measurement_, out);
+  for (const auto& [key, value] : tags_) {
+    if (value.empty()) continue;
+    append_name(NameKind::kKey, key, out += ',');
+    append_name(NameKind::kTagValue, value, out += '=');
+  }
+  if (settings_.time_field.empty()) {
+    out.append(",").append(kPartitionTag).append("=").append(partition_);
+    // The records that a transform splits from one share its offset.
+    if ((record.abi().flags & SLUICE_RECORD_IS_PART) != 0) out.append("/").append(std::to_string(record.abi().part_index));
+  }
+  out.append(fields_).append(" ").append(std::to_string(time_of(record, object))) += '\n';
+}
+
+}  // namespace sluice::influxdb_sink

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+// The elements of a line. Each function throws RecordError for a value that the server would not store unchanged.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <sluice/json_document.hpp>
+
+namespace sluice::influxdb_sink {
+
+enum class NameKind : std::uint8_t { kMeasurement, kKey, kTagValue };
+
+void append_name(NameKind kind, std::string_view name, std::string& out);
+// Appends "key=value" for an object member that is not null.
+void append_field(JsonValue member, bool as_integer, std::string& out);
+
+}  // namespace sluice::influxdb_sink

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace sluice::influxdb_sink {
+
+// Converts RFC 3339 text, or a decimal Unix time in units of 10^unit_exponent ns, to nanoseconds. Finer digits are dropped. Returns
+// nothing if the text is invalid or the result does not fit.
+[[nodiscard]] std::optional<std::int64_t> parse_timestamp(std::string_view text, int unit_exponent);
+
+}  // namespace sluice::influxdb_sink

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include <sluice/context.hpp>
+
+#include "settings.hpp"
+
+namespace sluice::http_source {
+
+// Sends authenticated GET requests and keeps the OAuth2 access token current.
+class ApiClient {
+ public:
+  ApiClient(const Settings& settings, const Context& context);
+
+  // Returns a 2xx response, or a 304 if `etag` is not empty. Throws ConnectorError otherwise.
+  [[nodiscard]] const HttpResult& get(std::string_view url, std::string_view etag);
+
+ private:
+  void renew_token();
+
+  const Settings& settings_;
+  const Context& context_;
+  HttpService service_;
+  std::uint64_t renew_at_ns_ = 0;
+};
+
+}  // namespace sluice::http_source

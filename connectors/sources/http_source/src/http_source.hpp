@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_set>
+
+#include <sluice/plugin.hpp>
+
+#include "api_client.hpp"
+#include "page.hpp"
+#include "position.hpp"
+#include "settings.hpp"
+
+namespace sluice::http_source {
+
+// Reads pages until the last one, then waits for poll_interval. A page may span several polls.
+class HttpSource : public Source {
+ public:
+  using Config = Settings;
+  static constexpr Descriptor kDescriptor{.id = "http_source", .summary = "Polls an HTTP API", .max_batches_in_flight = 2};
+
+  HttpSource(Config config, Context& context);
+
+  void open(std::optional<std::string_view> state) override;
+  void poll(const PollRequest& request, SourceWriter& writer) override;
+  void on_result(std::uint64_t batch_id, BatchResult result) override;
+
+ private:
+  [[nodiscard]] std::string first_url() const;
+  [[nodiscard]] std::string current_url() const { return position_.page.empty() ? first_url() : position_.page; }
+  [[nodiscard]] std::uint64_t digest_of(std::size_t first, std::size_t end) const;
+  // Loads page_ and next_url_. Returns false if the page is not modified.
+  bool fetch();
+  void handle_failure(const Outcome& failure);
+  // Moves position_ past the fully emitted page and schedules the next request.
+  void advance();
+  void finish_pass();
+  void delay(Duration wait);
+
+  Settings settings_;
+  Context& context_;
+  ApiClient client_;
+  Page page_;
+  bool loaded_ = false;  // page_ belongs to position_
+  std::string next_url_;
+  Position position_;
+  Position acknowledged_;
+  std::deque<Position> in_flight_;
+  std::uint64_t due_ns_ = 0;
+  std::optional<Outcome> held_failure_;        // reported instead of a request until due_ns_
+  std::unordered_set<std::uint64_t> visited_;  // digests of the URLs since the last delay, to detect cycles
+  std::uint64_t empty_pages_ = 0;              // in a row
+};
+
+}  // namespace sluice::http_source

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "page.hpp"
+
+#include <sluice/gzip.hpp>
+#include <sluice/line_decoder.hpp>
+#include <sluice/utf8.hpp>
+
+#include "links.hpp"
+
+namespace sluice::http_source {
+namespace {
+
+constexpr std::size_t kStateValueBytesMax = 16'384;
+
+// Follows a dotted path. A member whose own name has dots, such as "@odata.nextLink", takes precedence.
+JsonValue find_field(JsonValue value, std::string_view path) {
+  if (path.empty()) return {};
+  const JsonValue member = value[path];
+  const std::size_t dot = path.find('.');
+  return member.exists() || dot == std::string_view::npos ? member : find_field(value[path.substr(0, dot)], path.substr(dot + 1));
+}
+
+[[noreturn]] void throw_unreadable(const std::string& reason, const char* hint) {
+  throw ConnectorError("http.invalid_response", "cannot read the response: " + reason, {.hint = hint});
+}
+
+}  // namespace
+
+void Page::parse(const HttpResult& response) {
+  constexpr const char* kSizeHint = "request smaller pages, or raise max_response_size";
+  if (response.body_cut) throw_unreadable("it is larger than " + format_size(settings_.max_response_size), kSizeHint);
+  bytes_.clear();
+  items_.clear();
+  cursor_.clear();
+  cursor_start_ = 0;
+  next_ = settings_.paging.type == Paging::kLink ? find_next_link(response.header("Link")) : "";
+  etag_ = response.header("ETag");
+  if (!is_utf8(etag_) || etag_.size() > kStateValueBytesMax) etag_.clear();
+  try {
+    const bool compressed = detect_compression(response.body) == "gzip";
+    const std::string inflated = compressed ? gzip_decompress(response.body, settings_.max_response_size.bytes) : "";
+    const std::string& body = compressed ? inflated : response.body;
+    settings_.format == BodyFormat::kJson ? parse_json(body) : parse_lines(body);
+  } catch (const GzipError& error) {
+    throw_unreadable(error.what(), error.cause() == GzipError::Cause::kTooLarge ? kSizeHint : "");
+  } catch (const TextError& error) {
+    throw_unreadable(error.what(), "");
+  } catch (const RecordError& error) {
+    throw_unreadable(error.what(), R"(JSON must be Unicode; for NDJSON or text, set format = "lines")");
+  }
+  if (!settings_.cursor.field.empty() && !items_.empty() && cursor_.empty()) {
+    throw_unreadable("no record has the field " + settings_.cursor.field, "check cursor.field and records_field");
+  }
+  if (next_.size() > kStateValueBytesMax || cursor_.size() > kStateValueBytesMax) {
+    throw_unreadable("the cursor or next page is longer than 16 KiB", "check cursor.field and paging.field");
+  }
+}
+
+void Page::parse_json(std::string_view body) {
+  const std::string text = decode_text(body);
+  if (text.find_first_not_of(" \t\r\n") == std::string::npos) return;
+  const JsonValue root = document_.parse(text);
+  if (const JsonValue link = find_field(root, settings_.paging.field); link.exists() && !link.is_null() && link.as_bool() != false) {
+    if (link.kind() != JsonKind::kString && link.kind() != JsonKind::kNumber) {
+      throw_unreadable(settings_.paging.field + " is neither a string nor a number", "check paging.field");
+    }
+    next_ = link.text();
+  }
+  const JsonValue records = settings_.records_field.empty() ? root : find_field(root, settings_.records_field);
+  if (records.is_null() || (!records.exists() && settings_.records_optional)) return;
+  if (!records.exists()) {
+    throw_unreadable("it has no field " + settings_.records_field, "check records_field; if empty pages omit it, set records_optional");
+  }
+  const auto add = [this](JsonValue value) {
+    value.append_json(bytes_);
+    add_item(value, Format::kJson);
+  };
+  if (records.kind() != JsonKind::kArray) return add(records);
+  for (const JsonValue value : records) add(value);
+}
+
+void Page::parse_lines(std::string_view body) {
+  LineDecoder decoder({.max_line_bytes = settings_.max_response_size.bytes});
+  decoder.feed(body);
+  decoder.finish();
+  while (const auto line = decoder.next()) {
+    const std::size_t first = line->text.find_first_not_of(" \t");
+    if (first == std::string_view::npos) continue;
+    bytes_ += line->text;
+    const auto add_text = [&] { add_item({}, is_utf8(line->text) ? Format::kText : Format::kRaw); };
+    try {
+      line->text[first] == '{' ? add_item(document_.parse(line->text), Format::kJson) : add_text();
+    } catch (const RecordError&) {
+      add_text();
+    }
+  }
+}
+
+void Page::add_item(JsonValue value, Format item_format) {
+  if (const std::string_view at = find_field(value, settings_.cursor.field).text(); !at.empty() && at != cursor_) {
+    cursor_ = at;
+    cursor_start_ = items_.size();
+  }
+  const std::size_t key_start = bytes_.size();
+  bytes_ += find_field(value, settings_.key_field).text();
+  items_.push_back({items_.empty() ? 0 : items_.back().end, key_start, bytes_.size(), item_format});
+}
+
+}  // namespace sluice::http_source

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/json_document.hpp>
+#include <sluice/record.hpp>
+
+#include "settings.hpp"
+
+namespace sluice::http_source {
+
+// The records of one response. It keeps its buffers for the next one.
+class Page {
+ public:
+  explicit Page(const Settings& settings) : settings_(settings) {}
+
+  // Replaces the content. Throws ConnectorError if the response does not have the configured shape.
+  void parse(const HttpResult& response);
+
+  [[nodiscard]] std::size_t size() const { return items_.size(); }
+  // The views are valid until the next parse.
+  [[nodiscard]] std::string_view payload(std::size_t i) const { return slice(items_[i].payload, items_[i].key); }
+  [[nodiscard]] std::string_view key(std::size_t i) const { return slice(items_[i].key, items_[i].end); }
+  [[nodiscard]] Format format(std::size_t i) const { return items_[i].format; }
+  // The next page's link or token as the server wrote it; empty on the last page.
+  [[nodiscard]] const std::string& next() const { return next_; }
+  [[nodiscard]] const std::string& etag() const { return etag_; }
+  // The last cursor value on the page, and the index at which the records with that value start.
+  [[nodiscard]] const std::string& cursor() const { return cursor_; }
+  [[nodiscard]] std::size_t cursor_start() const { return cursor_start_; }
+
+ private:
+  struct Item {
+    std::size_t payload;  // offsets in bytes_
+    std::size_t key;
+    std::size_t end;
+    Format format;
+  };
+
+  void parse_json(std::string_view body);
+  void parse_lines(std::string_view body);
+  // Completes the item whose payload was just appended to bytes_.
+  void add_item(JsonValue value, Format item_format);
+  [[nodiscard]] std::string_view slice(std::size_t from, std::size_t to) const { return std::string_view(bytes_).substr(from, to - from); }
+
+  const Settings& settings_;
+  JsonDocument document_;
+  std::string bytes_;
+  std::vector<Item> items_;
+  std::string next_;
+  std::string etag_;
+  std::string cursor_;
+  std::size_t cursor_start_ = 0;
+};
+
+}  // namespace sluice::http_source

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <sluice/http_service.hpp>
+
+#include <curl/curl.h>
+
+#include <algorithm>
+#include <utility>
+
+#include <sluice/base64.hpp>
+
+namespace sluice {
+namespace {
+
+bool has_service_header(const std::map<std::string, Secret>& headers, std::string_view name) {
+  return std::ranges::any_of(headers, [name](const auto& header) {
+    return header.first.size() == name.size() && curl_strnequal(header.first.data(), name.data(), name.size()) != 0;
+  });
+}
+
+HttpOptions service_options(const HttpSettings& settings, Size max_response) {
+  HttpOptions options = settings.http_options();
+  options.max_body = max_response;
+  return options;
+}
+
+}  // namespace
+
+void HttpServiceSettings::validate_service(const std::string& token_key, const Secret& token) const {
+  validate_http_url("/url", url);
+  if (redact_url(url) != url.substr(0, url.find('?')) || url.find('#') != std::string::npos) {
+    throw ConfigError("/url", "the URL contains credentials or a fragment", "use the username and password keys, and write # as %23");
+  }
+  validate_http();
+  for (const auto& [name, value] : headers) validate_http_header("/headers", name, value);
+  for (const std::string name : {"Content-Length", "Content-Encoding", "Transfer-Encoding"}) {
+    if (has_service_header(headers, name)) throw ConfigError("/headers", "the connector sets the header " + name + " itself");
+  }
+  if (username.find(':') != std::string::npos) throw ConfigError("/username", "basic authentication allows no colon in a user name");
+  if (username.empty() && !password.empty()) throw ConfigError("/password", "password requires username");
+  if (!token.empty() && !username.empty()) throw ConfigError("/" + token_key, "set either " + token_key + " or username");
+  if (token.reveal().find_first_of("\r\n") != std::string_view::npos) throw ConfigError("/" + token_key, "the value contains a line break");
+  if ((!token.empty() || !username.empty()) && has_service_header(headers, "Authorization")) {
+    throw ConfigError("/headers", "set either an Authorization header or " + (token.empty() ? "username" : token_key));
+  }
+}
+
+HttpService::HttpService(const HttpServiceSettings& settings, std::stop_token stop, Size max_response)
+    : client_(service_options(settings, max_response), std::move(stop)), headers_(settings.headers) {
+  if (settings.username.empty()) return;
+  authorize("Basic", Secret(base64_encode((settings.username + ':').append(settings.password.reveal()))));
+}
+
+void HttpService::authorize(std::string_view scheme, const Secret& token) {
+  if (!token.empty()) headers_["Authorization"] = Secret((std::string(scheme) + ' ').append(token.reveal()));
+}
+
+const HttpResult& HttpService::send(HttpRequest request) {
+  views_.clear();
+  for (const auto& [name, value] : headers_) views_.push_back({name, value.reveal()});
+  for (const HttpHeader& header : request.headers) {
+    if (!has_service_header(headers_, header.name)) views_.push_back(header);
+  }
+  request.headers = views_;
+  const HttpResult& result = client_.perform(request);
+  if (result.end != HttpEnd::kAnswered) throw_http_error(result);
+  return result;
+}
+
+void throw_http_error(const HttpResult& result, std::string hint) {
+  if (result.end == HttpEnd::kCancelled) throw CancelledError();
+  const std::optional<Outcome> failure = http_outcome(result, /*idempotent=*/true);
+  if (!failure) {
+    throw ConnectorError("http.invalid_response",
+                         "unexpected response with status " + std::to_string(result.status) + ": " + result.body.substr(0, 500),
+                         {.hint = hint.empty() ? "check the URL" : std::move(hint), .http_status = result.status});
+  }
+  // The hint of a permanent failure is about a record.
+  if (hint.empty() && failure->outcome_class != OutcomeClass::kPermanent) hint = failure->hint;
+  throw ConnectorError(failure->code, failure->text,
+                       {.hint = std::move(hint), .http_status = failure->http_status, .retry_after = failure->retry_after});
+}
+
+std::string url_encode(std::string_view text) {
+  constexpr std::string_view kHex = "0123456789ABCDEF";
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_' || c == '~') {
+      out += c;
+    } else {
+      out += {'%', kHex[byte >> 4U], kHex[byte & 15U]};
+    }
+  }
+  return out;
+}
+
+void append_query_parameter(std::string& url, std::string_view name, std::string_view value) {
+  url += url.find('?') == std::string::npos ? '?' : '&';
+  url.append(url_encode(name)).append("=").append(url_encode(value));
+}
+
+}  // namespace sluice

@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: Apache-2.0
+# One binary tests the four HTTP-based connectors. Each plugin.cpp defines the same entry point, so those files are left out.
+set(patterns *_test.cpp)
+foreach(connector sinks/clickhouse_sink sinks/elasticsearch_sink sinks/influxdb_sink sources/http_source)
+  list(APPEND patterns ${CMAKE_SOURCE_DIR}/connectors/${connector}/src/*.cpp)
+endforeach()
+file(GLOB sources CONFIGURE_DEPENDS ${patterns})
+list(FILTER sources EXCLUDE REGEX "/plugin\\.cpp$")
+add_executable(http_connectors_test ${sources})
+set_target_properties(http_connectors_test PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+target_include_directories(http_connectors_test PRIVATE ${CMAKE_SOURCE_DIR})
+target_link_libraries(http_connectors_test PRIVATE sluice::sdk_testing CURL::libcurl fmt::fmt GTest::gmock GTest::gtest_main)
+target_compile_definitions(http_connectors_test PRIVATE SLUICE_CONNECTORS_DIR="${CMAKE_SOURCE_DIR}/connectors")
+sluice_use_pch(http_connectors_test sluice_test_pch)
+
+# The adapters run the suites that need a server.
+add_test(NAME HttpConnectors.offline COMMAND http_connectors_test --gtest_filter=-*Clickhouse*:*Elasticsearch*:*Influxdb*)
+set_tests_properties(HttpConnectors.offline PROPERTIES LABELS integration TIMEOUT 300)
+sluice_catalogue_test()

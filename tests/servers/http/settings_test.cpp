@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fstream>
+#include <sstream>
+
+#include "connectors/sinks/clickhouse_sink/src/settings.hpp"
+#include "connectors/sinks/elasticsearch_sink/src/elasticsearch_sink.hpp"
+#include "connectors/sinks/influxdb_sink/src/settings.hpp"
+#include "connectors/sources/http_source/src/settings.hpp"
+#include "proxied_server.hpp"
+
+namespace sluice::http_test {
+namespace {
+
+template <typename Config>
+void expect_documented(const std::string& connector) {
+  std::stringstream readme;
+  readme << std::ifstream(SLUICE_CONNECTORS_DIR "/" + connector + "/README.md").rdbuf();
+  EXPECT_TRUE(readme.str().contains(config_table<Config>())) << connector << " needs this table:\n" << config_table<Config>();
+}
+
+// The pointer of the configuration error, or "".
+template <typename Config>
+std::string fault(const std::string& members, const std::string& url = "http://127.0.0.1/") {
+  try {
+    (void)parse_config<Config>(R"({"url": )" + json_string(url) + ", " + members + "}");
+  } catch (const OutcomeError& error) {
+    return error.outcome().pointer;
+  }
+  return "";
+}
+
+TEST(HttpSettingsTest, ReadmesListTheKeys) {
+  expect_documented<clickhouse_sink::Settings>("sinks/clickhouse_sink");
+  expect_documented<elasticsearch_sink::Settings>("sinks/elasticsearch_sink");
+  expect_documented<influxdb_sink::Settings>("sinks/influxdb_sink");
+  expect_documented<http_source::Settings>("sources/http_source");
+}
+
+TEST(HttpSettingsTest, RejectsSettingsThatWouldLoseDataOrExposeSecrets) {
+  using Search = elasticsearch_sink::Settings;
+  EXPECT_EQ(fault<Search>(R"("index": "logs-{date}")"), "");
+  EXPECT_EQ(fault<Search>(R"("index": "a")", "http://u:p@127.0.0.1/"), "/url");
+  EXPECT_EQ(fault<Search>(R"("index": "a*")"), "/index");
+  EXPECT_EQ(fault<Search>(R"("index": "a", "id": "order_id")"), "/id");
+  EXPECT_EQ(fault<Search>(R"("index": "a", "api_key": "k", "username": "u")"), "/api_key");
+  EXPECT_EQ(fault<clickhouse_sink::Settings>(R"("table": "t", "settings": {"wait_for_async_insert": "0"})"),
+            "/settings/wait_for_async_insert");
+  EXPECT_EQ(fault<influxdb_sink::Settings>(R"("database": "d", "measurement": "#m")"), "/measurement");
+  EXPECT_EQ(fault<http_source::Settings>(R"("paging": {"field": "next"})"), "/paging");
+  EXPECT_EQ(fault<http_source::Settings>(R"("cursor": {"field": "t", "parameter": "s"})", "http://127.0.0.1/?s=1"), "/url");
+}
+
+TEST(HttpSettingsTest, AnApiKeyNeedsNoMonitorPrivilege) {
+  const testing::LoopbackServer server([](const HttpSeen&) { return HttpReply{403, "action [cluster:monitor/main] is unauthorized"}; });
+  testing::SinkOf<elasticsearch_sink::ElasticsearchSink> sink;
+  EXPECT_FALSE(sink->open(R"({"index": "a", "api_key": "k", "url": )" + json_string(server.url()) + "}"));
+  EXPECT_EQ(server.seen().at(0).header("authorization"), "ApiKey k");
+}
+
+}  // namespace
+}  // namespace sluice::http_test

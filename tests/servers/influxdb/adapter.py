@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""influxdb_sink against Debian's InfluxDB. The server has a single HTTP listener, so every test uses TLS."""
+import json
+
+import catalogue
+from catalogue import PASSWORD, free_port, run, timed
+from catalogue_http import installed, login
+
+
+class Server(catalogue.Server):
+    def prepare(self):
+        (self.directory / "influxdb.conf").write_text(f"""
+            reporting-disabled = true
+            reporting-enabled = false
+            bind-address = "127.0.0.1:{free_port()}"
+            [meta]
+            dir = "{self.directory}/meta"
+            [data]
+            dir = "{self.directory}/data"
+            wal-dir = "{self.directory}/wal"
+            [monitor]
+            store-enabled = false
+            [http]
+            bind-address = "127.0.0.1:{self.port}"
+            log-enabled = false
+            auth-enabled = true
+            https-enabled = true
+            https-certificate = "{self.tls.cert_and_key}"
+        """)
+
+    def command(self):
+        return [installed("debian-influxdb/usr/bin/influxd", "influxdb"), "-config", "influxdb.conf"]
+
+    def provision(self):
+        self.influx("-execute", f"CREATE USER sluice WITH PASSWORD '{PASSWORD}' WITH ALL PRIVILEGES")
+
+    def influx(self, *arguments):
+        return run("env", f"SSL_CERT_FILE={self.tls.ca}", "influx", "-ssl", "-host", "127.0.0.1", "-port", self.port, "-username", "sluice",
+                   "-password", PASSWORD, *arguments)
+
+
+class Sink(catalogue.SinkCase):
+    plugin, bulk_client, bench_rows = "influxdb_sink", "`influx -import`", 300_000
+    duplicates = False
+    poison = {"payload": '{"id": 1e400}'}
+
+    def create(self):
+        self.server.influx("-execute", f"CREATE DATABASE {self.name}")
+        return login(f"https://127.0.0.1:{self.server.port}") | {"ca_file": self.server.tls.ca, "database": self.name}
+
+    def read(self):
+        results = json.loads(self.server.influx("-database", self.name, "-format", "json", "-execute", "SELECT id, text FROM data"))["results"]
+        return [{"id": row[1], "text": row[2]} for result in results for series in result.get("series", []) for row in series["values"]]
+
+    def with_tls(self, settings, ca):
+        return settings | {"ca_file": ca}
+
+    def bulk(self, rows):
+        lines = self.server.directory / "import"
+        lines.write_text(f"# DML\n# CONTEXT-DATABASE: {self.name}\n" +
+                         "".join(f'data id={row["id"]},text="{row["text"]}" {1_700_000_000 * 10**9 + row["id"]}\n' for row in rows))
+        return timed(lambda: self.server.influx("-import", "-path", lines))
+
+    def test_plugin(self):
+        self.gtest("http_connectors_test", "--gtest_filter=*Influxdb*")
