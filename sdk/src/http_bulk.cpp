@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <sluice/http_bulk.hpp>
+#include <sluice/http/bulk.hpp>
 
 #include <array>
 #include <exception>

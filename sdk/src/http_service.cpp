@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <sluice/http_service.hpp>
+#include <sluice/http/service.hpp>
 
 #include <curl/curl.h>
 

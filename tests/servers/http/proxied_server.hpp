@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include <sluice/http_service.hpp>
+#include <sluice/http/service.hpp>
 #include <sluice/json_document.hpp>
 #include <sluice/testing/conformance.hpp>
 #include <sluice/testing/loopback_server.hpp>

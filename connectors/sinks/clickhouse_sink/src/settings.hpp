@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include <sluice/http_bulk.hpp>
+#include <sluice/http/bulk.hpp>
 
 namespace sluice::clickhouse_sink {
 

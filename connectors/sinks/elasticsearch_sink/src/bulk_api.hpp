@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include <sluice/http_bulk.hpp>
+#include <sluice/http/bulk.hpp>
 
 #include "settings.hpp"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include <sluice/http_bulk.hpp>
+#include <sluice/http/bulk.hpp>
 
 namespace sluice::elasticsearch_sink {
 

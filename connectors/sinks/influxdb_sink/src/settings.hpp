@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include <sluice/http_bulk.hpp>
+#include <sluice/http/bulk.hpp>
 
 namespace sluice::influxdb_sink {
 

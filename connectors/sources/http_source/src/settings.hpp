@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include <sluice/http_service.hpp>
+#include <sluice/http/service.hpp>
 
 namespace sluice::http_source {
 

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include <sluice/http_service.hpp>
+#include <sluice/http/service.hpp>
 #include <sluice/json_document.hpp>
 #include <sluice/sink.hpp>
 
