@@ -86,6 +86,7 @@ std::span<const ErrorInfo> outcome_codes() {
       {"s3.too_many_objects", kRetry, "s3_source tracks `max_objects` objects and reads no more until some are removed."},
       {"s3.unreadable", kRetry, "An S3 object is corrupt, archived or not accessible."},
       {"http.status", kRetry, "The back end returned an HTTP error status. The status determines whether the request is retried."},
+      {"http.check_paging", kInvalidInput, "The responses do not fit the `paging` or `cursor` settings of http_source."},
       {"http.corrupt_state", kGiveUp, "The stored position of http_source cannot be read."},
       {"http.invalid_response", kRetry, "The response does not have the expected format or size. The message gives the cause."},
       {"http.oauth", kRetry, "The OAuth2 token endpoint is unreachable or rejected the client."},

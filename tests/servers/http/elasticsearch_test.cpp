@@ -131,6 +131,8 @@ TEST_F(Elasticsearch, AppliesChangeEvents) {
   open(R"("index": "docs-new", "mode": "cdc", "apply_truncate": true)");
   EXPECT_THAT(rejected(send_records({insert(R"({"id":3})"), truncate, insert(R"({"a": 1, "b": "x"})")})), IsEmpty());
   EXPECT_THAT(server_.documents("docs-new"), ElementsAre(R"({"a":1,"b":"x"} {"n":1,"big":"kept"})"));
+  expect_blocked(send({R"({"op":"t","source":{"table":"other"}})"}, 3), "overwrite each other", 3);
+  EXPECT_EQ(server_.documents("docs-new").size(), 1U);
 }
 
 }  // namespace

@@ -170,6 +170,26 @@ TEST_F(HttpSourceTest, ACursorMovesOnlyAfterTheLastPage) {
   EXPECT_THAT(after(1min), ElementsAre(R"({"t":2})"));
 }
 
+TEST_F(HttpSourceTest, ReportsADescendingCursorAndAnUnseenPagingField) {
+  api_.page("/feed", R"({"a":{"items":[{"t":2},{"t":1}]}})");
+  ASSERT_EQ(open(std::string(kTokenPaging) + R"(, "cursor": {"field": "t", "parameter": "since"})"), "");
+  EXPECT_EQ(source_->host().conditions().size(), 2U);
+  api_.page("/feed", R"({"a":{"items":[]},"@x.next":null})");
+  after(0s);
+  EXPECT_THAT(source_->host().conditions(), ElementsAre(::testing::Field(&Condition::subject, "cursor")));
+}
+
+TEST_F(HttpSourceTest, ANackKeepsTheRetryAfterOfASuccess) {
+  ASSERT_NE(open(), "");
+  api_.page("/feed", "[1]");
+  ASSERT_EQ(open(), "");
+  api_.once({.body = "[1]", .headers = {{"Retry-After", "5"}}});
+  (*source_)->poll();
+  ASSERT_FALSE((*source_)->nack());
+  EXPECT_THAT(after(4s), IsEmpty());
+  EXPECT_THAT(after(1s), ElementsAre("1"));
+}
+
 TEST_F(HttpSourceTest, SendsTheEtagOnlyForAPageThatIsStoredWhole) {
   api_.set("/feed", {.body = "[1,2]", .headers = {{"etag", "W/\"v1\""}}});
   ASSERT_EQ(open(), "");

@@ -40,6 +40,7 @@ TEST(HttpSettingsTest, RejectsSettingsThatWouldLoseDataOrExposeSecrets) {
   using Search = elasticsearch_sink::Settings;
   EXPECT_EQ(fault<Search>(R"("index": "logs-{date}")"), "");
   EXPECT_EQ(fault<Search>(R"("index": "a")", "http://u:p@127.0.0.1/"), "/url");
+  EXPECT_EQ(fault<Search>(R"("index": "{topic}-{date}", "mode": "cdc")"), "/index");
   EXPECT_EQ(fault<Search>(R"("index": "a*")"), "/index");
   EXPECT_EQ(fault<Search>(R"("index": "a", "id": "order_id")"), "/id");
   EXPECT_EQ(fault<Search>(R"("index": "a", "api_key": "k", "username": "u")"), "/api_key");

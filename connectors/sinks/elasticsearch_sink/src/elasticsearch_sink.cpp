@@ -93,6 +93,11 @@ void ElasticsearchSink::encode_change(const Batch& batch, const Record& record, 
   const ChangeEvent* event = changes_.read(record);
   if (event == nullptr) return;
   select_index(batch, record);
+  const std::string table = std::string(event->schema).append(".").append(event->table);
+  if (const std::string& owner = table_of_index_.try_emplace(index_, table).first->second; owner != table) {
+    throw ConnectorError("elasticsearch.unavailable", "the tables " + owner + " and " + table + " would overwrite each other in " + index_,
+                         {.hint = "give each table its own topic, and use {topic} in index"});
+  }
   if (event->operation == ChangeOperation::kTruncate) {
     if (record.abi().origin != nullptr)
       throw RecordError("elasticsearch.rejected", "a retried truncate event would delete newer documents");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -40,6 +41,7 @@ class ElasticsearchSink : public Sink {
   NameTemplate id_template_;
   PayloadObject payload_;
   ChangeEventReader changes_{"elasticsearch.rejected", KeyChanges::kDeleteAndInsert};
+  std::map<std::string, std::string> table_of_index_;
   BulkBody body_;
   std::string index_;  // of the record being encoded
   std::string id_;

@@ -29,6 +29,10 @@ void Settings::validate() const {
   }
   if (mode == Mode::kUpsert && id.empty()) throw ConfigError("/mode", "upsert mode requires id", R"(for example, id = "{key}")");
   if (mode == Mode::kCdc && !(id.empty() && text_field.empty())) throw ConfigError("/mode", "cdc mode allows neither id nor text_field");
+  for (std::size_t at = index.find('{'); mode == Mode::kCdc && at != std::string::npos; at = index.find('{', at + 1)) {
+    if (const auto rest = std::string_view(index).substr(at); rest.starts_with("{stream}") || rest.starts_with("{topic}")) continue;
+    throw ConfigError("/index", "in cdc mode, all changes of a row must reach one index", "use only {stream} and {topic}");
+  }
   if (mode != Mode::kCdc && apply_truncate) throw ConfigError("/apply_truncate", "apply_truncate requires cdc mode");
 }
 

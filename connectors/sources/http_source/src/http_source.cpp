@@ -66,8 +66,10 @@ bool HttpSource::fetch() {
   const std::string url = current_url();
   const HttpResult& response = client_.get(url, position_.etag);
   delay(std::min(response.retry_after, kRetryAfterMax));
+  if (response.retry_after.count() > 0) allowed_ns_ = due_ns_;
   if (response.status == 304) return false;
   page_.parse(response);
+  update_conditions();
   next_url_.clear();
   if (page_.next().empty()) return true;
   if (settings_.paging.type == Paging::kToken) {
@@ -77,6 +79,20 @@ bool HttpSource::fetch() {
     next_url_ = resolve_link(url, page_.next());
   }
   return true;
+}
+
+void HttpSource::update_conditions() const {
+  constexpr const char* kCode = "http.check_paging";
+  if (settings_.paging.field.empty() || page_.saw_paging_field() || !position_.page.empty()) {
+    context_.clear_condition(kCode, "paging");
+  } else {
+    context_.set_condition({kCode, "paging", Severity::kInfo, "no response has had the field " + settings_.paging.field,
+                            "if the result has more than one page, check paging.field"});
+  }
+  if (page_.cursor_descends()) {
+    context_.set_condition({kCode, "cursor", Severity::kWarning, "records are not sorted by ascending " + settings_.cursor.field,
+                            "request ascending order in url; otherwise records repeat or are missed"});
+  }
 }
 
 void HttpSource::handle_failure(const Outcome& failure) {
@@ -165,7 +181,7 @@ void HttpSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
     position_ = acknowledged_;
     loaded_ = false;
     visited_.clear();
-    if (!held_failure_) due_ns_ = 0;
+    if (!held_failure_) due_ns_ = allowed_ns_;
   }
   in_flight_.pop_front();
 }

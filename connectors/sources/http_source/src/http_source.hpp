@@ -36,6 +36,7 @@ class HttpSource : public Source {
   [[nodiscard]] std::uint64_t digest_of(std::size_t first, std::size_t end) const;
   // Loads page_ and next_url_. Returns false if the page is not modified.
   bool fetch();
+  void update_conditions() const;
   void handle_failure(const Outcome& failure);
   // Moves position_ past the fully emitted page and schedules the next request.
   void advance();
@@ -52,6 +53,7 @@ class HttpSource : public Source {
   Position acknowledged_;
   std::deque<Position> in_flight_;
   std::uint64_t due_ns_ = 0;
+  std::uint64_t allowed_ns_ = 0;  // from Retry-After; unlike due_ns_, a nack does not reset it
   std::optional<Outcome> held_failure_;        // reported instead of a request until due_ns_
   std::unordered_set<std::uint64_t> visited_;  // digests of the URLs since the last delay, to detect cycles
   std::uint64_t empty_pages_ = 0;              // in a row

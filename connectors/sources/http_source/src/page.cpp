@@ -33,6 +33,7 @@ void Page::parse(const HttpResult& response) {
   items_.clear();
   cursor_.clear();
   cursor_start_ = 0;
+  cursor_descends_ = false;
   next_ = settings_.paging.type == Paging::kLink ? find_next_link(response.header("Link")) : "";
   etag_ = response.header("ETag");
   if (!is_utf8(etag_) || etag_.size() > kStateValueBytesMax) etag_.clear();
@@ -60,7 +61,9 @@ void Page::parse_json(std::string_view body) {
   const std::string text = decode_text(body);
   if (text.find_first_not_of(" \t\r\n") == std::string::npos) return;
   const JsonValue root = document_.parse(text);
-  if (const JsonValue link = find_field(root, settings_.paging.field); link.exists() && !link.is_null() && link.as_bool() != false) {
+  const JsonValue link = find_field(root, settings_.paging.field);
+  saw_paging_field_ = saw_paging_field_ || link.exists();
+  if (link.exists() && !link.is_null() && link.as_bool() != false) {
     if (link.kind() != JsonKind::kString && link.kind() != JsonKind::kNumber) {
       throw_unreadable(settings_.paging.field + " is neither a string nor a number", "check paging.field");
     }
@@ -98,6 +101,8 @@ void Page::parse_lines(std::string_view body) {
 
 void Page::add_item(JsonValue value, Format item_format) {
   if (const std::string_view at = find_field(value, settings_.cursor.field).text(); !at.empty() && at != cursor_) {
+    // Numbers and timestamps of equal length compare as text. Opaque IDs have no visible order.
+    if (at.size() == cursor_.size() && at < cursor_ && at.find_first_not_of("0123456789-:.+TZ ") == at.npos) cursor_descends_ = true;
     cursor_ = at;
     cursor_start_ = items_.size();
   }

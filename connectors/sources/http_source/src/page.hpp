@@ -32,6 +32,9 @@ class Page {
   // The last cursor value on the page, and the index at which the records with that value start.
   [[nodiscard]] const std::string& cursor() const { return cursor_; }
   [[nodiscard]] std::size_t cursor_start() const { return cursor_start_; }
+  [[nodiscard]] bool cursor_descends() const { return cursor_descends_; }
+  // In this response or an earlier one.
+  [[nodiscard]] bool saw_paging_field() const { return saw_paging_field_; }
 
  private:
   struct Item {
@@ -55,6 +58,8 @@ class Page {
   std::string etag_;
   std::string cursor_;
   std::size_t cursor_start_ = 0;
+  bool cursor_descends_ = false;
+  bool saw_paging_field_ = false;
 };
 
 }  // namespace sluice::http_source
