@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the adapters of the HTTP-based connectors share."""
-import getpass
 import os
 import urllib.error
 import urllib.request
@@ -37,7 +36,7 @@ class Nginx(Server):
         self.tls_port = free_port()
         (self.directory / "users").write_text(f"sluice:{{PLAIN}}{PASSWORD}\n")
         (self.directory / "nginx.conf").write_text(f"""
-            daemon off; master_process off; pid nginx.pid; {f"user {getpass.getuser()};" if os.geteuid() == 0 else ""}
+            daemon off; master_process off; pid nginx.pid; {"user root;" if os.geteuid() == 0 else ""}
             events {{}}
             http {{
                 access_log off; client_max_body_size 0;

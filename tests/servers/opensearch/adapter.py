@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """elasticsearch_sink against OpenSearch. The minimal distribution has no security plugin, so nginx adds TLS and authentication."""
 import json
+import os
+import shutil
 import sys
 
 import catalogue
@@ -24,11 +26,16 @@ class Server(catalogue.Server):
         self.proxy.tls = self.tls
         self.proxy.locations = f"location / {{ proxy_pass {self.url}; }}"
         self.proxy.prepare()
+        shutil.copytree(installed("opensearch-2.19.1", "opensearch"), self.directory / "home")
+        self.as_user = []
+        if os.geteuid() == 0:  # OpenSearch does not run as root
+            run("chown", "-R", "nobody", self.directory)
+            self.as_user = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "--pdeathsig=KILL"]
 
     def command(self):
-        home = installed("opensearch-2.19.1", "opensearch")
+        home = self.directory / "home"
         quick_start = ["-XX:TieredStopAtLevel=1"] if sys.argv[0].endswith("_test.py") else []
-        return ["java", "-Xms512m", "-Xmx512m", "-XX:+UseSerialGC", "-Xverify:none", *quick_start, "-Djava.security.manager=allow",
+        return [*self.as_user, "java", "-Xms512m", "-Xmx512m", "-XX:+UseSerialGC", "-Xverify:none", *quick_start, "-Djava.security.manager=allow",
                 "-Dlog4j2.disable.jmx=true", f"-Djava.io.tmpdir={self.directory}/tmp", f"-Dopensearch.path.home={home}",
                 f"-Dopensearch.path.conf={self.directory}/config", "-Dopensearch.distribution.type=zip", "-cp", f"{home}/lib/*",
                 "org.opensearch.bootstrap.OpenSearch"]

@@ -53,7 +53,7 @@ class HttpSource : public Source {
   Position acknowledged_;
   std::deque<Position> in_flight_;
   std::uint64_t due_ns_ = 0;
-  std::uint64_t allowed_ns_ = 0;  // from Retry-After; unlike due_ns_, a nack does not reset it
+  std::uint64_t allowed_ns_ = 0;               // from Retry-After; unlike due_ns_, a nack does not reset it
   std::optional<Outcome> held_failure_;        // reported instead of a request until due_ns_
   std::unordered_set<std::uint64_t> visited_;  // digests of the URLs since the last delay, to detect cycles
   std::uint64_t empty_pages_ = 0;              // in a row
