@@ -23,7 +23,7 @@ class ClickhouseSink : public AsyncSink {
  public:
   using Config = Settings;
   static constexpr Descriptor kDescriptor{
-      .id = "clickhouse_sink", .summary = "Inserts JSON records into a ClickHouse table", .parallel = true};
+      .id = "clickhouse_sink", .summary = "Inserts JSON records into a ClickHouse table", .parallel = true, .bulk = true};
 
   ClickhouseSink(Config config, Context& context);
   ~ClickhouseSink() override { stop_.request_stop(); }

@@ -21,7 +21,8 @@ class ElasticsearchSink : public Sink {
   static constexpr Descriptor kDescriptor{.id = "elasticsearch_sink",
                                           .summary = "Indexes JSON documents in Elasticsearch or OpenSearch",
                                           .replay_idempotent = true,
-                                          .parallel = true};
+                                          .parallel = true,
+                                          .bulk = true};
 
   ElasticsearchSink(Config config, Context& context);
 

@@ -19,8 +19,11 @@ namespace sluice::influxdb_sink {
 class InfluxdbSink : public Sink {
  public:
   using Config = Settings;
-  static constexpr Descriptor kDescriptor{
-      .id = "influxdb_sink", .summary = "Writes JSON records to InfluxDB as points", .replay_idempotent = true, .parallel = true};
+  static constexpr Descriptor kDescriptor{.id = "influxdb_sink",
+                                          .summary = "Writes JSON records to InfluxDB as points",
+                                          .replay_idempotent = true,
+                                          .parallel = true,
+                                          .bulk = true};
 
   InfluxdbSink(Config config, Context& context);
 
