@@ -67,6 +67,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # Gives the pod an init process that reaps orphans.
+      shareProcessNamespace: true
       terminationGracePeriodSeconds: 90
       securityContext:
         runAsNonRoot: true
@@ -85,12 +87,14 @@ spec:
         - name: sluice
           image: registry.example.com/sluice:VERSION
           workingDir: /etc/sluice
-          # An empty volume joins the existing cluster, unless the ConfigMap sluice-bootstrap says "init".
+          # An empty volume founds a cluster until the deadline in sluice-bootstrap. Later it joins the existing one.
           command:
             - sh
             - -ec
             - |
-              [ -e /var/lib/sluice/member ] || sluice cluster "${BOOTSTRAP:-join}"
+              if [ ! -e /var/lib/sluice/member ]; then
+                if [ "$(date +%s)" -lt "${BOOTSTRAP_UNTIL:-0}" ]; then sluice cluster init; else sluice cluster join; fi
+              fi
               exec sluice run
           env:
             - name: SLUICE__CLUSTER__NODE
@@ -99,9 +103,9 @@ spec:
             - name: CLUSTER_SECRET
               valueFrom:
                 secretKeyRef: {name: sluice, key: cluster-secret}
-            - name: BOOTSTRAP
+            - name: BOOTSTRAP_UNTIL
               valueFrom:
-                configMapKeyRef: {name: sluice-bootstrap, key: mode, optional: true}
+                configMapKeyRef: {name: sluice-bootstrap, key: until, optional: true}
           ports:
             - {name: cluster, containerPort: 7401}
             - {name: metrics, containerPort: 9464}

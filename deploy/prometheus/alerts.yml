@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# SluiceDown expects the scrape job to be named "sluice".
+# The first two alerts expect the scrape job to be named "sluice".
 groups:
   - name: sluice
     rules:
@@ -9,6 +9,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}. Check the service and its log."
+
+      - alert: SluiceNotScraped
+        expr: absent(up{job="sluice"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The scrape job sluice has no targets."
 
       - alert: SluiceConnectorFailed
         expr: sum without (state) (sluice_connector_state{state="error"}) > 0

@@ -160,3 +160,14 @@ tests:
         exp_alerts:
           - exp_labels: {instance: "bad", severity: "warning"}
             exp_annotations: {summary: "bad is behind its primaries. Run `sluice cluster status --replicas`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="bad",job="sluice"}', values: '1x10 stale'}
+    alert_rule_test:
+      - {alertname: SluiceNotScraped, eval_time: 10m, exp_alerts: []}
+      - alertname: SluiceNotScraped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: "sluice", severity: "critical"}
+            exp_annotations: {summary: "The scrape job sluice has no targets."}

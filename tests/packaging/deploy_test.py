@@ -5,6 +5,7 @@ import re
 import shlex
 import subprocess
 import tempfile
+import time
 import unittest
 
 import yaml
@@ -88,13 +89,13 @@ class StatefulSet(PrivateRootTest):
         self.mount_config_map("config", MANIFEST["ConfigMap"]["data"])
         self.mount_config_map("connectors", {"numbers.toml": connector("numbers", "random_source", "count = 100\nrate = 0"),
                                              "drain.toml": connector("drain", "null_sink")})
-        processes = {pod: self.start_pod(pod, BOOTSTRAP="init") for pod in PODS}
+        processes = {pod: self.start_pod(pod, BOOTSTRAP_UNTIL=str(int(time.time()) + 1800)) for pod in PODS}
         self.wait_until_serving()
         self.assert_queries_use_exported_metrics()
 
         self.stop(processes["sluice-0"])
         self.shell("rm -r /run/sluice-0")
-        self.start_pod("sluice-0")
+        self.start_pod("sluice-0", BOOTSTRAP_UNTIL="1")
         self.wait_until_serving()
 
         self.stop(processes["sluice-1"])
