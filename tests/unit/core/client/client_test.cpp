@@ -119,7 +119,7 @@ TEST_F(ClientRecordsTest, FindsTheOffsetOfATime) {
 }
 
 TEST_F(ClientRecordsTest, AppendsBeyondThePendingLimitAreToldToComeBack) {
-  const PartitionRef partition = create("a").partitions.front().ref;
+  const PartitionRef partition = create("a", {.compression = Codec::kNone}).partitions.front().ref;
   const std::string large(8'000'000, 'x');
   const std::vector<std::string> forty_megabytes(5, large);
   storage_.hold_syncs();

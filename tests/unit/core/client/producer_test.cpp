@@ -134,6 +134,7 @@ TEST_F(ProducerTest, HoldsItsBytesUntilTheDiskHasThem) {
 
 // More than the partition takes at once: what it refuses comes again, in order.
 TEST_F(ProducerTest, WaitsOutABusyPartition) {
+  partition_ = create("uncompressed", {.compression = Codec::kNone}).partitions.front().ref;
   Producer producer(*client_, partition_,
                     {.limits = {.max_buffer_size = 0, .max_in_flight = 0, .batch_bytes = 1, .linger_max = kNoLinger}});
   storage_.hold_syncs();
@@ -148,6 +149,7 @@ TEST_F(ProducerTest, WaitsOutABusyPartition) {
 }
 
 TEST_F(ProducerTest, ASmallSecondBatchMayOvertakeAFirstOneThatIsRefusedForTheMoment) {
+  partition_ = create("uncompressed", {.compression = Codec::kNone}).partitions.front().ref;
   storage_.hold_syncs();
   std::vector<std::string> payloads;
   for (int i = 0; i < 8; ++i) payloads.push_back(fmt::format("{} {}", i, std::string(8'000'000, 'x')));

@@ -13,7 +13,7 @@ namespace sluice::metadata {
 namespace {
 
 CreateTopic create(std::string topic, std::uint32_t partitions = 1) {
-  return CreateTopic{{"s", std::move(topic)}, {.partitions = partitions}, View(0)};
+  return CreateTopic{{"s", std::move(topic)}, {.partitions = partitions, .compression = entry::Codec::kNone}, View(0)};
 }
 
 TEST(Catalog, GivesACreatedTopicTheOpAsIncarnationAndFreshGroups) {

@@ -8,7 +8,7 @@ namespace {
 
 TEST(TaggedOptions, RaiseTheFormatVersionOnlyWhenSet) {
   for (const bool index_sync : {false, true}) {
-    const CreateTopic create{{"s", "t"}, {.index_sync = index_sync}, View(0)};
+    const CreateTopic create{{"s", "t"}, {.index_sync = index_sync, .compression = entry::Codec::kNone}, View(0)};
     const ByteVector command = encode(create);
     EXPECT_EQ(load_le<std::uint16_t>(command.data()), index_sync ? 4 : 2);
     EXPECT_EQ(decode_command(command).value(), Command(create));
@@ -22,7 +22,7 @@ TEST(TaggedOptions, RaiseTheFormatVersionOnlyWhenSet) {
 
 TEST(TaggedOptions, RejectAnUnknownTagOrValue) {
   for (const std::size_t from_end : {9U, 8U}) {
-    ByteVector command = encode(CreateTopic{{"s", "t"}, {.index_sync = true}, View(0)});
+    ByteVector command = encode(CreateTopic{{"s", "t"}, {.index_sync = true, .compression = entry::Codec::kNone}, View(0)});
     command[command.size() - from_end] = std::byte{200};
     EXPECT_FALSE(decode_command(command));
   }
