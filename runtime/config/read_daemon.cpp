@@ -46,9 +46,10 @@ void check_socket(const DaemonConfig& config, const Tree& tree, std::vector<Find
                               config.http.socket.string(), size, kSocketPathBytesMax, required ? "" : ", so the socket is disabled")});
 }
 
-// Keeps what a client needs to find the daemon.
-void keep_client_settings(Tree& tree) {
-  std::erase_if(*tree.get<Tree::Table>(), [](const TreeMember& member) { return member.key != "data_dir" && member.key != "http"; });
+// The rest is still validated, so that a misspelled [http] does not send a command to the default address.
+void remove_daemon_secrets(Tree& tree) {
+  std::erase_if(*tree.get<Tree::Table>(),
+                [](const TreeMember& member) { return member.key == "cluster" || member.key == "backend" || member.key == "definitions"; });
   Tree* http = tree.find("http");
   if (auto* table = http == nullptr ? nullptr : http->get<Tree::Table>()) {
     std::erase_if(*table, [](const TreeMember& member) { return member.key == "api_keys"; });
@@ -75,7 +76,7 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   Tree tree = *std::move(parsed);
   out.was_read = true;
   overlay(tree, daemon_schema(), daemon_variables(environment), 0, out.findings);
-  if (for_client) keep_client_settings(tree);
+  if (for_client) remove_daemon_secrets(tree);
   resolve_references(tree, environment, out.findings);
   validate(tree, daemon_schema(), "", out.findings);
   const Tree* written_defaults = tree.find("defaults");

@@ -9,7 +9,7 @@ PUBLIC = {"GET /", "GET /console/{file}", "GET /console/{folder}/{file}", "GET /
 MONITORING = {"GET /health", "GET /ready", "GET /ready/{key}", "GET /metrics"}
 # The status for no key, a wrong key, a read-only key and an admin key. None: the request reaches its handler.
 EXPECTED = {"anonymous": (None, None, None, None), "read_only": (401, 401, None, None), "admin": (401, 401, 403, None)}
-PARAMETERS = collections.defaultdict(lambda: "1", key="drain", stream="s", topic="t")
+PARAMETERS = collections.defaultdict(lambda: "1", key="drain", stream="s", topic="unused")
 
 
 class Routes(ClusterTest):
@@ -23,6 +23,7 @@ class Routes(ClusterTest):
         self.cluster.start()
         node = self.nodes[0]
         wait_for(lambda: node.get("connectors/drain")["state"] == "running", "the sink")
+        node.create_topic("s/unused")
         routes = operations(node.get("openapi.json"))  # lists the router's routes, documented or not
         described = [route for file in SOURCE.glob("runtime/http/openapi/*.json") for route in operations(json.loads(file.read_text()))]
         self.assertCountEqual(routes, described, "the router (first) and runtime/http/openapi/*.json (second) must have the same routes")
@@ -38,7 +39,7 @@ class Routes(ClusterTest):
             self.assertEqual(node.get("connectors/drain")["state"], "running")
             self.assertEqual(send(api, "POST /api/v1/connectors/drain/pause", ADMIN).body["node"], "n2")
         self.assertRegex(node.log(), r"admin: POST /api/v1/connectors/drain/pause by 127\.0\.0\.1:\d+ with key 'ops': 200")
-        self.assertRegex(node.log(), r"admin: DELETE /api/v1/topics/s/t by \S+ with key 'viewer': 403")
+        self.assertRegex(node.log(), r"admin: DELETE /api/v1/topics/s/unused by \S+ with key 'viewer': 403")
         self.assertIn("invalid API key from 127.0.0.1", node.log())
         self.assertNotRegex(node.log(), f"{ADMIN}|{VIEWER}|{WRONG}")
 

@@ -18,7 +18,7 @@ PROGRAM = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "slui
 SEED = os.environ.get("SLUICE_SEED") or str(random.getrandbits(31))
 
 
-def test_document(node):
+def strict_document(node):
     """The served document, changed so that an undocumented response field fails the test."""
     def close(value):
         return {"additionalProperties": False, **value} if "properties" in value else value
@@ -33,10 +33,8 @@ def test_document(node):
 
 class OpenApi(ClusterTest):
     def start_daemon(self):
-        """A cluster member has every route. Its connectors are a source, a sink with dead letters and a sink that retries."""
+        """Runs a source, a sink with dead letters and a sink that retries."""
         node = self.nodes[0]
-        node.configure([node])
-        node.cli("cluster", "init")
         add_http(node, make_keys(node))
         node.deploy("numbers", connector("numbers", "random_source", "s/t", config="count = 3"))
         node.deploy("picky", connector("picky", "null_sink", "s/t", top='input_format = "json"'))
@@ -47,13 +45,20 @@ class OpenApi(ClusterTest):
         wait_for(lambda: node.get("connectors/stuck")["last_error"], "a sink error")
         return node
 
-    def test_responses_match_the_document(self):
+    def test_standalone_routes(self):
+        self.run_schemathesis(self.start_daemon())
+
+    def test_cluster_routes(self):
+        self.cluster.deploy("drain", connector("drain", "null_sink", "s/t"))
+        self.cluster.form()
+        self.run_schemathesis(self.cluster.owner("drain"), "--include-path-regex", "^/api/v1/(cluster|connectors)$", "--exclude-checks", "ignored_auth")
+
+    def run_schemathesis(self, node, *options):
         self.assertTrue(PROGRAM.exists(), "Schemathesis is not installed; run tests/servers/api/install.sh")
         print(f"SLUICE_SEED={SEED}", flush=True)
-        node = self.start_daemon()
-        (node.root / "openapi.json").write_text(json.dumps(test_document(node)))
+        (node.root / "openapi.json").write_text(json.dumps(strict_document(node)))
         done = subprocess.run([PROGRAM, "--config-file", HERE / "schemathesis.toml", "run", "openapi.json", "--url", f"http://127.0.0.1:{port(node)}",
-                               "--seed", SEED, "--max-examples", os.environ.get("SLUICE_EXAMPLES", "10"), "--no-shrink",
+                               "--seed", SEED, "--max-examples", os.environ.get("SLUICE_EXAMPLES", "10"), "--no-shrink", *options,
                                "--phases", os.environ.get("SLUICE_PHASES", "examples,fuzzing")], cwd=node.root, env={"API_KEY": ADMIN}, check=False)
         self.assertEqual(done.returncode, 0, f"repeat with SLUICE_SEED={SEED}")
 
