@@ -44,6 +44,21 @@ bool matches(const std::vector<std::string>& pattern, const std::vector<std::str
   return true;
 }
 
+// As in OpenAPI, a literal segment takes precedence: dead-letters/retry is not a dead-letters/{offset}.
+template <typename Entry>
+std::vector<const Entry*> entries_for_path(const std::vector<Entry>& entries, const std::vector<std::string>& segments) {
+  const auto more_literal = [](const Entry& a, const Entry& b) {
+    return std::ranges::lexicographical_compare(a.pattern, b.pattern, {}, is_parameter, is_parameter);
+  };
+  std::vector<const Entry*> best;
+  for (const Entry& entry : entries) {
+    if (!matches(entry.pattern, segments)) continue;
+    if (!best.empty() && more_literal(entry, *best.front())) best.clear();
+    if (best.empty() || !more_literal(*best.front(), entry)) best.push_back(&entry);
+  }
+  return best;
+}
+
 Result<void> check_role(const Request& request, Role required) {
   if (request.role >= required) return {};
   if (request.role == Role::kAnonymous) return fail(Errc::kUnauthorized, "the API key is missing or invalid");
@@ -88,8 +103,9 @@ Result<const Route*> Router::admit(const Head& head, Request& request) const {
     return fail(Errc::kUnknownHost, fmt::format("host '{}' is not in [http] allowed_hosts", head.host));
   const std::string method = head.method == "HEAD" ? "GET" : head.method;
   bool path_known = false;
-  for (const Entry& entry : routes_) {
-    if (!matches(entry.pattern, request.segments) || (head.monitoring_only && !entry.monitoring)) continue;
+  for (const Entry* candidate : entries_for_path(routes_, request.segments)) {
+    const Entry& entry = *candidate;
+    if (head.monitoring_only && !entry.monitoring) continue;
     path_known = true;
     if (entry.route.method != method) continue;
     if (!head.monitoring_only) SLUICE_CHECK(check_role(request, entry.role));
@@ -108,11 +124,10 @@ Result<const Route*> Router::admit(const Head& head, Request& request) const {
 
 std::string Router::allowed_methods(const Request& request) const {
   std::string out;
-  for (const Entry& entry : routes_) {
-    if (!matches(entry.pattern, request.segments)) continue;
+  for (const Entry* entry : entries_for_path(routes_, request.segments)) {
     if (!out.empty()) out += ", ";
-    out += entry.route.method;
-    if (entry.route.method == "GET") out += ", HEAD";
+    out += entry->route.method;
+    if (entry->route.method == "GET") out += ", HEAD";
   }
   return out;
 }

@@ -11,11 +11,42 @@ import sys
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "integration/access"))
-from access_fixture import ADMIN, ClusterTest, add_http, connector, main, make_keys, port, set_up_private_network, start, wait_for
+VENV = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sluice/schemathesis")
+PROGRAM = VENV / "bin/schemathesis"
+if not PROGRAM.exists():
+    sys.exit("Schemathesis is not installed; run tests/servers/api/install.sh")
+sys.path += map(str, [HERE.parents[1] / "integration/access", *VENV.glob("lib/*/site-packages")])
+import jsonschema_rs
+from access_fixture import (ADMIN, ClusterTest, add_http, connector, main, make_keys, operations, plain, port, send, set_up_private_network, start,
+                            wait_for)
 
-PROGRAM = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sluice/schemathesis/bin/schemathesis")
 SEED = os.environ.get("SLUICE_SEED") or str(random.getrandbits(31))
+
+SINK = {"key": "made", "type": "sink", "plugin": "null_sink", "streams": [{"stream": "s", "topic": "t"}]}
+PATH_VALUES = {"key": "picky", "stream": "s", "topic": "t", "offset": 0, "version": 1, "folder": "ui", "file": "main.js"}
+# Random requests rarely succeed for these operations. Each row has an operationId, path values and a body; they run in this order.
+SCRIPT = [
+    ("getConsoleModule", {"file": "dom.js"}, None),
+    ("createTopic", {}, {"name": "s/new"}),
+    ("appendRecords", {"topic": "new"}, {"payload_base64": "/w==", "headers": [{"name": "a", "value": "b"}]}),
+    ("readRecords", {"topic": "new"}, None),
+    ("setRetention", {"topic": "new"}, {"retention_age_ms": 60000}),
+    *((name, {"topic": "new"}, {}) for name in ("purgeTopic", "deleteTopic")),
+    ("validateDefinition", {}, {"definition": "key = 1"}),
+    ("previewTransforms", {}, {"definition": {"transforms": [{"type": "split", "field": "a"}]}, "records": [{"payload": '{"a": [1]}'}, {"payload": "x"}]}),
+    ("createDefinition", {}, {"definition": SINK}),
+    ("applyDefinition", {"key": "made"}, {"definition": {**SINK, "enabled": False}}),
+    ("rollBackDefinition", {"key": "made"}, {}),
+    *((name, {"key": "made"}, None) for name in ("listVersions", "getDefinitionVersion", "deleteDefinition")),
+    ("editDeadLetter", {}, {"payload": "{}"}),
+    ("retryDeadLetters", {}, {}),
+    ("purgeDeadLetters", {}, {}),
+    ("exportState", {"key": "numbers"}, None),
+    ("importState", {"key": "numbers"}, {"state": {"state_version": 1, "bytes": "{}"}}),
+    ("seekConnector", {}, {"to": "earliest"}),
+    *((name, {}, {}) for name in ("pauseConnector", "resumeConnector", "restartConnector")),
+    ("purgeConnector", {"key": "retired"}, {}),
+]
 
 
 def strict_document(node):
@@ -45,21 +76,47 @@ class OpenApi(ClusterTest):
         wait_for(lambda: node.get("connectors/stuck")["last_error"], "a sink error")
         return node
 
-    def test_standalone_routes(self):
-        self.run_schemathesis(self.start_daemon())
+    def check_requests(self, node, rows):
+        document = strict_document(node)
+        by_id = {operation["operationId"]: (route, operation) for route, operation in operations(document).items()}
 
-    def test_cluster_routes(self):
-        self.cluster.deploy("drain", connector("drain", "null_sink", "s/t"))
+        def validate(schema, value):
+            jsonschema_rs.validate({**schema, "components": document["components"]}, value, validate_formats=True)
+
+        for name, values, body in rows:
+            route, operation = by_id[name]
+            with self.subTest(name), plain(node) as api:
+                if body is not None:
+                    validate(operation["requestBody"]["content"]["application/json"]["schema"], body)
+                reply = send(api, route.format_map(PATH_VALUES | values), ADMIN, None if body is None else json.dumps(body))
+                self.assertIn(reply.status, (200, 201), reply.body)
+                (content,) = operation["responses"][str(reply.status)]["content"].values()
+                validate(content["schema"], reply.body)
+                for line in reply.body.splitlines() if "x-itemSchema" in content else []:
+                    validate(content["x-itemSchema"], json.loads(line))
+
+    def test_every_operation_succeeds_as_documented(self):
+        node = self.nodes[0]
+        node.deploy("retired", connector("retired", "null_sink", "s/t"))
+        self.start_daemon()
+        wait_for(lambda: node.delivered("retired") and node.get("connectors/numbers/state")["state"], "stored positions")
+        (node.root / "connectors.d/retired.toml").unlink()
+        others = {operation["operationId"] for operation in operations(node.get("openapi.json")).values()} - {row[0] for row in SCRIPT}
+        self.check_requests(node, [(name, {}, None) for name in sorted(others)] + SCRIPT)
+
+    def test_cluster_fields(self):
+        self.cluster.deploy("picky", connector("picky", "null_sink", "s/t"))
         self.cluster.form()
-        self.run_schemathesis(self.cluster.owner("drain"), "--include-path-regex", "^/api/v1/(cluster|connectors)$", "--exclude-checks", "ignored_auth")
+        wait_for(lambda: self.nodes[0].request("GET", "/ready/picky"), "the sink")
+        self.check_requests(self.nodes[0], [(name, {}, None) for name in ("getCluster", "listConnectors", "getConnector", "getConnectorReadiness")])
 
-    def run_schemathesis(self, node, *options):
-        self.assertTrue(PROGRAM.exists(), "Schemathesis is not installed; run tests/servers/api/install.sh")
+    def test_generated_requests(self):
+        node = self.start_daemon()
         print(f"SLUICE_SEED={SEED}", flush=True)
         (node.root / "openapi.json").write_text(json.dumps(strict_document(node)))
         done = subprocess.run([PROGRAM, "--config-file", HERE / "schemathesis.toml", "run", "openapi.json", "--url", f"http://127.0.0.1:{port(node)}",
-                               "--seed", SEED, "--max-examples", os.environ.get("SLUICE_EXAMPLES", "10"), "--no-shrink", *options,
-                               "--phases", os.environ.get("SLUICE_PHASES", "examples,fuzzing")], cwd=node.root, env={"API_KEY": ADMIN}, check=False)
+                               "--seed", SEED, "--max-examples", os.environ.get("SLUICE_EXAMPLES", "5"), "--no-shrink",
+                               "--phases", "coverage,fuzzing"], cwd=node.root, env={"API_KEY": ADMIN}, check=False)
         self.assertEqual(done.returncode, 0, f"repeat with SLUICE_SEED={SEED}")
 
 

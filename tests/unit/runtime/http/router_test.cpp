@@ -58,6 +58,15 @@ TEST_F(RouterTest, RefusesEveryOtherHostBeforeLookingAtThePath) {
   }
 }
 
+TEST_F(RouterTest, ALiteralSegmentTakesPrecedence) {
+  router_.add({.method = "POST", .pattern = "/api/v1/connectors/all", .handler = {}});
+  router_.add({.method = "DELETE", .pattern = "/api/v1/connectors/{key}", .handler = {}});
+  EXPECT_EQ(http_status(admit(get_, "/api/v1/connectors/all").error()), 405U);
+  EXPECT_EQ(router_.allowed_methods(request_), "POST");
+  EXPECT_TRUE(admit(get_, "/api/v1/connectors/one"));
+  EXPECT_EQ(router_.allowed_methods(request_), "GET, HEAD, DELETE");
+}
+
 TEST_F(RouterTest, AnUnlistedRouteIsForAdminsOnly) {
   router_.add({.method = "GET", .pattern = "/api/v1/new", .handler = {}});
   EXPECT_EQ(http_status(admit(get_, "/api/v1/new", Role::kAnonymous).error()), 401U);
