@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <sluice/name_template.hpp>
+#include <sluice/plugin.hpp>
+#include <sluice/queue/sink.hpp>
+
+#include "connectors/nats/client.hpp"
+
+namespace sluice::nats {
+
+struct SinkSettings : ClientSettings {
+  std::string subject{};
+  bool allow_separators = false;
+  bool headers = true;
+  std::string key_header{};
+
+  static void bind(Binding<SinkSettings>& b);
+  void validate() const;
+};
+
+// Publishes to JetStream with a stable message ID. A record is delivered once a stream acknowledges it.
+class NatsSink final : public PipelinedSink {
+ public:
+  using Config = SinkSettings;
+  static constexpr Descriptor kDescriptor{
+      .id = "nats_sink", .summary = "Publishes records to NATS JetStream.", .parallel = true, .bulk = true};
+
+  NatsSink(Config settings, Context& context) : PipelinedSink(context, settings.connect.policy()), settings_(std::move(settings)) {}
+
+ private:
+  void connect() override;
+  void disconnect() noexcept override { client_.reset(); }
+  void send(const Batch& batch, const Record& record) override;
+  void confirm(const Batch& batch, const Record& record) override;
+
+  void encode_headers(const Batch& batch, const Record& record);
+  [[nodiscard]] JsonValue next_response();
+
+  Config settings_;
+  NameTemplate subject_template_{"/subject", settings_.subject};
+  std::optional<Client> client_;
+  std::uint64_t last_confirmed_ = 0;                      // a request ID
+  std::map<std::uint64_t, std::string> early_responses_;  // different streams respond in any order
+  std::string subject_;
+  std::string headers_;
+};
+
+}  // namespace sluice::nats

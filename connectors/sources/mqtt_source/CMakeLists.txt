@@ -1,0 +1,3 @@
+# SPDX-License-Identifier: Apache-2.0
+sluice_require_libraries(libmosquitto)
+sluice_connector(mqtt_source DEPS sluice_mqtt PACKAGE mqtt)

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "mqtt_source.hpp"
+
+#include <algorithm>
+#include <sstream>
+#include <utility>
+
+namespace sluice::mqtt {
+namespace {
+
+constexpr std::string_view kStateHeading = "mqtt subscriptions\n";  // followed by one filter per line
+
+}  // namespace
+
+void SourceSettings::bind(Binding<SourceSettings>& b) {
+  b.required("topics", &SourceSettings::topics, {.min = 1, .max = 1000}, "Topic filters, with the wildcards `+` and `#`.");
+  b.optional<std::string>("client_id", &SourceSettings::client_id, "",
+                          "Names the session, and must be unique on the broker. Empty uses `sluice-` and the connector key.");
+  b.optional("session_expiry", &SourceSettings::session_expiry, std::chrono::days(7), {std::chrono::seconds(1), std::chrono::days(3650)},
+             "How long an MQTT 5 broker keeps the session while Sluice is disconnected.");
+  b.optional("format", &SourceSettings::format, MessageFormat::kRaw, "Format label for the payloads, which are not parsed.");
+  bind_client(b);
+}
+
+void SourceSettings::validate() const {
+  validate_client();
+  for (const std::string& filter : topics) {
+    if (filter.empty() || !is_mqtt_string(filter) || mosquitto_sub_topic_check(filter.c_str()) != MOSQ_ERR_SUCCESS) {
+      throw ConfigError("/topics", "\"" + filter + "\" is not a valid topic filter",
+                        "a wildcard must be a whole level, and # must be last");
+    }
+  }
+}
+
+MqttSource::MqttSource(Config settings, Context& context)
+    : QueueSource(context, settings.connect.policy()), settings_(std::move(settings)) {
+  if (settings_.client_id.empty()) settings_.client_id = "sluice-" + std::string(context.connector_key());
+}
+
+void MqttSource::open(std::optional<std::string_view> state) {
+  if (state && state->starts_with(kStateHeading)) {
+    std::istringstream lines{std::string(state->substr(kStateHeading.size()))};
+    for (std::string filter; std::getline(lines, filter);) {
+      if (std::ranges::count(settings_.topics, filter) == 0) obsolete_filters_.push_back(filter);
+    }
+    had_session_ = true;
+    state.reset();
+  }
+  QueueSource::open(state);
+}
+
+void MqttSource::poll(const PollRequest& request, SourceWriter& writer) {
+  QueueSource::poll(request, writer);
+  if (client_ && client_->subscribed()) obsolete_filters_.clear();
+  std::string state(kStateHeading);
+  for (const std::string& filter : settings_.topics) state.append(filter).append("\n");
+  for (const std::string& filter : obsolete_filters_) state.append(filter).append("\n");
+  writer.set_state(state);
+}
+
+void MqttSource::connect() {
+  client_.emplace(settings_, settings_.session_expiry, context());
+  if (std::exchange(had_session_, true) && !client_->session_present()) {
+    const std::string message =
+        "the broker has no session for " + settings_.client_id + "; messages published while Sluice was disconnected are lost";
+    context().log(LogLevel::kWarn, message);
+    context().set_condition({.code = "mqtt.session_lost",
+                             .subject = settings_.client_id,
+                             .text = message,
+                             .hint = "enable persistence on the broker, and check session_expiry"});
+  }
+  client_->subscribe(settings_.topics, obsolete_filters_);
+}
+
+void MqttSource::fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) {
+  client_->receive(count, wait, settings_.format, out);
+}
+
+}  // namespace sluice::mqtt

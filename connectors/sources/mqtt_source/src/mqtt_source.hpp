@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <sluice/plugin.hpp>
+#include <sluice/queue/source.hpp>
+
+#include "connectors/mqtt/client.hpp"
+
+namespace sluice::mqtt {
+
+struct SourceSettings : ClientSettings {
+  std::vector<std::string> topics{};
+  Duration session_expiry{};
+  MessageFormat format = MessageFormat::kRaw;
+
+  static void bind(Binding<SourceSettings>& b);
+  void validate() const;
+};
+
+// Subscribes with QoS 1 in a persistent session. The state lists the session's filters, so that a filter removed from the settings can be
+// unsubscribed. Only one batch is in flight, because the client can only acknowledge all received messages at once.
+class MqttSource final : public QueueSource {
+ public:
+  using Config = SourceSettings;
+  static constexpr Descriptor kDescriptor{.id = "mqtt_source", .summary = "Subscribes to MQTT topics in a persistent session."};
+
+  MqttSource(Config settings, Context& context);
+
+  void open(std::optional<std::string_view> state) override;
+  void poll(const PollRequest& request, SourceWriter& writer) override;
+
+ private:
+  void connect() override;
+  void disconnect() noexcept override { client_.reset(); }
+  void fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) override;
+  void acknowledge(std::span<const QueueMessage> messages) override { client_->release(messages.size()); }
+
+  Config settings_;
+  std::optional<Client> client_;
+  std::vector<std::string> obsolete_filters_;
+  bool had_session_ = false;
+};
+
+}  // namespace sluice::mqtt

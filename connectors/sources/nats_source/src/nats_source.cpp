@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "nats_source.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace sluice::nats {
+namespace {
+
+constexpr std::int64_t kConsumerNotFound = 10014;
+constexpr std::int64_t kStreamNotFound = 10059;
+constexpr Duration kPullWaitMin{50};
+constexpr Duration kServerTimerSlack{500};
+constexpr Duration kRedeliveryWaitMax{30'000};
+
+std::string nanoseconds_of(Duration duration) {
+  return std::to_string(std::chrono::nanoseconds(duration).count());
+}
+
+void validate_name(const char* pointer, const std::string& name) {
+  if (!is_subject(name) || name.find_first_of("./\\") != std::string::npos) {
+    throw ConfigError(pointer, "\"" + name + "\" is not a valid JetStream name", "use no spaces, dots, slashes or wildcards");
+  }
+}
+
+}  // namespace
+
+void SourceSettings::bind(Binding<SourceSettings>& b) {
+  b.required("stream", &SourceSettings::stream, {.min = 1, .max = 255}, "JetStream stream. It must exist.");
+  b.optional("consumer", &SourceSettings::consumer, "", {.max = 255}, "Durable consumer. Empty uses `sluice-` and the connector key.");
+  b.optional("subject", &SourceSettings::subject, "", "Subject filter, with the wildcards `*` and `>`. Empty reads the whole stream.");
+  b.optional("start", &SourceSettings::start, QueueStart::kEarliest, "Where a new consumer starts, on the connector's first run only.");
+  b.optional("ack_wait", &SourceSettings::ack_wait, std::chrono::seconds(5), {std::chrono::seconds(1), kRedeliveryWaitMax},
+             "How long a new consumer waits before it redelivers an unacknowledged message.");
+  b.optional("key_header", &SourceSettings::key_header, "", "Header that holds the record's key. Without it, the key is the subject.");
+  b.optional("format", &SourceSettings::format, MessageFormat::kRaw, "Format label for the payloads, which are not parsed.");
+  bind_client(b);
+}
+
+void SourceSettings::validate() const {
+  validate_client();
+  validate_name("/stream", stream);
+  if (!consumer.empty()) validate_name("/consumer", consumer);
+  if (!subject.empty() && !is_subject(subject, /*allow_wildcards=*/true)) {
+    throw ConfigError("/subject", "this is not a valid subject filter",
+                      "use no spaces; a wildcard must be a whole token, and > must be last");
+  }
+}
+
+NatsSource::NatsSource(Config settings, Context& context)
+    : QueueSource(context, settings.connect.policy()), settings_(std::move(settings)) {
+  if (settings_.consumer.empty()) settings_.consumer = "sluice-" + std::string(context.connector_key());
+  validate_name("/consumer", settings_.consumer);
+}
+
+void NatsSource::connect() {
+  received_.clear();
+  client_.emplace(settings_, context());
+  const JsonValue info = find_or_create_consumer();
+  const JsonValue config = info["config"];
+  check_consumer(config);
+  const auto limit = [&](const char* name) { return parse_number(config[name].text()).value_or(UINT64_MAX); };
+  pull_count_max_ = std::max<std::uint64_t>(1, std::min(limit("max_batch"), limit("max_ack_pending") / kDescriptor.max_batches_in_flight));
+  first_pull_ns_ = 0;
+  if (info["num_ack_pending"].as_int64().value_or(0) == 0) return;
+  // The server redelivers those messages only after ack_wait. An earlier pull would let newer messages overtake them.
+  const std::chrono::nanoseconds ack_wait(config["ack_wait"].as_int64().value_or(0));
+  const Duration delay = std::min(std::chrono::ceil<Duration>(ack_wait), kRedeliveryWaitMax) + kServerTimerSlack;
+  context().log(LogLevel::kInfo, "waiting " + format_duration(delay) + " for JetStream to redeliver unacknowledged messages");
+  first_pull_ns_ = net::deadline_after(context(), delay);
+}
+
+std::string NatsSource::api_subject(std::string_view operation) const {
+  return "$JS.API.CONSUMER." + std::string(operation) + "." + settings_.stream + "." + settings_.consumer;
+}
+
+JsonValue NatsSource::find_or_create_consumer() {
+  JsonValue info = client_->parse_json(call(api_subject("INFO"), ""));
+  if (info["error"]["err_code"].as_int64() == kConsumerNotFound) {
+    std::string request = R"({"config":{"ack_policy":"explicit","max_ack_pending":-1,"ack_wait":)" + nanoseconds_of(settings_.ack_wait);
+    append_member("durable_name", settings_.consumer, request);
+    append_member("deliver_policy", start_position(settings_.start) == QueueStart::kLatest ? "new" : "all", request);
+    append_member("filter_subject", settings_.subject, request);
+    request += '}';
+    append_member("stream_name", settings_.stream, request);
+    request += '}';
+    info = client_->parse_json(call(api_subject("DURABLE.CREATE"), request));
+  }
+  if (const JsonValue error = info["error"]; error.exists()) {
+    const std::string message = "cannot read JetStream stream " + settings_.stream + ": " + std::string(error["description"].text());
+    if (error["err_code"].as_int64() == kStreamNotFound) throw ConnectorError("nats.no_stream", message, {.hint = "create the stream"});
+    throw ConnectorError("nats.failed", message);
+  }
+  return info;
+}
+
+// Refuses an existing consumer whose settings could lose messages.
+void NatsSource::check_consumer(JsonValue config) const {
+  const auto require = [&](bool holds, const std::string& problem) {
+    if (holds) return;
+    throw ConnectorError("nats.failed", "consumer " + settings_.consumer + " " + problem,
+                         {.hint = "change the consumer on the server, or set another consumer name"});
+  };
+  const std::string filter(config["filter_subject"].text());
+  require(config["deliver_subject"].text().empty(), "is a push consumer");
+  require(config["ack_policy"].text() == "explicit", "does not have the ack_policy explicit");
+  require(config["max_deliver"].as_int64().value_or(0) <= 0, "gives up on a message after max_deliver attempts");
+  require(!config["headers_only"].as_bool().value_or(false), "delivers headers only");
+  require(filter == settings_.subject, "has the filter \"" + filter + "\", but subject is \"" + settings_.subject + "\"");
+}
+
+void NatsSource::fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) {
+  if (context().monotonic_ns() < first_pull_ns_) return;
+  if (received_.empty()) pull(std::min<std::uint64_t>(count, pull_count_max_), std::max(wait, kPullWaitMin));
+  std::ranges::move(received_, std::back_inserter(out));
+  received_.clear();
+}
+
+// With both no_wait and expires, the server waits for the first message, and ends the request once it has no more.
+void NatsSource::pull(std::size_t count, Duration wait) {
+  const std::string request = R"({"no_wait":true,"batch":)" + std::to_string(count) + R"(,"expires":)" + nanoseconds_of(wait) + "}";
+  const std::uint64_t id = client_->request(api_subject("MSG.NEXT"), request);
+  while (received_.size() < count) {
+    const std::optional<Frame> frame = client_->try_receive(wait + kServerTimerSlack);
+    if (!frame) {
+      // A request can expire without a status. Check that the server and the consumer are still there.
+      check_consumer(find_or_create_consumer()["config"]);
+      return;
+    }
+    if (keep_if_delivery(*frame) || client_->request_id(*frame) != id) continue;
+    if (frame->status().starts_with("404") || frame->status().starts_with("408")) return;
+    throw ConnectorError("nats.failed",
+                         "the pull from consumer " + settings_.consumer + " ended with status " + std::string(frame->status()));
+  }
+}
+
+// Only the last acknowledgement asks for a response. The server processes them in order.
+void NatsSource::acknowledge(std::span<const QueueMessage> messages) {
+  for (const QueueMessage& message : messages.first(messages.size() - 1)) client_->publish(message.receipt, "+ACK");
+  call(messages.back().receipt, "+ACK");
+}
+
+std::string_view NatsSource::call(std::string_view subject, std::string_view body) {
+  const std::uint64_t id = client_->request(subject, body);
+  for (;;) {
+    const Frame frame = client_->receive();
+    if (keep_if_delivery(frame) || client_->request_id(frame) != id) continue;
+    if (frame.status().empty()) return frame.body;
+    throw ConnectorError("nats.failed", "JetStream does not respond on " + std::string(subject),
+                         {.hint = "check that JetStream is enabled for the account"});
+  }
+}
+
+bool NatsSource::keep_if_delivery(const Frame& frame) {
+  const std::optional<Delivery> delivery = parse_delivery(frame.reply);
+  if (!delivery) return false;
+  QueueMessage message{.key = std::string(frame.subject),
+                       .payload = std::string(frame.body),
+                       .headers = parse_headers(frame.headers),
+                       .timestamp_us = delivery->timestamp_us,
+                       .format = settings_.format,
+                       .receipt = std::string(frame.reply)};
+  for (const auto& [name, value] : message.headers) {
+    if (!name.empty() && name == settings_.key_header) message.key = value;
+  }
+  message.headers.emplace_back("nats.subject", frame.subject);
+  message.headers.emplace_back("nats.sequence", std::to_string(delivery->sequence));
+  received_.push_back(std::move(message));
+  return true;
+}
+
+}  // namespace sluice::nats

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <sluice/plugin.hpp>
+#include <sluice/queue/source.hpp>
+
+#include "connectors/nats/client.hpp"
+
+namespace sluice::nats {
+
+struct SourceSettings : ClientSettings {
+  std::string stream{};
+  std::string consumer{};
+  std::string subject{};
+  QueueStart start = QueueStart::kEarliest;
+  Duration ack_wait{};
+  std::string key_header{};
+  MessageFormat format = MessageFormat::kRaw;
+
+  static void bind(Binding<SourceSettings>& b);
+  void validate() const;
+};
+
+// Reads a JetStream stream through a durable pull consumer with explicit acknowledgements.
+class NatsSource final : public QueueSource {
+ public:
+  using Config = SourceSettings;
+  static constexpr Descriptor kDescriptor{.id = "nats_source", .summary = "Reads a NATS JetStream stream.", .max_batches_in_flight = 2};
+
+  NatsSource(Config settings, Context& context);
+
+ private:
+  void connect() override;
+  void disconnect() noexcept override { client_.reset(); }
+  void fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) override;
+  void acknowledge(std::span<const QueueMessage> messages) override;
+
+  [[nodiscard]] std::string api_subject(std::string_view operation) const;
+  [[nodiscard]] JsonValue find_or_create_consumer();
+  void check_consumer(JsonValue config) const;
+  void pull(std::size_t count, Duration wait);
+  std::string_view call(std::string_view subject, std::string_view body);
+  bool keep_if_delivery(const Frame& frame);
+
+  Config settings_;
+  std::optional<Client> client_;
+  std::vector<QueueMessage> received_;
+  std::uint64_t pull_count_max_ = 0;
+  std::uint64_t first_pull_ns_ = 0;
+};
+
+}  // namespace sluice::nats

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <sluice/plugin.hpp>
+#include <sluice/queue/source.hpp>
+
+#include "connectors/redis/client.hpp"
+
+namespace sluice::redis {
+
+struct SourceSettings : ClientSettings {
+  std::string key{};
+  std::string group{};
+  std::string consumer{};
+  QueueStart start = QueueStart::kEarliest;
+  Duration claim_idle{};
+  std::string payload_field{};
+  std::string key_field{};
+  MessageFormat format = MessageFormat::kRaw;
+
+  static void bind(Binding<SourceSettings>& b);
+  void validate() const { validate_broker(); }
+};
+
+// Reads a Redis stream in a consumer group: first this consumer's pending entries, then new ones.
+class RedisSource final : public QueueSource {
+ public:
+  using Config = SourceSettings;
+  static constexpr Descriptor kDescriptor{
+      .id = "redis_source", .summary = "Reads a Redis stream in a consumer group.", .max_batches_in_flight = 2};
+
+  RedisSource(Config settings, Context& context);
+
+ private:
+  void connect() override;
+  void disconnect() noexcept override { client_.reset(); }
+  void fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) override;
+  void acknowledge(std::span<const QueueMessage> messages) override;
+
+  void read_group(const std::string& count, Duration wait, std::vector<QueueMessage>& out);
+  void claim(const std::string& count, std::vector<QueueMessage>& out);
+  void take(const redisReply& entries, std::vector<QueueMessage>& out);
+  void report_trimmed(std::string_view id);
+
+  Config settings_;
+  std::optional<Client> client_;
+  std::optional<std::string> pending_after_;  // position in this consumer's pending entries, until all are read
+  std::string claim_cursor_ = "0-0";
+  std::uint64_t next_claim_ns_ = 0;
+};
+
+}  // namespace sluice::redis

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+
+#include <sluice/base64.hpp>
+
+#include "connectors/sinks/nats_sink/src/nats_sink.hpp"
+#include "connectors/sources/nats_source/src/nats_source.hpp"
+#include "test_broker.hpp"
+
+namespace sluice::nats {
+namespace {
+
+using namespace sluice::testing;
+
+struct TestStream : TestBroker {
+  TestStream() { call("$JS.API.STREAM.CREATE." + name, fmt::format(R"({{"name":"{}","storage":"memory"}})", name)); }
+  [[nodiscard]] std::string sink_config() const { return config(fmt::format(R"("subject":"{}","key_header":"Key")", name)); }
+  [[nodiscard]] std::string source_config() const {
+    return config(fmt::format(R"("stream":"{}","ack_wait":"3s","key_header":"Key")", name));
+  }
+  JsonValue call(const std::string& subject, const std::string& body = "") {
+    client.request(subject, body);
+    return client.parse_json(client.receive().body);
+  }
+  void fill() {
+    for (const std::string& row : test_rows()) call(name, row);
+  }
+  std::int64_t pending() { return call("$JS.API.CONSUMER.INFO." + name + ".sluice-test")["num_ack_pending"].as_int64().value(); }
+
+  Client client{parse_config<SinkSettings>(sink_config()), context};
+};
+
+struct Reader : Suspendable<SourceSubjectOf<NatsSource, kNoFailures | kNoUnreadable>> {
+  Reader() { stream.fill(); }
+  std::string config() const override { return stream.source_config(); }
+  std::vector<std::string> rows() override { return test_rows(); }
+  // The source logs that it waits for redeliveries.
+  void wait_for_rows() override {
+    if (!host().logs().empty() && !std::exchange(waited, true)) std::this_thread::sleep_for(std::chrono::seconds(4));
+  }
+
+  TestStream stream;
+  bool waited = false;
+};
+SLUICE_SOURCE_CONFORMANCE(NatsSourceConformance, Reader);
+
+struct Writer : Suspendable<SinkSubjectOf<NatsSink, kNoFailures | kNoRefusals>> {
+  std::string config() const override { return stream.sink_config(); }
+  std::vector<std::string> stored() override {
+    for (;;) {
+      const JsonValue found = stream.call("$JS.API.STREAM.MSG.GET." + stream.name, fmt::format(R"({{"seq":{}}})", payloads.size() + 1));
+      if (found["error"].exists()) return payloads;
+      payloads.push_back(base64_decode(found["message"]["data"].text()).value());
+    }
+  }
+
+  TestStream stream;
+  std::vector<std::string> payloads;
+};
+SLUICE_SINK_CONFORMANCE(NatsSinkConformance, Writer);
+
+TEST(NatsSource, AcknowledgesOnlyWhatTheLogHas) {
+  TestStream stream;
+  stream.fill();
+  SourceOf<NatsSource> source;
+  ASSERT_FALSE(source->open(stream.source_config()));
+  next_batch(*source, 5);
+  ASSERT_FALSE(source->nack());
+  EXPECT_EQ(stream.pending(), 5);
+  next_batch(*source, 3);
+  ASSERT_FALSE(source->ack());
+  EXPECT_EQ(stream.pending(), 2);
+}
+
+TEST(NatsSink, StoresAReplayedRecordOnceWithItsHeaders) {
+  const TestStream stream;
+  const TestRecord sent{.key = "k", .payload = std::string("\0\xff\r\n", 4), .headers = {{"empty", ""}, {"a", "b: c"}}};
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    SinkOf<NatsSink> sink;
+    ASSERT_FALSE(sink->open(stream.sink_config()));
+    sink->assign({TestPartition{}});
+    ASSERT_EQ(sink->write({}, {sent}).durable_next, 1U);
+  }
+  SourceOf<NatsSource> source;
+  ASSERT_FALSE(source->open(stream.source_config()));
+  const auto read = next_batch(*source);
+  ASSERT_EQ(read.size(), 1U);
+  EXPECT_EQ(read[0].key, sent.key);
+  EXPECT_EQ(read[0].payload, sent.payload);
+  EXPECT_FALSE(std::ranges::search(read[0].headers, sent.headers).empty());
+}
+
+}  // namespace
+}  // namespace sluice::nats

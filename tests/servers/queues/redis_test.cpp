@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/sinks/redis_sink/src/redis_sink.hpp"
+#include "connectors/sources/redis_source/src/redis_source.hpp"
+#include "test_broker.hpp"
+
+namespace sluice::redis {
+namespace {
+
+using namespace sluice::testing;
+
+struct TestStream : TestBroker {
+  [[nodiscard]] std::string sink_config() const { return config(fmt::format(R"("key":"{}")", name)); }
+  [[nodiscard]] std::string source_config() const { return config(fmt::format(R"("key":"{}","payload_field":"payload")", name)); }
+  void fill() {
+    for (const std::string& row : test_rows()) client.call({"XADD", name, "*", "payload", row});
+  }
+  long long pending() { return element(*client.call({"XPENDING", name, "sluice-test"}), 0).integer; }
+
+  Client client{parse_config<SinkSettings>(sink_config()), context};
+};
+
+struct Reader : Suspendable<SourceSubjectOf<RedisSource, kNoFailures | kNoUnreadable>> {
+  Reader() { stream.fill(); }
+  std::string config() const override { return stream.source_config(); }
+  std::vector<std::string> rows() override { return test_rows(); }
+
+  TestStream stream;
+};
+SLUICE_SOURCE_CONFORMANCE(RedisSourceConformance, Reader);
+
+struct Writer : Suspendable<SinkSubjectOf<RedisSink, kNoRefusals>> {
+  std::string config() const override { return stream.sink_config(); }
+  std::vector<std::string> stored() override {
+    const Reply entries = stream.client.call({"XRANGE", stream.name, "-", "+"});
+    std::vector<std::string> payloads;
+    for (const redisReply* entry : elements(*entries)) payloads.emplace_back(text(element(element(*entry, 1), 1)));
+    return payloads;
+  }
+  void fail_store(std::size_t /*n*/) override { stream.client.call({"CLIENT", "KILL", "USER", "sluice"}); }
+
+  TestStream stream;
+};
+SLUICE_SINK_CONFORMANCE(RedisSinkConformance, Writer);
+
+TEST(RedisSource, AcknowledgesOnlyWhatTheLogHas) {
+  TestStream stream;
+  stream.fill();
+  SourceOf<RedisSource> source;
+  ASSERT_FALSE(source->open(stream.source_config()));
+  next_batch(*source, 5);
+  next_batch(*source, 4);
+  ASSERT_FALSE(source->nack());
+  EXPECT_EQ(stream.pending(), 9);
+  EXPECT_EQ(next_batch(*source, 3)[0].payload, test_rows()[0]);
+  EXPECT_EQ(next_batch(*source, 3)[0].payload, test_rows()[3]);
+  ASSERT_FALSE(source->ack());
+  EXPECT_EQ(stream.pending(), 6);
+}
+
+TEST(RedisSource, RereadsEntriesWhoseAcknowledgementFailed) {
+  TestStream stream;
+  stream.fill();
+  SourceOf<RedisSource> source;
+  ASSERT_FALSE(source->open(stream.source_config()));
+  next_batch(*source, 5);
+  stream.client.call({"CLIENT", "KILL", "USER", "sluice"});
+  EXPECT_EQ(source->ack().value().code, "net.unavailable");
+  EXPECT_EQ(next_batch(*source)[0].payload, test_rows()[0]);
+}
+
+TEST(RedisSink, RetriesDoNotRepeatTheRecordsBehindADeniedOne) {
+  TestStream stream;
+  stream.client.call({"ACL", "SETUSER", stream.name, "on", "nopass", "+ping", "+xadd", "~" + stream.name});
+  SinkOf<RedisSink> sink;
+  ASSERT_FALSE(
+      sink->open(fmt::format(R"({{"address":"127.0.0.1:{}","username":"{}","key":"{{key}}"}})", test_variable("PORT"), stream.name)));
+  sink->assign({TestPartition{}});
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    const WriteReport report = sink->write({}, {{.key = "denied", .payload = ""}, {.key = stream.name, .payload = ""}});
+    EXPECT_EQ(report.failure.value().code, "redis.access_denied");
+    EXPECT_EQ(report.durable_next, 0U);
+  }
+  EXPECT_EQ(stream.client.call({"XLEN", stream.name})->integer, 1);
+}
+
+TEST(RedisSink, RoundTripsBytesHeadersAndTombstones) {
+  const TestStream stream;
+  const std::string bytes("\0\xff\r\nFLUSHALL\r\n", 14);
+  const std::vector<TestRecord> sent = {{.key = bytes, .payload = bytes, .headers = {{"payload", bytes}}}, {.key = ""}, {.payload = ""}};
+  SinkOf<RedisSink> sink;
+  ASSERT_FALSE(sink->open(stream.sink_config()));
+  sink->assign({TestPartition{}});
+  ASSERT_EQ(sink->write({}, sent).durable_next, sent.size());
+  SourceOf<RedisSource> source;
+  ASSERT_FALSE(source->open(stream.source_config()));
+  auto read = next_batch(*source);
+  ASSERT_EQ(read.size(), sent.size());
+  for (std::size_t i = 0; i < sent.size(); ++i) {
+    EXPECT_EQ(read[i].key, sent[i].key);
+    EXPECT_EQ(read[i].payload, sent[i].payload);
+    read[i].headers.pop_back();  // redis.id
+    EXPECT_EQ(read[i].headers, sent[i].headers);
+  }
+}
+
+}  // namespace
+}  // namespace sluice::redis

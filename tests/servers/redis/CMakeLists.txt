@@ -1,0 +1,3 @@
+# SPDX-License-Identifier: Apache-2.0
+sluice_require_libraries(hiredis libmosquitto)  # for queue_connectors_test
+sluice_catalogue_test()
