@@ -178,7 +178,7 @@ def redis(options: argparse.Namespace, directory: Path) -> Figures:
         job.wait_until(lambda: listens(port))
         report = subprocess.check_output(["redis-benchmark", "-p", str(port), "-c", CONNECTIONS, "-n", str(options.seconds * 40_000), "--csv",
                                           "XADD", "records", "*", "body", BODY], text=True)
-    return {"requests/s": float(report.splitlines()[-1].split(",")[1].strip('"'))}
+    return {"requests/s": float(report.splitlines()[-1].split(",")[-7].strip('"'))}  # six latencies follow the rate
 
 
 def webhook_job(options: argparse.Namespace) -> None:

@@ -65,6 +65,7 @@ void SinkWriter::write(SinkPartition& partition) {
   const Instant after = session_.now();
   const LaneVerdict verdict = partition.lane.wrote(batch_, report, window_of(partition), after, session_.random());
   after_write(partition, report, verdict, after);
+  batch_.clear();  // frees its buffers for the next read
   partition.dead_letters.send(after);
   partition.commit(after);
 }

@@ -18,6 +18,7 @@ namespace {
 // What an entry must still have room for when a record has been added: the state, which is never split from the records it stands for.
 constexpr std::size_t kEntryRoom = entry::kEntryBytesMax - entry::kStateSectionBytesMax;
 constexpr std::size_t kRouteErrorBytesMax = 1024;
+constexpr std::size_t kGrownBytesMax = 2ULL << 20;
 constexpr std::size_t kGrownBytesPerTopic = 32ULL << 20;
 
 std::size_t stored_bytes(const RecordView& record) {
@@ -100,10 +101,11 @@ plugin::AppendAnswer SourceBatch::append(const RecordView& record, std::uint32_t
   Partition& target = to.partitions[index];
   const bool first = target.batch.count() == 0;
   if (!first && target.batch.size_bytes() + stored_bytes(record) > kEntryRoom) return plugin::AppendAnswer::kFull;
-  if (target.batch.count() >= ungrown_records_ && target.batch.size_bytes() * to.partitions.size() >= kGrownBytesPerTopic) {
+  if (target.batch.count() >= ungrown_records_ &&
+      target.batch.size_bytes() + stored_bytes(record) > std::min(kGrownBytesMax, kGrownBytesPerTopic / to.partitions.size())) {
     return plugin::AppendAnswer::kFull;
   }
-  if (first) target.batch.reserve(target.size_bytes);
+  if (first) target.batch.reserve(target.size_bytes + (target.size_bytes / 16));
   Result<void> added;
   if (record.id == U128{}) {
     RecordView named = record;

@@ -14,6 +14,7 @@ namespace sluice::file_sink {
 namespace {
 
 constexpr mode_t kFileMode = 0640;
+constexpr std::size_t kWriteBytesMax = 512U << 10;
 
 [[noreturn]] void throw_file_error(int error_number, const std::string& what) {
   throw std::system_error(error_number, std::generic_category(), what);
@@ -52,10 +53,13 @@ std::optional<FileStatus> status_of_path(const std::string& path) {
 
 void write_at(const FileHandle& file, const std::string& path, std::string_view bytes, std::uint64_t offset) {
   while (!bytes.empty()) {
-    const ssize_t written = ::pwrite(file.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset));
+    const std::size_t part = bytes.size() <= kWriteBytesMax ? bytes.size() : kWriteBytesMax - (offset % kWriteBytesMax);
+    const ssize_t written = ::pwrite(file.get(), bytes.data(), part, static_cast<off_t>(offset));
     if (written < 0 && errno == EINTR) continue;
     if (written < 0) throw_file_error(errno, "cannot write " + path);
     bytes.remove_prefix(static_cast<std::size_t>(written));
+    // The device writes this part while the next is copied. The sync that follows reports any error.
+    if (!bytes.empty()) ::sync_file_range(file.get(), static_cast<off_t>(offset), written, SYNC_FILE_RANGE_WRITE);
     offset += static_cast<std::uint64_t>(written);
   }
 }

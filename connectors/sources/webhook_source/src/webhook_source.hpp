@@ -21,7 +21,8 @@ class WebhookSource final : public PushSource {
   using Config = WebhookConfig;
   static constexpr Descriptor kDescriptor{.id = "webhook_source",
                                           .summary = "Receives records by HTTP POST and responds once they are stored",
-                                          .max_batches_in_flight = 4,
+                                          // Requests that arrive during an fsync then all share the next one.
+                                          .max_batches_in_flight = 1,
                                           .node_local = true};
 
   WebhookSource(const Config& config, Context& context);
