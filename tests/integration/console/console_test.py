@@ -176,6 +176,8 @@ class Standalone(BrowserTest):
         page.go("connectors/" + quote(markup("url"), safe=""))
         page.find("[role=alert]")
         shows("h1", "url")
+        page.go("topics/..%2Fconnectors/strict")
+        page.see("A name cannot be", "[role=alert]")
 
     def test_the_browser_refuses_to_parse_markup(self):
         self.assertEqual(page.evaluate("ui/dom.js", "try { m.h('p').innerHTML = '<b>'; } catch (error) { return error.name; }"), "TypeError")

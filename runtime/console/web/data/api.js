@@ -17,6 +17,8 @@ export class ApiError extends Error {
 
 /** @param {string} method @param {string} path @param {unknown} [body] */
 export async function request(method, path, body, key = session.key) {
+  // The browser would resolve such a segment, and so request another route.
+  if (/\/\.\.?([/?]|$)/.test(path)) throw new ApiError({ detail: 'A name cannot be "." or ".."' });
   const isRead = method === 'GET';
   const headers = new Headers(isRead ? {} : { 'Content-Type': 'application/json', 'X-Sluice-Request': 'console' });
   if (key) headers.set('Authorization', `Bearer ${key}`);

@@ -31,9 +31,10 @@ function bytesEditor(record, name, label, rows) {
 }
 
 /** @param {DeadLetter} letter */
-function whyReadOnly({ source, replaced, cuts }) {
+function whyReadOnly({ source, replaced, retried, cuts }) {
   if (source?.offset === undefined) return 'Only the dead letters of a sink can be retried.';
   if (replaced) return 'An edited copy has replaced this dead letter.';
+  if (retried) return 'This dead letter was retried. If it failed again, it is listed under a newer offset.';
   if (cuts?.length) return 'This dead letter was truncated, so it cannot be retried.';
   return session.isAdmin ? '' : 'Editing and retrying need an admin key.';
 }

@@ -28,6 +28,7 @@ function scalarEditor(schema, name) {
 /** @param {Schema} schema @param {string} name @returns {Editor} */
 function listEditor(schema, name) {
   const element = h('textarea', { name, rows: 2, placeholder: defaultText(schema) || 'One per line' });
+  element.classList.toggle('secret', Boolean(schema.writeOnly ?? schema.items?.writeOnly));
   const items = () => element.value.split('\n').map((line) => line.trim()).filter(Boolean);
   return { element, toml: () => (items().length ? `[${items().map((item) => tomlScalar(item, schema.items?.type)).join(', ')}]` : '') };
 }
@@ -50,6 +51,12 @@ function mapEditor({ additionalProperties: values }, name) {
   };
 }
 
+/** @param {Schema} schema */
+function inputAdvice({ format, writeOnly }) {
+  if (format?.startsWith('sluice-path')) return 'Use an absolute path within `definitions.allowed_paths`.';
+  return writeOnly ? 'Enter one line, `${env:NAME}` or `${file:/path}`.' : '';
+}
+
 /** @param {string} title @param {Child[]} content */
 const collapsed = (title, ...content) => h('details', {}, h('summary', {}, title), stack(content));
 
@@ -62,8 +69,7 @@ function settingEditor(key, schema, name) {
   }
   const create = { array: listEditor, object: mapEditor }[schema.type ?? ''] ?? scalarEditor;
   const { element, toml } = create(schema, name);
-  const isPath = (schema.items ?? schema).format?.startsWith('sluice-path');
-  return { element: field(key, element, description + (isPath ? ' Use an absolute path within `definitions.allowed_paths`.' : '')), toml };
+  return { element: field(key, element, `${description} ${inputAdvice(schema.items ?? schema)}`), toml };
 }
 
 /**
