@@ -312,6 +312,10 @@ class Daemon {
     if (config_.http.tcp) listeners.push_back(fmt::format("port {}{}", server_->port(), config_.http.tls ? " (TLS)" : ""));
     if (!socket.empty()) listeners.push_back(socket.string());
     daemon_log().info("sluice {} is listening on {}", version(), fmt::join(listeners, " and "));
+    if (config_.http.tcp) {
+      const std::string host = config_.http.address.substr(0, config_.http.address.rfind(':'));
+      daemon_log().info("the console is at {}://{}:{}/", config_.http.tls ? "https" : "http", host, server_->port());
+    }
     if (server_->metrics_port() != 0) daemon_log().info("serving health and metrics on port {}", server_->metrics_port());
     return {};
   }
