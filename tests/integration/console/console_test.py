@@ -157,6 +157,7 @@ class Standalone(BrowserTest):
         page.click("0")
         shows("dialog", "key", "payload", "name", "value")
         page.go("connectors/strict/dead-letters")
+        page.find("button", "1")
         shows("td", "key", "payload")
         page.click("0")
         shows("dialog", "payload", "name", "value")
@@ -202,6 +203,20 @@ class Standalone(BrowserTest):
         page.press(Keys.ESCAPE)
         page.press("/", "30", Keys.ENTER)
         lists(30, 6)
+        page.find("[type=search]").clear()
+        page.find("[type=search]").send_keys(page.texts("td.muted")[0], Keys.ENTER)
+        lists(0, 0)
+
+    def test_all_dead_letters_are_retried_or_deleted(self):
+        self.define("bulk", "http_sink", "web/bulk", f'url = "{self.back_end().url}"')
+        self.produce("web/bulk", {"payload": "invalid"})
+        page.go("connectors/bulk/dead-letters")
+        page.click("Retry all…")
+        page.click("Retry all")
+        page.until(lambda: page.texts("td .badge") == ["failed", "retried"], "a second failure")
+        page.click("Delete all…")
+        page.click("Delete all")
+        page.see("No dead letters")
 
     def test_paging_crosses_gaps_at_64_bit_offsets(self):
         offsets = [start + n for start in (BEYOND_DOUBLE, 2**60, 2**60 + 40) for n in range(30)]
@@ -284,6 +299,7 @@ class ThreeNodes(BrowserTest):
         page.find(".badge", "unreachable")
         page.click("Overview")
         page.see("unavailable", ".alert.bad")
+        page.see("lag –", ".node.bad")
         cluster.kill_all()
         page.see("Cannot reach the daemon", ".banner")
 

@@ -23,5 +23,10 @@ export function healthOf({ state, last_error: error, conditions, config_rejected
   return { tone: problem ? 'warn' : tone, label: problem && state === 'running' ? 'warning' : state, problem };
 }
 
+/** A sink that has not claimed its partitions reports zero. @param {Connector} sink */
+export const isLagKnown = (sink) => sink.lag_records > 0 || sink.state === 'running' || sink.state === 'paused';
+
+export const byName = new Intl.Collator('en', { numeric: true }).compare;
+
 /** Orders connectors by urgency, then by key. @param {ConnectorState} a @param {ConnectorState} b */
-export const byHealth = (a, b) => urgency(healthOf(b).tone) - urgency(healthOf(a).tone) || a.key.localeCompare(b.key);
+export const byHealth = (a, b) => urgency(healthOf(b).tone) - urgency(healthOf(a).tone) || byName(a.key, b.key);

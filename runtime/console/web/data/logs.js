@@ -8,6 +8,7 @@ export const PAGE_SIZE = 25;
 /**
  * @template {StoredRecord} T
  * @typedef {object} Log
+ * @property {boolean} [changesInPlace] the status of its records can change, so a page must be read again
  * @property {() => Promise<{first: bigint, end: bigint}>} bounds
  * @property {(from: bigint, limit: number) => Promise<T[]>} read may return fewer than `limit` records if they are large
  */
@@ -36,6 +37,7 @@ export function partitionLog(topic, partition) {
 export function deadLetterLog(key) {
   const path = `${connectorPath(key)}/dead-letters`;
   return {
+    changesInPlace: true,
     async bounds() {
       const { dead_letters: [oldest], high_watermark: end = 0 } = await api.get(`${path}?limit=1`);
       return { first: BigInt(oldest?.offset ?? end), end: BigInt(end) };

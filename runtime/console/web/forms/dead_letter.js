@@ -62,7 +62,7 @@ export async function openDeadLetter(key, offset, onChange) {
   }
   const editors = [bytesEditor(record, 'key', 'Key', 1), bytesEditor(record, 'payload', 'Payload', 7)];
   const content = [cause, editors.map((editor) => editor.element), headerTable(record),
-    muted('Your changes are saved as a new dead letter, which is sent instead. Each retry delivers the record again.')];
+    muted('An edit is saved and sent as a new dead letter. Each retry delivers the record again.')];
   confirmAction({ title, content, verb: 'Retry' }, async () => {
     const changes = Object.assign({}, ...editors.map((editor) => editor.changes()));
     if (Object.keys(changes).length) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Cluster nodes, replica lag and connector placement.
 import { getCluster } from '../data/api.js';
+import { byName } from '../data/health.js';
 import { sum } from '../data/monitor.js';
 import { h } from '../ui/dom.js';
 import { exact } from '../ui/format.js';
@@ -42,7 +43,7 @@ function replicaTable(members) {
     const replica = replicas[log];
     return replica ? row(stateBadge(replica.state), muted(`lag ${exact(replica.lag)}`)) : muted('unknown');
   }]);
-  return table(logs.sort((a, b) => Number(lag(b) - lag(a)) || a.localeCompare(b)), [['Log', (log) => log], ...columns]);
+  return table(logs.sort((a, b) => Number(lag(b) - lag(a)) || byName(a, b)), [['Log', (log) => log], ...columns]);
 }
 
 /** @param {Cluster | null} cluster */

@@ -2,7 +2,7 @@
 // What holds a connector back, with its figures, charts and offsets.
 /** @import { LiveConnector } from '../data/monitor.js' */
 import { api, connectorPath } from '../data/api.js';
-import { healthOf, stateTone, urgency } from '../data/health.js';
+import { healthOf, isLagKnown, stateTone, urgency } from '../data/health.js';
 import { monitor } from '../data/monitor.js';
 import { chartCard } from '../ui/chart.js';
 import { h } from '../ui/dom.js';
@@ -38,7 +38,7 @@ function figures(connector) {
   return stats(
     ['Throughput', rate(connector.history.rate), 'records'],
     [isSink ? 'Delivered' : 'Appended', exact(connector.out), 'records in total'],
-    ...(isSink ? [['Lag', exact(connector.lag_records), behind]] : []),
+    ...(isSink ? [isLagKnown(connector) ? ['Lag', exact(connector.lag_records), behind] : ['Lag', '–', 'unknown until the sink runs']] : []),
     ['Dead-lettered', exact(connector.dead_lettered), 'records in total']);
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The first page: totals, the connectors that need attention, and all pipelines.
 /** @import { LiveConnector } from '../data/monitor.js' */
-import { byHealth, healthOf } from '../data/health.js';
+import { byHealth, healthOf, isLagKnown } from '../data/health.js';
 import { monitor, sum } from '../data/monitor.js';
 import { groupPipelines } from '../data/pipelines.js';
 import { session } from '../data/session.js';
@@ -36,11 +36,13 @@ function totalRate(connectors) {
 function totals(connectors) {
   const { source = [], sink = [] } = Object.groupBy(connectors, ({ type }) => type ?? 'invalid');
   const behind = Math.max(0, ...sink.map((connector) => connector.lag_seconds));
+  const delay = behind < 1 ? 'under a second' : `up to ${duration(behind)} behind`;
+  const unknown = unhealthy(sink).filter((connector) => !isLagKnown(connector)).length;
   const dead = connectors.map((connector) => connector.dead_lettered).filter(Boolean);
   return stats(
     ['Records in', totalRate(source), `from ${plural(source.length, 'source')}`],
     ['Records out', totalRate(sink), `to ${plural(sink.length, 'sink')}`],
-    ['Lag', compact(sum(sink.map((connector) => connector.lag_records))), behind < 1 ? 'under a second' : `up to ${duration(behind)} behind`],
+    ['Lag', compact(sum(sink.map((connector) => connector.lag_records))), unknown ? `unknown for ${plural(unknown, 'sink')}` : delay],
     ['Dead-lettered', compact(sum(dead)), dead.length ? `by ${plural(dead.length, 'connector')}` : 'no rejected records']);
 }
 

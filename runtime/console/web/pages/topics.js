@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import { byName } from '../data/health.js';
 import { monitor } from '../data/monitor.js';
 import { matches, searchBox } from '../ui/controls.js';
 import { bytes, duration, exact, rate } from '../ui/format.js';
@@ -16,7 +17,7 @@ function retentionText({ options: { retention } }) {
 function topicTable(search) {
   const topics = [...monitor.topics.values()]
     .filter(({ name, records, problem }) => matches(search, name) && (!name.startsWith('dlq/') || records > 0 || problem))
-    .sort((a, b) => a.name.localeCompare(b.name));
+    .sort((a, b) => byName(a.name, b.name));
   if (!topics.length) return emptyState(search.value ? 'No topic matches' : 'No topics yet', 'Connectors create their topics when they start.');
   return table(topics, [
     ['Topic', (topic) => [topicLink(topic.name), ' ', topic.problem && badge('bad', 'offline')]],

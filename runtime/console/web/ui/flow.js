@@ -2,7 +2,7 @@
 // Draws pipelines as sources → topics → sinks. All rows have one height, so the edges need no measuring.
 /** @import { LiveConnector } from '../data/monitor.js' */
 /** @import { Pipeline } from '../data/pipelines.js' */
-import { healthOf, urgency } from '../data/health.js';
+import { healthOf, isLagKnown, urgency } from '../data/health.js';
 import { monitor } from '../data/monitor.js';
 import { h, svg } from './dom.js';
 import { bytes, compact, plural, rate } from './format.js';
@@ -16,15 +16,23 @@ const ROOMY_ROWS_MAX = 12;
 const rowCount = ({ sources, topics, sinks }) => Math.max(sources.length, topics.length, sinks.length);
 
 /** @param {LiveConnector} connector */
+function countText(connector) {
+  if (!connector.type) return 'invalid definition';
+  if (connector.type === 'source') return `${compact(connector.out)} total`;
+  return isLagKnown(connector) ? `lag ${compact(connector.lag_records)}` : 'lag –';
+}
+
+/** @param {LiveConnector} connector */
 function connectorNode(connector) {
   const { key, history, dead_lettered: dead } = connector;
   const { tone, label, problem } = healthOf(connector);
   return h('a', { class: `node ${tone}`, href: connectorHref(key), title: `${key}: ${problem || label}` },
-    h('span', { class: 'name' }, h('strong', {}, key), tone !== 'good' && badge(tone, label)),
-    h('span', { class: 'detail' }, connector.plugin ?? 'invalid definition', dead > 0 && ` · ${plural(dead, 'dead letter', compact)}`),
+    h('span', { class: 'name' }, h('strong', {}, key), tone !== 'good' && badge(tone, label),
+      dead > 0 && h('span', { class: 'dense-only' }, `DLQ ${compact(dead)}`)),
+    h('span', { class: 'detail' }, connector.plugin, dead > 0 && ` · ${plural(dead, 'dead letter', compact)}`),
     sparkline(history),
     h('span', { class: 'rate' }, rate(history.rate)),
-    h('span', { class: 'count' }, connector.type === 'sink' ? `lag ${compact(connector.lag_records)}` : `${compact(connector.out)} total`));
+    h('span', { class: 'count' }, countText(connector)));
 }
 
 /** @param {string} name */
@@ -56,6 +64,8 @@ function edges(pipeline, side) {
 
 /** @param {Pipeline} pipeline */
 function pipelineRow(pipeline) {
+  // An invalid definition is neither a source nor a sink, so it spans all columns.
+  if (pipeline.sources[0]?.type === null) return h('div', { class: 'pipeline' }, connectorNode(pipeline.sources[0]));
   const column = (/** @type {string} */ label, /** @type {Node[]} */ nodes) => h('div', { role: 'group', 'aria-label': label }, nodes);
   return h('div', { class: `pipeline ${rowCount(pipeline) <= CENTERED_ROWS_MAX ? 'centered' : ''}` },
     column('Sources', pipeline.sources.map(connectorNode)), edges(pipeline, 'sources'),

@@ -38,7 +38,7 @@ export class Pager {
   }
 
   async #load() {
-    const [position, outdated, known] = [this.#position, this.#outdated, this.#bounds];
+    const [position, outdated, known] = [this.#position, this.#outdated || this.#log.changesInPlace, this.#bounds];
     if (position !== 'tail' && !outdated) return;
     this.#outdated = false;
     try {
