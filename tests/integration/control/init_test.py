@@ -45,9 +45,10 @@ class Init(unittest.TestCase):
         self.assertEqual([json.loads(line)["payload"] for line in lines], ["one", "two"])
 
     def test_a_sink_follows_the_tables_of_change_capture(self):
-        self.init("postgres_cdc", "postgres", "--topic", "shop/capture")
-        sink = tomllib.loads((self.root / "connectors.d/postgres_sink.toml").read_text())
-        self.assertEqual((sink["streams"], sink["plugin_config"]["mode"]), ([{"stream": "shop", "topic_pattern": "public.*"}], "cdc"))
+        for name in ("postgres", "elasticsearch"):
+            self.init("postgres_cdc", name, "--topic", "shop/capture", "--dir", name)
+            sink = tomllib.loads((self.root / name / f"connectors.d/{name}_sink.toml").read_text())
+            self.assertEqual((sink["streams"], sink["plugin_config"]["mode"]), ([{"stream": "shop", "topic_pattern": "public.*"}], "cdc"))
 
     def test_mistakes_write_nothing(self):
         self.assertRegex(self.init("null_sink", "null", code=1), "not an installed source plugin; choose one of .*file_source")

@@ -85,7 +85,9 @@ std::string Activity::table() const {
   Table out({"CONNECTOR", "TYPE", "STATE", "REC/S", "TOTAL", "LAG", "BEHIND", "DLQ", "PROBLEM"});
   for (const Row& row : rows_) {
     const auto cell = [&](std::string_view name) { return text_field(row.summary, name); };
-    out.add({cell("key"), cell("type"), cell("state"), rate_cell(row.rate), cell("out"), cell("type") == "sink" ? cell("lag_records") : "-",
+    // A sink that has not claimed its partitions reports a lag of zero.
+    const bool has_lag = cell("type") == "sink" && (cell("lag_records") != "0" || cell("state") == "running" || cell("state") == "paused");
+    out.add({cell("key"), cell("type"), cell("state"), rate_cell(row.rate), cell("out"), has_lag ? cell("lag_records") : "-",
              span_field(row.summary, "lag_seconds"), cell("dead_lettered"), current_problem(row.summary)});
   }
   return out.text();

@@ -109,6 +109,8 @@ interface Cluster {
   name: string;
   node: string;
   healthy: boolean;
+  /** Set if Kafka stores the topics. The members are then workers without replicas. */
+  backend?: 'kafka';
   quorum: boolean;
   problems: string[];
   members: ClusterMember[];

@@ -16,9 +16,10 @@ const TONES = { up: 'good', primary: 'good', backup: 'idle', unreachable: 'bad',
 const stateBadge = (state) => badge(TONES[state] ?? 'warn', state);
 
 /** @param {Cluster} cluster */
-function healthNotice({ name, node, healthy, quorum, problems }) {
+function healthNotice({ name, node, healthy, quorum, problems, backend }) {
   const view = `As seen by ${node}.`;
   if (healthy) return notice('good', `Cluster ${name} is healthy`, view);
+  if (backend) return notice(quorum ? 'warn' : 'bad', quorum ? `Cluster ${name} is degraded` : 'Cannot reach Kafka', view, ...problems);
   if (quorum) return notice('warn', `Cluster ${name} is degraded`, `${view} A majority of the nodes is reachable.`, ...problems.map(prose));
   return notice('bad', `Cluster ${name} has no quorum`, `${view} Writes wait until a majority of the nodes is back.`, ...problems.map(prose));
 }
@@ -26,9 +27,10 @@ function healthNotice({ name, node, healthy, quorum, problems }) {
 /** @param {ClusterMember} member @param {Cluster} cluster */
 function memberCard(member, cluster) {
   const known = member.state !== 'unreachable';
-  return card(row(member.name, stateBadge(member.state)), facts({
+  const connectors = exact(cluster.connectors.filter(({ node }) => node === member.name).length);
+  return card(row(member.name, stateBadge(member.state)), facts(cluster.backend ? { Connectors: connectors } : {
     Address: member.address,
-    Connectors: exact(cluster.connectors.filter(({ node }) => node === member.name).length),
+    Connectors: connectors,
     Primaries: known ? exact(member.primaries) : 'unknown',
     'Replica lag': known ? exact(member.lag) : 'unknown',
   }));
@@ -55,8 +57,7 @@ function clusterView(cluster) {
   return [
     healthNotice(cluster),
     h('div', { class: 'columns' }, cluster.members.map((member) => memberCard(member, cluster))),
-    h('h2', {}, 'Replicas'),
-    replicaTable(cluster.members),
+    !cluster.backend && [h('h2', {}, 'Replicas'), replicaTable(cluster.members)],
     cluster.connectors.length > 0 && [h('h2', {}, 'Placement'), table(cluster.connectors, [
       ['Connector', ({ key }) => connectorLink(key)],
       ['Node', ({ node }) => node ?? badge('warn', 'unassigned')],

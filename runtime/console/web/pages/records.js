@@ -61,7 +61,7 @@ export function recordsPage(name, position, signal) {
     const topic = monitor.topics.get(name);
     if (!topic) return;
     const size = `${plural(topic.records, 'record')} in ${plural(topic.partitions.length, 'partition')}`;
-    subtitle.data = [size, bytes(topic.bytes), topic.history.rate && rate(topic.history.rate)].filter(Boolean).join(' · ');
+    subtitle.data = [size, topic.bytes && bytes(topic.bytes), topic.history.rate && rate(topic.history.rate)].filter(Boolean).join(' · ');
   });
   return stack(pageHeader(name, subtitle), loadedOnce(async () => browser(await api.get(topicPath(name)), position, signal)));
 }

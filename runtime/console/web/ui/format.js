@@ -16,8 +16,9 @@ export const rate = (perSecond) => (typeof perSecond === 'number' ? `${compact(M
 /** @param {Int64} count @param {string} noun */
 export const plural = (count, noun, format = exact) => `${format(count)} ${noun}${Number(count) === 1 ? '' : 's'}`;
 
-/** @param {Int64} count */
+/** The API also reports an unknown size as zero. @param {Int64} count */
 export function bytes(count) {
+  if (!count) return '–';
   const unit = Math.floor(Math.log2(Number(count) || 1) / 10);
   return unit ? `${(Number(count) / 1024 ** unit).toFixed(1)} ${'KMGTPE'[unit - 1]}iB` : `${count} B`;
 }
