@@ -7,18 +7,20 @@
 #include <string_view>
 #include <vector>
 
+#include <sluice/change_event.hpp>
+
 #include "connectors/postgres/cell.hpp"
 #include "connectors/postgres/connection.hpp"
 
 namespace sluice::postgres {
 
 // Record headers that the sources write and the sink reads. README.md describes them.
-inline constexpr std::string_view kColumnsHeader = "postgres.columns";
-inline constexpr std::string_view kGenerationHeader = "postgres.generation";
+using cdc::kColumnsHeader;
+using cdc::kGenerationHeader;
+using cdc::kNewKeyHeader;
+using cdc::kOldKeyHeader;
+using cdc::kUnavailableValue;
 inline constexpr std::string_view kSlotHeader = "postgres.slot";
-inline constexpr std::string_view kNewKeyHeader = "__debezium.newkey";
-inline constexpr std::string_view kOldKeyHeader = "__debezium.oldkey";
-inline constexpr std::string_view kUnavailableValue = "__debezium_unavailable_value";
 
 inline constexpr Oid kTimestamp = 1114;
 inline constexpr Oid kTimestampTz = 1184;

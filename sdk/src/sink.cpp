@@ -12,6 +12,29 @@
 
 namespace sluice {
 
+void write_in_transactions(const Batch& batch, WriteResult& result, const BatchTransaction& transact) {
+  std::uint32_t count = batch.size();
+  bool first_attempt = true;
+  while (result.accepted() < batch.size()) {
+    const std::uint32_t begin = result.accepted();
+    count = std::min(count, batch.size() - begin);
+    // A transform can split a record into parts with one offset. They commit or fail together.
+    std::uint32_t end = begin + count;
+    while (end < batch.size() && batch[end].offset() == batch[end - 1].offset()) ++end;
+    const std::optional<Outcome> fault = transact(batch, begin, end, first_attempt);
+    if (!fault) {
+      result.deliver_until(end);
+    } else if (count == 1 && !first_attempt) {
+      // Stop here: the stored offset may pass this record only after the daemon has dead-lettered it.
+      result.fail(begin, *fault);
+      return;
+    } else {
+      count = (count + 1) / 2;
+    }
+    first_attempt = false;
+  }
+}
+
 void WriteResult::accept_until(std::uint32_t count) {
   const std::uint32_t size = batch_.size();
   if (count < accepted_ || count > size) {

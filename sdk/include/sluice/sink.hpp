@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <span>
 
 #include <sluice/context.hpp>
@@ -54,6 +56,12 @@ class WriteResult {
   std::uint32_t accepted_ = 0;
   std::uint32_t next_failed_ = 0;  // the lowest index that may still fail
 };
+
+// Commits the records [begin, end), or none of them. Returns the error if one of them is at fault, and throws any other.
+using BatchTransaction = std::function<std::optional<Outcome>(const Batch&, std::uint32_t begin, std::uint32_t end, bool first_attempt)>;
+
+// Implements Sink::write for a transactional back end. Halves a rejected batch until the bad record is alone, fails it and returns.
+void write_in_transactions(const Batch& batch, WriteResult& result, const BatchTransaction& transact);
 
 // Where Sink::flush says, before it throws, what became durable all the same. After a plain return everything accepted is durable. [worker]
 class FlushResult {

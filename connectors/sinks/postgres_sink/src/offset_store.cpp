@@ -3,10 +3,6 @@
 
 #include <fmt/format.h>
 
-#include <sluice/json_document.hpp>
-
-#include "connectors/postgres/row_format.hpp"
-
 namespace sluice::postgres {
 namespace {
 
@@ -60,21 +56,13 @@ Progress OffsetStore::lock(const Key& key) {
                      {.hint = "Check that the database still has its data, then restart the connector."});
   }
   Progress progress{.next_offset = rows.number(0, 0)};
-  if (rows.is_null(0, 1)) return progress;
-  JsonDocument document;
-  for (const JsonValue entry : document.parse(rows.view(0, 1))) {
-    progress.applied[std::string(entry.key())] = {entry["commit_lsn"].as_int64().value_or(0), entry["index"].as_int64().value_or(0)};
-  }
+  if (!rows.is_null(0, 1)) progress.applied = AppliedChanges::from_json(rows.view(0, 1));
   return progress;
 }
 
 void OffsetStore::store(Key key, const Progress& progress) {
-  std::string applied;
-  for (const auto& [generation, position] : progress.applied) {
-    append_item(applied, fmt::format(R"({}:{{"commit_lsn":{},"index":{}}})", json_string(generation), position.first, position.second));
-  }
   key.push_back(std::to_string(progress.next_offset));
-  key.push_back(fmt::format("{{{}}}", applied));
+  key.push_back(progress.applied.to_json());
   sql_.query(
       fmt::format("UPDATE {} SET next_offset = $6, applied = $7, updated_at = now() WHERE {} AND cluster_id = $5", table_, kSamePartition),
       key);

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <utility>
 
+#include <sluice/change_event.hpp>
 #include <sluice/record.hpp>
 
 #include "connectors/postgres/connection.hpp"
@@ -15,8 +15,7 @@ namespace sluice::postgres {
 // How much of one partition the database contains.
 struct Progress {
   std::uint64_t next_offset = 0;
-  // Source generation -> commit LSN and index of its last applied event. A source repeats events at new offsets after a crash.
-  std::map<std::string, std::pair<std::int64_t, std::int64_t>, std::less<>> applied = {};
+  AppliedChanges applied = {};
 };
 
 // The offsets table, with one row per connector and partition.

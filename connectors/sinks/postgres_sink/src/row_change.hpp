@@ -20,7 +20,7 @@ struct Field {
   std::string_view bytes = {};  // a whole payload or key; used if `value` is missing
 };
 
-enum class Operation : std::uint8_t { kInsert, kUpsert, kUpdate, kDelete, kTruncate };
+using Operation = ChangeOperation;
 
 // What one record asks of the database. Its views are valid until the next record is decoded.
 struct RowChange {
@@ -50,11 +50,11 @@ class RecordDecoder {
 
  private:
   [[nodiscard]] bool decode_event(const Record& record, Progress& progress, RowChange& change);
-  void decode_row_event(const Record& record, JsonValue event, RowChange& change);
 
   const SinkConfig& config_;
   JsonDocument payload_;
   JsonDocument key_;
+  ChangeEventReader events_{"postgres.record"};
 };
 
 }  // namespace sluice::postgres

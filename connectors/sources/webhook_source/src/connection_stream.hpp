@@ -8,12 +8,12 @@
 #include <boost/asio/ssl/stream.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
 
-#include "tls_config.hpp"
+#include <sluice/tls_server.hpp>
 
 namespace sluice::webhook_source {
 
 // Returns null if TLS is not configured. Throws ConnectorError if a file cannot be loaded, so that the host tries again.
-[[nodiscard]] std::unique_ptr<boost::asio::ssl::context> make_tls_context(const TlsConfig& config);
+[[nodiscard]] std::unique_ptr<boost::asio::ssl::context> make_tls_context(const TlsServerSettings& config);
 
 // An Asio stream over TCP, with or without TLS. Timeouts set on tcp() apply to both.
 class ConnectionStream {

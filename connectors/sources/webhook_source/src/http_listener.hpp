@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "tls_config.hpp"
+#include <sluice/tls_server.hpp>
 
 namespace sluice::webhook_source {
 
@@ -36,7 +36,7 @@ struct ListenerOptions {
   std::uint32_t max_connections = 0;
   std::chrono::milliseconds timeout{0};  // for a request to arrive, and then for its answer
   std::chrono::seconds retry_after{0};   // goes with each answer 503
-  TlsConfig tls{};
+  TlsServerSettings tls{};
 };
 
 // What an HttpListener asks. Called on its thread, so neither may block.

@@ -12,22 +12,6 @@
 
 namespace sluice::webhook_source {
 
-void TlsConfig::bind(Binding<TlsConfig>& b) {
-  const Length length{.min = 0, .max = 4000};
-  b.optional("cert_file", &TlsConfig::cert_file, "", length, "PEM file with the server certificate chain. Enables HTTPS.");
-  b.optional("key_file", &TlsConfig::key_file, "", length, "PEM file with the private key, if cert_file does not contain it.");
-  b.optional("key_password", &TlsConfig::key_password, Secret(), length, "Password of an encrypted private key.");
-  b.optional("client_ca_file", &TlsConfig::client_ca_file, "", length,
-             "PEM file of CA certificates. Senders must present a client certificate signed by one of them.");
-  for (const char* key : {"cert_file", "key_file", "client_ca_file"}) b.path(key);
-}
-
-void TlsConfig::validate() const {
-  if (cert_file.empty() && (!key_file.empty() || !key_password.empty() || !client_ca_file.empty())) {
-    throw ConfigError("/cert_file", "the other tls settings require tls.cert_file");
-  }
-}
-
 void WebhookConfig::bind(Binding<WebhookConfig>& b) {
   using std::chrono::hours;
   using std::chrono::milliseconds;

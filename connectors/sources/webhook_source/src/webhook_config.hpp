@@ -8,8 +8,8 @@
 
 #include <sluice/binding.hpp>
 
+#include <sluice/tls_server.hpp>
 #include "signature.hpp"
-#include "tls_config.hpp"
 
 namespace sluice::webhook_source {
 
@@ -40,7 +40,7 @@ struct WebhookConfig {
   std::uint32_t queue_records = 0;
   Size queue_bytes;
   SignatureConfig signature;
-  TlsConfig tls;
+  TlsServerSettings tls;
 
   static void bind(Binding<WebhookConfig>& b);
   void validate() const;
