@@ -26,6 +26,7 @@ TEST(Parsers, Syslog) {
          {"hello", "!timestamp"}});
   check("{`type`:`parse_syslog`},{`type`:`keep_fields`,`fields`:[`hostname`,`proc_id`,`message`]}",
         {{"<13>Mar  1 12:00:00 web sshd[9]: a: b", "{`hostname`:`web`,`proc_id`:`9`,`message`:`a: b`}"},
+         {"<14>disk: full", "{`hostname`:null,`proc_id`:null,`message`:`disk: full`}"},
          {"<13>Mar 11 12:00:00 me: x", "{`hostname`:null,`proc_id`:null,`message`:`x`}"},
          {"2026-03-01T12:00:00.1+01:00 web no tag", "{`hostname`:`web`,`proc_id`:null,`message`:`no tag`}"}});
 }
