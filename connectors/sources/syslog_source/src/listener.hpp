@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+
+#include "inbox.hpp"
+#include "settings.hpp"
+
+namespace sluice::syslog_source {
+
+// Receives messages over UDP, TCP and TLS on its own thread until it is destroyed. The constructor throws ConnectorError.
+class Listener {
+ public:
+  Listener(const Settings& settings, const Context& context, Inbox& inbox);
+  ~Listener();
+
+ private:
+  class Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace sluice::syslog_source

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "syslog_source.hpp"
+
+#include <fmt/format.h>
+
+#include <sluice/line_decoder.hpp>
+#include <sluice/utf8.hpp>
+
+namespace sluice::syslog_source {
+
+void SyslogSource::open(std::optional<std::string_view> state) {
+  if (state) {
+    throw FatalError("push_source.state", "another source has stored a state under this connector key", {.hint = "Choose a new key."});
+  }
+  check_connectivity(context_, settings_.connect.policy(), [this] { listener_.emplace(settings_, context_, inbox_); });
+  context_.log(LogLevel::kInfo, fmt::format("listening on {} port {}", settings_.address, settings_.port));
+}
+
+Format SyslogSource::decode(Message& message) const {
+  if (is_utf8(message.text)) return Format::kText;
+  // Truncation may have split the last character.
+  for (std::size_t split = 1; message.truncated && split < 4 && split < message.text.size(); ++split) {
+    if (!is_utf8({message.text.data(), message.text.size() - split})) continue;
+    message.text.resize(message.text.size() - split);
+    return Format::kText;
+  }
+  try {
+    message.text = decode_text(message.text, settings_.fallback_encoding);
+  } catch (const TextError&) {
+    return Format::kRaw;
+  }
+  return is_utf8(message.text) ? Format::kText : Format::kRaw;
+}
+
+void SyslogSource::poll(const PollRequest& /*request*/, SourceWriter& writer) {
+  const Header truncated("syslog.truncated", "true");
+  if (emitted_ == pending_.size()) inbox_.take_all(pending_);
+  for (std::size_t i = emitted_; i < pending_.size(); ++i) {
+    auto& [message, sender] = pending_[i];
+    const Format format = decode(message);
+    const std::span<const Header> headers(&truncated, message.truncated ? 1U : 0U);
+    if (writer.append({.key = sender, .payload = message.text, .headers = headers, .format = format}) == AppendResult::kFull) break;
+  }
+  if (!writer.expects_result()) return;
+  emitted_ += writer.handed_out();
+  batch_sizes_.push_back(writer.handed_out());
+}
+
+void SyslogSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
+  // After a nack, the host also nacks every later batch before it polls again.
+  const std::uint32_t size = batch_sizes_.front();
+  batch_sizes_.pop_front();
+  emitted_ -= size;
+  if (result == BatchResult::kAcked) pending_.erase(pending_.begin(), pending_.begin() + size);
+}
+
+void SyslogSource::close() {
+  listener_.reset();
+  inbox_.take_all(pending_);
+  if (!pending_.empty())
+    context_.log(LogLevel::kWarn, fmt::format("{} received messages were not stored before the stop", pending_.size()));
+}
+
+}  // namespace sluice::syslog_source
