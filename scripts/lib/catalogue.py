@@ -303,7 +303,7 @@ class SourceCase(Case):
 
 
 def load_adapter(system: str) -> ModuleType:
-    sys.path.append(str(SYSTEMS / system))
+    sys.path.extend([str(SYSTEMS / system), str(SYSTEMS)])
     spec = importlib.util.spec_from_file_location(f"{system}_adapter", SYSTEMS / system / "adapter.py")
     assert spec and spec.loader
     module = importlib.util.module_from_spec(spec)

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connection.hpp"
+
+#include <errmsg.h>
+#include <fmt/format.h>
+#include <mysqld_error.h>
+#include <poll.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+
+namespace sluice::mysql_sink {
+namespace {
+
+constexpr int kCancelCheckMs = 50;
+constexpr std::size_t kPacketOverhead = 16;
+constexpr unsigned kMysqlCheckViolated = 3819;  // MySQL's code; MariaDB uses SQLSTATE 23000
+
+// The library's wait callback has no argument for user data.
+thread_local const Context* waiting_context = nullptr;
+
+struct CancellableCall {
+  explicit CancellableCall(const Context& context) { waiting_context = &context; }
+  ~CancellableCall() { waiting_context = nullptr; }
+};
+
+// Outside a CancellableCall, which means while closing, it does not wait.
+int wait_for_socket(my_socket socket, my_bool is_read, int timeout_ms) {
+  pollfd entry{.fd = socket, .events = static_cast<short>(is_read != 0 ? POLLIN : POLLOUT), .revents = 0};
+  for (int waited = 0; waiting_context != nullptr && !waiting_context->cancelled() && (timeout_ms <= 0 || waited < timeout_ms);
+       waited += kCancelCheckMs) {
+    if (::poll(&entry, 1, kCancelCheckMs) > 0) return 1;
+  }
+  errno = ETIMEDOUT;
+  return 0;
+}
+
+bool is_value_error(unsigned code, std::string_view sqlstate) {
+  constexpr auto kCodes = std::to_array<unsigned>({WARN_DATA_TRUNCATED, ER_NO_DEFAULT_FOR_FIELD, ER_TRUNCATED_WRONG_VALUE_FOR_FIELD,
+                                                   ER_INVALID_CHARACTER_STRING, ER_WRONG_VALUE, ER_NO_PARTITION_FOR_GIVEN_VALUE,
+                                                   ER_TOO_BIG_ROWSIZE, ER_CANT_AGGREGATE_2COLLATIONS, kMysqlCheckViolated});
+  // Data exception, constraint violation, SIGNAL in a trigger.
+  return sqlstate.starts_with("22") || sqlstate.starts_with("23") || sqlstate == "45000" || std::ranges::count(kCodes, code) > 0;
+}
+
+}  // namespace
+
+void reject_record(std::string reason) {
+  throw RecordError("mysql.record", std::move(reason));
+}
+
+std::string quote_name(std::string_view name) {
+  std::string out = "`";
+  for (const char c : name) out.append(c == '`' ? 2U : 1U, c);
+  return out + '`';
+}
+
+Connection::Connection(const Settings& settings, const Context& context) : context_(context), handle_(mysql_init(nullptr)) {
+  if (!handle_) throw std::bad_alloc();
+  set_options(settings);
+  if (const CancellableCall call(context_);
+      mysql_real_connect(handle_.get(), settings.host.c_str(), settings.user.c_str(), std::string(settings.password.reveal()).c_str(),
+                         settings.database.c_str(), settings.port, nullptr, CLIENT_FOUND_ROWS) == nullptr) {
+    throw_error();
+  }
+  // A server can ignore the character set of the handshake. wait_timeout frees the locks of a frozen instance.
+  query(
+      "SET NAMES utf8mb4, sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00', "
+      "autocommit = 1, completion_type = 0, sql_safe_updates = 0, wait_timeout = 60");
+  // The tables of a mirror advance independently, and the source has its own events for cascaded changes.
+  if (settings.mode == Mode::kCdc) query("SET foreign_key_checks = 0");
+  max_statement_bytes_ = std::stoull(query("SELECT @@max_allowed_packet").at(0).at(0)) - kPacketOverhead;
+}
+
+void Connection::set_options(const Settings& settings) {
+  const auto set = [this](mysql_option option, auto* value) {
+    if (mysql_optionsv(handle_.get(), option, value) != 0) throw_error();
+  };
+  const auto set_number = [&](mysql_option option, std::int64_t value) {
+    const auto number = static_cast<unsigned>(value);
+    set(option, &number);
+  };
+  set(MARIADB_OPT_IO_WAIT, &wait_for_socket);
+  set(MYSQL_SET_CHARSET_NAME, "utf8mb4");
+  // The server may not ask for local files, a clear-text password or the daemon's Kerberos ticket.
+  set(MARIADB_OPT_RESTRICTED_AUTH, "mysql_native_password,caching_sha2_password,sha256_password,client_ed25519");
+  set_number(MYSQL_OPT_LOCAL_INFILE, 0);
+  set_number(MYSQL_OPT_PROTOCOL, MYSQL_PROTOCOL_TCP);
+  set_number(MYSQL_OPT_CONNECT_TIMEOUT, std::chrono::ceil<std::chrono::seconds>(settings.connect_timeout).count());
+  for (const auto option : {MYSQL_OPT_READ_TIMEOUT, MYSQL_OPT_WRITE_TIMEOUT}) {
+    set_number(option, std::chrono::ceil<std::chrono::seconds>(settings.timeout).count());
+  }
+  const my_bool tls = settings.tls.enabled ? 1 : 0;
+  set(MYSQL_OPT_SSL_ENFORCE, &tls);
+  set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &tls);
+  if (!settings.tls.ca_file.empty()) set(MYSQL_OPT_SSL_CA, settings.tls.ca_file.c_str());
+  if (settings.tls.cert_file.empty()) return;
+  set(MYSQL_OPT_SSL_CERT, settings.tls.cert_file.c_str());
+  set(MYSQL_OPT_SSL_KEY, settings.tls.key_file.c_str());
+}
+
+void Connection::throw_error() const {
+  context_.throw_if_cancelled();
+  const unsigned code = mysql_errno(handle_.get());
+  const std::string text = fmt::format("{} (error {})", mysql_error(handle_.get()), code);
+  if (is_value_error(code, mysql_sqlstate(handle_.get()))) reject_record(text);
+  if (code >= CR_MIN_ERROR && code <= CR_MAX_ERROR) throw ConnectorError("mysql.connection", text);
+  throw ConnectorError("mysql.server", text);
+}
+
+Connection::Rows Connection::query(std::string_view sql) {
+  context_.throw_if_cancelled();
+  if (sql.size() > max_statement_bytes_)
+    reject_record(fmt::format("a row of {} bytes exceeds the server's max_allowed_packet", sql.size()));
+  const CancellableCall call(context_);
+  if (mysql_real_query(handle_.get(), sql.data(), sql.size()) != 0) throw_error();
+  Rows rows;
+  if (mysql_field_count(handle_.get()) == 0) return rows;
+  const std::unique_ptr<MYSQL_RES, void (*)(MYSQL_RES*)> result(mysql_store_result(handle_.get()), mysql_free_result);
+  if (!result) throw_error();
+  while (MYSQL_ROW cells = mysql_fetch_row(result.get())) {
+    const auto* lengths = mysql_fetch_lengths(result.get());
+    auto& row = rows.emplace_back();
+    for (unsigned i = 0; i < mysql_num_fields(result.get()); ++i) row.emplace_back(cells[i] != nullptr ? cells[i] : "", lengths[i]);
+  }
+  return rows;
+}
+
+void Connection::append_literal(std::string_view text, std::string& sql) const {
+  sql += '\'';
+  const std::size_t start = sql.size();
+  sql.resize(start + 2 * text.size() + 1);
+  sql.resize(start + mysql_real_escape_string(handle_.get(), sql.data() + start, text.data(), text.size()));
+  sql += '\'';
+}
+
+std::string Connection::literal(std::string_view text) const {
+  std::string out;
+  append_literal(text, out);
+  return out;
+}
+
+}  // namespace sluice::mysql_sink

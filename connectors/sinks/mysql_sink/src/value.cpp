@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <ctime>
+
+#include <sluice/utf8.hpp>
+
+#include "table.hpp"
+
+namespace sluice::mysql_sink {
+namespace {
+
+bool is_finite_number(std::string_view text) {
+  double value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  return error == std::errc() && end == text.data() + text.size() && std::isfinite(value);
+}
+
+// The server does not read the zone of an RFC 3339 time. Any other text is returned unchanged.
+std::string to_utc(std::string text) {
+  std::tm time{};
+  const char* rest = ::strptime(text.c_str(), text.find('T') != std::string::npos ? "%Y-%m-%dT%T" : "%Y-%m-%d %T", &time);
+  if (rest == nullptr) return text;
+  const std::string_view fraction(rest, std::min(std::string_view(rest).find_first_not_of(".0123456789"), std::string_view(rest).size()));
+  std::tm zone{};
+  if (::strptime(rest + fraction.size(), "%z", &zone) != text.c_str() + text.size()) return text;
+  const int day = time.tm_mday;
+  const std::time_t seconds = ::timegm(&time) - zone.tm_gmtoff;
+  if (time.tm_mday != day) return text;  // no such date
+  ::gmtime_r(&seconds, &time);
+  return fmt::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}{}", time.tm_year + 1900, time.tm_mon + 1, time.tm_mday, time.tm_hour, time.tm_min,
+                     time.tm_sec, fraction);
+}
+
+// Numbers are unquoted, because the server compares a string with a number as doubles, and reads 'abc' as 0.
+void append_number(const Cell& cell, std::string_view text, std::string& sql) {
+  if (const auto flag = cell.value.as_bool()) {
+    sql += *flag ? '1' : '0';
+  } else if (cell.column->kind == ColumnKind::kBit && cell.value.kind() == JsonKind::kString && text.find_first_not_of("01") == text.npos) {
+    sql.append("b'").append(text).push_back('\'');
+  } else if (is_finite_number(text)) {
+    sql += text;
+  } else {
+    reject_record(fmt::format("the value for column {} is not a finite number", cell.column->quoted));
+  }
+}
+
+void append_binary(const Cell& cell, std::string_view text, std::string& sql) {
+  constexpr std::string_view kHex = "0123456789abcdef";
+  sql += "X'";
+  if (cell.from_postgres && text.starts_with("\\x") && text.size() % 2 == 0 && text.find_first_not_of(kHex, 2) == text.npos) {
+    sql += text.substr(2);
+  } else {
+    for (const char c : text) sql.append({kHex[static_cast<unsigned char>(c) / 16U], kHex[static_cast<unsigned char>(c) % 16U]});
+  }
+  sql += '\'';
+}
+
+}  // namespace
+
+void append_value(const Connection& connection, const Cell& cell, std::string& sql) {
+  const JsonKind json = cell.value.kind();
+  const ColumnKind kind = cell.column->kind;
+  std::string_view text = json == JsonKind::kMissing ? cell.bytes : cell.value.text();
+  std::string nested;
+  if (json == JsonKind::kArray || json == JsonKind::kObject) {
+    cell.value.append_json(nested);
+    text = nested;
+  }
+  if (json == JsonKind::kNull) {
+    sql += "NULL";
+  } else if (kind == ColumnKind::kNumber || kind == ColumnKind::kFloat || kind == ColumnKind::kBit) {
+    append_number(cell, text, sql);
+  } else if (kind == ColumnKind::kBinary) {
+    append_binary(cell, text, sql);
+  } else if (json == JsonKind::kMissing && !is_utf8(text)) {
+    reject_record(fmt::format("the value for column {} is not UTF-8; use a BLOB column for binary data", cell.column->quoted));
+  } else if (kind != ColumnKind::kDateTime) {
+    connection.append_literal(text, sql);
+  } else if (json == JsonKind::kNumber) {
+    reject_record(fmt::format("the value for column {} is a number, not a time such as 2026-03-01T12:00:00Z", cell.column->quoted));
+  } else {
+    connection.append_literal(to_utc(std::string(text)), sql);
+  }
+}
+
+}  // namespace sluice::mysql_sink
