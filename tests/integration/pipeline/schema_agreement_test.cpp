@@ -241,7 +241,8 @@ class Judged {
  private:
   std::optional<json::object> fill(std::span<const Property* const> left, const json::object& config) const {
     if (left.empty()) return refused_by_binding(config) ? std::nullopt : std::optional(config);
-    for (const char* text : {"events", "/nowhere/at/all", "http://127.0.0.1:1/", "127.0.0.1:0", "host=127.0.0.1"}) {
+    for (const char* text :
+         {"events", "/nowhere/at/all", "http://127.0.0.1:1/", "127.0.0.1:0", "host=127.0.0.1", "mongodb://127.0.0.1:1"}) {
       json::object next = config;
       const std::string type = text_at(left[0]->schema, "type");
       json::value value = type == "integer" ? left[0]->schema.at("minimum") : json_text(text);

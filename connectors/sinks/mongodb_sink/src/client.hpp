@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <mongoc/mongoc.h>
+
+#include <functional>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "document.hpp"
+#include "settings.hpp"
+
+namespace sluice::mongodb_sink {
+
+template <auto destroy>
+struct Destroy {
+  void operator()(auto* handle) const { destroy(handle); }
+};
+using Uri = std::unique_ptr<mongoc_uri_t, Destroy<mongoc_uri_destroy>>;
+using BulkHandle = std::shared_ptr<mongoc_bulk_operation_t>;
+
+// The URI with the other settings and the sink's defaults applied. Does no I/O. Throws ConfigError.
+[[nodiscard]] Uri make_uri(const Settings& settings);
+
+// An operation that the server rejected for its content. Those before it are durable, and those after it were not tried.
+struct Rejection {
+  std::size_t index = 0;
+  bool duplicate_key = false;
+  std::string text;
+};
+
+// The driver cannot interrupt a request, so each one runs on another thread while the caller watches for cancellation. The destructor waits
+// for a cancelled request. Functions throw ConnectorError or CancelledError; after that the client may only be destroyed.
+class Client {
+ public:
+  Client(const Settings& settings, const Context& context);
+
+  Document command(Document request);
+  [[nodiscard]] std::optional<Document> find_one(const std::string& collection, const Document& filter);
+  // An ordered bulk write.
+  [[nodiscard]] BulkHandle new_bulk(const std::string& collection);
+  [[nodiscard]] std::optional<Rejection> execute(const BulkHandle& bulk);
+
+ private:
+  // `request` must own its arguments, and sets `reply_` and `error_`.
+  [[nodiscard]] bool run(std::function<bool()> request);
+  [[noreturn]] void throw_error() const;
+  void keep_reply(bson_t& reply);
+
+  const Context& context_;
+  const std::string database_;
+  std::unique_ptr<mongoc_client_t, Destroy<mongoc_client_destroy>> client_;
+  Document request_;
+  Document reply_;
+  bson_error_t error_{};
+  std::future<bool> running_;  // last, so that it is joined first
+};
+
+}  // namespace sluice::mongodb_sink

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "document.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+#include <vector>
+
+#include <sluice/outcome.hpp>
+#include <sluice/utf8.hpp>
+
+namespace sluice::mongodb_sink {
+namespace {
+
+constexpr std::uint32_t kDocumentBytesMax = 16 << 20;
+constexpr std::size_t kNumberLengthMax = 1000;
+
+int length_of(std::string_view text) {
+  return static_cast<int>(text.size());
+}
+const char* data_of(std::string_view text) {
+  return text.empty() ? "" : text.data();
+}
+
+template <typename Fields>
+void check_names(const Fields& fields) {
+  std::vector<std::string_view> names;
+  for (const JsonValue field : fields) names.push_back(field.key());
+  std::ranges::sort(names);
+  if (const auto twice = std::ranges::adjacent_find(names); twice != names.end())
+    reject_record(fmt::format("field \"{}\" appears twice", *twice));
+}
+
+// A fraction with no more digits than a printed double has.
+std::optional<double> as_double(std::string_view text) {
+  if (text.find_first_of(".eE") == text.npos) return std::nullopt;
+  std::string_view digits = text.substr(0, text.find_first_of("eE"));
+  digits.remove_prefix(std::min(digits.find_first_not_of("-0."), digits.size()));
+  if (std::ssize(digits) - std::ranges::count(digits, '.') > std::numeric_limits<double>::max_digits10) return std::nullopt;
+  double value = 0;
+  return std::from_chars(text.data(), text.data() + text.size(), value).ec == std::errc() ? std::optional(value) : std::nullopt;
+}
+
+void add_number(bson_t* bson, std::string_view name, JsonValue value) {
+  const auto integer = value.as_int64();
+  bson_decimal128_t decimal{};
+  if (integer && std::in_range<std::int32_t>(*integer)) {
+    bson_append_int32(bson, data_of(name), length_of(name), static_cast<std::int32_t>(*integer));
+  } else if (integer) {
+    bson_append_int64(bson, data_of(name), length_of(name), *integer);
+  } else if (const auto real = as_double(value.text())) {
+    bson_append_double(bson, data_of(name), length_of(name), *real);
+  } else if (value.text().size() < kNumberLengthMax && bson_decimal128_from_string(std::string(value.text()).c_str(), &decimal)) {
+    bson_append_decimal128(bson, data_of(name), length_of(name), &decimal);
+  } else {
+    reject_record(fmt::format("the number in field \"{}\" does not fit Decimal128; send it as a string", name));
+  }
+}
+
+bool find_path(const bson_t* bson, const char* path, bson_iter_t& found) {
+  bson_iter_t root;
+  return bson_iter_init(&root, bson) && bson_iter_find_descendant(&root, path, &found);
+}
+
+}  // namespace
+
+void reject_record(std::string reason) {
+  throw RecordError("mongodb.record", std::move(reason));
+}
+
+void Document::add(std::string_view name, JsonValue value) {
+  if (name.find('\0') != name.npos) reject_record("a field name contains a NUL character");
+  const JsonKind kind = value.kind();
+  if (kind == JsonKind::kString) {
+    bson_append_utf8(bson_, data_of(name), length_of(name), data_of(value.text()), length_of(value.text()));
+  } else if (kind == JsonKind::kNumber) {
+    add_number(bson_, name, value);
+  } else if (kind == JsonKind::kBool) {
+    bson_append_bool(bson_, data_of(name), length_of(name), *value.as_bool());
+  } else if (kind == JsonKind::kObject) {
+    check_names(value);
+    Document object;
+    for (const JsonValue member : value) object.add(member.key(), member);
+    add(name, object);
+  } else if (kind == JsonKind::kArray) {
+    Document array;
+    std::size_t index = 0;
+    for (const JsonValue item : value) array.add(std::to_string(index++), item);
+    bson_append_array(bson_, data_of(name), length_of(name), array.get());
+  } else {
+    bson_append_null(bson_, data_of(name), length_of(name));
+  }
+  if (bson_->len > kDocumentBytesMax) reject_record("the document exceeds MongoDB's limit of 16 MiB");
+}
+
+void Document::add(std::string_view name, std::string_view bytes) {
+  if (is_utf8(bytes)) {
+    bson_append_utf8(bson_, data_of(name), length_of(name), data_of(bytes), length_of(bytes));
+  } else {
+    bson_append_binary(bson_, data_of(name), length_of(name), BSON_SUBTYPE_BINARY, reinterpret_cast<const std::uint8_t*>(bytes.data()),
+                       static_cast<std::uint32_t>(bytes.size()));
+  }
+}
+
+void Document::add(std::string_view name, const Document& child) {
+  bson_append_document(bson_, data_of(name), length_of(name), child.get());
+}
+
+void Document::add_id(std::string_view name, const Document& from) {
+  bson_iter_t id;
+  if (!find_path(from.get(), "_id", id)) reject_record("the document has no _id");
+  bson_append_iter(bson_, data_of(name), length_of(name), &id);
+}
+
+std::string Document::text(const char* path) const {
+  bson_iter_t found;
+  return find_path(bson_, path, found) && bson_iter_type(&found) == BSON_TYPE_UTF8 ? bson_iter_utf8(&found, nullptr) : "";
+}
+
+std::optional<std::int64_t> Document::integer(const char* path) const {
+  bson_iter_t found;
+  return find_path(bson_, path, found) ? std::optional(bson_iter_as_int64(&found)) : std::nullopt;
+}
+
+std::optional<Document> Document::child(const char* path) const {
+  bson_iter_t found;
+  if (!find_path(bson_, path, found) || bson_iter_type(&found) != BSON_TYPE_DOCUMENT) return std::nullopt;
+  std::uint32_t size = 0;
+  const std::uint8_t* data = nullptr;
+  bson_iter_document(&found, &size, &data);
+  return Document(bson_new_from_data(data, size));
+}
+
+Document id_of(std::span<const JsonValue> key) {
+  if (key.empty()) reject_record("the key has no fields");
+  if (key.size() == 1) return single("_id", key.front());
+  // MongoDB compares documents field by field, so the order must not depend on the producer.
+  std::vector<JsonValue> sorted(key.begin(), key.end());
+  std::ranges::sort(sorted, {}, &JsonValue::key);
+  Document fields;
+  for (const JsonValue field : sorted) fields.add(field.key(), field);
+  return single("_id", fields);
+}
+
+Document with_fields(Document id, std::span<const JsonValue> fields) {
+  check_names(fields);
+  const auto own_id = std::ranges::find(fields, std::string_view("_id"), &JsonValue::key);
+  if (own_id != fields.end() && !bson_equal(single("_id", *own_id).get(), id.get())) {
+    reject_record("the field _id differs from the record's key in value or type");
+  }
+  for (const JsonValue field : fields) {
+    if (field.key().starts_with('$')) reject_record(fmt::format("the top-level field \"{}\" starts with $", field.key()));
+    if (field.key() != "_id") id.add(field.key(), field);
+  }
+  return id;
+}
+
+Document same_id(const Document& document) {
+  Document equal;
+  equal.add_id("$eq", document);
+  return single("_id", equal);
+}
+
+}  // namespace sluice::mongodb_sink

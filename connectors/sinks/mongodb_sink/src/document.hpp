@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <bson/bson.h>
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <sluice/json_document.hpp>
+
+namespace sluice::mongodb_sink {
+
+// Owns a BSON document. The `add` functions append a field, and throw RecordError if BSON cannot represent it.
+class Document {
+ public:
+  Document() = default;
+  explicit Document(bson_t* owned) : bson_(owned) {}
+  Document(Document&& other) noexcept : bson_(std::exchange(other.bson_, nullptr)) {}
+  Document& operator=(Document&& other) noexcept {
+    std::swap(bson_, other.bson_);
+    return *this;
+  }
+  ~Document() { bson_destroy(bson_); }
+
+  [[nodiscard]] bson_t* get() const { return bson_; }
+  [[nodiscard]] Document copy() const { return Document(bson_copy(bson_)); }
+
+  // Plain JSON: names such as "$date" have no meaning.
+  void add(std::string_view name, JsonValue value);
+  // A string, or binary data if the bytes are not UTF-8.
+  void add(std::string_view name, std::string_view bytes);
+  void add(std::string_view name, const Document& child);
+  // Copies the `_id` of another document.
+  void add_id(std::string_view name, const Document& from);
+
+  // These take a dotted path.
+  [[nodiscard]] std::string text(const char* path) const;
+  [[nodiscard]] std::optional<std::int64_t> integer(const char* path) const;
+  [[nodiscard]] std::optional<Document> child(const char* path) const;
+
+ private:
+  bson_t* bson_ = bson_new();
+};
+
+// {name: value}
+template <typename T>
+[[nodiscard]] Document single(std::string_view name, const T& value) {
+  Document out;
+  out.add(name, value);
+  return out;
+}
+
+// {_id: value} for one key field, {_id: {name: value, …}} for several.
+[[nodiscard]] Document id_of(std::span<const JsonValue> key);
+// Appends top-level fields to a document that has only its `_id`.
+[[nodiscard]] Document with_fields(Document id, std::span<const JsonValue> fields);
+// A filter that never reads the `_id` as an operator.
+[[nodiscard]] Document same_id(const Document& document);
+
+[[noreturn]] void reject_record(std::string reason);
+
+}  // namespace sluice::mongodb_sink

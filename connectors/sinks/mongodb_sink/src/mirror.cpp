@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "mirror.hpp"
+
+#include <fmt/format.h>
+
+#include <set>
+
+namespace sluice::mongodb_sink {
+namespace {
+
+// Names and values are literals. A missing field equals null, because older documents lack the columns that were added since.
+Document same_fields(std::span<const JsonValue> fields) {
+  if (fields.empty()) reject_record("the event has no column that identifies the old row");
+  Document stored;
+  Document wanted;
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    stored.add(std::to_string(i), single("$getField", single("$literal", fields[i].key())));
+    wanted.add(std::to_string(i), single("$literal", fields[i]));
+  }
+  return single("$expr", Document(BCON_NEW("$eq", "[", BCON_ARRAY(stored.get()), BCON_ARRAY(wanted.get()), "]")));
+}
+
+}  // namespace
+
+Mirror::Mirror(const Settings& settings, std::string_view connector, const Batch& batch, Client& client, BulkWriter& writer)
+    : settings_(settings),
+      batch_(batch),
+      client_(client),
+      writer_(writer),
+      checkpoint_id_(single("_id", fmt::format("{}:{}/{}:{}", connector, batch.stream(), batch.topic(), batch.partition()))) {
+  if (auto stored = client_.find_one(settings_.checkpoint_collection, checkpoint_id_)) {
+    checkpoint_ = *std::move(stored);
+    try {
+      applied_ = AppliedChanges::from_json(checkpoint_.text("applied"));
+    } catch (const RecordError&) {
+      throw ConnectorError("mongodb.server", fmt::format("the checkpoint {} is corrupt", checkpoint_.text("_id")));
+    }
+  }
+}
+
+void Mirror::apply(const Record& record) {
+  applied_before_ = applied_;
+  const ChangeEvent* const event = reader_.read(record, &applied_);
+  if (event == nullptr) return;
+  select_collection(*event);
+  if (event->operation == ChangeOperation::kTruncate) {
+    if (settings_.apply_truncates) writer_.add(collection_, Action::kDeleteAll, {});
+  } else if (event->operation == ChangeOperation::kInsert) {
+    writer_.add(collection_, Action::kInsert, with_fields(single("_id", event_id(record, *event)), event->values));
+  } else if (event->match_whole_row) {
+    change_keyless_row(record, *event);
+  } else if (event->operation == ChangeOperation::kDelete) {
+    writer_.add(collection_, Action::kDelete, id_of(event->match));
+  } else if (event->changes_key) {
+    change_key(record, *event);
+  } else {
+    const Action whole = event->expect_new ? Action::kInsert : Action::kReplace;
+    writer_.add(collection_, event->operation == ChangeOperation::kUpdate ? Action::kMerge : whole,
+                with_fields(id_of(event->match), event->values));
+  }
+}
+
+void Mirror::select_collection(const ChangeEvent& event) {
+  collection_ = settings_.collection;
+  if (!collection_.empty()) return;
+  if (!event.schema.empty() && event.schema != "public") collection_.append(event.schema).push_back('.');
+  collection_ += event.table;
+  if (event.table.empty() || !settings_.is_target_name(collection_))
+    reject_record(fmt::format("\"{}\" cannot be a target collection", collection_));
+}
+
+// The source position stays the same when the source repeats an event at another offset.
+std::string Mirror::event_id(const Record& record, const ChangeEvent& event) const {
+  const std::string_view generation = header_or_empty(record, cdc::kGenerationHeader);
+  const JsonValue source = event.envelope["source"];
+  if (generation.empty() || !source["commit_lsn"].exists() || !source["index"].exists()) return dedup_key(batch_, record);
+  return fmt::format("{}:{}.{}:{}:{}", generation, event.schema, event.table, source["commit_lsn"].text(), source["index"].text());
+}
+
+void Mirror::change_key(const Record& record, const ChangeEvent& event) {
+  JsonDocument key;
+  std::vector<JsonValue> key_fields;
+  for (const JsonValue field : key.parse(record.key_or_empty())) key_fields.push_back(field);
+  Document moved = with_fields(id_of(key_fields), event.values);
+  std::set<std::string_view> unchanged;
+  for (const JsonValue name : event.envelope["unchanged"]) unchanged.insert(name.text());
+  if (!unchanged.empty()) {
+    const Document old = pin_old_document(event_id(record, event), same_id(id_of(event.match)));
+    bson_iter_t field;
+    for (bson_iter_init(&field, old.get()); bson_iter_next(&field);) {
+      if (unchanged.contains(bson_iter_key(&field))) bson_append_iter(moved.get(), nullptr, 0, &field);
+    }
+  }
+  writer_.add(collection_, Action::kDelete, id_of(event.match));
+  writer_.add(collection_, Action::kReplace, std::move(moved));
+  if (!unchanged.empty()) finish_pinned_event();
+}
+
+void Mirror::change_keyless_row(const Record& record, const ChangeEvent& event) {
+  Document id;
+  id.add_id("_id", pin_old_document(event_id(record, event), same_fields(event.match)));
+  writer_.add(collection_, event.operation == ChangeOperation::kDelete ? Action::kDelete : Action::kMerge,
+              with_fields(std::move(id), event.values));
+  finish_pinned_event();
+}
+
+Document Mirror::pin_old_document(const std::string& event, const Document& filter) {
+  writer_.flush();
+  auto old = checkpoint_.text("pinned.event") == event ? checkpoint_.child("pinned.document") : client_.find_one(collection_, filter);
+  if (!old) reject_record(fmt::format("the old row is not in collection \"{}\"", collection_));
+  Document pinned = single("event", event);
+  pinned.add("document", *old);
+  save_checkpoint(applied_before_, pinned);
+  return *std::move(old);
+}
+
+void Mirror::finish_pinned_event() {
+  writer_.flush();
+  save_checkpoint(applied_, {});
+}
+
+void Mirror::save_checkpoint(const AppliedChanges& applied, const Document& pinned) {
+  Document checkpoint = checkpoint_id_.copy();
+  checkpoint.add("applied", applied.to_json());
+  checkpoint.add("pinned", pinned);
+  const BulkHandle bulk = client_.new_bulk(settings_.checkpoint_collection);
+  append_operation(bulk, Action::kReplace, checkpoint);
+  if (const auto rejection = client_.execute(bulk))
+    throw ConnectorError("mongodb.server", "cannot store the checkpoint: " + rejection->text);
+}
+
+}  // namespace sluice::mongodb_sink

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "mongodb_sink.hpp"
+
+#include "mirror.hpp"
+
+namespace sluice::mongodb_sink {
+
+void MongodbSink::open() {
+  check_connectivity(context_, settings_.connect.policy(), [this] {
+    // Unlike ping, this fails without a login. It needs no particular privilege.
+    Document probe(BCON_NEW("listCollections", BCON_INT32(1), "nameOnly", BCON_BOOL(true), "authorizedCollections", BCON_BOOL(true)));
+    probe.add("filter", single("name", settings_.checkpoint_collection));
+    client_.emplace(settings_, context_).command(std::move(probe));
+  });
+}
+
+void MongodbSink::write(const Batch& batch, WriteResult& result) {
+  context_.throw_if_cancelled();
+  if (!client_) client_.emplace(settings_, context_);
+  try {
+    write_records(batch, result);
+  } catch (const ConnectorError&) {
+    client_.reset();  // the driver would ignore a failed server for five seconds
+    throw;
+  }
+}
+
+void MongodbSink::write_records(const Batch& batch, WriteResult& result) {
+  BulkWriter writer(*client_, result);
+  std::optional<Mirror> mirror;
+  if (settings_.mode == Mode::kCdc) mirror.emplace(settings_, context_.connector_key(), batch, *client_, writer);
+  try {
+    for (std::uint32_t i = 0; i < batch.size(); ++i) {
+      if (mirror) {
+        mirror->apply(batch[i]);
+      } else {
+        add_record(batch, batch[i], writer);
+      }
+      writer.begin_record(i + 1);
+    }
+  } catch (const RecordError&) {
+    writer.flush();  // the SDK blames the first record that is not delivered
+    throw;
+  }
+  writer.flush();
+}
+
+Document MongodbSink::document_id(const Batch& batch, const Record& record, JsonValue own_id) {
+  if (settings_.mode == Mode::kUpsert && record.has_key()) {
+    if (!record.key_or_empty().starts_with('{')) return single("_id", record.key_or_empty());
+    std::vector<JsonValue> fields;
+    for (const JsonValue field : key_.parse(record.key_or_empty())) fields.push_back(field);
+    return id_of(fields);
+  }
+  if (own_id.is_null()) reject_record("the field _id is null");
+  if (own_id.exists()) return single("_id", own_id);
+  if (settings_.mode == Mode::kUpsert) reject_record("an upsert needs a record key or the field _id");
+  return single("_id", dedup_key(batch, record));
+}
+
+void MongodbSink::add_record(const Batch& batch, const Record& record, BulkWriter& writer) {
+  const std::string_view topic = record.abi().origin != nullptr ? view(record.abi().origin->topic) : batch.topic();
+  const std::string collection(settings_.collection.empty() ? topic : settings_.collection);
+  if (settings_.collection.empty() && !settings_.is_target_name(topic)) {
+    throw ConfigError("/collection", "topic " + collection + " cannot be a collection name", "Set `collection`.");
+  }
+  const Action action = settings_.mode == Mode::kInsert ? Action::kInsert : Action::kReplace;
+  if (record.is_tombstone()) {
+    if (settings_.mode == Mode::kInsert) reject_record("a tombstone cannot be inserted");
+    writer.add(collection, Action::kDelete, document_id(batch, record, {}));
+  } else if (settings_.payload_field.empty()) {
+    const JsonValue object = payload_.parse(record.payload_or_empty());
+    if (object.kind() != JsonKind::kObject) reject_record("the payload is not a JSON object");
+    fields_.clear();
+    for (const JsonValue field : object) fields_.push_back(field);
+    writer.add(collection, action, with_fields(document_id(batch, record, object["_id"]), fields_));
+  } else {
+    Document document = document_id(batch, record, {});
+    document.add(settings_.payload_field, record.payload_or_empty());
+    writer.add(collection, action, std::move(document));
+  }
+}
+
+}  // namespace sluice::mongodb_sink

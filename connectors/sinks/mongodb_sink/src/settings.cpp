@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "settings.hpp"
+
+#include "client.hpp"
+
+namespace sluice::mongodb_sink {
+
+void Tls::bind(Binding<Tls>& b) {
+  b.optional("enabled", &Tls::enabled, false, "Connect with TLS. The other `tls` keys, `tls=true` in the URI and `mongodb+srv` imply it.");
+  b.optional("ca_file", &Tls::ca_file, "", "PEM file of trusted CAs. Empty uses the system's.");
+  b.optional("cert_file", &Tls::cert_file, "", "PEM file with the client certificate and its private key.");
+  b.path("ca_file");
+  b.path("cert_file");
+}
+
+void Settings::bind(Binding<Settings>& b) {
+  b.required("uri", &Settings::uri, "Connection string, starting with `mongodb://` or `mongodb+srv://`.");
+  b.required("database", &Settings::database, {.min = 1, .max = 63}, "Target database.");
+  b.optional("collection", &Settings::collection, "",
+             "Target collection. Defaults to the event's table in `cdc` mode, else to the topic name.");
+  b.optional("mode", &Settings::mode, Mode::kInsert, "Insert each record, upsert it by key, or apply it as a change event.");
+  b.optional("user", &Settings::user, "", "User name. Overrides the one in `uri`.");
+  b.optional("password", &Settings::password, Secret(), "Password. Overrides the one in `uri`.");
+  b.optional("payload_field", &Settings::payload_field, "",
+             "Store the payload in this field, as a string or binary data, instead of parsing it.");
+  b.optional("apply_truncates", &Settings::apply_truncates, true,
+             "Empty the collection on a truncate event. Every snapshot starts with one.");
+  b.optional("checkpoint_collection", &Settings::checkpoint_collection, "sluice_checkpoints", {.min = 1, .max = 120},
+             "Collection that makes replays safe in `cdc` mode.");
+  b.section("tls", &Settings::tls, "TLS settings.");
+  bind_connect(b, &Settings::connect);
+}
+
+bool Settings::is_target_name(std::string_view name) const {
+  constexpr std::size_t kNamespaceBytesMax = 255;
+  return !name.empty() && database.size() + name.size() < kNamespaceBytesMax && !name.starts_with("system.") && !name.starts_with('.') &&
+         name.find_first_of(std::string_view("$\0", 2)) == name.npos && name != checkpoint_collection;
+}
+
+void Settings::validate() const {
+  (void)make_uri(*this);
+  if (database.find_first_of("/\\. \"$") != std::string::npos)
+    throw ConfigError("/database", R"(a database name has no space or any of /\."$)");
+  if (!collection.empty() && !is_target_name(collection))
+    throw ConfigError("/collection", "the name is reserved, is too long or contains $");
+  if (payload_field == "_id" || payload_field.starts_with('$')) throw ConfigError("/payload_field", "the field name is reserved");
+  if (mode == Mode::kCdc && !payload_field.empty()) throw ConfigError("/payload_field", "`payload_field` does not apply in cdc mode");
+}
+
+}  // namespace sluice::mongodb_sink

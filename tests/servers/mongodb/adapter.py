@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""mongodb_sink against MongoDB, checked with PyMongo."""
+import json
+
+import catalogue
+import pymongo
+from bson import Decimal128, Int64
+from catalogue import CACHE, PASSWORD, ndjson, run, timed
+from mirror_source import check_mirror
+
+PROGRAMS = CACHE / "mongodb-8.0.23/bin"
+
+
+class Server(catalogue.Server):
+    def prepare(self):
+        if not PROGRAMS.exists():
+            raise RuntimeError("MongoDB is not installed; run tests/servers/mongodb/install.sh")
+        (self.directory / "data").mkdir()
+        self.uri = f"mongodb://127.0.0.1:{self.port}/"
+
+    def command(self):
+        return [PROGRAMS / "mongod", "--dbpath=data", "--bind_ip=127.0.0.1", f"--port={self.port}", "--nounixsocket", "--auth", "--quiet",
+                "--tlsMode=allowTLS", f"--tlsCertificateKeyFile={self.tls.cert_and_key}", f"--tlsCAFile={self.tls.ca}", "--wiredTigerCacheSizeGB=0.5",
+                "--setParameter=enableTestCommands=1", "--setParameter=diagnosticDataCollectionEnabled=false"]
+
+    def client(self):
+        return pymongo.MongoClient(self.uri, username="sluice", password=PASSWORD, journal=True)
+
+    def provision(self):
+        with pymongo.MongoClient(self.uri) as client:
+            client.admin.command("createUser", "sluice", pwd=PASSWORD, roles=["root"])
+        with self.client() as client:
+            client["$external"].command("createUser", "CN=sluice", roles=[{"role": "readWriteAnyDatabase", "db": "admin"}], writeConcern={"j": True})
+
+
+class Sink(catalogue.SinkCase):
+    plugin, bulk_client, bench_rows, duplicates = "mongodb_sink", "`mongoimport`", 100_000, False
+
+    def create(self):
+        self.db = self.enterContext(self.server.client())[self.name]
+        return {"uri": self.server.uri, "user": "sluice", "password": PASSWORD, "database": self.name, "collection": "t"}
+
+    def with_tls(self, settings, ca):
+        return settings | {"uri": self.server.uri + "?authMechanism=MONGODB-X509", "user": None, "password": None,
+                           "tls": {"ca_file": ca, "cert_file": self.server.tls.client_cert_and_key}}
+
+    def read(self):
+        return list(self.db.t.find())
+
+    def bulk(self, rows):
+        path = self.server.directory / "rows.json"
+        path.write_text(ndjson(rows))
+        return timed(lambda: run(PROGRAMS / "mongoimport", "--uri", self.server.uri, "-u", "sluice", "-p", PASSWORD, "--authenticationDatabase=admin",
+                                 "-d", self.name, "-c", "t", "--file", path))
+
+    def fail_write_concern(self, command, mode):
+        """The command takes effect, but reports a failure."""
+        self.db.client.admin.command("configureFailPoint", "failCommand", mode=mode,
+                                     data={"failCommands": [command], "writeConcernError": {"code": 64, "errmsg": "injected"}})
+
+    def test_conformance(self):
+        self.gtest("mongodb_sink_server_test", SLUICE_TEST_CONFIG=json.dumps(self.create() | {"payload_field": "body"}))
+
+    def test_values_survive_and_bad_ones_are_rejected_alone(self):
+        self.connect(self.create())
+        good = ('\ufeff{"n": [1, 9007199254740993, -9223372036854775808, 18446744073709551615, 0.1, 12345678901234567890.10, 1e400], '
+                '"s": "😀\\u0000", "": "", "a.b": {"$numberLong": "1"}, "z": [null, true, {}]}\r\n')
+        bad = ["", "[]", '{"$set": {"a": 1}}', '{"a": 1, "a": 2}', '{"a\\u0000": 1}', '{"_id": [1]}', '{"_id": null}', '{"_id": {"$gt": ""}}',
+               '{"n": %s}' % ("7" * 35), None]
+        self.fail_write_concern("insert", {"times": 1})
+        self.deliver([{"key": "k", "payload": payload} for one in bad for payload in (good, one)])
+        numbers = [1, Int64(2**53 + 1), Int64(-2**63), Decimal128(str(2**64 - 1)), 0.1, Decimal128("12345678901234567890.10"), Decimal128("1e400")]
+        found = list(self.db.t.find({}, {"_id": False}))
+        self.assertEqual(found, [{"n": numbers, "s": "😀\0", "": "", "a.b": {"$numberLong": "1"}, "z": [None, True, {}]}] * len(bad))
+        self.assertEqual(list(map(type, found[0]["n"])), list(map(type, numbers)))
+        self.assertEqual(self.dead_lettered(), len(bad))
+
+    def test_bulk_upsert_with_partial_failure(self):
+        self.connect(self.create() | {"mode": "upsert"})
+        self.db.t.create_index("n", unique=True)
+        operator = '{"id": {"$ne": 0}}'
+        changes = [("a", {"n": 1, "old": 1}), ("a", {"n": 2}), ("gone", {"n": 3}), ("gone", None), ("conflict", {"n": 2}),
+                   ('{"id": 9007199254740993}', {"n": 4}), ('{"y": 2, "x": 1}', {"n": 5}), ('{"x": 1, "y": 2}', {"n": 6}),
+                   (operator, None), (operator, {"n": 7}), ("b", {"_id": "c"}), (None, {"n": 8}), (None, {"_id": 9, "n": 9})]
+        self.deliver([{"key": key, "payload": row and json.dumps(row)} for key, row in changes])
+        self.assertCountEqual(self.read(), [{"_id": "a", "n": 2}, {"_id": 2**53 + 1, "n": 4}, {"_id": {"x": 1, "y": 2}, "n": 6}, {"_id": 9, "n": 9}])
+        self.assertEqual(self.dead_lettered(), 4)
+
+    def test_missing_login_or_privilege_moves_nothing(self):
+        settings = self.create()
+        self.send([{"id": 1, "text": "a"}])
+        self.connect(settings | {"user": None, "password": None})
+        self.wait_for_error("requires authentication")
+        self.db.command("createUser", "reader", pwd=PASSWORD, roles=["read"])
+        self.connect(settings | {"user": "reader", "uri": self.server.uri + self.name})
+        self.wait_for_error("not authorized")
+        self.assertEqual(self.progress(), 0)
+        self.db.command("grantRolesToUser", "reader", roles=["readWrite"])
+        self.expect([{"id": 1, "text": "a"}])
+
+    def test_mirrors_postgres(self):
+        settings = self.create() | {"collection": None}
+        self.db["items"].insert_one({"stale": True})
+        postgres = check_mirror(self, settings, lambda table, columns: [[row.get(name) for name in columns] for row in self.db[table].find()])
+        # Each of these is interrupted after its delete has taken effect.
+        for change, events in (("UPDATE items SET id = 50 WHERE id = 5", 3),
+                               ("ALTER TABLE notes ADD added int; DELETE FROM notes WHERE ctid = (SELECT min(ctid) FROM notes WHERE body = 'twin')", 1)):
+            end = self.progress() + events
+            self.fail_write_concern("delete", {"times": 1})
+            postgres.sql("postgres", change)
+            self.wait(lambda: self.progress() >= end, "the retry")
+        self.assertIn("injected", self.daemon.log())
+        self.assertEqual(self.db["items"].find_one(50)["big"], "5" * 3000)
+        self.assertEqual((self.db.notes.count_documents({"body": "twin"}), self.dead_lettered()), (1, 0))
