@@ -63,13 +63,15 @@ class Sink(catalogue.SinkCase):
 
     def test_values_survive_and_bad_ones_are_rejected_alone(self):
         self.connect(self.create())
-        good = ('\ufeff{"n": [1, 9007199254740993, -9223372036854775808, 18446744073709551615, 0.1, 12345678901234567890.10, 1e400], '
+        good = ('\ufeff{"n": [1, 9007199254740993, -9223372036854775808, 18446744073709551615, 0.1, 12345678901234567890.10, 1e400, '
+                '0.30000000000000004, 9007199254740993.0], '
                 '"s": "😀\\u0000", "": "", "a.b": {"$numberLong": "1"}, "z": [null, true, {}]}\r\n')
         bad = ["", "[]", '{"$set": {"a": 1}}', '{"a": 1, "a": 2}', '{"a\\u0000": 1}', '{"_id": [1]}', '{"_id": null}', '{"_id": {"$gt": ""}}',
                '{"n": %s}' % ("7" * 35), None]
         self.fail_write_concern("insert", {"times": 1})
         self.deliver([{"key": "k", "payload": payload} for one in bad for payload in (good, one)])
-        numbers = [1, Int64(2**53 + 1), Int64(-2**63), Decimal128(str(2**64 - 1)), 0.1, Decimal128("12345678901234567890.10"), Decimal128("1e400")]
+        numbers = [1, Int64(2**53 + 1), Int64(-2**63), Decimal128(str(2**64 - 1)), 0.1, Decimal128("12345678901234567890.10"), Decimal128("1e400"),
+                   0.1 + 0.2, Decimal128("9007199254740993.0")]
         found = list(self.db.t.find({}, {"_id": False}))
         self.assertEqual(found, [{"n": numbers, "s": "😀\0", "": "", "a.b": {"$numberLong": "1"}, "z": [None, True, {}]}] * len(bad))
         self.assertEqual(list(map(type, found[0]["n"])), list(map(type, numbers)))

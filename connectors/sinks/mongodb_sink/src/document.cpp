@@ -33,14 +33,22 @@ void check_names(const Fields& fields) {
     reject_record(fmt::format("field \"{}\" appears twice", *twice));
 }
 
-// A fraction with no more digits than a printed double has.
+std::string significant_digits(std::string_view number) {
+  std::string digits(number.substr(0, number.find_first_of("eE")));
+  std::erase(digits, '.');
+  return digits.erase(0, digits.find_first_not_of("-0"));
+}
+
+// Nothing for an integer, or if the double would print with other digits.
 std::optional<double> as_double(std::string_view text) {
-  if (text.find_first_of(".eE") == text.npos) return std::nullopt;
-  std::string_view digits = text.substr(0, text.find_first_of("eE"));
-  digits.remove_prefix(std::min(digits.find_first_not_of("-0."), digits.size()));
-  if (std::ssize(digits) - std::ranges::count(digits, '.') > std::numeric_limits<double>::max_digits10) return std::nullopt;
   double value = 0;
-  return std::from_chars(text.data(), text.data() + text.size(), value).ec == std::errc() ? std::optional(value) : std::nullopt;
+  if (text.find_first_of(".eE") == text.npos || std::from_chars(text.data(), text.data() + text.size(), value).ec != std::errc()) {
+    return std::nullopt;
+  }
+  const std::string digits = significant_digits(text);
+  if (std::ssize(digits) <= std::numeric_limits<double>::digits10) return value;
+  if (std::ssize(digits) > std::numeric_limits<double>::max_digits10) return std::nullopt;
+  return digits == significant_digits(fmt::format("{:.{}e}", value, digits.size() - 1)) ? std::optional(value) : std::nullopt;
 }
 
 void add_number(bson_t* bson, std::string_view name, JsonValue value) {

@@ -8,7 +8,7 @@
 namespace sluice::mongodb_sink {
 namespace {
 
-// Names and values are literals. A missing field equals null, because older documents lack the columns that were added since.
+// Names and values are literals. An array turns a missing field into null: older documents lack the columns that were added since.
 Document same_fields(std::span<const JsonValue> fields) {
   if (fields.empty()) reject_record("the event has no column that identifies the old row");
   Document stored;

@@ -56,7 +56,8 @@ std::string quote_name(std::string_view name) {
   return out + '`';
 }
 
-Connection::Connection(const Settings& settings, const Context& context) : context_(context), handle_(mysql_init(nullptr)) {
+Connection::Connection(const Settings& settings, const Context& context)
+    : context_(context), mirrors_(settings.mode == Mode::kCdc), handle_(mysql_init(nullptr)) {
   if (!handle_) throw std::bad_alloc();
   set_options(settings);
   if (const CancellableCall call(context_);
@@ -69,7 +70,7 @@ Connection::Connection(const Settings& settings, const Context& context) : conte
       "SET NAMES utf8mb4, sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00', "
       "autocommit = 1, completion_type = 0, sql_safe_updates = 0, wait_timeout = 60");
   // The tables of a mirror advance independently, and the source has its own events for cascaded changes.
-  if (settings.mode == Mode::kCdc) query("SET foreign_key_checks = 0");
+  if (mirrors_) query("SET foreign_key_checks = 0");
   max_statement_bytes_ = std::stoull(query("SELECT @@max_allowed_packet").at(0).at(0)) - kPacketOverhead;
 }
 
@@ -104,7 +105,9 @@ void Connection::throw_error() const {
   context_.throw_if_cancelled();
   const unsigned code = mysql_errno(handle_.get());
   const std::string text = fmt::format("{} (error {})", mysql_error(handle_.get()), code);
-  if (is_value_error(code, mysql_sqlstate(handle_.get()))) reject_record(text);
+  // In a mirror, these concern every event until the table is changed.
+  const bool must_wait = mirrors_ && (code == ER_NO_DEFAULT_FOR_FIELD || code == ER_NO_PARTITION_FOR_GIVEN_VALUE);
+  if (!must_wait && is_value_error(code, mysql_sqlstate(handle_.get()))) reject_record(text);
   if (code >= CR_MIN_ERROR && code <= CR_MAX_ERROR) throw ConnectorError("mysql.connection", text);
   throw ConnectorError("mysql.server", text);
 }

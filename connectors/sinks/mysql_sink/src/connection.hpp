@@ -37,6 +37,7 @@ class Connection {
   [[noreturn]] void throw_error() const;
 
   const Context& context_;
+  const bool mirrors_;
   std::unique_ptr<MYSQL, Close> handle_;
   std::size_t max_statement_bytes_ = SIZE_MAX;
 };

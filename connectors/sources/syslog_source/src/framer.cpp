@@ -20,8 +20,9 @@ void Framer::feed(std::string_view bytes, std::vector<Message>& out) {
 
 std::size_t Framer::step(std::string_view bytes, std::vector<Message>& out) {
   const char next = bytes.front();
+  const bool is_digit = next >= '0' && next <= '9';
   if (state_ == State::kLength) {
-    if (next >= '0' && next <= '9' && message_.text.size() < kLengthDigitsMax) {
+    if (is_digit && message_.text.size() < kLengthDigitsMax) {
       remaining_ = remaining_ * 10 + static_cast<std::size_t>(next - '0');
     } else if (next == ' ' && remaining_ > 0) {
       state_ = State::kAfterLength;
@@ -33,8 +34,15 @@ std::size_t Framer::step(std::string_view bytes, std::vector<Message>& out) {
     return 1;
   }
   if (state_ == State::kAfterLength) {
-    state_ = next == '<' ? State::kCounted : State::kDelimited;
-    if (state_ == State::kCounted) message_.text.clear();
+    if (next == '<' && message_.text.back() == ' ') {
+      message_.text += next;
+      return 1;
+    }
+    state_ = message_.text.back() == '<' && is_digit ? State::kCounted : State::kDelimited;
+    if (state_ == State::kCounted) {
+      message_.text = '<';
+      --remaining_;
+    }
     return 0;
   }
   if (state_ == State::kCounted) {

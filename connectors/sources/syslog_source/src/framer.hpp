@@ -16,7 +16,7 @@ struct Message {
   friend bool operator==(const Message&, const Message&) = default;
 };
 
-// Splits a byte stream into messages (RFC 6587). A frame that starts with a length, a space and '<' is octet-counted; any other ends at
+// Splits a byte stream into messages (RFC 6587). A frame that starts with a length and a priority is octet-counted; any other ends at
 // LF or NUL. Messages lose a leading BOM and trailing CR, LF and NUL bytes, and empty ones are skipped. Buffers at most one message.
 class Framer {
  public:
