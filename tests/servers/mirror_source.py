@@ -2,6 +2,7 @@
 """A PostgreSQL database whose changes a sink's adapter mirrors."""
 import json
 
+from catalogue import ndjson
 from postgres_server import Postgres
 
 TABLES = ("items", "notes")
@@ -49,9 +50,10 @@ def check_mirror(case, settings, read):
     wait_until_equal()
     total = 0
     for table in TABLES:
-        events = case.daemon.command("consume", f"test/public.{table}").splitlines(keepends=True)
+        records = map(json.loads, case.daemon.command("consume", f"test/public.{table}").splitlines())
+        events = [{name: record.get(name) for name in ("key", "payload", "headers", "format")} for record in records]
         for repeated in (events, events[-3:]):
-            case.daemon.command("produce", f"test/public.{table}", stdin="".join(repeated))
+            case.daemon.command("produce", f"test/public.{table}", stdin=ndjson(repeated))
         total += 2 * len(events) + 3
     case.wait(lambda: case.progress() >= total, "the repeated events")
     wait_until_equal()

@@ -30,7 +30,7 @@ class Server(catalogue.Server):
         with pymongo.MongoClient(self.uri) as client:
             client.admin.command("createUser", "sluice", pwd=PASSWORD, roles=["root"])
         with self.client() as client:
-            client["$external"].command("createUser", "CN=sluice", roles=[{"role": "readWriteAnyDatabase", "db": "admin"}], writeConcern={"j": True})
+            client["$external"].command("createUser", "CN=sluice", roles=[{"role": "root", "db": "admin"}], writeConcern={"j": True})
 
 
 class Sink(catalogue.SinkCase):
@@ -41,7 +41,7 @@ class Sink(catalogue.SinkCase):
         return {"uri": self.server.uri, "user": "sluice", "password": PASSWORD, "database": self.name, "collection": "t"}
 
     def with_tls(self, settings, ca):
-        return settings | {"uri": self.server.uri + "?authMechanism=MONGODB-X509", "user": None, "password": None,
+        return settings | {"uri": self.server.uri + "?authMechanism=MONGODB-X509", "user": "", "password": "",
                            "tls": {"ca_file": ca, "cert_file": self.server.tls.client_cert_and_key}}
 
     def read(self):
@@ -59,7 +59,7 @@ class Sink(catalogue.SinkCase):
                                      data={"failCommands": [command], "writeConcernError": {"code": 64, "errmsg": "injected"}})
 
     def test_conformance(self):
-        self.gtest("mongodb_sink_server_test", SLUICE_TEST_CONFIG=json.dumps(self.create() | {"payload_field": "body"}))
+        self.gtest("mongodb_sink_server_test", SLUICE_TEST_CONFIG=json.dumps(self.with_tls(self.create(), self.server.tls.ca) | {"payload_field": "body"}))
 
     def test_values_survive_and_bad_ones_are_rejected_alone(self):
         self.connect(self.create())
@@ -87,6 +87,8 @@ class Sink(catalogue.SinkCase):
         self.deliver([{"key": key, "payload": row and json.dumps(row)} for key, row in changes])
         self.assertCountEqual(self.read(), [{"_id": "a", "n": 2}, {"_id": 2**53 + 1, "n": 4}, {"_id": {"x": 1, "y": 2}, "n": 6}, {"_id": 9, "n": 9}])
         self.assertEqual(self.dead_lettered(), 4)
+        self.deliver([{"key": str(n), "payload": json.dumps({"n": n if n % 300 else 2})} for n in range(300, 1000)])
+        self.assertEqual((len(self.read()), self.dead_lettered()), (4 + 697, 4 + 3))
 
     def test_missing_login_or_privilege_moves_nothing(self):
         settings = self.create()

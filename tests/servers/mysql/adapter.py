@@ -80,6 +80,13 @@ class Sink(catalogue.SinkCase):
         self.write({"added": 1})
         self.assertIn([1], self.select("added"))
 
+    def test_large_rows_and_a_closed_connection_over_tls(self):
+        self.connect(self.with_tls(self.create("body LONGBLOB"), self.server.tls.ca) | {"payload_column": "body"})
+        self.write("x" * 2_000_000)
+        self.sql("KILL USER certified")
+        self.write("y")
+        self.assertEqual((self.select("LENGTH(body)"), self.status()["retries"]), ([[2_000_000], [1]], 0), self.daemon.log())
+
     def test_upsert(self):
         self.connect(self.create("id BIGINT AUTO_INCREMENT PRIMARY KEY, mail VARCHAR(9) UNIQUE, n INT") | {"mode": "upsert"})
         self.write({"id": 0, "mail": "a", "n": 1}, {"id": 0, "n": 2}, {"id": 1, "mail": "a", "n": 3}, {"id": 2**53}, {"id": 2**53 + 1}, {"n": 4})

@@ -59,6 +59,14 @@ TEST(MysqlSink, TwoInstancesApplyEachOffsetOnce) {
   EXPECT_EQ(table.stored(), (Lines{"a", "b", "c"}));
 }
 
+TEST(MysqlSink, StatementTimesOutWithoutACancel) {
+  auto settings = parse_config<Settings>(testing::adapter_variable("SLUICE_TEST_CONFIG"));
+  settings.timeout = std::chrono::seconds(1);
+  const testing::TestHost host;
+  const Context context(host.table());
+  EXPECT_THROW(Connection(settings, context).query("DO SLEEP(30)"), ConnectorError);
+}
+
 TEST(MysqlSink, Readme) {
   testing::expect_settings_in_readme<Settings>();
 }

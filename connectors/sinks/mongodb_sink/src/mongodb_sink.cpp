@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "mongodb_sink.hpp"
 
+#include <bit>
+
 #include "mirror.hpp"
 
 namespace sluice::mongodb_sink {
@@ -27,6 +29,9 @@ void MongodbSink::write(const Batch& batch, WriteResult& result) {
 
 void MongodbSink::write_records(const Batch& batch, WriteResult& result) {
   BulkWriter writer(*client_, result);
+  // The records after a rejected one are encoded again. Chunks that double keep that work linear if many are bad.
+  constexpr std::uint32_t kFirstChunk = 128;
+  const bool start_small = std::exchange(after_rejection_, true);
   std::optional<Mirror> mirror;
   if (settings_.mode == Mode::kCdc) mirror.emplace(settings_, context_.connector_key(), batch, *client_, writer);
   try {
@@ -37,12 +42,14 @@ void MongodbSink::write_records(const Batch& batch, WriteResult& result) {
         add_record(batch, batch[i], writer);
       }
       writer.begin_record(i + 1);
+      if (start_small && i >= kFirstChunk && std::has_single_bit(i)) writer.flush();
     }
   } catch (const RecordError&) {
     writer.flush();  // the SDK blames the first record that is not delivered
     throw;
   }
   writer.flush();
+  after_rejection_ = false;
 }
 
 Document MongodbSink::document_id(const Batch& batch, const Record& record, JsonValue own_id) {

@@ -17,7 +17,8 @@ class MongodbSink final : public Sink {
   static constexpr Descriptor kDescriptor{.id = "mongodb_sink",
                                           .summary = "Inserts, upserts or applies change events in MongoDB.",
                                           .replay_idempotent = true,
-                                          .parallel = true};
+                                          .parallel = true,
+                                          .bulk = true};
 
   MongodbSink(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
 
@@ -34,6 +35,7 @@ class MongodbSink final : public Sink {
   JsonDocument payload_;
   JsonDocument key_;
   std::vector<JsonValue> fields_;
+  bool after_rejection_ = false;
   std::optional<Client> client_;
 };
 

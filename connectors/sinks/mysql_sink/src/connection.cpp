@@ -2,9 +2,12 @@
 #include "connection.hpp"
 
 #include <errmsg.h>
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <mysqld_error.h>
 #include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -56,6 +59,18 @@ std::string quote_name(std::string_view name) {
   return out + '`';
 }
 
+Connection::Interrupt::Interrupt(int socket) : socket_(::fcntl(socket, F_DUPFD_CLOEXEC, 0)) {
+  if (socket_ < 0) throw ConnectorError("mysql.connection", "too many open files");
+}
+
+Connection::Interrupt::~Interrupt() {
+  ::close(socket_);
+}
+
+void Connection::Interrupt::operator()() const {
+  ::shutdown(socket_, SHUT_RDWR);
+}
+
 Connection::Connection(const Settings& settings, const Context& context)
     : context_(context), mirrors_(settings.mode == Mode::kCdc), handle_(mysql_init(nullptr)) {
   if (!handle_) throw std::bad_alloc();
@@ -65,6 +80,7 @@ Connection::Connection(const Settings& settings, const Context& context)
                          settings.database.c_str(), settings.port, nullptr, CLIENT_FOUND_ROWS) == nullptr) {
     throw_error();
   }
+  interrupt_.emplace(context.stop(), mysql_get_socket(handle_.get()));
   // A server can ignore the character set of the handshake. wait_timeout frees the locks of a frozen instance.
   query(
       "SET NAMES utf8mb4, sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00', "

@@ -4,6 +4,8 @@
 #include <mysql.h>
 
 #include <memory>
+#include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,7 +14,7 @@
 
 namespace sluice::mysql_sink {
 
-// A session in utf8mb4, UTC and strict mode. Cancellation interrupts every wait except a DNS lookup.
+// A session in utf8mb4, UTC and strict mode. Cancellation interrupts every wait except a DNS lookup and a login over TLS.
 class Connection {
  public:
   using Rows = std::vector<std::vector<std::string>>;  // NULL reads as ""
@@ -33,12 +35,26 @@ class Connection {
     void operator()(MYSQL* handle) const { mysql_close(handle); }
   };
 
+  // With TLS the library blocks without calling its wait callback, and it mishandles writes to a non-blocking socket.
+  class Interrupt {
+   public:
+    explicit Interrupt(int socket);
+    Interrupt(const Interrupt&) = delete;
+    Interrupt& operator=(const Interrupt&) = delete;
+    ~Interrupt();
+    void operator()() const;
+
+   private:
+    int socket_;  // a duplicate, because the library closes its own after an error
+  };
+
   void set_options(const Settings& settings);
   [[noreturn]] void throw_error() const;
 
   const Context& context_;
   const bool mirrors_;
   std::unique_ptr<MYSQL, Close> handle_;
+  std::optional<std::stop_callback<Interrupt>> interrupt_;
   std::size_t max_statement_bytes_ = SIZE_MAX;
 };
 

@@ -20,7 +20,8 @@ class MysqlSink final : public Sink {
   static constexpr Descriptor kDescriptor{.id = "mysql_sink",
                                           .summary = "Inserts, upserts or applies change events in MySQL or MariaDB, exactly once.",
                                           .own_positions = true,
-                                          .parallel = true};
+                                          .parallel = true,
+                                          .bulk = true};
 
   MysqlSink(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
 
