@@ -21,9 +21,13 @@ class TextCollection final : public testing::SinkSubjectOf<MongodbSink> {
 
   [[nodiscard]] std::string config() const override { return testing::adapter_variable("SLUICE_TEST_CONFIG"); }
   std::vector<std::string> stored() override {
-    const Document reply = data_.command(from_json(R"({"find": "t", "batchSize": 5000})"));
     std::vector<std::string> out;
-    while (const auto found = reply.child(fmt::format("cursor.firstBatch.{}", out.size()).c_str())) out.push_back(found->text("body"));
+    const Document reply = data_.command(from_json(R"({"find": "t", "batchSize": 5000})"));
+    bson_iter_t root, batch, row, body;
+    if (!bson_iter_init(&root, reply.get()) || !bson_iter_find_descendant(&root, "cursor.firstBatch", &batch)) return out;
+    for (bson_iter_recurse(&batch, &row); bson_iter_next(&row);) {
+      out.emplace_back(bson_iter_recurse(&row, &body) && bson_iter_find(&body, "body") ? bson_iter_utf8(&body, nullptr) : "");
+    }
     return out;
   }
   // A fail point cannot skip n commands and then fire once, so n selects the kind of failure.
