@@ -179,7 +179,8 @@ class Case(unittest.TestCase):
     def setUp(self) -> None:
         self.name = "t" + os.urandom(6).hex()
         self.server.start()
-        self.daemon = self.enterContext(Daemon(self.build, {}))
+        self.daemon = Daemon(self.build, {})
+        self.enterContext(self.daemon)
         self.daemon.start()
         self.daemon.command("topic", "create", "test/data")
 
@@ -274,7 +275,9 @@ class SinkCase(Case):
         return {"key": str(row["id"]), "payload": json.dumps(row, ensure_ascii=False)}
 
     def send(self, rows: list[Json]) -> None:
-        self.daemon.produce(map(self.record, rows))
+        # Larger requests would put the HTTP API's buffers into the benchmark's RSS.
+        for first in range(0, len(rows), 5000):
+            self.daemon.produce(map(self.record, rows[first:first + 5000]))
 
     def send_poison(self) -> None:
         self.daemon.produce([self.poison])
