@@ -96,12 +96,10 @@ class Migration {
     const std::string name = client::to_string(topic.name);
     SLUICE_CHECK(to_.topics().kafka_name(topic.name));
     client::RetentionOptions& retention = topic.options.retention;
-    if (retention.wait_for_consumers && (retention.bytes || retention.age || retention.hard_bytes)) {
-      report_.warnings.push_back(name +
-                                 " has unlimited retention in Kafka, which cannot wait for sinks; set a limit when they have caught up");
-      retention = {};
+    if (retention.wait_for_consumers && (retention.bytes || retention.age)) {
+      report_.warnings.push_back(name + " keeps only its hard size limit, because Kafka's retention cannot wait for sinks");
+      retention = {.hard_bytes = retention.hard_bytes};
     }
-    retention.hard_bytes.reset();
     for (client::PartitionInfo& part : topic.partitions) {
       if (part.refused) return fail(*part.refused);
       SLUICE_TRY(const auto state, state_of(part.ref));

@@ -150,7 +150,6 @@ void check_stream_on_kafka(const Tree& stream, std::vector<Finding>& findings) {
     if (member_value<bool>(stream, key)) refuse(stream, key, ", which relies on replication instead of fsync; remove it");
   }
   const Tree& retention = member_or_empty(stream, "retention");
-  if (retention.find("hard_bytes") != nullptr) refuse(retention, "hard_bytes", "; use `retention.bytes`");
   for (const char* key : {"bytes", "age"}) {
     if (retention.find(key) == nullptr || !member_value(retention, "wait_for_consumers", true)) continue;
     refuse(retention, key, " without `retention.wait_for_consumers = false`, because Kafka also deletes unread records");

@@ -27,10 +27,11 @@ std::string new_registration(const std::string& topic) {
 }
 
 Result<Properties> retention_settings(const client::RetentionOptions& retention) {
-  if (retention.hard_bytes || (retention.wait_for_consumers && (retention.bytes || retention.age))) {
-    return fail(Errc::kSetup, "Kafka's retention does not wait for sinks: set wait_for_consumers to false and omit hard_bytes");
+  if (retention.wait_for_consumers && (retention.bytes || retention.age)) {
+    return fail(Errc::kSetup, "Kafka's retention does not wait for sinks: set wait_for_consumers to false, or use only hard_bytes");
   }
-  return Properties{{"retention.bytes", retention.bytes ? std::to_string(*retention.bytes) : "-1"},
+  const auto bytes = retention.bytes ? retention.bytes : retention.hard_bytes;
+  return Properties{{"retention.bytes", bytes ? std::to_string(*bytes) : "-1"},
                     {"retention.ms", retention.age ? std::to_string(retention.age->count()) : "-1"}};
 }
 

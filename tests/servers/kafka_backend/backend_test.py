@@ -193,10 +193,10 @@ class Backend(unittest.TestCase):
     def test_check_names_what_kafka_cannot_do(self):
         worker = self.daemon({"drop": connector_file("drop", "null_sink", LINES + """
 enforce_fsync = true
-retention = { age = "1h", bytes = "1GiB", hard_bytes = "2GiB" }""").replace('"db"', '"a.b"')})
+retention = { age = "1h", bytes = "1GiB" }""").replace('"db"', '"a.b"')})
         worker.use_kafka(self.broker.address(), self.name, settings='properties = { "acks" = "1", "no.such" = "1" }\ntls.ca_file = "ca"')
         report = worker.cli("check")
-        for name in ("enforce_fsync", "retention.age", "retention.hard_bytes", "stream", "acks", "no.such", "backend.tls.ca_file"):
+        for name in ("enforce_fsync", "retention.age", "retention.bytes", "stream", "acks", "no.such", "backend.tls.ca_file"):
             self.assertRegex(report, f"error: .*`{name}`")
 
     def test_mirror_under_faults(self):
