@@ -17,7 +17,8 @@ from postgres_mirror import TABLES, connector_file, create_pgbench, load, mirror
 from postgres_server import Postgres, wait_until
 
 BUILD = Path(sys.argv.pop(1)).resolve()
-ACLS = """authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+BROKER_SETTINGS = """log.cleaner.backoff.ms=500
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 allow.everyone.if.no.acl.found=true
 super.users=User:ANONYMOUS
 """
@@ -37,7 +38,8 @@ def counted(worker, key, outcome="delivered"):
 class Backend(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.broker = Broker(Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="sluice-kafka-"))), settings=ACLS)
+        root = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="sluice-kafka-")))
+        cls.broker = Broker(root, settings=BROKER_SETTINGS)
         cls.addClassCleanup(cls.broker.kill)
 
     def setUp(self):
@@ -158,6 +160,23 @@ class Backend(unittest.TestCase):
         self.broker.tool("kafka.admin.ConfigCommand", "--alter", "--topic", self.topic, "--add-config", "max.message.bytes=5000000")
         wait(lambda: counted(worker, "copy") >= len(self.written), "the copy")
         self.assertCountEqual((self.root / "out").read_text().splitlines(), self.written)
+
+    def test_compacted_topic(self):
+        def produce(*batches):
+            for batch in batches:  # each gets its own segment
+                self.broker.kcat("-P", "-t", self.topic, "-K=", stdin=batch)
+        self.broker.tool("org.apache.kafka.tools.TopicCommand", "--create", "--topic", self.topic, "--partitions=1",
+                         "--config=cleanup.policy=compact", "--config=segment.ms=1", "--config=min.cleanable.dirty.ratio=0")
+        produce(b"a=1\nb=2\nb=3\n", b"c=4\n")
+        wait(lambda: self.broker.kcat("-Ce", "-t", self.topic) == b"1\n3\n4\n", "the compaction")
+        worker = self.worker({"copy": self.files["copy"]})
+        wait(lambda: counted(worker, "copy") == 3, "the commit")
+        self.assertEqual(counted(worker, "copy", "gap"), 1)
+        produce(b"a=5\n", b"d=6\n")
+        wait(lambda: self.broker.kcat("-Ce", "-t", self.topic) == b"3\n4\n5\n6\n", "the removal of a delivered record")
+        self.written = list("13456")
+        self.assert_copied()
+        self.assertTrue(worker.api("connectors/copy/audit")["consistent"])
 
     def test_migration(self):
         worker = self.daemon(self.files)
