@@ -30,7 +30,7 @@ class Migration {
       : node_(node), client_(node), from_(store::make_native_store(client_)), to_(backend), options_(options) {}
 
   Result<MigrationReport> run() {
-    SLUICE_TRY(auto topics, from_->topics.list_topics());
+    SLUICE_TRY(auto topics, settled_topics());
     for (client::TopicInfo& topic : topics) SLUICE_CHECK(plan(topic));
     SLUICE_CHECK(check_connectors());
     SLUICE_TRY(const U128 id, to_.connect(node_.cluster_id()));
@@ -79,16 +79,13 @@ class Migration {
     return {};
   }
 
-  // A producer cannot skip offsets, so the copy starts after the last gap.
-  Result<void> skip_gaps(const std::string& topic, client::PartitionInfo& part) {
-    const Offset start = std::max(part.first_offset, part.gaps.back().to);
-    const std::uint64_t lost = part.records_between(std::exchange(part.first_offset, start), start);
-    if (lost == 0) return {};
-    const std::string text = fmt::format("{} records in partition {} of {} precede a gap that ends at offset {}, and cannot be copied",
-                                         lost, part.index, topic, start);
-    if (!options_.accept_loss) return fail(kafka::Errc::kSetup, text + "; once they are delivered, repeat with --accept-loss");
-    report_.warnings.push_back(text);
-    return {};
+  // After a power failure, a partition appends an offset gap when it opens. An operation without effect waits for that.
+  Result<std::vector<client::TopicInfo>> settled_topics() {
+    SLUICE_TRY(const auto topics, from_->topics.list_topics());
+    for (const client::TopicInfo& topic : topics) {
+      for (const client::PartitionInfo& part : topic.partitions) SLUICE_CHECK(from_->connectors.forget_connector(part.ref, "#barrier"));
+    }
+    return from_->topics.list_topics();
   }
 
   // Adapts the topic to Kafka, or refuses it before anything is written.
@@ -100,12 +97,11 @@ class Migration {
       report_.warnings.push_back(name + " keeps only its hard size limit, because Kafka's retention cannot wait for sinks");
       retention = {.hard_bytes = retention.hard_bytes};
     }
-    for (client::PartitionInfo& part : topic.partitions) {
+    for (const client::PartitionInfo& part : topic.partitions) {
       if (part.refused) return fail(*part.refused);
       SLUICE_TRY(const auto state, state_of(part.ref));
       for (const auto& [source, position] : state.sources()) keys_.emplace(partition::key_of(source));
       fingerprint_ += part.next_offset.value();
-      if (!part.gaps.empty()) SLUICE_CHECK(skip_gaps(name, part));
       for (const auto& [sink, position] : state.consumers()) {
         keys_.insert(sink);
         fingerprint_ += position.committed_next.value();
@@ -132,10 +128,10 @@ class Migration {
   }
 
   // An interrupted run must have left a prefix of the original. Then both have the same record at the copy's last offset.
-  Result<bool> is_prefix(const client::PartitionInfo& original, const client::PartitionInfo& target) {
-    if (target.next_offset > original.next_offset || target.next_offset < original.first_offset) return false;
-    if (target.next_offset == target.first_offset || target.next_offset == original.first_offset) return true;
-    const client::ReadRequest last{.from = target.next_offset - 1, .records_max = 1};
+  Result<bool> is_prefix(const client::PartitionInfo& original, const client::PartitionInfo& target, const kafka::Route& route) {
+    if (target.next_offset > original.next_offset) return false;
+    if (target.next_offset == target.first_offset) return true;
+    const client::ReadRequest last{.from = route.from_kafka(route.to_kafka(target.next_offset) - 1), .records_max = 1};
     SLUICE_TRY(const auto ours, from_->reader.read(original.ref, last));
     SLUICE_TRY(const auto theirs, to_.store().reader.read(target.ref, last));
     return !ours.records.empty() && !theirs.records.empty() && ours.records[0].record.id == theirs.records[0].record.id;
@@ -147,7 +143,7 @@ class Migration {
       return fail(kafka::Errc::kSetup, fmt::format("Kafka topic {} does not match the log; stop other writers, delete it and migrate again",
                                                    route.partition.topic));
     };
-    SLUICE_TRY(const bool resumable, is_prefix(original, target));
+    SLUICE_TRY(const bool resumable, is_prefix(original, target, route));
     if (!resumable) return diverged();
     for (Offset next = target.next_offset; next < original.next_offset;) {
       SLUICE_TRY(const auto read, from_->reader.read(original.ref, {.from = next, .records_max = kMigrationBatchRecords}));
@@ -158,7 +154,7 @@ class Migration {
         return {};
       }));
       SLUICE_TRY(const auto end, to_.internal().admin().offset(route.partition, RD_KAFKA_OFFSET_END));
-      if (route.from_kafka(end) != read.next) return diverged();
+      if (end != route.to_kafka(read.next)) return diverged();
       report_.records += read.records.size();
       next = read.next;
     }

@@ -14,7 +14,6 @@ namespace sluice::workers {
 struct MigrationOptions {
   config::DaemonConfig daemon{};
   config::SchemaSource schemas{};
-  bool accept_loss = false;  // leave out the records before an offset gap
 };
 
 struct MigrationReport {

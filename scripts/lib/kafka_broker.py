@@ -93,7 +93,8 @@ listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config={security}.scram.ScramLogi
 
     def tool(self, name: str, *arguments: str) -> str:
         """Runs one of Kafka's command-line tools, given its class."""
-        command = ["java", *QUICK_START, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", f"{JARS}/*:{JARS}-tools/*", name,
+        jars = {jar.name: str(jar) for folder in (JARS, Path(f"{JARS}-tools")) for jar in folder.iterdir()}
+        command = ["java", *QUICK_START, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", ":".join(jars.values()), name,
                    "--bootstrap-server", self.address(), *arguments]
         return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=180).stdout
 

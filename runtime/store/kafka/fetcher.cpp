@@ -166,7 +166,7 @@ Result<void> Fetcher::check_range(Cursor& cursor) const {
   SLUICE_TRY(const auto first, admin_.offset(route.partition, RD_KAFKA_OFFSET_BEGINNING));
   SLUICE_TRY(const auto end, admin_.offset(route.partition, RD_KAFKA_OFFSET_END));
   cursor.end = route.from_kafka(end);
-  if (from >= route.from_kafka(first) && from <= *cursor.end) return {};
+  if (route.to_kafka(from) >= first && from <= *cursor.end) return {};
   return fail(Error(client::Errc::kOutOfRange,
                     fmt::format("partition {} of Kafka topic {} has no offset {}", route.partition.index, route.partition.topic, from))
                   .with("earliest", fmt::to_string(route.from_kafka(first)))

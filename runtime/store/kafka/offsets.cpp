@@ -77,7 +77,7 @@ Result<Offsets::Found> Offsets::load(const Route& route, const std::string& sink
     if (committed.offset >= 0) {
       const auto ours = decode_position(committed.metadata);
       found.exists = true;
-      if (ours && !committed.metadata.empty() && ours->position.committed_next == route.from_kafka(committed.offset)) {
+      if (ours && !committed.metadata.empty() && route.to_kafka(ours->position.committed_next) == committed.offset) {
         const Epoch epoch = std::max(found.stored.position.epoch, ours->position.epoch);
         found.stored = *ours;
         found.stored.position.epoch = epoch;

@@ -46,6 +46,20 @@ client::TopicOptions options_from(Properties settings, std::size_t partitions) {
 
 }  // namespace
 
+Offset Route::from_kafka(std::int64_t offset) const {
+  Offset mapped = base + static_cast<std::uint64_t>(std::max<std::int64_t>(offset, 0));
+  for (const auto& gap : gaps) {
+    if (mapped >= gap.from) mapped = mapped + (gap.to - gap.from);
+  }
+  return mapped;
+}
+
+std::int64_t Route::to_kafka(Offset offset) const {
+  std::uint64_t mapped = offset - base;
+  for (const auto& gap : gaps) mapped -= std::clamp(offset, gap.from, gap.to) - gap.from;
+  return static_cast<std::int64_t>(mapped);
+}
+
 Result<std::string> Topics::kafka_name(const client::TopicName& name) const {
   return to_kafka_name(name, internal_.config().topic_prefix);
 }
@@ -118,17 +132,24 @@ Result<client::TopicInfo> Topics::adopt(const client::TopicInfo& original) {
   SLUICE_TRY(const std::string topic, kafka_name(original.name));
   auto found = describe_topic(original.name);
   if (!found && found.error().is(client::Errc::kTopicNotFound)) found = create_topic(original.name, original.options);
-  if (!found || found->incarnation == original.incarnation) return found;
+  if (!found) return found;
   const auto unused = [](const client::PartitionInfo& partition) { return !partition.refused && partition.next_offset == Offset(0); };
-  if (found->partitions.size() != original.partitions.size() || !std::ranges::all_of(found->partitions, unused)) {
+  if (found->partitions.size() != original.partitions.size() ||
+      (found->incarnation != original.incarnation && !std::ranges::all_of(found->partitions, unused))) {
     return fail(Errc::kSetup,
                 fmt::format("Kafka topic {} already has records or another partition count; set `backend.topic_prefix`", topic));
   }
   Numbers identity{original.incarnation.value()};
-  for (const client::PartitionInfo& partition : original.partitions) identity.push_back(partition.first_offset.value());
-  Properties rows = tombstones(topic);
-  rows[new_registration(topic)] = encode_numbers(identity);
-  SLUICE_CHECK(internal_.meta().put(rows));
+  for (const client::PartitionInfo& partition : original.partitions) {
+    const Offset first = partition.first_offset;
+    identity.insert(identity.end(), {partition.index.value(), 0, first.value()});
+    for (const auto& gap : partition.gaps) {
+      if (gap.to > first) identity.insert(identity.end(), {partition.index.value(), std::max(gap.from, first).value(), gap.to.value()});
+    }
+  }
+  const Properties outdated = tombstones(topic);
+  SLUICE_CHECK(internal_.meta().put({{new_registration(topic), encode_numbers(identity)}}));
+  SLUICE_CHECK(internal_.meta().put(outdated));
   return describe_topic(original.name);
 }
 
@@ -137,7 +158,15 @@ Result<Route> Topics::route(const TopicPartition& partition) {
   if (row.revision == 0) return fail(client::Errc::kPartitionNotFound, fmt::format("Kafka topic {} was deleted", partition.topic));
   SLUICE_TRY(const Numbers identity, decode_numbers(row.value, 1));
   const auto index = static_cast<std::uint64_t>(partition.index);
-  Route found{{GroupId(row.revision << kPartitionBits | index)}, partition, Offset(index + 1 < identity.size() ? identity[index + 1] : 0)};
+  Route found{{GroupId(row.revision << kPartitionBits | index)}, partition};
+  for (std::size_t i = 1; i + 2 < identity.size(); i += 3) {
+    if (identity[i] == index && identity[i + 1] <= identity[i + 2])
+      found.gaps.push_back({Offset(identity[i + 1]), Offset(identity[i + 2])});
+  }
+  if (!found.gaps.empty()) {
+    found.base = found.gaps.front().to;
+    found.gaps.erase(found.gaps.begin());
+  }
   // The broker stores a batch as it is if the producer used the topic's codec.
   const std::lock_guard lock(mutex_);
   const std::string& codec = settings_[partition.topic].values["compression.type"];
@@ -195,6 +224,7 @@ Result<std::vector<client::TopicInfo>> Topics::inspect(std::span<const TopicLayo
       SLUICE_TRY(const Route to, route(TopicPartition{layout.name, narrow<std::int32_t>(i)}));
       auto& partition = topic.partitions.emplace_back(client::PartitionInfo{PartitionIndex(i), to.ref});
       if (layout.has_leader[i]) {
+        partition.gaps = to.gaps;
         partition.first_offset = to.from_kafka(firsts[next]);
         partition.next_offset = to.from_kafka(ends[next++]);
       } else {

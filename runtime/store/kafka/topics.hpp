@@ -19,13 +19,14 @@ namespace sluice::store::kafka {
 struct Route {
   PartitionRef ref{};
   TopicPartition partition{};
-  Offset base{};              // Sluice's offset for Kafka's offset 0; nonzero only after the migration of a trimmed log
   std::string compression{};  // empty: as the producer is configured
+  // A migrated log keeps its offsets, but Kafka numbers the copy from 0 and without gaps.
+  Offset base{};
+  std::vector<sluice::partition::OffsetRange> gaps{};  // ascending, at or above `base`
 
-  [[nodiscard]] Offset from_kafka(std::int64_t offset) const {
-    return base + static_cast<std::uint64_t>(std::max<std::int64_t>(offset, 0));
-  }
-  [[nodiscard]] std::int64_t to_kafka(Offset offset) const { return static_cast<std::int64_t>(offset - base); }
+  [[nodiscard]] Offset from_kafka(std::int64_t offset) const;
+  // An offset in a gap gives that of the next record. One below `base` gives a negative number.
+  [[nodiscard]] std::int64_t to_kafka(Offset offset) const;
 };
 
 // librdkafka 2.0 does not expose topic ids. So each topic is registered in the meta table when it is first seen, and the revision of that
@@ -42,7 +43,7 @@ class Topics final : public TopicAdmin {
   Result<client::TopicInfo> set_retention(const client::TopicName& name, const client::RetentionOptions& retention) override;
   bool is_compacted(const client::TopicName& name) override;
 
-  // Prepares an empty topic that keeps the incarnation and first offsets of `original`. May be repeated.
+  // Prepares an empty topic that keeps the incarnation and offsets of `original`. May be repeated.
   [[nodiscard]] Result<client::TopicInfo> adopt(const client::TopicInfo& original);
   [[nodiscard]] Result<std::string> kafka_name(const client::TopicName& name) const;
   // These two do not block. Errors: kPartitionNotFound.

@@ -73,7 +73,7 @@ class Backend(unittest.TestCase):
         self.assertEqual(out.read_text().splitlines(), self.written)
 
     def await_error(self, worker, code, text):
-        wait(lambda: code in worker.cli("why", "tail"), code)
+        wait(lambda: code in worker.cli("why", "tail", "--json"), code)
         self.assertIn(text, worker.cli("why", "tail"))
 
     def test_store_contract(self):
@@ -188,8 +188,10 @@ class Backend(unittest.TestCase):
         self.assert_copied()
         worker.cli("connector", "pause", "copy")
         wait(lambda: worker.api("connectors/copy")["state"] == "paused", "the pause")
+        worker.kill()  # counts as a power failure here, and leaves an offset gap
         self.write(100)
-        wait(lambda: worker.api("connectors/tail")["source"]["in"] == 300, "the backlog")
+        worker.start()
+        wait(lambda: worker.api("connectors/tail").get("source", {}).get("in") == 300, "the backlog")
         worker.kill()
         self.write(100)
         embedded = worker.config.read_text()
@@ -249,7 +251,8 @@ retention = { age = "1h", bytes = "1GiB" }""").replace('"db"', '"a.b"')})
             self.broker.kill()
             try:
                 late = self.worker(files, "e")
-                wait(lambda: all("backend.unavailable" in worker.cli("why", "mirror") for worker in (frozen, late)), "the outage to show")
+                wait(lambda: all("backend.unavailable" in worker.cli("why", "mirror", "--json") for worker in (frozen, late)),
+                     "the outage to show")
                 self.assertIn(self.broker.address(), late.cli("why", "mirror"))
             finally:
                 self.broker.start()

@@ -90,11 +90,8 @@ void add_backup_commands(CLI::App& app, CommandLine& line) {
                                   [&options](const Console& console) { return restore_backup(console, options); });
   CLI::Option* from = restore->add_option("DIR", options.directory, "A backup, or a copy of a data directory");
   restore->add_flag("--in-place", options.in_place, "data_dir already holds an older copy: only renew its dedup keys")->excludes(from);
-  auto& accept_loss = line.make<bool>();
-  CLI::App* migrate =
-      add_command(app, line, "migrate", "Copy a stopped node's log and positions to the Kafka back end",
-                  [&options, &accept_loss](const Console& console) { return migrate_to_kafka(console, options.config, accept_loss); });
-  migrate->add_flag("--accept-loss", accept_loss, "Leave out records that precede an offset gap in a repaired partition");
+  CLI::App* migrate = add_command(app, line, "migrate", "Copy a stopped node's log and positions to the Kafka back end",
+                                  [&options](const Console& console) { return migrate_to_kafka(console, options.config); });
   for (CLI::App* command : {create, restore, migrate}) command->add_option("--config", options.config, kConfigHelp)->capture_default_str();
 }
 

@@ -15,7 +15,7 @@
 
 namespace sluice::app {
 
-Result<ExitCode> migrate_to_kafka(const Console& console, const std::filesystem::path& config_file, bool accept_loss) {
+Result<ExitCode> migrate_to_kafka(const Console& console, const std::filesystem::path& config_file) {
   const config::Environment environment = config::process_environment();
   SLUICE_TRY(const auto daemon, config::load_daemon_config(config_file, environment));
   if (!daemon.kafka)
@@ -29,7 +29,7 @@ Result<ExitCode> migrate_to_kafka(const Console& console, const std::filesystem:
                                .runtime_dir = daemon.runtime_dir.empty() ? default_runtime_dir() : daemon.runtime_dir.string(),
                                .verify_sealed = false,
                                .scrub_bytes_per_second = 0}));
-  SLUICE_TRY(const auto report, workers::migrate(*embedded, *backend, {daemon, schemas_of(make_plugin_catalog(daemon, {})), accept_loss}));
+  SLUICE_TRY(const auto report, workers::migrate(*embedded, *backend, {daemon, schemas_of(make_plugin_catalog(daemon, {}))}));
   SLUICE_CHECK(files::write_atomically(daemon.data_dir / workers::kMigratedFile, to_hex(embedded->cluster_id()) + "\n"));
   if (console.json()) {
     console.print_json(boost::json::object{

@@ -9,6 +9,6 @@
 namespace sluice::app {
 
 // `sluice migrate`
-[[nodiscard]] Result<ExitCode> migrate_to_kafka(const Console& console, const std::filesystem::path& config_file, bool accept_loss);
+[[nodiscard]] Result<ExitCode> migrate_to_kafka(const Console& console, const std::filesystem::path& config_file);
 
 }  // namespace sluice::app
