@@ -112,6 +112,7 @@ offset.storage.file.filename={self.broker.root}/offsets
                 process.kill()
 
     def run(self) -> dict[str, Cost]:
+        self.broker.kcat("-L", "-t", self.topic)  # creates it, with the same settings for both
         costs = {kind: self.run_sluice(kind) if self.name == "sluice" else self.run_connect(kind) for kind in self.progress}
         if not filecmp.cmp(self.input, self.output, shallow=False):
             raise SystemExit(f"the output of {self.name} differs from the input")
