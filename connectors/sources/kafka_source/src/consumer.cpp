@@ -236,7 +236,7 @@ void Consumer::fetch(const PollRequest& request, std::deque<Message>& out) {
       if (message->offset == std::max<std::int64_t>(position.fetched, 0)) continue;
       out.emplace_back(position, message->offset);
     } else {
-      bytes += out.emplace_back(*message, position, settings_.metadata_headers).bytes();
+      bytes += out.emplace_back(*message, position, settings_.metadata_headers, block_).bytes();
     }
     if (message->offset < position.fetched) owned_[&position] = kNoOffset;  // reset by on_out_of_range: the group must go back too
     position.fetched = out.back().offset + 1;

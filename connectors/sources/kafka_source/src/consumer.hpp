@@ -58,6 +58,7 @@ class Consumer {
   std::map<const Position*, std::int64_t> owned_;  // to the group's offset at assignment, which commits must not undercut
   std::set<std::string> subscription_;
   std::exception_ptr rebalance_error_;
+  Block block_;
   bool closing_ = false;
   Clock::time_point next_refresh_;
   Clock::time_point next_commit_;

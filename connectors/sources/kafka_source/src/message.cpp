@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "message.hpp"
 
+#include <algorithm>
 #include <limits>
 
 #include <sluice/outcome.hpp>
@@ -8,15 +9,26 @@
 namespace sluice::kafka {
 namespace {
 
-std::optional<std::string> copy_nullable(const void* data, std::size_t size) {
+constexpr std::size_t kBlockBytes = 64U << 10;
+
+std::optional<std::string_view> copy_nullable(const void* data, std::size_t size, std::string& block) {
   if (data == nullptr) return std::nullopt;
-  return std::string(static_cast<const char*>(data), size);
+  block.append(static_cast<const char*>(data), size);
+  return std::string_view(block).substr(block.size() - size);
 }
 
 }  // namespace
 
-Message::Message(const rd_kafka_message_t& from, Position& in, bool metadata_headers)
-    : position(&in), offset(from.offset), key(copy_nullable(from.key, from.key_len)), value(copy_nullable(from.payload, from.len)) {
+Message::Message(const rd_kafka_message_t& from, Position& in, bool metadata_headers, Block& current) : position(&in), offset(from.offset) {
+  const std::size_t needed = from.key_len + from.len;
+  if (!current || current->capacity() - current->size() < needed) {
+    current = std::make_shared<std::string>();
+    current->reserve(std::max(needed, kBlockBytes));
+  }
+  block = current;
+  key = copy_nullable(from.key, from.key_len, *block);
+  value = copy_nullable(from.payload, from.len, *block);
+
   const std::int64_t timestamp_ms = rd_kafka_message_timestamp(&from, nullptr);
   if (timestamp_ms > 0 && timestamp_ms <= std::numeric_limits<std::int64_t>::max() / 1000) timestamp_us = timestamp_ms * 1000;
 
@@ -27,7 +39,7 @@ Message::Message(const rd_kafka_message_t& from, Position& in, bool metadata_hea
     const void* data = nullptr;
     std::size_t size = 0;
     while (rd_kafka_header_get_all(list, headers.size(), &name, &data, &size) == RD_KAFKA_RESP_ERR_NO_ERROR) {
-      headers.emplace_back(name, copy_nullable(data, size).value_or(""));
+      headers.emplace_back(name, std::string_view(static_cast<const char*>(data), size));
     }
   } else if (error != RD_KAFKA_RESP_ERR__NOENT) {
     throw ConnectorError("kafka.failed", "cannot decode the headers at offset " + std::to_string(offset) + " of " + in.topic +
