@@ -75,7 +75,8 @@ void ClickhouseSink::run() {
     const auto due = std::max(small_insert_due, std::chrono::steady_clock::now() + linger);
     changed_.wait_until(lock, stop, due, [this] { return flush_ || block_is_ready(); });
     if (stop.stop_requested()) return;
-    if (!block_is_ready()) small_insert_due = std::chrono::steady_clock::now() + settings_.insert_interval;
+    // The remainder of a backlog follows the last full block without waiting for the interval.
+    small_insert_due = std::chrono::steady_clock::now() + (block_is_ready() ? Duration{0} : settings_.insert_interval);
     drop_unwanted();
     const std::vector<EncodedBatch> batches = std::exchange(queue_, {});
     queued_rows_ = queued_bytes_ = 0;

@@ -23,7 +23,7 @@ class ClickhouseSink : public AsyncSink {
  public:
   using Config = Settings;
   static constexpr Descriptor kDescriptor{
-      .id = "clickhouse_sink", .summary = "Inserts JSON records into a ClickHouse table", .parallel = true, .bulk = true};
+      .id = "clickhouse_sink", .summary = "Inserts JSON records into a ClickHouse table", .parallel = true};
 
   ClickhouseSink(Config config, Context& context);
   ~ClickhouseSink() override { stop_.request_stop(); }
