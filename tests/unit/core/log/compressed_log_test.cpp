@@ -47,11 +47,10 @@ TEST_F(CompressedLog, ReadsAreBoundedByDecompressedBytes) {
 
 TEST_F(CompressedLog, AFlushHasNoMoreOffsetsThanRecoveryAssumes) {
   must_open();
-  const entry::EntryDraft draft = compressed(250, 0);
-  std::uint64_t stored = 0;
-  for (; stored < log::kFlushBytesMax; stored += draft.stored_bytes())
+  const entry::EntryDraft draft = compressed(10'000, 0);
+  for (std::uint64_t stored = 0; stored < log::kFlushBytesMax; stored += draft.stored_bytes())
     log_->append(stamped(draft, true), [](const Result<void>& result) { EXPECT_TRUE(result); });
-  ASSERT_GT(log_->head().next_offset.value(), log::kEntryOffsetsMax + 250);
+  ASSERT_GT(log_->head().next_offset.value(), log::kEntryOffsetsMax + 20'000);
   while (log_->acknowledged_op() < log_->head().op) {
     const Offset before = log_->acknowledged().next_offset;
     queue_.run_one();
