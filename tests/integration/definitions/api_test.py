@@ -101,8 +101,8 @@ class Lifecycle(StandaloneTest):
         path, headers, body = wait_for(lambda: self.server.received, "a request")[0]
         self.assertEqual((path, headers["X-Key"], headers["X-Ref"]), ("/new?Api_Key=hunter2-q", "hunter2-second", "open-value"))
         self.assertEqual(headers["Authorization"], "Basic bWU6aHVudGVyMi11cmw=")
-        for step in steps:
-            self.assertIn(f'"{step["fields"][0]}":"{hmac.digest(step["secret"].encode(), b"x", "sha256").hex()}"', body.decode())
+        hashes = {step["fields"][0]: hmac.digest(step["secret"].encode(), b"x", "sha256").hex() for step in steps}
+        self.assertEqual(json.loads(json.loads(body)["payload"]), hashes)
         with self.refuses(400, "X-Key` is masked"):
             put(node, {**shown, "key": "copy"})
         with self.refuses(400, "secret` is masked"):
