@@ -82,6 +82,16 @@ std::optional<std::string> normalize(json::value& value, const std::string& path
   return std::nullopt;
 }
 
+std::expected<json::value, config::Finding> parse_json_text(std::string_view text, const std::string& name) {
+  json::parser parser;
+  boost::system::error_code error;
+  const std::string_view accepted = text.substr(0, parser.write(text, error));
+  if (!error) return parser.release();
+  const auto line = static_cast<std::uint32_t>(std::ranges::count(accepted, '\n') + 1);
+  const auto column = static_cast<std::uint32_t>(accepted.substr(accepted.rfind('\n') + 1).size() + 1);
+  return std::unexpected(config::error_at({name, line, column, {}}, "not valid JSON: " + error.message()));
+}
+
 std::string toml_string(std::string_view text) {
   std::string out;
   for (const char c : json::serialize(json::string_view(text))) out += c == '\x7f' ? "\\u007f" : std::string(1, c);
@@ -115,9 +125,9 @@ std::expected<Document, config::Finding> parse_document(const json::value& input
     if (text.size() > kDefinitionTextBytesMax) return refuse("the text is larger than the limit of 256 KiB");
     if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
     if (const std::size_t first = text.find_first_not_of(" \t\r\n"); first != std::string_view::npos && text[first] == '{') {
-      boost::system::error_code error;
-      value = json::parse(text, error);
-      if (error) return refuse("not valid JSON: " + error.message());
+      auto parsed = parse_json_text(text, name);
+      if (!parsed) return std::unexpected(std::move(parsed).error());
+      value = *std::move(parsed);
     } else {
       auto parsed = config::parse_toml(text, name);
       if (!parsed) return std::unexpected(std::move(parsed).error());

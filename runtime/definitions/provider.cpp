@@ -113,6 +113,7 @@ Provider::Status Provider::status() const {
 void Provider::run(const std::stop_token& stop) {
   pthread_setname_np(pthread_self(), "sluice-provider");
   std::condition_variable_any timer;
+  service_.load_stored();  // a cluster member starts without them, and poll() needs their versions
   for (std::chrono::milliseconds backoff = kFirstRetry; !stop.stop_requested();) {
     const auto polled = poll(stop);
     if (stop.stop_requested()) return;

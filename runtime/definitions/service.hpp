@@ -47,6 +47,7 @@ class Service {
   explicit Service(Options options) : options_(std::move(options)) {}
 
   [[nodiscard]] std::shared_ptr<const Loaded> loaded() const { return options_.loader.loaded(); }
+  void load_stored() { options_.loader.apply_stored(); }
   [[nodiscard]] Result<Shown> show(const std::string& key, std::optional<std::uint64_t> version) const;
   // Newest first, without their text. A connector file has none.
   [[nodiscard]] Result<std::vector<Version>> versions(const std::string& key) const;

@@ -49,7 +49,8 @@ class Lifecycle(StandaloneTest):
         (self.node.root / "bad.toml").write_text(connector("bad", "null_sink", "s/bad", top="wrokers = 2"))
         for command in ("validate", "apply"):
             self.assertRegex(self.node.cli("connector", command, "bad.toml", code=5), r"bad.toml:4:\d+: error: .*`workers`")
-        for document, problem in [("key = ", "not valid TOML"), ("{", "not valid JSON"), ({}, "key"), (None, "JSON object"),
+        for document, problem in [("key = ", "not valid TOML"), ('{"a": 1,\n}', ":2:1: error: not valid JSON"),
+                                  ({}, "key"), (None, "JSON object"),
                                   ({"key": 1, "type": [], "streams": 3, "node": 4, "plugin_config": 5}, "key"),
                                   (definition("bad", "absent_sink"), "not found"), (definition("bad", top={"plugin_config": 1}), "table"),
                                   (definition("bad", a="x" * 40_000), "32 KiB"), (definition("bad", a=[None]), "null"),
@@ -133,7 +134,7 @@ class Lifecycle(StandaloneTest):
 
     def test_retention_keeps_omitted_settings(self):
         self.node.create_topic("s/kept", retention_bytes=5000, wait_for_consumers=True)
-        self.node.cli("topic", "retention", "s/kept", "--age", "7d", "--hard-bytes", "1MiB")
+        self.node.cli("topic", "retention", "s/kept", "--age", "7d", "--hard-bytes", "1048576")
         expected = {"bytes": 5000, "age_ms": 604_800_000, "hard_bytes": 1 << 20, "wait_for_consumers": True}
         self.assertEqual(self.node.get("topics/s/kept")["options"]["retention"], expected)
         with self.refuses(400, "hard_bytes"):

@@ -123,7 +123,7 @@ Result<ExitCode> topic_retention(const Console& console, const ServerOptions& se
   for (const auto& [field, flag, text] :
        {std::tuple("retention_bytes", "--bytes", options.bytes), std::tuple("hard_bytes", "--hard-bytes", options.hard_bytes)}) {
     if (text.empty()) continue;
-    const auto size = parse_size(text);
+    const auto size = parse_size(text.find_first_not_of("0123456789") == std::string::npos ? text + "B" : text);
     if (!size && text != "unlimited")
       return fail(Errc::kInvalidArgument, fmt::format("{} is '{}'; use a size such as 10GiB, or unlimited", flag, text));
     body[field] = size ? json::value(size->bytes) : json::value();
