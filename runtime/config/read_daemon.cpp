@@ -56,6 +56,18 @@ void remove_daemon_secrets(Tree& tree) {
   }
 }
 
+// Drops trailing white space, as the CLI does. Runs before validation, so that the length and uniqueness checks see the real key.
+void trim_api_keys(Tree& tree) {
+  Tree* http = tree.find("http");
+  Tree* keys = http == nullptr ? nullptr : http->find("api_keys");
+  auto* entries = keys == nullptr ? nullptr : keys->get<Tree::Array>();
+  if (entries == nullptr) return;
+  for (Tree& entry : *entries) {
+    Tree* key = entry.find("key");
+    if (auto* text = key == nullptr ? nullptr : key->get<std::string>()) text->erase(text->find_last_not_of(" \t\r\n") + 1);
+  }
+}
+
 DaemonReading read_daemon_file(const std::filesystem::path& file, const Environment& environment, bool for_client) {
   DaemonReading out;
   const std::filesystem::path absolute = std::filesystem::absolute(file).lexically_normal();
@@ -78,6 +90,7 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   overlay(tree, daemon_schema(), daemon_variables(environment), 0, out.findings);
   if (for_client) remove_daemon_secrets(tree);
   resolve_references(tree, environment, out.findings);
+  trim_api_keys(tree);
   validate(tree, daemon_schema(), "", out.findings);
   const Tree* written_defaults = tree.find("defaults");
   auto defaults = written_defaults == nullptr ? nullptr : std::make_shared<const Tree>(*written_defaults);

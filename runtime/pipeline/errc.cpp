@@ -20,8 +20,8 @@ const ErrorInfo& error_info(Errc code) {
                 "A call into the connector's plugin hung and was abandoned. Restart the daemon to run the connector again."},
       ErrorInfo{"pipeline.disabled", ErrorKind::kConflict, "The connector is defined with enabled = false."},
       ErrorInfo{"pipeline.not_redrivable", ErrorKind::kInvalidInput,
-                "This dead letter cannot be retried: it came from a source, it was truncated, or the sink tracks its own offsets and "
-                "accepts dead letters only in order."},
+                "The dead letter cannot be edited or retried as requested; the error message gives the reason. "
+                "`sluice dlq list KEY` shows the connector's dead letters."},
       ErrorInfo{"pipeline.quarantined", ErrorKind::kConflict,
                 "The connector crashed the daemon three times within ten minutes and is quarantined. Run `sluice connector restart KEY` to "
                 "release it, or set isolation = \"process\" so that a crash affects only the plugin."},

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/cli.hpp"
 
+#include <algorithm>
+#include <string>
+
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
 
@@ -53,6 +56,22 @@ std::string usage_error(const CLI::App* app, const CLI::Error& error) {
   return fmt::format("error: {}\nRun `{} --help` for usage.\n", printable(message), command);
 }
 
+std::string without_leading_zeros(std::string number) {
+  const std::size_t first = number.find_first_not_of(" \t+-");
+  if (first == std::string::npos || number.find_first_not_of("0123456789", first) != std::string::npos) return number;
+  number.erase(first, std::min(number.find_first_not_of('0', first), number.size() - 1) - first);
+  return number;
+}
+
+// CLI11 would read 010 as octal.
+void use_decimal_integers(CLI::App& command) {
+  for (CLI::Option* option : command.get_options()) {
+    const std::string type = option->get_type_name();
+    if (type.starts_with("INT") || type.starts_with("UINT")) option->transform(without_leading_zeros);
+  }
+  for (CLI::App* child : command.get_subcommands({})) use_decimal_integers(*child);
+}
+
 }  // namespace
 
 void add_json_option(CLI::App& command, CommandLine& line) {
@@ -68,6 +87,7 @@ int run_command_line(int argc, char** argv) {
   add_offline_commands(app, line);
   add_online_commands(app, line);
   add_complete_command(app, line);
+  use_decimal_integers(app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {

@@ -2,6 +2,7 @@
 #include "runtime/pipeline/sink/sink_writer.hpp"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "runtime/pipeline/failure.hpp"
@@ -18,6 +19,13 @@ struct Submission {
   std::map<Offset, DeadLetterReason> origins;
   SinkBatch abi;
 };
+
+// The logger limits the rate of equal lines. The line therefore omits the failure's text, which can differ for every record.
+void log_record_retry(const logging::Logger& log, const plugin::Outcome& failure) {
+  if (failure.outcome_class == plugin::OutcomeClass::kPermanent) return;  // belongs to another record of the batch
+  const std::string status = failure.http_status == 0 ? "" : ", HTTP " + std::to_string(failure.http_status);
+  log.warn("retrying failed records ({}{}); `sluice connector why` shows the details", failure.code, status);
+}
 
 }  // namespace
 
@@ -145,6 +153,7 @@ void SinkWriter::apply_result(SinkPartition& partition, const LaneVerdict& verdi
   // What was under way when another failed does not end the wait.
   if (!verdict.connector_failure && !retry_.waiting(now)) retry_.succeeded();
   if (verdict.record_failure) partition.problem = to_problem(*verdict.record_failure, session_.context().clock->wall());
+  if (verdict.record_failure && verdict.retries > 0) log_record_retry(session_.log(), *verdict.record_failure);
   // Taken is no success yet: that is told when it is committed.
   session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) {
     status.retries += verdict.retries;

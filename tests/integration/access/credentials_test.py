@@ -3,13 +3,14 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import socket
 import subprocess
 from unittest import mock
 
-from access_fixture import (ADMIN, METRICS, TLS, VIEWER, WRONG, ClusterTest, add_http, edit_config, https, main, make_certificate, make_keys, plain, port,
-                            secure, send, start, wait_for)
+from access_fixture import (ADMIN, METRICS, SOURCE, TLS, VIEWER, WRONG, ClusterTest, add_http, edit_config, https, main, make_certificate, make_keys,
+                            plain, port, secure, send, start, wait_for)
 
 TOPICS, WHOAMI = "GET /api/v1/topics", "GET /api/v1/whoami"
 
@@ -37,6 +38,25 @@ class Credentials(ClusterTest):
         with plain(self.node) as api, plain(self.node, "metrics") as metrics:
             self.assertIn("use https://", send(api, TOPICS).body["detail"])
             self.assertEqual(send(metrics, "GET /metrics", Host="other.test").status, 421)
+
+    def test_white_space_after_a_key_is_ignored(self):
+        add_http(self.node, make_keys(self.node))
+        (self.root / "admin.key").write_text("short" + " " * 20)
+        self.assertIn("16", self.node.cli("check", code=5))
+        (self.root / "admin.key").write_text(ADMIN + " \t\r\n\n")
+        start(self.node)
+        for variables in ({"SLUICE_API_KEY_FILE": "admin.key"}, {"SLUICE_API_KEY": ADMIN + " \n"}):
+            with mock.patch.dict(os.environ, variables):
+                self.node.cli("topic", "list", "--server", f"http://127.0.0.1:{port(self.node)}")
+
+    def test_the_curl_example_of_the_security_guide(self):
+        secure(self.node)
+        start(self.node)
+        (self.root / "ops.key").write_text(ADMIN + "\n")
+        example = re.search(r"^curl [^`]+", (SOURCE / "docs/guides/security.md").read_text(), re.MULTILINE)[0]
+        variables = {"PATH": os.environ["PATH"], "SLUICE_SERVER": f"https://127.0.0.1:{port(self.node)}"}
+        subprocess.run(["sh", "-c", example], cwd=self.root, env=variables, check=True, capture_output=True, timeout=60)
+        self.assertIn("shop/orders", self.node.cli("topic", "list"))
 
     def test_stalled_anonymous_clients_do_not_block_others(self):
         add_http(self.node, make_keys(self.node))

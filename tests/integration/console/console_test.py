@@ -115,6 +115,8 @@ class Standalone(BrowserTest):
         page.until(lambda: page.driver.execute_script(
             "return Object.values(window.Chart?.instances ?? {}).filter((c) => c.data.datasets[0].data.some(({y}) => y > 0)).length") == 2,
             "a rate and a lag in the charts")
+        self.assertEqual(page.driver.execute_script(
+            "return Object.values(Chart.instances)[0].config.options.plugins.tooltip.callbacks.label({parsed: {y: 0.4}})"), "0.4")
 
         page.click("Definition")
         self.assertIn("***", page.find("textarea").get_property("value"))
@@ -217,6 +219,22 @@ class Standalone(BrowserTest):
         page.click("Delete all…")
         page.click("Delete all")
         page.see("No dead letters")
+        page.go("connectors/bulk")
+        page.see("including retried and deleted")
+        page.see("excluding retried dead letters")
+        page.click("Overview")
+        page.see("1 rejected", ".node")
+
+    def test_record_retries_are_logged_at_a_limited_rate(self):
+        back_end = self.back_end()
+        back_end.outage = "busy"
+        self.define("busy", "http_sink", "web/busy", f'url = "{back_end.url}"')
+        self.produce("web/busy", {"payload": "one"})
+        page.until(lambda: self.node.get("connectors/busy")["retries"] >= 4, "four retries")
+        back_end.outage = ""
+        page.until(lambda: back_end.received, "the delivery")
+        lines = re.findall("retrying failed records .*HTTP 503", self.node.cli("connector", "logs", "busy"))
+        self.assertIn(len(lines), (1, 2))  # a slow run can reach the next 30-second window
 
     def test_paging_crosses_gaps_at_64_bit_offsets(self):
         offsets = [start + n for start in (BEYOND_DOUBLE, 2**60, 2**60 + 40) for n in range(30)]

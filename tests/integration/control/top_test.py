@@ -46,6 +46,7 @@ class Top(unittest.TestCase):
         code, out, _ = self.daemon.run("top", "--interval", "0.1")
         self.assertEqual((code, [line.split()[0] for line in out.splitlines()[2:]]), (0, ["CONNECTOR", "wrong", "drain", "numbers"]))
         self.assertIn("unknown key", out)
+        self.assertIn("DEAD TOTAL", out)
         self.assertNotIn("\x1b", out)
 
         def is_steady():

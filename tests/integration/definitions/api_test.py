@@ -142,6 +142,30 @@ class Lifecycle(StandaloneTest):
         self.node.cli("topic", "retention", "s/kept", "--bytes", "unlimited", "--wait-for-consumers", "false")
         self.assertEqual(self.node.get("topics/s/kept")["options"]["retention"], {**expected, "bytes": None, "wait_for_consumers": False})
 
+    def test_topic_create_takes_units_and_decimal_numbers(self):
+        self.node.cli("topic", "create", "s/units", "--partitions", "010", "--segment-bytes", "2MiB", "--retention-bytes", "10GiB",
+                      "--hard-bytes", "020000000000", "--retention-age-ms", "090000", "--wait-for-consumers")
+        topic = self.node.get("topics/s/units")
+        self.assertEqual((len(topic["partitions"]), topic["options"]["segment_bytes"]), (10, 2 << 20))
+        self.assertEqual(topic["options"]["retention"],
+                         {"bytes": 10 << 30, "age_ms": 90_000, "hard_bytes": 20_000_000_000, "wait_for_consumers": True})
+        self.assertIn("10cows", self.node.cli("topic", "create", "s/cows", "--retention-bytes", "10cows", code=2))
+
+    def test_dlq_edit_reads_a_padded_offset_and_standard_input(self):
+        node = self.node
+        self.run_connector(definition("pad", "file_sink", path=str(self.files / "pad.csv"), format="csv", csv={"columns": ["n"]}))
+        node.produce("s/pad", ["broken"] * 11)
+        wait_for(lambda: node.get("connectors/pad")["partitions"][0]["committed_next"] == 11, "the dead letters")
+        edit = ("dlq", "edit", "pad", "010", "--payload-file", "-")
+        self.assertIn("exceeds the limit", node.cli(*edit, stdin="x" * (9 << 20), code=1))
+        self.assertRegex(node.cli(*edit, "--key", "007", stdin="a\r\n"), r"11 replaces 10\.\n.*retry pad --offset 11\n.* all .*retry pad\n")
+        record = node.get("connectors/pad/dead-letters/11")["record"]
+        self.assertEqual((record["key"], record["payload"]), ("007", "a\r\n"))
+        for command in (edit, ("dlq", "retry", "pad", "--offset", "010")):
+            error = node.cli(*command, code=1)
+            self.assertIn("its replacement", error)
+            self.assertNotIn("truncated", error)
+
     def test_an_edited_dead_letter_is_delivered_in_place_of_the_original(self):
         node, out, letters = self.node, self.files / "fix.csv", "connectors/fix/dead-letters"
 

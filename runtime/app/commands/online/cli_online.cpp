@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <CLI/CLI.hpp>
+#include <sluice/size.hpp>
 
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/cluster.hpp"
@@ -78,6 +79,12 @@ void add_cluster_commands(CLI::App& app, CommandLine& line) {
       ->add_flag("--accept-loss", member.confirmed, "Give up records that only other nodes hold");
 }
 
+// Converts a size with a unit to bytes. CLI11 validates any other text as a number.
+std::string expand_size_unit(const std::string& text) {
+  const auto size = parse_size(text);
+  return size ? std::to_string(size->bytes) : text;
+}
+
 void add_topic_commands(CLI::App& app, CommandLine& line) {
   CLI::App& group = add_group(app, "topic", "Manage topics");
   auto& create = line.make<TopicCreate>();
@@ -89,11 +96,14 @@ void add_topic_commands(CLI::App& app, CommandLine& line) {
   command->add_flag("--index-sync", create.index_sync, "Fsync the index concurrently with every fsync of the log");
   command->add_option("--compression", create.compression, "Batch compression: lz4, zstd or none; default lz4");
   command->add_option("--flush-interval-ms", create.flush_interval_ms, "Fsync interval with --no-fsync");
-  command->add_option("--segment-bytes", create.segment_bytes, "Maximum size of a segment file");
-  command->add_option("--retention-bytes", create.retention_bytes, "Retention size per partition; default unlimited");
+  command->add_option("--segment-bytes", create.segment_bytes, "Maximum size of a segment file, such as 64MiB")
+      ->transform(expand_size_unit);
+  command->add_option("--retention-bytes", create.retention_bytes, "Retention size per partition, such as 10GiB; default unlimited")
+      ->transform(expand_size_unit);
   command->add_option("--retention-age-ms", create.retention_age_ms, "Retention time; default unlimited");
   command->add_flag("--wait-for-consumers", create.wait_for_consumers, "Retain records that a sink has not committed, up to --hard-bytes");
-  command->add_option("--hard-bytes", create.hard_bytes, "Partition size above which even uncommitted records are deleted");
+  command->add_option("--hard-bytes", create.hard_bytes, "Partition size above which even uncommitted records are deleted")
+      ->transform(expand_size_unit);
   add_remote_command(group, line, "list", "List topics", [&](const Console& c) { return topic_list(c, line.server); });
   auto& name = line.make<std::string>();
   add_remote_command(group, line, "describe", "Show a topic's options and partitions",
@@ -220,7 +230,8 @@ void add_dead_letter_commands(CLI::App& app, CommandLine& line) {
   // CLI11 would read an empty value as an absent optional.
   CLI::Option* payload =
       command->add_option_function<std::string>("--payload", [&edit](const std::string& text) { edit.payload = text; }, "New payload");
-  command->add_option("--payload-file", edit.payload_file, "File whose exact bytes are the new payload")->excludes(payload);
+  command->add_option("--payload-file", edit.payload_file, "File whose exact bytes are the new payload; - for standard input")
+      ->excludes(payload);
   command->add_option_function<std::string>("--key", [&edit](const std::string& text) { edit.key = text; }, "New record key");
 
   auto& confirmed = line.make<bool>();

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <cstdio>
+#include <filesystem>
 #include <optional>
 
 #include <fmt/format.h>
@@ -36,6 +38,16 @@ void print_dead_letters(const Console& console, const json::value& answer) {
                dead_letter_note(row) + shorten(text_field(reason, "text"), kReasonColumns)});
   }
   console.print(table.empty() ? "no dead letters\n" : table.text());
+}
+
+Result<std::string> read_edited_payload(const std::filesystem::path& file) {
+  if (file != "-") return files::read(file, entry::kRecordBytesMax);
+  std::string payload(std::size_t{entry::kRecordBytesMax} + 1, '\0');
+  payload.resize(std::fread(payload.data(), 1, payload.size(), stdin));
+  if (std::ferror(stdin) != 0) return fail(Errc::kIo, "cannot read standard input");
+  if (payload.size() > entry::kRecordBytesMax)
+    return fail(Errc::kLimit, fmt::format("standard input exceeds the limit of {} bytes", entry::kRecordBytesMax));
+  return payload;
 }
 
 }  // namespace
@@ -79,7 +91,7 @@ Result<ExitCode> dead_letter_edit(const Console& console, const ServerOptions& s
   if (edit.key) http::put_bytes(body, "key", as_bytes(*edit.key));
   if (edit.payload) http::put_bytes(body, "payload", as_bytes(*edit.payload));
   if (!edit.payload_file.empty()) {
-    SLUICE_TRY(const std::string payload, files::read(edit.payload_file, entry::kRecordBytesMax));
+    SLUICE_TRY(const std::string payload, read_edited_payload(edit.payload_file));
     http::put_bytes(body, "payload", as_bytes(payload));
   }
   if (body.empty()) return fail(Errc::kInvalidArgument, "nothing to change; give --payload, --payload-file or --key");
@@ -88,8 +100,11 @@ Result<ExitCode> dead_letter_edit(const Console& console, const ServerOptions& s
   if (console.json()) {
     console.print_json(response);
   } else {
-    console.print(fmt::format("Dead letter {} replaces {}. Run `sluice dlq retry {}` to deliver it.\n", text_field(response, "offset"),
-                              edit.offset, edit.connector));
+    console.print(
+        fmt::format("Dead letter {0} replaces {1}.\n"
+                    "To retry only this one: sluice dlq retry {2} --offset {0}\n"
+                    "To retry all waiting dead letters: sluice dlq retry {2}\n",
+                    text_field(response, "offset"), edit.offset, edit.connector));
   }
   return ExitCode::kOk;
 }

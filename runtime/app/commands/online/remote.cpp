@@ -75,10 +75,14 @@ Result<http::Endpoint> find_endpoint(const ServerOptions& options, const config:
   return configured_endpoint(daemon);
 }
 
+std::string trim_api_key(std::string key) {
+  key.erase(key.find_last_not_of(" \t\r\n") + 1);
+  return key;
+}
+
 Result<std::string> read_api_key(const std::filesystem::path& file) try {
   SLUICE_TRY(const std::string contents, files::read(file, 4096));
-  std::string key = decode_text(contents);
-  key.erase(key.find_last_not_of(" \t\r\n") + 1);
+  std::string key = trim_api_key(decode_text(contents));
   if (key.empty()) return fail(Errc::kInvalidArgument, fmt::format("the API key file {} is empty", file.string()));
   return key;
 } catch (const TextError& error) {
@@ -93,7 +97,8 @@ Result<Remote> Remote::find(const ServerOptions& options) {
   if (!endpoint.socket.empty()) return Remote(std::move(endpoint));
   endpoint.ca_file = options.ca_file.empty() ? environment["SLUICE_CA_FILE"] : options.ca_file.string();
   const std::string key_file = options.api_key_file.empty() ? environment["SLUICE_API_KEY_FILE"] : options.api_key_file.string();
-  SLUICE_TRY(endpoint.api_key, key_file.empty() ? Result<std::string>(environment["SLUICE_API_KEY"]) : read_api_key(key_file));
+  SLUICE_TRY(endpoint.api_key,
+             key_file.empty() ? Result<std::string>(trim_api_key(environment["SLUICE_API_KEY"])) : read_api_key(key_file));
   return Remote(std::move(endpoint));
 }
 

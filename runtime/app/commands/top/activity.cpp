@@ -82,7 +82,7 @@ std::string Activity::headline() const {
 }
 
 std::string Activity::table() const {
-  Table out({"CONNECTOR", "TYPE", "STATE", "REC/S", "TOTAL", "LAG", "BEHIND", "DLQ", "PROBLEM"});
+  Table out({"CONNECTOR", "TYPE", "STATE", "REC/S", "TOTAL", "LAG", "BEHIND", "DEAD TOTAL", "PROBLEM"});
   for (const Row& row : rows_) {
     const auto cell = [&](std::string_view name) { return text_field(row.summary, name); };
     // A sink that has not claimed its partitions reports a lag of zero.

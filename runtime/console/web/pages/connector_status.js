@@ -37,9 +37,9 @@ function figures(connector) {
   const behind = connector.lag_seconds < 1 ? 'under a second' : `${duration(connector.lag_seconds)} behind`;
   return stats(
     ['Throughput', rate(connector.history.rate), 'records'],
-    [isSink ? 'Delivered' : 'Appended', exact(connector.out), 'records in total'],
+    [isSink ? 'Delivered' : 'Appended', exact(connector.out), isSink ? 'excluding retried dead letters' : 'records in total'],
     ...(isSink ? [isLagKnown(connector) ? ['Lag', exact(connector.lag_records), behind] : ['Lag', '–', 'unknown until the sink runs']] : []),
-    ['Dead-lettered', exact(connector.dead_lettered), 'records in total']);
+    ['Dead-lettered', exact(connector.dead_lettered), 'including retried and deleted']);
 }
 
 /** @param {string} key @param {AbortSignal} signal */

@@ -43,7 +43,7 @@ function totals(connectors) {
     ['Records in', totalRate(source), `from ${plural(source.length, 'source')}`],
     ['Records out', totalRate(sink), `to ${plural(sink.length, 'sink')}`],
     ['Lag', compact(sum(sink.map((connector) => connector.lag_records))), unknown ? `unknown for ${plural(unknown, 'sink')}` : delay],
-    ['Dead-lettered', compact(sum(dead)), dead.length ? `by ${plural(dead.length, 'connector')}` : 'no rejected records']);
+    ['Dead-lettered', compact(sum(dead)), dead.length ? `so far, by ${plural(dead.length, 'connector')}` : 'no rejected records']);
 }
 
 /** @param {LiveConnector[]} connectors */

@@ -19,7 +19,7 @@ const ago = (seconds) => (seconds < 1 ? 'now' : `${duration(seconds)} ago`);
 function chartConfig(color) {
   const callbacks = {
     title: (/** @type {{parsed: Point}[]} */ [item]) => ago(item.parsed.x),
-    label: (/** @type {{parsed: Point}} */ item) => exact(Math.round(item.parsed.y ?? 0)),
+    label: (/** @type {{parsed: Point}} */ item) => exact(Math.round((item.parsed.y ?? 0) * 100) / 100),
   };
   const grid = { color: GRID_COLOR, drawBorder: false, drawTicks: false };
   const ticks = { color: LABEL_COLOR, maxRotation: 0, maxTicksLimit: 6, padding: 8, precision: 0 };

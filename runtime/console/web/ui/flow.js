@@ -28,8 +28,8 @@ function connectorNode(connector) {
   const { tone, label, problem } = healthOf(connector);
   return h('a', { class: `node ${tone}`, href: connectorHref(key), title: `${key}: ${problem || label}` },
     h('span', { class: 'name' }, h('strong', {}, key), tone !== 'good' && badge(tone, label),
-      dead > 0 && h('span', { class: 'dense-only' }, `DLQ ${compact(dead)}`)),
-    h('span', { class: 'detail' }, connector.plugin, dead > 0 && ` · ${plural(dead, 'dead letter', compact)}`),
+      dead > 0 && h('span', { class: 'dense-only' }, `${compact(dead)} rejected`)),
+    h('span', { class: 'detail' }, connector.plugin, dead > 0 && ` · ${compact(dead)} rejected so far`),
     sparkline(history),
     h('span', { class: 'rate' }, rate(history.rate)),
     h('span', { class: 'count' }, countText(connector)));
