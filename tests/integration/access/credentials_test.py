@@ -151,7 +151,7 @@ class Credentials(ClusterTest):
             ('metrics_address = "127.0.0.1:8090"', "different ports"),
             (key + key, "(?s)same `name`.*same `key`"),
             (key.replace(ADMIN, "short"), "has 5 characters"),
-            (key.replace(ADMIN, ADMIN + " "), "contains a space"),
+            (key.replace(ADMIN, ADMIN + " x"), "contains a space"),
             (key.replace('role = "admin"', ""), "role` is required"),
             (key + cluster, "`cluster.secret` is required"),
             ("tcp = false\n" + cluster, "`cluster.secret` is required"),
