@@ -39,6 +39,7 @@ struct Producer::Deliveries {
 namespace {
 
 constexpr std::chrono::milliseconds kDeliverySlice{100};
+constexpr std::chrono::milliseconds kFlushPulseInterval{3};
 constexpr int kAbortTimeoutMs = 3000;
 
 Error unknown_outcome(const Error& cause) {
@@ -59,7 +60,7 @@ Result<std::unique_ptr<Producer>> Producer::open(std::shared_ptr<Connection> con
                   {"message.max.bytes", std::to_string(kMessageBytesMax)},
                   {"queue.buffering.max.messages", "10000000"},
                   {"retry.backoff.ms", "20"},
-                  {"linger.ms", transactional_id.empty() ? "1" : "5"},
+                  {"linger.ms", transactional_id.empty() ? "1" : "250"},
                   {transactional_id.empty() ? "message.timeout.ms" : "transaction.timeout.ms", "20000"}};
   if (!transactional_id.empty()) role["transactional.id"] = transactional_id;
   const auto deliveries = std::make_shared<Deliveries>();
@@ -123,11 +124,19 @@ Result<std::int64_t> Producer::await(Ticket ticket) {
   const Deliveries::Progress& progress = deliveries_->tickets.at(ticket);
   const std::string action = "write to Kafka topic " + progress.topic;
   Result<void> outcome;
-  while (outcome && !deliveries_->changed.wait_for(lock, kDeliverySlice, [&] { return progress.outstanding == 0; })) {
+  for (auto next_check = Steady::now() + kDeliverySlice; outcome && progress.outstanding > 0;) {
+    const std::size_t before = progress.outstanding;
     lock.unlock();
-    outcome = client_.connection().check();
-    if (outcome) outcome = check_transaction(action);
+    // librdkafka 2.0 spins while overdue messages wait behind a request in flight. A long linger and brief flushes limit that.
+    if (in_transaction_) rd().flush(client_.get(), 1);
+    if (Steady::now() >= next_check) {
+      next_check = Steady::now() + kDeliverySlice;
+      outcome = client_.connection().check();
+      if (outcome) outcome = check_transaction(action);
+    }
     lock.lock();
+    deliveries_->changed.wait_for(lock, in_transaction_ ? kFlushPulseInterval : kDeliverySlice,
+                                  [&] { return progress.outstanding != before; });
   }
   const Deliveries::Progress ended = progress;
   deliveries_->tickets.erase(ticket);
