@@ -191,7 +191,7 @@ class Backend(unittest.TestCase):
         worker.kill()  # counts as a power failure here, and leaves an offset gap
         self.write(100)
         worker.start()
-        wait(lambda: worker.api("connectors/tail").get("source", {}).get("in") == 300, "the backlog")
+        wait(lambda: (worker.api("connectors/tail").get("source") or {}).get("in") == 300, "the backlog")
         worker.kill()
         self.write(100)
         embedded = worker.config.read_text()

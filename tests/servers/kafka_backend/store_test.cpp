@@ -150,7 +150,9 @@ TEST_F(KafkaStore, ARetentionChangeKeepsTheOtherSettings) {
 
 TEST_F(KafkaStore, AMigratedTopicKeepsItsOffsets) {
   topic_ =
-      kafka_.backend->topics().adopt({{"s", "trimmed"}, Incarnation(3), {.partitions = 2}, {{}, {.first_offset = Offset(500)}}}).value();
+      kafka_.backend->topics()
+          .adopt({{"s", "trimmed"}, Incarnation(3), {.partitions = 2}, {{}, {.index = PartitionIndex(1), .first_offset = Offset(500)}}})
+          .value();
   EXPECT_EQ(topic_.incarnation, Incarnation(3));
   EXPECT_EQ(write(store_, begin(store_, 1), 1, {"a", "b"}).value().base_offset, Offset(500));
   EXPECT_EQ(store_.reader.read(ref(1), {.from = Offset(500), .wait_max = std::chrono::seconds(30)}).value().records.at(0).offset,
