@@ -46,6 +46,7 @@ export function definitionTab(key) {
   return loadedOnce(async () => {
     /** @type {Definition} */
     const definition = await api.get(path);
+    if (!monitor.connectors.get(key)?.topics.length) await monitor.update(); // the preview needs a new connector's topic
     if (definition.managed_by === 'api' && session.isAdmin) return editor(definition, path);
     return card('', h('pre', { tabindex: 0 }, definition.toml), muted('Secrets are masked. ', howToChange(definition)));
   });
