@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include <sluice/abi/async_complete.h>
 #include <sluice/abi/entry.h>
 #include <sluice/testing/sink_driver.hpp>
 #include <sluice/testing/source_driver.hpp>
@@ -160,7 +161,12 @@ TEST_P(PluginContract, StaysCancelled) {
 
 TEST_P(PluginContract, HasNoExtensionThatWasNotAsked) {
   for (std::uint32_t i = 0; i < factory().count; ++i) {
-    EXPECT_EQ(factory().descriptor(i)->required_extension_count, 0U);
+    const sluice_descriptor& descriptor = *factory().descriptor(i);
+    const bool is_async = std::string_view(descriptor.id) == "clickhouse_sink";
+    ASSERT_EQ(descriptor.required_extension_count, is_async ? 1U : 0U);
+    if (is_async) {
+      EXPECT_STREQ(descriptor.required_extensions[0], SLUICE_EXTENSION_ASYNC_COMPLETE);
+    }
     OutcomeCollector failure(host_);
     if (factory().descriptor(i)->kind == SLUICE_KIND_SINK) {
       const sluice_sink* sink = factory().create_sink(i, &host_.table(), failure.abi());
