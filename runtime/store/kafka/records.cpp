@@ -63,7 +63,7 @@ Result<Producer::Ticket> send_records(Producer& producer, const Route& to, std::
                                       const std::function<client::LogRecord()>& next) {
   return producer.send(to.partition, to.compression, count, [&] {
     const client::LogRecord stored = next();
-    rd_kafka_headers_t* const headers = rd().headers_new(1);
+    rd_kafka_headers_t* const headers = rd().headers_new(stored.record.headers.count() + 1);
     for (const HeaderView header : stored.record.headers) add_kafka_header(headers, header.name, header.value);
     add_kafka_header(headers, kMetadataHeader, encode_metadata(stored.record));
     return OutgoingMessage{stored.record.key, stored.record.payload, headers, stored.timestamp.value() / kMicrosPerMilli};
