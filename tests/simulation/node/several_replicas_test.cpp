@@ -30,7 +30,7 @@ TEST_P(SeveralReplicas, AgreeWhateverHappens) {
     fmt::print("seed {}: {}\n", wanted, run(std::stoull(wanted)).text());
     return;
   }
-  const std::uint64_t seeds = runs_in_full() ? 10 : 4;
+  const std::uint64_t seeds = runs_in_full() ? 10 : 5;
   fmt::print("seeds 1 to {}\n", seeds);
   GroupCounts sum;
   for (std::uint64_t seed = 1; seed <= seeds && !HasFailure(); ++seed) sum += run(seed);
