@@ -2,6 +2,7 @@
 #include "runtime/workers/calls.hpp"
 
 #include <chrono>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
@@ -68,9 +69,9 @@ void Calls::serve(const std::string& id, const std::string& body) {
     return internal_.send_to(id.substr(0, id.find('/')), call_message(kResponseTag, id, cluster::encode(response)));
   };
   try {
-    if (const auto sent = respond(handler_(*forwarded)); !sent) (void)respond(http::problem(sent.error()));
+    if (const auto sent = respond(handler_(*forwarded)); !sent) std::ignore = respond(http::problem(sent.error()));
   } catch (const std::exception& error) {
-    (void)respond(http::problem(Error(Errc::kInternal, error.what())));
+    std::ignore = respond(http::problem(Error(Errc::kInternal, error.what())));
   }
 }
 

@@ -2,6 +2,7 @@
 #include "runtime/workers/roster.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "runtime/base/logging.hpp"
@@ -37,7 +38,7 @@ void Roster::publish(const cluster::Inventory& inventory) {
 
 void Roster::leave() {
   thread_ = {};
-  if (instance_ != 0 && !replaced()) (void)meta_.put(removal_of(config_.node));  // otherwise the session times out
+  if (instance_ != 0 && !replaced()) std::ignore = meta_.put(removal_of(config_.node));  // otherwise the session times out
 }
 
 bool Roster::replaced() const {

@@ -56,7 +56,7 @@ const Tree& member_or_empty(const Tree& table, std::string_view key) {
 }
 
 template <typename T = std::string>
-T member_value(const Tree& table, std::string_view key, T fallback = {}) {
+T member_value(const Tree& table, std::string_view key, const T& fallback = {}) {
   const T* value = member_or_empty(table, key).get<T>();
   return value != nullptr ? *value : std::move(fallback);
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/store/kafka/definitions.hpp"
 
+#include <tuple>
+
 #include <fmt/format.h>
 
 #include "core/base/random.hpp"
@@ -50,7 +52,7 @@ Result<DefinitionStore::Revisions> Definitions::definition_revisions() {
 }
 
 Result<StoredDefinition> Definitions::read_definition(const std::string& connector) {
-  (void)meta_.sync();  // during an outage, the local copy is the best there is
+  std::ignore = meta_.sync();  // during an outage, the local copy is the best there is
   return CurrentDefinition(meta_.with_prefix(definition_prefix(connector))).stored();
 }
 
@@ -72,7 +74,7 @@ Result<void> Definitions::write_definition(const std::string& connector, std::ui
   for (const auto& [name, row] : rows) {
     if (name != after.key) outdated[prefix + name] = "";
   }
-  (void)meta_.put(outdated);  // otherwise the next write removes them
+  std::ignore = meta_.put(outdated);  // otherwise the next write removes them
   if (after.key != key) return conflict();
   return {};
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 
 #include "runtime/store/kafka/records.hpp"
 
@@ -116,7 +117,7 @@ void WriteQueues::run_transactional(const std::string& owner, Session& session, 
 
 bool WriteQueues::all_fenced(std::span<Write> writes) {
   // The previous owner's open transaction may block this read. Safety rests on the check that follows the takeover.
-  (void)internal_.state().sync(kFenceCheckWait);
+  std::ignore = internal_.state().sync(kFenceCheckWait);
   const Properties nothing;
   Ledger ledger(internal_.state(), nothing);
   admit_writes(ledger, writes);

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
@@ -151,7 +152,7 @@ Result<std::vector<client::SourceSummary>> Writer::sources(PartitionRef ref, con
 
 Result<client::SourceLoad> Writer::source_load(PartitionRef ref) {
   // Running sources ask this periodically, and must not wait out another worker's open transaction.
-  (void)internal_.state().sync(std::chrono::seconds(1));
+  std::ignore = internal_.state().sync(std::chrono::seconds(1));
   client::SourceLoad load;
   for (const auto& [name, row] : internal_.state().with_prefix(sources_prefix(ref))) {
     ++load.sources;

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <condition_variable>
+#include <tuple>
 #include <vector>
 
 namespace sluice::store::kafka {
@@ -71,7 +72,8 @@ Result<std::unique_ptr<Producer>> Producer::open(std::shared_ptr<Connection> con
 
 Producer::~Producer() {
   // An open transaction holds back its partitions' readers until it times out.
-  if (in_transaction_ && client_.connection().check()) (void)to_result("abort", rd().abort_transaction(client_.get(), kAbortTimeoutMs));
+  if (in_transaction_ && client_.connection().check())
+    std::ignore = to_result("abort", rd().abort_transaction(client_.get(), kAbortTimeoutMs));
 }
 
 Result<rd_kafka_topic_t*> Producer::open_topic(const TopicPartition& to, const std::string& compression) {
