@@ -38,7 +38,9 @@ def units_by_source(root: Path) -> dict[Path, Unit]:
         target = re.findall(r"CMakeFiles/([^/]+)\.dir/", entry["command"])[-1]
         if file.parent.name == "Unity" and file.suffix == ".cxx":
             for source in re.findall(r'#include "(.*)"', file.read_text()):
-                units[Path(source)] = Unit(target, parse_flags(entry["command"]))
+                # A fuzzer may compile a connector's source with fewer include paths than the connector's headers need.
+                if Path(source) not in units or not target.endswith("_fuzz"):
+                    units[Path(source)] = Unit(target, parse_flags(entry["command"]))
         elif file.suffix == ".cpp":
             units[file] = Unit(f"{target}.{file.stem}", parse_flags(entry["command"]))
     return units
