@@ -147,12 +147,13 @@ class Migration {
     if (!resumable) return diverged();
     for (Offset next = target.next_offset; next < original.next_offset;) {
       SLUICE_TRY(const auto read, from_->reader.read(original.ref, {.from = next, .records_max = kMigrationBatchRecords}));
-      SLUICE_CHECK(to_.internal().producer().use([&](kafka::Producer& producer) -> Result<void> {
+      const auto copy = [&](kafka::Producer& producer) -> Result<void> {
         auto record = read.records.begin();
         SLUICE_TRY(const auto ticket, kafka::send_records(producer, route, read.records.size(), [&] { return *record++; }));
         SLUICE_CHECK(producer.await(ticket));
         return {};
-      }));
+      };
+      SLUICE_CHECK(to_.internal().producer().use(copy));
       SLUICE_TRY(const auto end, to_.internal().admin().offset(route.partition, RD_KAFKA_OFFSET_END));
       if (end != route.to_kafka(read.next)) return diverged();
       report_.records += read.records.size();
