@@ -122,14 +122,20 @@ void LogReader::offset_for_time(TimestampUs at, Op up_to, Completion<Offset> don
     if (segment.end.last_timestamp < at || segment.first_op() > bound) continue;
     candidates.push_back(source_of(segment, [at](const Index& index) { return index.before(at); }));
   }
+  // A majority can commit an entry before this replica has written it.
+  std::optional<Offset> unwritten;
+  for (Op op = bound.next(); !unwritten && op <= std::min(up_to, tail_.head().op) && tail_.is_cached(op); op = op.next()) {
+    const entry::EntryHeader& header = tail_.cached_header(op);
+    if (header.kind == entry::EntryKind::kMessages && header.base_timestamp >= at) unwritten = header.base_offset;
+  }
   using Found = Result<std::optional<Offset>>;
   io_.run(
-      [&storage = io_.storage(), directory = io_.directory(), candidates = std::move(candidates), at, bound]() mutable -> Found {
+      [&storage = io_.storage(), directory = io_.directory(), candidates = std::move(candidates), at, bound, unwritten]() mutable -> Found {
         for (Source& source : candidates) {
           SLUICE_CHECK(source.open(storage, directory));
           if (Found found = scan_for_time(*source.log, *source.range, at, bound); !found || *found) return found;
         }
-        return std::nullopt;
+        return unwritten;
       },
       [this, at, up_to, oldest = segments_.oldest().first_op(), epoch = tail_.epoch(), done = std::move(done)](Found found) mutable {
         if (status_.is_abandoned()) return done(fail(status_.closed_error()));

@@ -251,6 +251,13 @@ TEST_F(EntryLog, FindsOffsetsByTime) {
     EXPECT_EQ(offset_at(times[i] + 1), Offset{2 * i + 2});
   }
   EXPECT_EQ(offset_at(TimestampUs{0}), Offset{0});
+
+  // Other replicas have committed an entry that is not written here yet.
+  log_->append(stamped(batch_of(2, "x"), true), [](Result<void>) {});
+  std::optional<Offset> unwritten;
+  log_->offset_for_time(log_->head().last_timestamp, log_->head().op, [&](Result<Offset> result) { unwritten = *result; });
+  queue_.run_all();
+  EXPECT_EQ(unwritten, Offset{80});
 }
 
 // A segment that is opened again brings its index from the disk, where anything may have happened to it.
