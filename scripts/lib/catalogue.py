@@ -255,7 +255,11 @@ class Case(unittest.TestCase):
             found[:] = [(row["id"], row["text"]) for row in self.read()]
             return len(set(found)) >= len(expected)
 
-        self.wait(lambda: self.progress() >= len(rows) and complete(), f"{len(rows)} rows")
+        try:
+            self.wait(lambda: self.progress() >= len(rows) and complete(), f"{len(rows)} rows")
+        except TimeoutError as error:
+            error.add_note(f"the first missing ids: {sorted(key for key, _ in set(expected) - set(found))[:50]}")
+            raise
         self.assertEqual(sorted(set(found) ^ set(expected))[:4], [], "missing or unexpected rows")
         if not duplicates:
             self.assertEqual(len(found), len(expected), "duplicate rows")

@@ -61,6 +61,20 @@ class Sink(catalogue.SinkCase):
     def test_conformance(self):
         self.gtest("mongodb_sink_server_test", SLUICE_TEST_CONFIG=json.dumps(self.with_tls(self.create(), self.server.tls.ca) | {"payload_field": "body"}))
 
+    def test_commits_only_after_the_journal_is_flushed(self):
+        self.connect(self.create() | {"uri": self.server.uri + "?socketTimeoutMS=2000"})
+        rows = [{"id": n, "text": "a"} for n in range(2)]
+        self.deliver([self.record(rows[0])])
+        admin = self.db.client.admin
+        admin.command("configureFailPoint", "pauseJournalFlusherBeforeFlush", mode="alwaysOn")
+        try:
+            self.send(rows[1:])
+            self.wait(lambda: self.progress() > 1 or "mongodb.connection" in self.daemon.log(), "the write to end")
+            self.assertEqual(self.progress(), 1)
+        finally:
+            admin.command("configureFailPoint", "pauseJournalFlusherBeforeFlush", mode="off")
+        self.expect(rows)
+
     def test_values_survive_and_bad_ones_are_rejected_alone(self):
         self.connect(self.create())
         good = ('\ufeff{"n": [1, 9007199254740993, -9223372036854775808, 18446744073709551615, 0.1, 12345678901234567890.10, 1e400, '

@@ -57,9 +57,10 @@ void check_uri_options(const mongoc_uri_t* uri) {
   }
 }
 
+using WriteConcern = std::unique_ptr<mongoc_write_concern_t, Destroy<mongoc_write_concern_destroy>>;
+
 void default_to_durable_writes(mongoc_uri_t* uri) {
-  const std::unique_ptr<mongoc_write_concern_t, Destroy<mongoc_write_concern_destroy>> concern(
-      mongoc_write_concern_copy(mongoc_uri_get_write_concern(uri)));
+  const WriteConcern concern(mongoc_write_concern_copy(mongoc_uri_get_write_concern(uri)));
   if (!mongoc_write_concern_is_acknowledged(concern.get())) throw ConfigError("/uri", "w=0 would hide failed writes");
   if (mongoc_write_concern_get_w(concern.get()) == MONGOC_WRITE_CONCERN_W_DEFAULT) {
     mongoc_write_concern_set_w(concern.get(), MONGOC_WRITE_CONCERN_W_MAJORITY);
@@ -140,9 +141,21 @@ std::optional<Document> Client::find_one(const std::string& collection, const Do
   return command(std::move(request)).child("cursor.firstBatch.0");
 }
 
+// A standalone server is asked each time, because it may have become a replica set.
+bool Client::is_standalone() {
+  if (replicated_) return false;
+  const Document role = command(Document(BCON_NEW("isMaster", BCON_INT32(1))));
+  replicated_ = !role.text("setName").empty() || role.text("msg") == "isdbgrid";
+  return !replicated_;
+}
+
 BulkHandle Client::new_bulk(const std::string& collection) {
+  const WriteConcern concern(mongoc_write_concern_copy(mongoc_client_get_write_concern(client_.get())));
+  // A standalone MongoDB 8.0 acknowledges w=majority before the journal is flushed, even with journal=true.
+  if (mongoc_write_concern_get_wmajority(concern.get()) && is_standalone()) mongoc_write_concern_set_w(concern.get(), 1);
   const std::unique_ptr<mongoc_collection_t, Destroy<mongoc_collection_destroy>> handle(
       mongoc_client_get_collection(client_.get(), database_.c_str(), collection.c_str()));
+  mongoc_collection_set_write_concern(handle.get(), concern.get());
   return {mongoc_collection_create_bulk_operation_with_opts(handle.get(), nullptr), mongoc_bulk_operation_destroy};
 }
 

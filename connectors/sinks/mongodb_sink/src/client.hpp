@@ -46,12 +46,14 @@ class Client {
  private:
   // `request` must own its arguments, and sets `reply_` and `error_`.
   [[nodiscard]] bool run(std::function<bool()> request);
+  [[nodiscard]] bool is_standalone();
   [[noreturn]] void throw_error() const;
   void keep_reply(bson_t& reply);
 
   const Context& context_;
   const std::string database_;
   std::unique_ptr<mongoc_client_t, Destroy<mongoc_client_destroy>> client_;
+  bool replicated_ = false;
   Document request_;
   Document reply_;
   bson_error_t error_{};
