@@ -103,6 +103,7 @@ class OffsetStore {
 struct BeginSource {
   std::string source{};  // a connector's key, or `<key>/<split>`
   Epoch placement{};     // as in BeginAssignment
+  bool of_sink = false;  // not fenced by a back end that runs a sink on several workers at once
 };
 
 // States are written through RecordWriter, together with the records that they cover.

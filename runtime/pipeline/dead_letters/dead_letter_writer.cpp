@@ -19,7 +19,7 @@ Result<void> DeadLetterWriter::begin(client::PartitionRef partition) {
     const std::lock_guard lock(mutex_);
     if (partition_ == partition) return {};
   }
-  const auto begun = store_->states.begin_source(partition, {connector_, placement_});
+  const auto begun = store_->states.begin_source(partition, owner_);
   if (!begun && !is_out_of_use(begun.error())) return fail(begun.error());
   const std::lock_guard lock(mutex_);
   partition_ = partition;
@@ -41,10 +41,10 @@ void DeadLetterWriter::append(client::AppendBatch letters, client::Completion<cl
     const client::PartitionRef partition = partition_;
     lock.unlock();
     return store_->states.begin_source_async(
-        partition, {connector_, placement_},
+        partition, owner_,
         [self = shared_from_this(), partition](const Result<client::BegunSource>& begun) { self->on_begun(partition, begun); });
   }
-  if (auto set = letters.set_state({.connector = connector_, .sequence = ++sequence_}, epoch_); !set)
+  if (auto set = letters.set_state({.connector = owner_.source, .sequence = ++sequence_}, epoch_); !set)
     return done(fail(std::move(set).error()));
   store_->writer.append_async(partition_, std::move(letters), std::move(done));
 }

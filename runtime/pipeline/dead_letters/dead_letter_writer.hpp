@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/config/connector_config.hpp"
 #include "runtime/store/store.hpp"
 
 namespace sluice::pipeline {
@@ -16,8 +17,8 @@ namespace sluice::pipeline {
 // refused from then on. docs/reference/dead-letters.md, "Who may write". Thread-safe; outlived by the client.
 class DeadLetterWriter : public std::enable_shared_from_this<DeadLetterWriter> {
  public:
-  DeadLetterWriter(const store::Store* store, std::string connector, Epoch placement)
-      : store_(store), connector_(std::move(connector)), placement_(placement) {}
+  DeadLetterWriter(const store::Store* store, const config::ConnectorConfig& connector, Epoch placement)
+      : store_(store), owner_{connector.key, placement, connector.type == config::ConnectorType::kSink} {}
 
   // Every instance calls it when it starts. The first one begins the tenure, or leaves that to the first letter if the partition is out of
   // use.
@@ -35,8 +36,7 @@ class DeadLetterWriter : public std::enable_shared_from_this<DeadLetterWriter> {
   void on_begun(client::PartitionRef partition, const Result<client::BegunSource>& begun);
 
   const store::Store* const store_;
-  const std::string connector_;
-  const Epoch placement_;
+  const store::BeginSource owner_;
   std::mutex begin_mutex_;  // held while a tenure begins; taken before:
   std::mutex mutex_;
   client::PartitionRef partition_{};

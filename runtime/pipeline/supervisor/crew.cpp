@@ -59,7 +59,7 @@ void add(ConnectorStatus& sum, const ConnectorStatus& more) {
 Crew::Crew(const WorkerContext& context, bool paused, const std::optional<plugin::Outcome>& held_back)
     : roster_(std::make_shared<SplitRoster>(context.config->workers, context.clock->monotonic())) {
   const std::uint32_t count = context.config->workers;
-  const auto dead_letters = std::make_shared<DeadLetterWriter>(context.store, context.config->key, context.placement);
+  const auto dead_letters = std::make_shared<DeadLetterWriter>(context.store, *context.config, context.placement);
   const auto outcomes = std::make_shared<OutcomeWindow>(context.config->failure.dead_letter_ratio_max);
   for (std::uint32_t index = 0; index < count; ++index) {
     WorkerContext own = context;

@@ -400,7 +400,7 @@ Result<void> Supervisor::Impl::restart(const std::string& key) {
   // What led to the restart is no judgement of what comes, and neither is what the old sessions still write.
   const auto outcomes = std::make_shared<OutcomeWindow>(crew.config().failure.dead_letter_ratio_max);
   // Whoever was replaced may have learned it anywhere, so a new tenure begins.
-  const auto dead_letters = std::make_shared<DeadLetterWriter>(options.store, key, crew.placement());
+  const auto dead_letters = std::make_shared<DeadLetterWriter>(options.store, crew.config(), crew.placement());
   const Instant deadline = now() + options.shutdown_deadline;
   for (const auto& runner : crew.runners()) {
     watched.push_back(

@@ -20,6 +20,7 @@ namespace sluice::store::kafka {
 
 namespace {
 
+constexpr Epoch kUnfencedEpoch{~std::uint64_t{0}};
 constexpr std::array<std::string_view, 2> kSinkMarkers{"#rollback", "#delivered"};
 
 bool is_sink_marker(std::string_view source) {
@@ -66,7 +67,7 @@ Result<std::string> Writer::prepare(std::vector<PartitionBatch> batches, Write& 
       write.records.push_back(std::move(records));
     }
     if (contents.fence) std::tie(source, fences[to.ref]) = *contents.fence;
-    if (contents.state && !is_dead_letter_writer(to, contents.state->state.connector)) {
+    if (contents.state && contents.state->epoch != kUnfencedEpoch) {
       source = contents.state->state.connector;
       state.emplace(to.ref, *std::move(contents.state));
     }
@@ -110,7 +111,7 @@ void Writer::send(PartitionRef ref, std::span<const RecordView> records, Complet
 void Writer::begin_source_async(PartitionRef ref, const BeginSource& request, Completion<client::BegunSource> done) {
   const auto route = topics_.route(ref);
   if (!route) return done(fail(route.error()));
-  if (is_dead_letter_writer(*route, request.source)) return done(client::BegunSource{.epoch = Epoch(1)});
+  if (request.of_sink) return done(client::BegunSource{.epoch = kUnfencedEpoch});
   const auto begun = std::make_shared<client::BegunSource>();
   Write write;
   write.change = [ref, request, begun](Ledger& ledger) -> Result<void> {

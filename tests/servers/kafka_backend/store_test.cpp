@@ -99,6 +99,29 @@ TEST_F(KafkaStore, ALiveFormerOwnerWritesNothing) {
   EXPECT_EQ(payloads(0) + payloads(1), "acbd");
 }
 
+TEST_F(KafkaStore, FencesTheDeadLettersOfASourceButNotOfASink) {
+  const auto successor = kafka_.connect();
+  for (const bool of_sink : {false, true}) {
+    const std::string key = of_sink ? "out" : "in";
+    topic_ = store_.topics.create_topic({"dlq", key}, {}).value();
+    const auto append = [&](const Store& store, Epoch epoch, const std::string& payload) {
+      client::AppendBatch batch;
+      RecordView record;
+      record.payload = as_bytes(payload);
+      EXPECT_TRUE(batch.add(record));
+      EXPECT_TRUE(batch.set_state({.connector = key, .sequence = 1}, epoch));
+      return client::Answer<client::AppendResult>::wait(
+          std::chrono::minutes(1), [&](auto done) { store.writer.append_async(ref(0), std::move(batch), std::move(done)); });
+    };
+    const Epoch first = store_.states.begin_source(ref(0), {key, Epoch(1), of_sink}).value().epoch;
+    ASSERT_TRUE(successor->store().topics.describe_topic(topic_.name));
+    const Epoch second = successor->store().states.begin_source(ref(0), {key, Epoch(2), of_sink}).value().epoch;
+    EXPECT_EQ(append(store_, first, "a").has_value(), of_sink);
+    ASSERT_TRUE(append(successor->store(), second, "b"));
+    EXPECT_EQ(payloads(0), of_sink ? "ab" : "b");
+  }
+}
+
 TEST_F(KafkaStore, ARejectedRecordAbortsItsWholeTransaction) {
   ASSERT_TRUE(kafka_.backend->internal().admin().create(kafka_.name + ".s.small", 2, {{"max.message.bytes", "1000"}}));
   topic_ = store_.topics.describe_topic({"s", "small"}).value();
