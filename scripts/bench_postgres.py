@@ -35,9 +35,9 @@ def timed(action: Callable[[], object]) -> float:
 
 
 class Benchmark:
-    def __init__(self, server: Postgres, build: Path, batch: int) -> None:
-        self.server, self.build, self.batch = server, build, batch
-        self.batching = f"batching.max_records = {batch}"
+    def __init__(self, server: Postgres, build: Path, batch: int | None) -> None:
+        self.server, self.build = server, build
+        self.batching = f"batching.max_records = {batch}" if batch else ""
         self.sql(f"CREATE TABLE events {COLUMNS}; CREATE PUBLICATION p FOR TABLE events")
 
     def sql(self, script: str) -> str:
@@ -111,7 +111,7 @@ def main() -> None:
     parser.add_argument("--debezium", type=Path, default=ROOT / "build/debezium", help="directory of Debezium's jars")
     parser.add_argument("--rows", type=int, default=1_000_000, help="rows per throughput run, 1000 per transaction")
     parser.add_argument("--transaction-rows", type=int, default=5_000_000, help="rows in the memory run's single transaction")
-    parser.add_argument("--batch", type=int, default=1000, help="Sluice's batching.max_records")
+    parser.add_argument("--batch", type=int, help="overrides Sluice's batching.max_records")
     options = parser.parse_args()
     rows = options.rows
 
