@@ -7,22 +7,28 @@ include(${CMAKE_SOURCE_DIR}/sdk/cmake/sluice_add_connector.cmake)
 # gcc takes one only where every macro is defined that was defined when it was made: these have the fewest.
 set(SLUICE_PCH_HEADERS
   <algorithm> <array> <atomic> <chrono> <cstddef> <cstdint> <cstring> <expected> <filesystem> <functional> <map>
-  <memory> <mutex> <optional> <span> <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector> <fmt/format.h>)
+  <memory> <mutex> <optional> <span> <string> <string_view> <thread> <unordered_map> <utility> <variant> <vector>
+  <charconv> <condition_variable> <deque> <fstream> <future> <random> <ranges> <set> <sstream> <stop_token> <unordered_set>)
 add_library(sluice_pch OBJECT ${CMAKE_SOURCE_DIR}/cmake/pch.cpp)
-target_precompile_headers(sluice_pch PRIVATE ${SLUICE_PCH_HEADERS})
+target_precompile_headers(sluice_pch PRIVATE ${SLUICE_PCH_HEADERS} <fmt/format.h>)
 target_link_libraries(sluice_pch PRIVATE fmt::fmt)
 
 add_library(sluice_test_pch OBJECT ${CMAKE_SOURCE_DIR}/cmake/pch.cpp)
-target_precompile_headers(sluice_test_pch PRIVATE ${SLUICE_PCH_HEADERS} <gtest/gtest.h>)
+target_precompile_headers(sluice_test_pch PRIVATE ${SLUICE_PCH_HEADERS} <fmt/format.h> <gtest/gtest.h>)
 target_link_libraries(sluice_test_pch PRIVATE fmt::fmt GTest::gtest)
+
+# Connectors are C++20 with hidden symbols, and not all of them use fmt.
+add_library(sluice_plugin_pch OBJECT ${CMAKE_SOURCE_DIR}/cmake/pch.cpp)
+target_precompile_headers(sluice_plugin_pch PRIVATE ${SLUICE_PCH_HEADERS})
+set_target_properties(sluice_plugin_pch PROPERTIES CXX_STANDARD 20 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 
 # clang writes into a precompiled header which folder it was made in. So it is always made anew, and the compiler cache takes the text that it was
 # made of for its content (CCACHE_PCH_EXTSUM, a file .sum beside it): then a clone can use what was compiled in another one.
 if(SLUICE_CCACHE AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  set_target_properties(sluice_pch sluice_test_pch PROPERTIES CXX_COMPILER_LAUNCHER "")
+  set_target_properties(sluice_pch sluice_test_pch sluice_plugin_pch PROPERTIES CXX_COMPILER_LAUNCHER "")
   # As CMake has it, but for the header itself, which is in there and whose path the cache would count.
   set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
-  foreach(name sluice_pch sluice_test_pch)
+  foreach(name sluice_pch sluice_test_pch sluice_plugin_pch)
     set(header ${CMAKE_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx)
     add_custom_command(OUTPUT ${header}.pch.sum DEPENDS ${header}.pch VERBATIM
       COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -DFMT_SHARED -fPIC -x c++ -E -P -dD ${header} -o ${header}.pch.sum)
@@ -78,10 +84,11 @@ function(sluice_test name)
   if(unit IN_LIST ARG_LABELS)
     set_property(GLOBAL APPEND PROPERTY SLUICE_UNIT_TESTS ${name})
   endif()
-  # Simulation suites named Every… inject a fault at every operation. They get the label `sweep` and run from the release build.
+  # Simulation suites named Every… inject a fault at every operation. They and the multi-seed group runs get the label
+  # `sweep` and run from the release build.
   set(filter)
   if(simulation IN_LIST ARG_LABELS)
-    set(sweeps "Every*.*:*/Every*.*")
+    set(sweeps "Every*.*:*/Every*.*:Group/SeveralReplicas.*")
     set(filter TEST_FILTER "-${sweeps}")
     gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 TEST_FILTER "${sweeps}" PROPERTIES LABELS sweep TIMEOUT 600)
     set_property(GLOBAL APPEND PROPERTY SLUICE_SWEEPS ${name})
@@ -126,6 +133,7 @@ function(sluice_connector name)
   endif()
   install(TARGETS ${name} LIBRARY DESTINATION lib/sluice/plugins COMPONENT ${ARG_PACKAGE})
   set_target_properties(${name}_objects PROPERTIES CXX_STANDARD 20)
+  sluice_use_pch(${name}_objects sluice_plugin_pch)
   set_target_properties(${name} PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/plugins)
   set_property(GLOBAL APPEND PROPERTY SLUICE_CONNECTORS ${name})
   if(TARGET ${name}_test)

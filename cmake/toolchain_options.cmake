@@ -19,6 +19,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # gcc 12 reports false positives of these kinds inside the standard library and Boost.
   add_compile_options(-Wno-restrict -Wno-maybe-uninitialized -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread
                       -Wno-free-nonheap-object -Wno-dangling-pointer $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
+  # A library's feature macros, such as _FILE_OFFSET_BITS, make gcc skip the precompiled header.
+  add_compile_options(-Wno-error=invalid-pch)
 else()
   # The precompiled header must not carry a time stamp, or the compiler cache never hits.
   add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>")
@@ -29,6 +31,8 @@ if(SLUICE_SANITIZE)
   add_link_options(-fsanitize=${SLUICE_SANITIZE})
   if(SLUICE_SANITIZE MATCHES "undefined")
     add_compile_options(-fno-sanitize-recover=all)
+    # UBSan's tables need over a million relocations in a position-independent daemon, at every start.
+    string(APPEND CMAKE_EXE_LINKER_FLAGS " -no-pie")
   endif()
   if(SLUICE_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-Wno-tsan)

@@ -30,6 +30,7 @@ function(sluice_sdk_library name)
   target_include_directories(sluice_${name} PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:include>)
   target_compile_features(sluice_${name} PUBLIC cxx_std_20)
   set_target_properties(sluice_${name} PROPERTIES CXX_STANDARD 20 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
+  sluice_use_pch(sluice_${name} sluice_plugin_pch)
 endfunction()
 
 find_package(ZLIB REQUIRED)
