@@ -29,7 +29,10 @@ function bulkActions(key, canRetry, reload) {
   const purge = { title: 'Delete all dead letters', content: 'This cannot be undone.', verb: 'Delete all', danger: true };
   return [
     canRetry && button('Retry all…', () => confirmAction(retry, async () => `Retrying ${plural((await post('retry')).taken, 'dead letter')}.`)),
-    button('Delete all…', () => confirmAction(purge, async () => `Deleted ${plural((await post('purge')).purged, 'dead letter')}.`)),
+    button('Delete all…', () => confirmAction(purge, async () => {
+      await post('purge');
+      return 'Deleted all dead letters.';
+    })),
   ];
 }
 
