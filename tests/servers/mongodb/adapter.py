@@ -65,11 +65,11 @@ class Sink(catalogue.SinkCase):
         self.connect(self.create() | {"uri": self.server.uri + "?socketTimeoutMS=2000"})
         rows = [{"id": n, "text": "a"} for n in range(2)]
         self.deliver([self.record(rows[0])])
-        admin = self.db.client.admin
+        admin, retries = self.db.client.admin, self.status()["retries"]
         admin.command("configureFailPoint", "pauseJournalFlusherBeforeFlush", mode="alwaysOn")
         try:
             self.send(rows[1:])
-            self.wait(lambda: self.progress() > 1 or "mongodb.connection" in self.daemon.log(), "the write to end")
+            self.wait(lambda: self.progress() > 1 or self.status()["retries"] > retries, "the write to end or time out")
             self.assertEqual(self.progress(), 1)
         finally:
             admin.command("configureFailPoint", "pauseJournalFlusherBeforeFlush", mode="off")
