@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs clang-tidy on one translation unit per target, because most of its time goes into the headers that a target's files share.
+"""Runs clang-tidy on the files of several targets at once, because most of its time goes into the system headers that they share.
 
-A clean result is cached under a hash of the tool, its options and every project file that the unit includes. The hash does not depend on
+The files of one target form a unit.
+A unit's clean result is cached under a hash of the tool, its options and every project file that the unit includes. The hash does not depend on
 the location of the checkout, so clones share the cache.
 """
 import hashlib
@@ -16,6 +17,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 BUILD = "build/lint/cmake"
+BATCH_UNITS = 8
+# Lets each member of a batch define its own entry point.
+NEXT_MEMBER = """#undef LLVMFuzzerTestOneInput
+#define LLVMFuzzerTestOneInput fuzz_entry_{}
+#undef SLUICE_PLUGIN
+#define SLUICE_PLUGIN(...) static_assert(true)
+"""
 
 
 class Unit(NamedTuple):
@@ -60,29 +68,57 @@ def group(files: list[Path], known: dict[Path, Unit]) -> dict[Unit, list[Path]]:
     return groups
 
 
-def lint_unit(root: Path, unit: Unit, files: list[Path], cache: Path, tool: bytes) -> bool:
-    names = [str(file.relative_to(root)) for file in sorted(files, key=lambda file: (file.suffix, file))]
-    source = root / BUILD / f"{unit.name}-{hashlib.sha256(repr(names).encode()).hexdigest()[:8]}.cpp"
-    source.write_text("".join(f'#include "{name}"  // NOLINT(bugprone-suspicious-include)\n' for name in names))
+def prepare(root: Path, members: dict[Unit, list[Path]]) -> tuple[list[str], list[str]]:
+    """Writes a source that includes the members' files. Returns the compiler's and clang-tidy's commands for it."""
+    names, text = [], ""
+    for index, files in enumerate(members.values()):
+        own = [str(file.relative_to(root)) for file in sorted(files, key=lambda file: (file.suffix, file))]
+        text += NEXT_MEMBER.format(index) if index else ""
+        text += "".join(f'#include "{name}"  // NOLINT(bugprone-suspicious-include)\n' for name in own)
+        names += own
+    source = root / BUILD / f"{next(iter(members)).name}-{hashlib.sha256(repr(names).encode()).hexdigest()[:8]}.cpp"
+    source.write_text(text)
     # Delayed parsing skips the bodies of templates that are never instantiated: most of the standard library and Boost.
-    flags = [*unit.flags, f"-I{root}", "-w", "-fdelayed-template-parsing"]
-    command = ["clang-tidy-19", "--quiet", f"--header-filter=/({'|'.join(map(re.escape, names))})$", str(source), "--", *flags]
+    flags = [*dict.fromkeys(flag for unit in members for flag in unit.flags), f"-I{root}", "-w", "-fdelayed-template-parsing"]
+    return (["clang++-19", *flags, str(source)],
+            ["clang-tidy-19", "--quiet", f"--header-filter=/({'|'.join(map(re.escape, names))})$", str(source), "--", *flags])
 
-    result = subprocess.run(["clang++-19", "-MM", *flags, source], capture_output=True, text=True)
+
+def cache_key(root: Path, unit: Unit, files: list[Path], tool: bytes) -> str:
+    compiler, command = prepare(root, {unit: files})
+    result = subprocess.run([*compiler, "-MM"], capture_output=True, text=True)
+    if result.returncode != 0:
+        raise SystemExit(f"{result.stderr}lint: cannot preprocess {unit.name}")
+    key = hashlib.sha256(tool + repr(command).replace(str(root), "").encode())
+    for dependency in shlex.split(result.stdout.replace("\\\n", " "))[1:]:
+        key.update(hashlib.sha256(Path(dependency).read_bytes()).digest())
+    return key.hexdigest()
+
+
+def batches(root: Path, groups: dict[Unit, list[Path]]) -> list[dict[Unit, list[Path]]]:
+    """Combines neighbouring units that use the same language standard."""
+    families = defaultdict(list)
+    for unit, files in groups.items():
+        parts = files[0].relative_to(root).parts
+        families[parts[:2 if parts[0] == "tests" else 1], *(flag for flag in unit.flags if flag.startswith("-std="))].append((unit, files))
+    return [dict(family[first:first + BATCH_UNITS]) for family in families.values() for first in range(0, len(family), BATCH_UNITS)]
+
+
+def lint_batch(root: Path, members: dict[Unit, list[Path]], stamps: dict[Unit, Path]) -> bool:
+    """Halves a batch that fails, since its units may only clash with each other. Findings are reported for single units."""
+    result = subprocess.run(prepare(root, members)[1], capture_output=True, text=True)
+    names = ", ".join(unit.name for unit in members)
     if result.returncode == 0:
-        key = hashlib.sha256(tool + repr(command).replace(str(root), "").encode())
-        for dependency in shlex.split(result.stdout.replace("\\\n", " "))[1:]:
-            key.update(hashlib.sha256(Path(dependency).read_bytes()).digest())
-        stamp = cache / key.hexdigest()
-        if stamp.exists():
-            return True
-        result = subprocess.run(command, capture_output=True, text=True)
-        if result.returncode == 0:
-            stamp.touch()
-            print(f"lint: {unit.name}: {len(files)} files are clean", flush=True)
-            return True
-    print(f"{result.stdout or result.stderr}lint: {unit.name} has findings", flush=True)
-    return False
+        for unit in members:
+            stamps[unit].touch()
+        print(f"lint: clean: {names}", flush=True)
+        return True
+    if len(members) == 1:
+        print(f"{result.stdout or result.stderr}lint: {names} has findings", flush=True)
+        return False
+    print(f"lint: splitting {names} after: {next(iter(result.stdout.splitlines()), '')}", flush=True)
+    items = list(members.items())
+    return all([lint_batch(root, dict(half), stamps) for half in (items[::2], items[1::2])])
 
 
 def check(root: Path, files: list[Path], cache: Path) -> bool:
@@ -90,9 +126,11 @@ def check(root: Path, files: list[Path], cache: Path) -> bool:
     if not files:
         return True
     groups = group(files, units_by_source(root))
-    print(f"lint: clang-tidy on {len(files)} files in {len(groups)} translation units", flush=True)
+    print(f"lint: clang-tidy on {len(files)} files in {len(groups)} units", flush=True)
     cache.mkdir(parents=True, exist_ok=True)
     tool = subprocess.check_output(["clang-tidy-19", "--version"]) + (root / ".clang-tidy").read_bytes()
-    largest_first = sorted(groups, key=lambda unit: -len(groups[unit]))
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        return all(list(pool.map(lambda unit: lint_unit(root, unit, groups[unit], cache, tool), largest_first)))
+        stamps = dict(pool.map(lambda unit: (unit, cache / cache_key(root, unit, groups[unit], tool)), groups))
+        pending = batches(root, {unit: groups[unit] for unit in groups if not stamps[unit].exists()})
+        pending.sort(key=lambda batch: -sum(map(len, batch.values())))
+        return all(list(pool.map(lambda batch: lint_batch(root, batch, stamps), pending)))
