@@ -33,6 +33,11 @@ if(SLUICE_SANITIZE)
     add_compile_options(-fno-sanitize-recover=all)
     # UBSan's tables need over a million relocations in a position-independent daemon, at every start.
     string(APPEND CMAKE_EXE_LINKER_FLAGS " -no-pie")
+    if(CMAKE_CXX_COMPILER_ID MATCHES "Clang" AND CMAKE_GENERATOR STREQUAL "Ninja")
+      # The relative path keeps the compiler cache valid across clones. ccache 4.7 knows only this spelling of the option.
+      configure_file(${CMAKE_CURRENT_LIST_DIR}/ubsan_ignorelist.txt ubsan_ignorelist.txt COPYONLY)
+      add_compile_options(-fsanitize-blacklist=ubsan_ignorelist.txt)
+    endif()
   endif()
   if(SLUICE_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     add_compile_options(-Wno-tsan)
