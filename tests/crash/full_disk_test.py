@@ -88,7 +88,7 @@ class Producer(threading.Thread):
     """Sends records to a topic without a sync, one request at a time, until told to end; keeps what it is told and how long that takes."""
 
     def __init__(self, daemon, topic):
-        super().__init__(name="producer")
+        super().__init__(name="producer", daemon=True)
         self.daemon_world, self.topic = daemon, topic
         self.statuses, self.slowest = [], 0.0
         self.ending = threading.Event()
@@ -124,6 +124,10 @@ def stop_on_a_disk_that_others_fill(daemon, disk):
     wait_for(lambda: all(producer.statuses.count(200) > 5 for producer in producers), 20, "answers to the producers")
     ballast = os.path.join(disk, "others")
     fill(ballast)
+    # Both appends may be in the write that waits, so only a later one is sure to be refused.
+    wait_for(lambda: metric(daemon, "sluice_storage_low") > 0, 10, "sluice_storage_low")
+    producers.append(Producer(daemon, "full/waiting"))
+    producers[-1].start()
     wait_for(lambda: any(503 in producer.statuses for producer in producers), 10, "refused record")
     waits = told(daemon, "log.storage_full", "full/waiting/0")
     began = time.monotonic()
