@@ -31,6 +31,11 @@ class Unit(NamedTuple):
     flags: tuple[str, ...]
 
 
+class Scan(NamedTuple):
+    stamp: Path  # exists if the unit is known to be clean
+    plugin_side: bool  # the SDK and the core both define sluice::Record, so their users cannot share a batch
+
+
 def parse_flags(command: str) -> tuple[str, ...]:
     """Returns the options that affect parsing. The precompiled header is dropped, so linting needs no build."""
     words = shlex.split(command.replace("-isystem ", "-isystem"))
@@ -84,7 +89,7 @@ def prepare(root: Path, members: dict[Unit, list[Path]]) -> tuple[list[str], lis
             ["clang-tidy-19", "--quiet", f"--header-filter=/({'|'.join(map(re.escape, names))})$", str(source), "--", *flags])
 
 
-def cache_key(root: Path, unit: Unit, files: list[Path], tool: bytes) -> str:
+def scan(root: Path, unit: Unit, files: list[Path], cache: Path, tool: bytes) -> Scan:
     compiler, command = prepare(root, {unit: files})
     result = subprocess.run([*compiler, "-MM"], capture_output=True, text=True)
     if result.returncode != 0:
@@ -92,25 +97,26 @@ def cache_key(root: Path, unit: Unit, files: list[Path], tool: bytes) -> str:
     key = hashlib.sha256(tool + repr(command).replace(str(root), "").encode())
     for dependency in shlex.split(result.stdout.replace("\\\n", " "))[1:]:
         key.update(hashlib.sha256(Path(dependency).read_bytes()).digest())
-    return key.hexdigest()
+    return Scan(cache / key.hexdigest(), "include/sluice/record.hpp" in result.stdout)
 
 
-def batches(root: Path, groups: dict[Unit, list[Path]]) -> list[dict[Unit, list[Path]]]:
+def batches(root: Path, groups: dict[Unit, list[Path]], scans: dict[Unit, Scan]) -> list[dict[Unit, list[Path]]]:
     """Combines neighbouring units that use the same language standard."""
     families = defaultdict(list)
     for unit, files in groups.items():
         parts = files[0].relative_to(root).parts
-        families[parts[:2 if parts[0] == "tests" else 1], *(flag for flag in unit.flags if flag.startswith("-std="))].append((unit, files))
+        standard = tuple(flag for flag in unit.flags if flag.startswith("-std="))
+        families[parts[:2 if parts[0] == "tests" else 1], standard, scans[unit].plugin_side].append((unit, files))
     return [dict(family[first:first + BATCH_UNITS]) for family in families.values() for first in range(0, len(family), BATCH_UNITS)]
 
 
-def lint_batch(root: Path, members: dict[Unit, list[Path]], stamps: dict[Unit, Path]) -> bool:
+def lint_batch(root: Path, members: dict[Unit, list[Path]], scans: dict[Unit, Scan]) -> bool:
     """Halves a batch that fails, since its units may only clash with each other. Findings are reported for single units."""
     result = subprocess.run(prepare(root, members)[1], capture_output=True, text=True)
     names = ", ".join(unit.name for unit in members)
     if result.returncode == 0:
         for unit in members:
-            stamps[unit].touch()
+            scans[unit].stamp.touch()
         print(f"lint: clean: {names}", flush=True)
         return True
     if len(members) == 1:
@@ -118,7 +124,7 @@ def lint_batch(root: Path, members: dict[Unit, list[Path]], stamps: dict[Unit, P
         return False
     print(f"lint: splitting {names} after: {next(iter(result.stdout.splitlines()), '')}", flush=True)
     items = list(members.items())
-    return all([lint_batch(root, dict(half), stamps) for half in (items[::2], items[1::2])])
+    return all([lint_batch(root, dict(half), scans) for half in (items[::2], items[1::2])])
 
 
 def check(root: Path, files: list[Path], cache: Path) -> bool:
@@ -130,7 +136,7 @@ def check(root: Path, files: list[Path], cache: Path) -> bool:
     cache.mkdir(parents=True, exist_ok=True)
     tool = subprocess.check_output(["clang-tidy-19", "--version"]) + (root / ".clang-tidy").read_bytes()
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        stamps = dict(pool.map(lambda unit: (unit, cache / cache_key(root, unit, groups[unit], tool)), groups))
-        pending = batches(root, {unit: groups[unit] for unit in groups if not stamps[unit].exists()})
+        scans = dict(pool.map(lambda unit: (unit, scan(root, unit, groups[unit], cache, tool)), groups))
+        pending = batches(root, {unit: groups[unit] for unit in groups if not scans[unit].stamp.exists()}, scans)
         pending.sort(key=lambda batch: -sum(map(len, batch.values())))
-        return all(list(pool.map(lambda batch: lint_batch(root, batch, stamps), pending)))
+        return all(list(pool.map(lambda batch: lint_batch(root, batch, scans), pending)))
