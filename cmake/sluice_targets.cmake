@@ -42,6 +42,13 @@ function(sluice_use_pch target pch)
   add_dependencies(${target} sluice_pch_sums)
 endfunction()
 
+# sluice_plugin_code(TARGET): compiles a library that is linked into plugins.
+function(sluice_plugin_code target)
+  set_target_properties(${target} PROPERTIES
+    CXX_STANDARD 20 POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
+  sluice_use_pch(${target} sluice_plugin_pch)
+endfunction()
+
 # sluice_library(core_base DEPS … PRIVATE_DEPS …): a static library of all .cpp and .hpp in and below the current folder; alias sluice::core_base.
 function(sluice_library name)
   cmake_parse_arguments(ARG "" "" "DEPS;PRIVATE_DEPS" ${ARGN})
@@ -132,8 +139,7 @@ function(sluice_connector name)
     set(ARG_PACKAGE daemon)
   endif()
   install(TARGETS ${name} LIBRARY DESTINATION lib/sluice/plugins COMPONENT ${ARG_PACKAGE})
-  set_target_properties(${name}_objects PROPERTIES CXX_STANDARD 20)
-  sluice_use_pch(${name}_objects sluice_plugin_pch)
+  sluice_plugin_code(${name}_objects)
   set_target_properties(${name} PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/plugins)
   set_property(GLOBAL APPEND PROPERTY SLUICE_CONNECTORS ${name})
   if(TARGET ${name}_test)

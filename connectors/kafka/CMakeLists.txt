@@ -4,6 +4,4 @@ add_library(sluice_kafka STATIC client.cpp client_settings.cpp)
 target_include_directories(sluice_kafka PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(sluice_kafka PUBLIC sluice::sdk PkgConfig::rdkafka)
 target_link_options(sluice_kafka INTERFACE LINKER:-z,nodelete)  # see Client::~Client
-set_target_properties(sluice_kafka PROPERTIES
-  CXX_STANDARD 20 POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
-sluice_use_pch(sluice_kafka sluice_plugin_pch)
+sluice_plugin_code(sluice_kafka)

@@ -2,8 +2,6 @@
 # Sockets for the Redis, MQTT and NATS clients. This is outside the SDK, so that plugin authors do not need OpenSSL's headers.
 add_library(sluice_net STATIC socket.cpp waiting.cpp)
 target_link_libraries(sluice_net PUBLIC sluice::sdk OpenSSL::SSL Threads::Threads)
-set_target_properties(sluice_net PROPERTIES
-  CXX_STANDARD 20 POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
-sluice_use_pch(sluice_net sluice_plugin_pch)
+sluice_plugin_code(sluice_net)
 target_include_directories(sluice_net PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_options(sluice_net INTERFACE LINKER:-z,nodelete)  # see run_interruptibly

@@ -4,6 +4,4 @@ file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
 add_library(sluice_postgres STATIC ${sources})
 target_include_directories(sluice_postgres PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(sluice_postgres PUBLIC sluice::sdk PkgConfig::libpq fmt::fmt)
-set_target_properties(sluice_postgres PROPERTIES
-  CXX_STANDARD 20 POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
-sluice_use_pch(sluice_postgres sluice_plugin_pch)
+sluice_plugin_code(sluice_postgres)

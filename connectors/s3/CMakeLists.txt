@@ -3,6 +3,4 @@ sluice_require_libraries(libcrypto libzstd pugixml)
 add_library(sluice_s3 STATIC client.cpp client_settings.cpp credentials.cpp responses.cpp signature.cpp)
 target_include_directories(sluice_s3 PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(sluice_s3 PUBLIC sluice::sdk fmt::fmt PRIVATE PkgConfig::libcrypto PkgConfig::pugixml)
-set_target_properties(sluice_s3 PROPERTIES
-  CXX_STANDARD 20 POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
-sluice_use_pch(sluice_s3 sluice_plugin_pch)
+sluice_plugin_code(sluice_s3)
