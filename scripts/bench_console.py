@@ -13,26 +13,18 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
 from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
 import chromium
+from postgres_server import wait_until
 
 # The URL fragment of each page, and an element that shows it has loaded.
 PAGES = {"overview": ("", ".node"), "connector": ("connectors/sink", "canvas"), "live tail": ("topics/bench/records", "td")}
 AIM_PERCENT = 5
 SETTLE_SECONDS = 2
-
-
-def wait_until(condition: Callable[[], object], what: str) -> None:
-    deadline = time.monotonic() + 120
-    while not condition():
-        if time.monotonic() > deadline:
-            sys.exit(f"timed out waiting for {what}")
-        time.sleep(0.2)
 
 
 def write_job(root: Path, build: Path) -> None:
