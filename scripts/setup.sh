@@ -16,8 +16,9 @@ build_packages=(
   libcurl4-openssl-dev libssl-dev libvalijson-dev libxxhash-dev prometheus-cpp-dev zlib1g-dev libgtest-dev libgmock-dev libsqlite3-dev
   libjq-dev librdkafka-dev libre2-dev
 )
+# clang-tidy 22 skips system headers, which makes it over twice as fast as version 19.
 test_packages=(
-  e2fsprogs mount gcc-12 clang-tidy-19 clang-format-19 llvm-19 strace binutils openssl iproute2 util-linux curl
+  e2fsprogs mount gcc-12 clang-tidy-22 clang-format-19 llvm-19 strace binutils openssl iproute2 util-linux curl
   redis-server libhiredis-dev sqlite3 logrotate nftables shellcheck python3-venv xz-utils tinyproxy-bin
 )
 

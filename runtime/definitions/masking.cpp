@@ -41,6 +41,10 @@ Schema document_schema(const Document& document, const config::SchemaSource& sch
   return out;
 }
 
+// Both functions may return their argument, so it must not be a temporary.
+const Schema& member_schema(Schema&& schema, std::string_view key) = delete;
+const Schema& item_schema(Schema&& schema) = delete;
+
 const Schema& member_schema(const Schema& schema, std::string_view key) {
   if (schema.kind == Kind::kTable && schema.find(key) != nullptr) return *schema.find(key);
   // Transforms, formats and free-form maps declare no keys, so the name decides.

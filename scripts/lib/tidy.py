@@ -87,7 +87,7 @@ def prepare(root: Path, members: dict[Unit, list[Path]]) -> tuple[list[str], lis
     # Delayed parsing skips the bodies of templates that are never instantiated: most of the standard library and Boost.
     flags = [*dict.fromkeys(flag for unit in members for flag in unit.flags), f"-I{root}", "-w", "-fdelayed-template-parsing"]
     return (["clang++-19", *flags, str(source)],
-            ["clang-tidy-19", "--quiet", f"--header-filter=/({'|'.join(map(re.escape, names))})$", str(source), "--", *flags])
+            ["clang-tidy-22", "--quiet", f"--header-filter=/({'|'.join(map(re.escape, names))})$", str(source), "--", *flags])
 
 
 def scan(root: Path, unit: Unit, files: list[Path], cache: Path, tool: bytes) -> Scan:
@@ -135,7 +135,7 @@ def check(root: Path, files: list[Path], cache: Path) -> bool:
     groups = group(files, units_by_source(root))
     print(f"lint: clang-tidy on {len(files)} files in {len(groups)} units", flush=True)
     cache.mkdir(parents=True, exist_ok=True)
-    tool = subprocess.check_output(["clang-tidy-19", "--version"]) + (root / ".clang-tidy").read_bytes()
+    tool = subprocess.check_output(["clang-tidy-22", "--version"]) + (root / ".clang-tidy").read_bytes()
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         scans = dict(pool.map(lambda unit: (unit, scan(root, unit, groups[unit], cache, tool)), groups))
         pending = batches(root, {unit: groups[unit] for unit in groups if not scans[unit].stamp.exists()}, scans)

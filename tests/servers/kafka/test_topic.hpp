@@ -118,7 +118,7 @@ class TestTopic {
   [[nodiscard]] Values read(const std::string& format = "%s") const {
     const std::string command =
         "kcat -Ceq -X fetch.wait.max.ms=1 -b " + environment("SLUICE_TEST_KAFKA") + " -t " + name_ + " -f '" + format + "\\n'";
-    FILE* pipe = ::popen(command.c_str(), "r");  // NOLINT(cert-env33-c): the test builds the whole command
+    FILE* pipe = ::popen(command.c_str(), "r");  // NOLINT(bugprone-command-processor): the test builds the whole command
     if (pipe == nullptr) throw std::runtime_error("cannot run " + command);
     std::stringstream output;
     for (int c = std::fgetc(pipe); c != EOF; c = std::fgetc(pipe)) output.put(static_cast<char>(c));

@@ -41,14 +41,15 @@ class Sender final : public Subject {
   std::uint16_t port_ = static_cast<std::uint16_t>(std::stoi(testing::adapter_variable("SLUICE_TEST_PORT")));
 };
 
+using SourceCase = testing::ConformanceCase<testing::SourceSubject>;
+
 // Syslog has no position to resume from.
-std::vector<testing::ConformanceCase<testing::SourceSubject>> stateless_cases() {
+std::vector<SourceCase> stateless_cases() {
   auto cases = testing::cases_for<Sender>(testing::source_cases());
   std::erase_if(cases, [](const auto& one) { return std::string_view(one.name) == "ContinuesAfterItsState"; });
   return cases;
 }
-const auto kCases = stateless_cases();
-SLUICE_CONFORMANCE(SyslogConformance, Sender, testing::SourceSubject, std::span(kCases));
+SLUICE_CONFORMANCE(SyslogConformance, Sender, testing::SourceSubject, std::span<const SourceCase>(stateless_cases()));
 
 TEST(SyslogFramer, MixedFramingsAtEveryReadSize) {
   using namespace std::string_literals;
