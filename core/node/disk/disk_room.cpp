@@ -9,7 +9,9 @@
 namespace sluice::node {
 namespace {
 
+// The reported threshold includes the space that the reserve will take back.
 std::optional<Error> refusal_of(const DiskRoom& room, std::string_view what, std::uint64_t from) {
+  if (!room.holds_reserve()) from += room.reserve_bytes();
   return Error(log::Errc::kStorageFull, fmt::format("the file system of the data directory has {} bytes left; no {} are accepted below {}",
                                                     room.space().free, what, from));
 }
@@ -26,8 +28,8 @@ DiskRoom::Advice DiskRoom::observe(const storage::Space& space) {
   const std::uint64_t kept_back = holds_reserve() || SLUICE_MUTATED(kReserveForEverybody) ? 0 : reserve_bytes();
   const std::uint64_t free = space.free - std::min(space.free, kept_back);
   // Opened again with some more than it was closed with, so that it does not close at once.
-  const std::uint64_t more = level() == RoomLevel::kEnough ? 0 : low_bytes() / 4;
-  const RoomLevel found = free < full_bytes() ? RoomLevel::kFull : free < low_bytes() + more ? RoomLevel::kLow : RoomLevel::kEnough;
+  const std::uint64_t low = level() == RoomLevel::kEnough ? low_bytes() : reopen_bytes();
+  const RoomLevel found = free < full_bytes() ? RoomLevel::kFull : free < low ? RoomLevel::kLow : RoomLevel::kEnough;
   level_.store(found, std::memory_order_relaxed);
   if (found == RoomLevel::kFull && holds_reserve()) return Advice::kGiveUpReserve;
   return found == RoomLevel::kEnough && !holds_reserve() ? Advice::kTakeReserve : Advice::kNone;
@@ -43,7 +45,7 @@ std::uint64_t DiskRoom::low_bytes() const {
 
 std::optional<Error> DiskRoom::refuses_messages() const {
   if (level() == RoomLevel::kEnough || SLUICE_MUTATED(kMessagesOnLowDisk)) return std::nullopt;
-  return refusal_of(*this, "messages", low_bytes());
+  return refusal_of(*this, "messages", reopen_bytes());
 }
 
 std::optional<Error> DiskRoom::refuses_operations() const {

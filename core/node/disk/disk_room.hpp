@@ -39,6 +39,7 @@ class DiskRoom {
   [[nodiscard]] bool holds_reserve() const { return held_.load(std::memory_order_relaxed); }
   [[nodiscard]] storage::Space space() const;
   [[nodiscard]] std::uint64_t low_bytes() const;
+  [[nodiscard]] std::uint64_t reopen_bytes() const { return low_bytes() + low_bytes() / 4; }
   [[nodiscard]] std::uint64_t full_bytes() const { return low_bytes() / 4; }
   [[nodiscard]] std::uint64_t reserve_bytes() const { return low_bytes() / 4; }
 

@@ -57,6 +57,18 @@ TEST_F(DiskRoomTest, GivesTheRoomOfItsReserveToNobodyElse) {
   EXPECT_EQ(room_.level(), RoomLevel::kLow);
 }
 
+TEST_F(DiskRoomTest, ErrorsNameTheFreeSpaceAtWhichWritesResume) {
+  const auto below = [](std::uint64_t mebibytes) { return "below " + std::to_string(mebibytes * kMebibyte); };
+  observe(26);
+  EXPECT_TRUE(room_.refuses_operations().value().message().ends_with(below(32)));
+  observe(32);
+  EXPECT_FALSE(room_.refuses_operations());
+  observe(95);
+  EXPECT_TRUE(room_.refuses_messages().value().message().ends_with(below(96)));
+  observe(96);
+  EXPECT_FALSE(room_.refuses_messages());
+}
+
 TEST_F(DiskRoomTest, OpensWithMoreThanItClosesWith) {
   room_.on_reserve(true);
   EXPECT_EQ(observe(63), Advice::kNone);
