@@ -3,8 +3,10 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "core/base/assert.hpp"
+#include "core/partition/client_table.hpp"
 
 namespace sluice::client {
 
@@ -47,14 +49,24 @@ bool ProducerQueue::is_due(const Batch& batch, Instant now) const {
          now - batch.opened_at >= limits_.linger_max;
 }
 
+std::optional<ProducerQueue::Instant> ProducerQueue::window_opens_at() const {
+  if (!window_is_full()) return Instant::min();
+  // The partition must still have the outcome of the oldest batch if that is sent again after a failover.
+  const auto span = std::ranges::find(batches_, Place::kWaiting, &Batch::place) - batches_.begin();
+  if (limits_.probe_after.count() == 0 || std::cmp_greater_equal(span, partition::kOutcomesPerClientMax)) return std::nullopt;
+  return last_written_at_ + limits_.probe_after;
+}
+
 std::optional<RequestNumber> ProducerQueue::next(Instant now) {
-  if (stopped_ || window_is_full()) return std::nullopt;
+  const auto opens_at = window_opens_at();
+  if (stopped_ || !opens_at || now < *opens_at) return std::nullopt;
   if (resume_at_ && (in_flight_ != 0 || now < *resume_at_)) return std::nullopt;
   resume_at_.reset();
   const auto found = std::ranges::find(batches_, Place::kWaiting, &Batch::place);
   if (found == batches_.end() || !is_due(*found, now)) return std::nullopt;
   found->place = Place::kInFlight;
   if (!found->first_written_at) found->first_written_at = now;
+  last_written_at_ = now;
   ++in_flight_;
   return first_ + static_cast<std::uint64_t>(found - batches_.begin());
 }
@@ -70,14 +82,16 @@ std::optional<RequestNumber> ProducerQueue::give_up(Instant now) {
 }
 
 std::optional<ProducerQueue::Instant> ProducerQueue::wake_at() const {
-  if (stopped_ || window_is_full()) return std::nullopt;
+  if (stopped_) return std::nullopt;
   const Batch* batch = next_waiting();
   if (batch == nullptr) return std::nullopt;
   if (resume_at_ && in_flight_ != 0) {
     return batch->first_written_at ? std::optional(*batch->first_written_at + limits_.retry_for) : std::nullopt;
   }
+  const auto opens_at = window_opens_at();
+  if (!opens_at) return std::nullopt;
   const Instant due = is_due(*batch, batch->opened_at) ? batch->opened_at : batch->opened_at + limits_.linger_max;
-  return std::max(due, resume_at_.value_or(due));
+  return std::max({due, resume_at_.value_or(due), *opens_at});
 }
 
 bool ProducerQueue::answered(RequestNumber number, Answer answer, Instant now) {

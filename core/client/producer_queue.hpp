@@ -25,6 +25,9 @@ struct ProducerLimits {
   std::chrono::nanoseconds retry_pause = std::chrono::milliseconds(10);
   // From a batch's first write; then its last error is final, also if one before it waits in the log and so it cannot be tried.
   std::chrono::nanoseconds retry_for = std::chrono::seconds(30);
+  // A full window admits one more batch after this long without a write; 0 = never. The log can then reject the batch, for example when
+  // the batches in flight wait for disk space. Probes stop at partition::kOutcomesPerClientMax unanswered batches.
+  std::chrono::nanoseconds probe_after{0};
 };
 
 // The decisions of a producer: which sends share a batch, what is written when, who holds how many bytes. Sees sizes and numbers only; no
@@ -86,6 +89,8 @@ class ProducerQueue {
   [[nodiscard]] const Batch* next_waiting() const;
   [[nodiscard]] bool is_due(const Batch& batch, Instant now) const;
   [[nodiscard]] bool window_is_full() const { return limits_.max_in_flight != 0 && in_flight_ >= limits_.max_in_flight; }
+  // The earliest time at which the window admits a batch without a response from the log.
+  [[nodiscard]] std::optional<Instant> window_opens_at() const;
   [[nodiscard]] Batch& at(RequestNumber number) { return batches_[number - first_]; }
   void put_back(Batch& batch, Instant now);
   void release(Batch& batch);
@@ -95,6 +100,7 @@ class ProducerQueue {
   std::deque<Batch> batches_;
   std::uint64_t held_bytes_ = 0;
   std::uint64_t in_flight_ = 0;
+  Instant last_written_at_{};
   std::optional<Instant> resume_at_;  // after a refusal: not before this, and not with anything in flight
   bool stopped_ = false;
 };

@@ -8,7 +8,8 @@ namespace sluice::store {
 namespace {
 
 // Nobody waits for others to come, but who comes while two entries are being written shares the next.
-constexpr client::ProducerLimits kLimits{.max_in_flight = 2, .linger_max = std::chrono::nanoseconds(0), .retry_for = kProduceRetryFor};
+constexpr client::ProducerLimits kLimits{
+    .max_in_flight = 2, .linger_max = std::chrono::nanoseconds(0), .retry_for = kProduceRetryFor, .probe_after = kProduceRetryFor};
 
 }  // namespace
 

@@ -15,6 +15,7 @@
 #include <fmt/format.h>
 
 #include "core/base/random.hpp"
+#include "core/partition/client_table.hpp"
 
 namespace sluice::client {
 namespace {
@@ -218,6 +219,36 @@ TEST(ProducerQueue, ABatchThatCannotBeTriedBehindAnotherOneEndsInTime) {
   EXPECT_EQ(queue.held_bytes(), 10U);
   EXPECT_TRUE(answer(queue, 1, Answer::kWritten, milliseconds(500)));
   EXPECT_TRUE(queue.idle());
+}
+
+TEST(ProducerQueue, AStalledWindowAdmitsOneProbePerInterval) {
+  ProducerQueue queue({.max_in_flight = 1, .linger_max = milliseconds(0), .retry_for = milliseconds(100), .probe_after = milliseconds(50)},
+                      RequestNumber(1));
+  for (const int number : {1, 2, 3}) {
+    const milliseconds due(50 * (number - 1));
+    EXPECT_EQ(queue.admit(10, {}), Admission::kOpened);
+    EXPECT_EQ(queue.wake_at(), due);
+    EXPECT_EQ(next_number(queue, due - milliseconds(1)), std::nullopt);
+    EXPECT_EQ(next_number(queue, due), number);
+  }
+  EXPECT_FALSE(answer(queue, 3, Answer::kAgain, milliseconds(101)));
+  EXPECT_EQ(queue.wake_at(), milliseconds(200));
+  EXPECT_EQ(next_number(queue, milliseconds(200)), std::nullopt);
+  EXPECT_EQ(queue.give_up(milliseconds(200)), RequestNumber(3));
+}
+
+TEST(ProducerQueue, ProbesStayWithinTheOutcomesThatAPartitionKeeps) {
+  ProducerQueue queue({.max_in_flight = 1, .linger_max = milliseconds(0), .probe_after = seconds(1)}, RequestNumber(1));
+  for (std::uint64_t number = 1; number <= partition::kOutcomesPerClientMax; ++number) {
+    EXPECT_EQ(queue.admit(10, {}), Admission::kOpened);
+    EXPECT_EQ(next_number(queue, seconds(number)), number);
+  }
+  EXPECT_EQ(queue.admit(10, {}), Admission::kOpened);
+  EXPECT_TRUE(answer(queue, 2, Answer::kWritten));
+  EXPECT_EQ(queue.wake_at(), std::nullopt);
+  EXPECT_EQ(next_number(queue, seconds(1000)), std::nullopt);
+  EXPECT_TRUE(answer(queue, 1, Answer::kWritten));
+  EXPECT_EQ(next_number(queue, seconds(1000)), partition::kOutcomesPerClientMax + 1);
 }
 
 TEST(ProducerQueue, ABatchThatCanBeTriedIsTriedAndNotGivenUp) {

@@ -36,6 +36,10 @@ class TroubledStorage final : public storage::Storage {
     }
     released_.notify_all();
   }
+  [[nodiscard]] int held_syncs() {
+    const std::lock_guard lock(mutex_);
+    return held_syncs_;
+  }
   void fail_syncs() { failing_ = true; }
   // Until told otherwise by an empty string, opens of files whose path holds `part` fail, as if too many were open, …
   void fail_opens(std::string part) {
@@ -146,13 +150,16 @@ class TroubledStorage final : public storage::Storage {
 
   void wait_until_released() {
     std::unique_lock lock(mutex_);
+    ++held_syncs_;
     released_.wait(lock, [this] { return !holding_; });
+    --held_syncs_;
   }
 
   storage::Storage& real_ = storage::posix_storage();
   std::mutex mutex_;
   std::condition_variable released_;
   bool holding_ = false;
+  int held_syncs_ = 0;
   std::string unopenable_;
   std::string unremovable_;
   std::string unrenamable_;

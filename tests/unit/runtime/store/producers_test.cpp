@@ -70,5 +70,30 @@ TEST_F(ProducersTest, SendsThatComeTogetherShareAnEntry) {
   EXPECT_EQ(entries.size(), 3U);
 }
 
+TEST_F(ProducersTest, RejectsASendBehindAFullWindowThatWaitsForDiskSpace) {
+  const client::PartitionRef partition = create("a").partitions.front().ref;
+  Producers producers(*client_);
+  const auto producer = producers.of(partition);
+  // The held sync keeps both batches from meeting the full disk before the log has accepted them.
+  storage_.hold_syncs();
+  client_->append(partition, batch_of({"first"}), [](const Result<client::AppendResult>&) {});
+  wait_until([this] { return storage_.held_syncs() > 0; });
+  std::atomic<int> stored = 0;
+  RecordView record;
+  record.payload = as_bytes("accepted");
+  for (int i = 0; i < 2; ++i) producer->send({&record, 1}, [&](const Result<client::AppendResult>& outcome) { stored += outcome ? 1 : 0; });
+  EXPECT_TRUE(client_->read(partition, {}).has_value());  // runs on the shard after both appends
+  storage_.fill_up(fmt::format("groups/{}-", partition.group));
+  storage_.release_syncs();
+  wait_until([this] { return !warnings().empty(); });
+
+  const auto rejected = send(*producer);
+  EXPECT_TRUE(!rejected && rejected.error().is(log::Errc::kStorageFull));
+  EXPECT_EQ(stored, 0);
+  storage_.fill_up("");
+  wait_until([&] { return stored == 2; });
+  EXPECT_EQ(read_all(partition), (std::vector<std::string>{"first", "accepted", "accepted"}));
+}
+
 }  // namespace
 }  // namespace sluice::store
