@@ -44,7 +44,7 @@ void Forwarder::on_reply(PrimaryReply reply) {
     return;
   }
   const Error& error = reply.result.error();
-  if (error.is(Errc::kNotPrimary)) {
+  if (error.is(Errc::kNotPrimary) || overtook_predecessor(*call, error)) {
     retry_at_ = peers_.clock.monotonic() + kForwardRetryPause;
   } else if (error.is(Errc::kUndecided) || error.is(Errc::kStopped) || error.is(Errc::kFatal)) {
     retry_at_ = peers_.clock.monotonic() + kForwardRetryPause;
@@ -92,6 +92,16 @@ bool Forwarder::is_lost(const Call& call, View view) const {
   const PeerHealth& target = peers_.health.members.at(primary_of(call.request.view));
   // A request that cannot be repeated waits for a former primary that is still able to reply.
   return target.link != call.link || (view != call.request.view && (call.is_repeatable() || !target.reachable));
+}
+
+// During a failover the primary can refuse one request and become ready before the client's next request arrives.
+bool Forwarder::overtook_predecessor(const Call& call, const Error& error) const {
+  const auto& id = call.request.number;
+  if (!id || !(error.is(partition::Errc::kOutOfSequence) || error.is(partition::Errc::kProducerUnknown))) return false;
+  return std::ranges::any_of(calls_, [&](const Call& other) {
+    const auto& earlier = other.request.number;
+    return !other.result && earlier && earlier->client == id->client && earlier->number.next() == id->number;
+  });
 }
 
 void Forwarder::lose_attempt(Call& call) {

@@ -55,6 +55,7 @@ class Forwarder {
 
   [[nodiscard]] bus::PeerIndex primary_of(View view) const;
   [[nodiscard]] bool is_lost(const Call& call, View view) const;
+  [[nodiscard]] bool overtook_predecessor(const Call& call, const Error& error) const;
   void lose_attempt(Call& call);
   void send(Call& call, View view);
   void fail_call(Call& call, Error cause);

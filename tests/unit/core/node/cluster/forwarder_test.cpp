@@ -20,6 +20,11 @@ class ForwarderTest : public testing::Test {
                      [this](const Result<Committed>& result) { results.emplace_back(result ? "ok" : result.error().code()); });
     pass(std::chrono::seconds(0));
   }
+  void submit_numbered(std::uint64_t client, std::uint64_t number) {
+    forwarder.submit({.kind = RequestKind::kAppend, .number = partition::RequestId{{client, 0}, RequestNumber(number)}}, false,
+                     [this](const Result<Committed>& result) { results.emplace_back(result ? "ok" : result.error().code()); });
+    pass(std::chrono::seconds(0));
+  }
   // The reply takes its real way, through the codec.
   void reply(std::size_t to, Result<Committed> result = Committed{.entry = {Op(5), {}, {}}}) {
     forwarder.on_reply(*decode_reply(encode_frame(PrimaryReply{{}, sent.at(to).attempt, std::move(result)})));
@@ -57,6 +62,41 @@ TEST_F(ForwarderTest, RepeatsAnAppendUnderTheSameNumberAfterAFailover) {
   reply(1);
   EXPECT_EQ(results, Results{"ok"});
   EXPECT_EQ(sent.at(2).number->number, RequestNumber(2));
+}
+
+TEST_F(ForwarderTest, RepeatsARequestThatOvertookItsPredecessor) {
+  for (const auto refusal : {partition::Errc::kProducerUnknown, partition::Errc::kOutOfSequence}) {
+    sent.clear();
+    results.clear();
+    submit_numbered(7, 1);
+    submit_numbered(7, 2);
+    reply(0, fail(Errc::kNotPrimary, ""));
+    reply(1, fail(refusal, ""));
+    ASSERT_EQ(sent.size(), 4U);
+    EXPECT_EQ(sent[2].number->number, RequestNumber(1));
+    EXPECT_EQ(sent[3].number->number, RequestNumber(2));
+    reply(2);
+    reply(3);
+    EXPECT_EQ(results, (Results{"ok", "ok"}));
+  }
+}
+
+TEST_F(ForwarderTest, ReportsAGapInAClientsOwnNumbers) {
+  submit_numbered(7, 1);
+  submit_numbered(8, 2);
+  submit_numbered(7, 3);
+  reply(2, fail(partition::Errc::kOutOfSequence, ""));
+  EXPECT_EQ(results, Results{"partition.out_of_sequence"});
+}
+
+TEST_F(ForwarderTest, StopsRepeatingARequestWhosePredecessorFailed) {
+  submit_numbered(7, 4);
+  submit_numbered(7, 5);
+  reply(1, fail(partition::Errc::kOutOfSequence, ""));
+  reply(0, fail(partition::Errc::kOutOfSequence, ""));
+  reply(2, fail(partition::Errc::kOutOfSequence, ""));
+  EXPECT_EQ(results, Results(2, "partition.out_of_sequence"));
+  EXPECT_TRUE(forwarder.empty());
 }
 
 TEST_F(ForwarderTest, DoesNotRepeatARequestWithoutANumber) {
