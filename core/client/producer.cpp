@@ -220,6 +220,8 @@ class Producer::Impl : public std::enable_shared_from_this<Impl> {
     {
       const std::lock_guard lock(mutex_);
       const bool forgotten = is_forgotten(number, stored);
+      // A failover may have used up the retry period before the producer could try a new id.
+      if (forgotten) queue_.restart_retry_period(clock_.monotonic());
       if (queue_.answered(number, forgotten ? ProducerQueue::Answer::kAgain : to_answer(stored), clock_.monotonic())) {
         // What was behind a failure was refused for that.
         if (!stored && failure_ && is_out_of_sequence(stored.error())) stored = fail(*failure_);

@@ -108,6 +108,12 @@ bool ProducerQueue::answered(RequestNumber number, Answer answer, Instant now) {
   return true;
 }
 
+void ProducerQueue::restart_retry_period(Instant now) {
+  for (Batch& batch : batches_) {
+    if (batch.first_written_at) batch.first_written_at = now;
+  }
+}
+
 void ProducerQueue::put_back(Batch& batch, Instant now) {
   batch.place = Place::kWaiting;
   resume_at_ = now + limits_.retry_pause;

@@ -66,6 +66,8 @@ class ProducerQueue {
   [[nodiscard]] std::optional<Instant> wake_at() const;
   // Of a batch in flight. Whether that was its end: its bytes are free then.
   [[nodiscard]] bool answered(RequestNumber number, Answer answer, Instant now);
+  // Gives every batch that was written a new `retry_for` period.
+  void restart_retry_period(Instant now);
   // The end: nothing more is admitted or written. What will not be written, and whose bytes are free.
   [[nodiscard]] std::vector<RequestNumber> stop();
 

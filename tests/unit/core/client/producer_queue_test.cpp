@@ -159,6 +159,20 @@ TEST(ProducerQueue, NumbersGoOnFromTheFirst) {
 }
 
 // As one, two and three are in flight, one is refused: the log takes neither two nor three without it.
+TEST(ProducerQueue, ARestartedRetryPeriodCoversEveryBatchInFlight) {
+  ProducerQueue queue(no_linger(), RequestNumber(1));
+  for (std::uint64_t number = 1; number < 3; ++number) {
+    EXPECT_EQ(queue.admit(10, {}), Admission::kOpened);
+    EXPECT_EQ(next_number(queue), number);
+  }
+  queue.restart_retry_period(seconds(100));
+  EXPECT_FALSE(answer(queue, 1, Answer::kAgain, seconds(100)));
+  EXPECT_FALSE(answer(queue, 2, Answer::kOutOfSequence, seconds(100)));
+  EXPECT_EQ(next_number(queue, seconds(101)), 1U);
+  EXPECT_TRUE(answer(queue, 1, Answer::kAgain, seconds(130)));
+  EXPECT_TRUE(queue.stopped());
+}
+
 TEST(ProducerQueue, ARefusedBatchAndAllBehindItAreWrittenAgainInOrder) {
   ProducerLimits limits = no_linger();
   limits.retry_pause = milliseconds(10);
