@@ -30,7 +30,8 @@ const ErrorInfo& error_info(Errc code) {
       {"partition.request_reuse", ErrorKind::kConflict,
        "The producer reused a request number for different records. Nothing was appended. Use the next number."},
       {"partition.duplicate_no_result", ErrorKind::kConflict,
-       "The request is a duplicate, and its original result is no longer stored. Nothing was appended."},
+       "An earlier attempt of this request was processed, and its result is no longer kept. The records were not appended again. "
+       "Sending them under a new number can duplicate them."},
       {"partition.producer_unknown", ErrorKind::kNotFound,
        "The producer id is unknown or was evicted. Nothing was appended. Read the partition to check unacknowledged requests, then "
        "continue with a new producer id."},

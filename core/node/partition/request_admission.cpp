@@ -20,7 +20,8 @@ bool RequestAdmission::is_next(const partition::ClientTable& applied, const entr
     Client& client = found->second;
     const RequestNumber next = client.first + client.requests.size();
     if (request.request == next || SLUICE_MUTATED(kRequestUnderWayTwice)) return true;
-    if (request.request > next) return refuse(partition::Errc::kOutOfSequence, fmt::format("the next one is {}", next));
+    if (request.request > next || request.request.value() == 0)
+      return refuse(partition::Errc::kOutOfSequence, fmt::format("the next one is {}", next));
     if (request.request >= client.first) {
       Request& first = client.requests[request.request - client.first];
       if (first.body_checksum != request.body_checksum) {

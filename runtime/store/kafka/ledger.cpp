@@ -114,7 +114,8 @@ Result<std::optional<client::AppendResult>> Ledger::find_request(const Request& 
   const std::string text =
       fmt::format("producer {} sent request {}, and its last one on this worker is {}", to_hex(request.id.client), number, last);
   if (last == 0) return fail(client::Errc::kProducerUnknown, text);
-  if (number != last) return fail(number > last ? client::Errc::kOutOfSequence : client::Errc::kDuplicateNoResult, text);
+  if (number > last || number == 0) return fail(client::Errc::kOutOfSequence, text);
+  if (number < last) return fail(client::Errc::kDuplicateNoResult, text);
   if (known[kRequestChecksum] != request.checksum) return fail(client::Errc::kRequestReuse, text + ", which had other records");
   return client::AppendResult{Offset(known[kRequestBase]), Offset(known[kRequestNext])};
 }

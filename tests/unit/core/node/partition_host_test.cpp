@@ -223,6 +223,12 @@ TEST_F(NumberedRequestTest, OneThatAFullDiskRefusedMayComeAgain) {
   EXPECT_TRUE(append(3));
 }
 
+TEST_F(NumberedRequestTest, RequestZeroIsNotADuplicateOfARequestInFlight) {
+  std::optional<Result<Proposed>> first;
+  host_->append({request_of(kClient, 1, "x")}, into(first));
+  EXPECT_EQ(append(0).error().code(), "partition.out_of_sequence");
+}
+
 TEST_F(NumberedRequestTest, OneThatIsSentAgainBeforeItsAnswerIsStoredOnce) {
   std::optional<Result<Proposed>> first;
   std::optional<Result<Proposed>> again;

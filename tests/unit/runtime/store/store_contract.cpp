@@ -107,6 +107,9 @@ TEST_P(StoreContract, ANumberedRequestIsStoredOnce) {
     EXPECT_EQ(append(std::move(batch)).value().base_offset, Offset(0));
     back_end_->restart();
   }
+  client::AppendBatch zero = contract_batch({"b"});
+  zero.set_request({ClientId{1, 2}, RequestNumber(0)});
+  EXPECT_EQ(append(std::move(zero)).error().code(), "partition.out_of_sequence");
   EXPECT_EQ(stored_payloads(), Payloads{"a"});
 }
 
