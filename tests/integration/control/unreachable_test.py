@@ -15,7 +15,8 @@ from daemon_fixture import Daemon, main, wait_for
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "crash"))
 from quiet_server import QuietHandler, QuietServer  # noqa: E402
 
-CONNECT_TIMEOUT = "1s"
+# Only the cases that wait for a timeout shorten it. A TLS handshake on a busy machine can take longer than this.
+SHORT_TIMEOUTS = {"hanging_port": 'connect_timeout = "1s"', "silent_server": 'timeout = "2s"'}
 
 # What is wrong → what the cause and the fix must say.
 CASES = {
@@ -74,8 +75,7 @@ topic = "random"
 partitions = 2
 [plugin_config]
 url = "{url}"
-connect_timeout = "{CONNECT_TIMEOUT}"
-timeout = "2s"
+{SHORT_TIMEOUTS.get(key, "")}
 {more}
 """
 
