@@ -24,15 +24,19 @@ set_target_properties(sluice_plugin_pch PROPERTIES CXX_STANDARD 20 CXX_VISIBILIT
 
 # clang writes into a precompiled header which folder it was made in. So it is always made anew, and the compiler cache takes the text that it was
 # made of for its content (CCACHE_PCH_EXTSUM, a file .sum beside it): then a clone can use what was compiled in another one.
-if(SLUICE_CCACHE AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+# With gcc, the .sum file saves hashing a header of over 100 MB for each source.
+if(SLUICE_CCACHE)
   set_target_properties(sluice_pch sluice_test_pch sluice_plugin_pch PROPERTIES CXX_COMPILER_LAUNCHER "")
-  # As CMake has it, but for the header itself, which is in there and whose path the cache would count.
-  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
+  if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+    # As CMake has it, but for the header itself, which is in there and whose path the cache would count.
+    set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
+  endif()
   foreach(name sluice_pch sluice_test_pch sluice_plugin_pch)
     set(header ${CMAKE_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx)
-    add_custom_command(OUTPUT ${header}.pch.sum DEPENDS ${header}.pch VERBATIM
-      COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -DFMT_SHARED -fPIC -w -x c++ -E -P -dD ${header} -o ${header}.pch.sum)
-    list(APPEND sluice_pch_sums ${header}.pch.sum)
+    set(pch ${header}${CMAKE_PCH_EXTENSION})
+    add_custom_command(OUTPUT ${pch}.sum DEPENDS ${pch} VERBATIM
+      COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -DFMT_SHARED -fPIC -w -x c++ -E -P -dD ${header} -o ${pch}.sum)
+    list(APPEND sluice_pch_sums ${pch}.sum)
   endforeach()
 endif()
 add_custom_target(sluice_pch_sums DEPENDS ${sluice_pch_sums})
@@ -87,7 +91,7 @@ function(sluice_test name)
   target_link_libraries(${name} PRIVATE ${ARG_DEPS} fmt::fmt GTest::gtest GTest::gmock GTest::gtest_main)
   sluice_use_pch(${name} sluice_test_pch)
   # A test file costs more in what it includes than in itself.
-  set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
+  set_target_properties(${name} PROPERTIES UNITY_BUILD ON)
   if(unit IN_LIST ARG_LABELS)
     set_property(GLOBAL APPEND PROPERTY SLUICE_UNIT_TESTS ${name})
   endif()
