@@ -158,7 +158,6 @@ TEST(ProducerQueue, NumbersGoOnFromTheFirst) {
   EXPECT_TRUE(queue.idle());
 }
 
-// As one, two and three are in flight, one is refused: the log takes neither two nor three without it.
 TEST(ProducerQueue, ARestartedRetryPeriodCoversEveryBatchInFlight) {
   ProducerQueue queue(no_linger(), RequestNumber(1));
   for (std::uint64_t number = 1; number < 3; ++number) {
@@ -173,6 +172,7 @@ TEST(ProducerQueue, ARestartedRetryPeriodCoversEveryBatchInFlight) {
   EXPECT_TRUE(queue.stopped());
 }
 
+// As one, two and three are in flight, one is refused: the log takes neither two nor three without it.
 TEST(ProducerQueue, ARefusedBatchAndAllBehindItAreWrittenAgainInOrder) {
   ProducerLimits limits = no_linger();
   limits.retry_pause = milliseconds(10);

@@ -15,15 +15,13 @@ class ForwarderTest : public testing::Test {
     peers.health.has_quorum = true;
     for (PeerHealth& member : peers.health.members) member.reachable = true;
   }
-  void submit(RequestKind kind, bool await_local = false) {
-    forwarder.submit({.kind = kind}, await_local,
+  void submit(RequestKind kind, bool await_local = false, std::optional<partition::RequestId> number = std::nullopt) {
+    forwarder.submit({.kind = kind, .number = number}, await_local,
                      [this](const Result<Committed>& result) { results.emplace_back(result ? "ok" : result.error().code()); });
     pass(std::chrono::seconds(0));
   }
   void submit_numbered(std::uint64_t client, std::uint64_t number) {
-    forwarder.submit({.kind = RequestKind::kAppend, .number = partition::RequestId{{client, 0}, RequestNumber(number)}}, false,
-                     [this](const Result<Committed>& result) { results.emplace_back(result ? "ok" : result.error().code()); });
-    pass(std::chrono::seconds(0));
+    submit(RequestKind::kAppend, false, partition::RequestId{{client, 0}, RequestNumber(number)});
   }
   // The reply takes its real way, through the codec.
   void reply(std::size_t to, Result<Committed> result = Committed{.entry = {Op(5), {}, {}}}) {
