@@ -21,6 +21,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
 from job_runs import Copier, fluent_bit_copy, run, sluice, sluice_copy
+from ports import reserve_port
 
 Figures = dict[str, float]
 TAIL_RATE = 1000
@@ -148,18 +149,13 @@ def tail_job(options: argparse.Namespace) -> None:
     print_ratio(results, "% of a core", ("Sluice", "Fluent Bit"), "<= 1")
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return int(probe.getsockname()[1])
-
-
 def listens(port: int) -> bool:
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 def webhook(options: argparse.Namespace, directory: Path) -> Figures:
-    port = free_port()
+    port = reserve_port()
     (directory / "post.lua").write_text(f'wrk.method = "POST"\nwrk.body = [[{BODY}]]\n')
     with sluice(options.build, directory, webhook_source={"port": port}) as job:
         job.wait_until(lambda: listens(port))
@@ -172,7 +168,7 @@ def webhook(options: argparse.Namespace, directory: Path) -> Figures:
 
 
 def redis(options: argparse.Namespace, directory: Path) -> Figures:
-    port = free_port()
+    port = reserve_port()
     with run(["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", "", "--appendonly", "yes", "--appendfsync", "always"],
              directory) as job:
         job.wait_until(lambda: listens(port))

@@ -17,6 +17,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from ports import reserve_port
 from postgres_mirror import Sluice
 from postgres_server import wait_until
 
@@ -25,11 +26,6 @@ CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "slui
 PASSWORD = "test-only-password"
 WRONG_PASSWORD = "outdated-password"
 Json = dict[str, Any]
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return int(probe.getsockname()[1])
 
 
 def run(*command: object, stdin: str = "") -> str:
@@ -85,7 +81,7 @@ class Server:
     def __init__(self, directory: Path) -> None:
         self.directory = directory
         self.tls = Certificates(directory)
-        self.port = free_port()
+        self.port = reserve_port()
         self.process: subprocess.Popen[bytes] | None = None
 
     def prepare(self) -> None:

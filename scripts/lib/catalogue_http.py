@@ -5,7 +5,8 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from catalogue import CACHE, PASSWORD, Json, Server, free_port
+from catalogue import CACHE, PASSWORD, Json, Server
+from ports import reserve_port
 
 
 def installed(path: str, system: str) -> Path:
@@ -33,7 +34,7 @@ class Nginx(Server):
     locations: str
 
     def prepare(self) -> None:
-        self.tls_port = free_port()
+        self.tls_port = reserve_port()
         (self.directory / "users").write_text(f"sluice:{{PLAIN}}{PASSWORD}\n")
         (self.directory / "nginx.conf").write_text(f"""
             daemon off; master_process off; pid nginx.pid; {"user root;" if os.geteuid() == 0 else ""}

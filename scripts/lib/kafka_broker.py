@@ -7,6 +7,8 @@ import subprocess
 import time
 from pathlib import Path
 
+from ports import reserve_port
+
 JARS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/kafka-4.1.1"
 USER = "sluice"
 PASSWORD = "test-password"
@@ -23,9 +25,7 @@ class Broker:
         self.root = root
         self.certificate, self.key, self.config = root / "cert.pem", root / "key.pem", root / "server.properties"
         self.java = ["java", *jvm_options, "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{JARS}/*"]
-        with contextlib.ExitStack() as stack:
-            self.ports = {name: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
-                          for name in ("PLAINTEXT", "SSL", "SASL_SSL", "CONTROLLER")}
+        self.ports = {name: reserve_port() for name in ("PLAINTEXT", "SSL", "SASL_SSL", "CONTROLLER")}
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=127.0.0.1",
                         "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", self.key, "-out", self.certificate], check=True, capture_output=True)
         (root / "keystore.pem").write_bytes(self.key.read_bytes() + self.certificate.read_bytes())

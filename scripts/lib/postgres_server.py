@@ -7,13 +7,14 @@ import os
 import secrets
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
+
+from ports import reserve_port
 
 
 def wait_until(condition: Callable[[], object], what: str, timeout: float = 120, interval: float = 0.05) -> None:
@@ -36,9 +37,7 @@ class Postgres:
 
     def __init__(self, **settings: str) -> None:
         self.directory = Path(tempfile.mkdtemp(prefix="sluice-postgres-"))
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            port = str(probe.getsockname()[1])
+        port = str(reserve_port())
         self.settings = {"port": port, "listen_addresses": "127.0.0.1", "unix_socket_directories": "", "wal_level": "logical",
                          "fsync": "off", **settings}
         self.env = {name: value for name, value in os.environ.items() if not name.startswith("PG")}

@@ -9,11 +9,15 @@ import shutil
 import socket
 import ssl
 import subprocess
+import sys
 import threading
 from unittest import mock
 
 from daemon_fixture import PROGRAM, main, wait_for
 from http_fixture import HttpConnectorTest, make_certificate
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "scripts/lib"))
+from ports import reserve_port
 
 OK = b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 TRUNCATED = b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n[{}]"
@@ -57,8 +61,7 @@ class HttpSinkTest(HttpConnectorTest):
         wait_for(lambda: self.status(key)["partitions"][0]["accounting"]["delivered"] == 1, 60, f"delivery by {key}")
 
     def start_proxy(self):
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
+        port = reserve_port()
         self.daemon.write("proxy.conf", f"Listen 127.0.0.1\nPort {port}\nBasicAuth user password\n")
         proxy = self.enterContext(subprocess.Popen(["tinyproxy", "-d", "-c", f"{self.daemon.root}/proxy.conf"], stdout=subprocess.DEVNULL))
         self.addCleanup(proxy.kill)

@@ -3,13 +3,14 @@
 import json
 
 import catalogue
-from catalogue import PASSWORD, free_port, ndjson, run, timed
+from catalogue import PASSWORD, ndjson, run, timed
 from catalogue_http import installed, login
+from ports import reserve_port
 
 
 class Server(catalogue.Server):
     def prepare(self):
-        self.tls_port, self.native_port = free_port(), free_port()
+        self.tls_port, self.native_port = reserve_port(), reserve_port()
         user = f"<password>{PASSWORD}</password><networks><ip>127.0.0.1</ip></networks><profile>default</profile><quota>default</quota>"
         (self.directory / "config.xml").write_text(f"""<yandex>
             <logger><level>warning</level><console>1</console></logger>

@@ -3,8 +3,9 @@
 import json
 
 import catalogue
-from catalogue import PASSWORD, free_port, run, timed
+from catalogue import PASSWORD, run, timed
 from catalogue_http import installed, login
+from ports import reserve_port
 
 
 class Server(catalogue.Server):
@@ -12,7 +13,7 @@ class Server(catalogue.Server):
         (self.directory / "influxdb.conf").write_text(f"""
             reporting-disabled = true
             reporting-enabled = false
-            bind-address = "127.0.0.1:{free_port()}"
+            bind-address = "127.0.0.1:{reserve_port()}"
             [meta]
             dir = "{self.directory}/meta"
             [data]

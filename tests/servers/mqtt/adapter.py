@@ -6,8 +6,9 @@ import signal
 import subprocess
 
 import catalogue
-from catalogue import PASSWORD, free_port, ndjson, run, timed
+from catalogue import PASSWORD, ndjson, run, timed
 from catalogue_brokers import Broker, BrokerCase
+from ports import reserve_port
 
 PACKET_BYTES_MAX = 100_000
 LINES_MAX = 50_000  # mosquitto_pub -l exits early once its 16-bit packet IDs wrap
@@ -17,7 +18,7 @@ class Server(Broker):
     stop_signal = signal.SIGTERM  # Mosquitto acknowledges from memory and saves on shutdown
 
     def prepare(self):
-        self.tls_port = free_port()
+        self.tls_port = reserve_port()
         run("mosquitto_passwd", "-c", "-b", self.directory / "passwords", "sluice", PASSWORD)
         (self.directory / "acl").write_text("user sluice\ntopic deny denied\ntopic readwrite #\n")
         (self.directory / "mosquitto.conf").write_text(

@@ -6,8 +6,9 @@ import shutil
 import sys
 
 import catalogue
-from catalogue import WRONG_PASSWORD, free_port, ndjson, run, timed
+from catalogue import WRONG_PASSWORD, ndjson, run, timed
 from catalogue_http import Nginx, installed, login, request
+from ports import reserve_port
 
 
 class Server(catalogue.Server):
@@ -18,7 +19,7 @@ class Server(catalogue.Server):
         (self.directory / "config/log4j2.properties").write_text(
             "appender.out.type = Console\nappender.out.name = out\nrootLogger.level = warn\nrootLogger.appenderRef.out.ref = out\n")
         (self.directory / "config/opensearch.yml").write_text(json.dumps({
-            "network.host": "127.0.0.1", "http.port": self.port, "transport.port": free_port(), "discovery.type": "single-node",
+            "network.host": "127.0.0.1", "http.port": self.port, "transport.port": reserve_port(), "discovery.type": "single-node",
             "path.data": str(self.directory / "data"), "path.logs": str(self.directory / "logs"), "http.max_content_length": "6mb",
             "cluster.routing.allocation.disk.threshold_enabled": False, "bootstrap.system_call_filter": False,
             "indices.breaker.total.use_real_memory": False}))

@@ -3,8 +3,9 @@
 import json
 
 import catalogue
-from catalogue import PASSWORD, free_port, run, timed
+from catalogue import PASSWORD, run, timed
 from catalogue_brokers import Broker, BrokerCase
+from ports import reserve_port
 
 
 def encode(commands):
@@ -13,7 +14,7 @@ def encode(commands):
 
 class Server(Broker):
     def prepare(self):
-        self.tls_port = free_port()
+        self.tls_port = reserve_port()
 
     def command(self):
         return ["redis-server", "--bind", "127.0.0.1", "--port", self.port, "--tls-port", self.tls_port, "--save", "",

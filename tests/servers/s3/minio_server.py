@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A throw-away MinIO on loopback, and boto3 clients for it."""
 import os
-import socket
 import subprocess
 from pathlib import Path
 
@@ -9,6 +8,7 @@ import boto3
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 from daemon_fixture import wait_for
+from ports import reserve_port
 
 PROGRAM = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/minio-2025.01.20/bin/minio"
 USER, SECRET = "sluice-test", "test/only+secret"  # also in test_bucket.hpp
@@ -31,8 +31,7 @@ class Minio:
         if tls:
             subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1",
                             "-out", self.certificate, "-keyout", self.root / "certs/private.key"], check=True, capture_output=True)
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            self.port = probe.getsockname()[1]
+        self.port = reserve_port()
         self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{self.port}"
         self.s3 = self.client("s3")
         self.process = None

@@ -14,6 +14,7 @@ from pathlib import Path
 from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "integration/control"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts/lib"))
 from daemon_fixture import BUILD, Daemon, wait_for
 from minio_server import SECRET, USER, Minio, isolate_from_aws
 

@@ -8,14 +8,15 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 
 import catalogue
-from catalogue import free_port, ndjson, run, timed
+from catalogue import ndjson, run, timed
+from ports import reserve_port
 
 
 class Server(catalogue.Server):
     """Forwards a message to Sluice or writes it to a file, depending on its tag."""
 
     def prepare(self):
-        self.sluice_port = free_port()
+        self.sluice_port = reserve_port()
         forward = f'type="omfwd" target="127.0.0.1" port="{self.sluice_port}" protocol="tcp" action.resumeRetryCount="-1" action.resumeInterval="1"'
         (self.directory / "rsyslog.conf").write_text(f"""
 global(net.enableDNS="off" DefaultNetstreamDriverCAFile="{self.tls.ca}" DefaultNetstreamDriverCertFile="{self.tls.client_cert}"
