@@ -15,12 +15,21 @@ case "$*" in
   *) echo "usage: scripts/test.sh [--all]" >&2; exit 2 ;;
 esac
 
+# run_tests BUILD CTEST_ARGUMENT...: repeats the end of each failed test's output last, where a truncated log still shows it.
+run_tests() {
+  local results=$PWD/$1/Testing/results.xml status=0
+  rm -f "$results"
+  ctest "${@:2}" --output-junit "$results" --test-output-truncation head || status=$?
+  if [ "$status" -ne 0 ] && [ -f "$results" ]; then scripts/lib/failed_tests.py "$results"; fi
+  return "$status"
+}
+
 stage setup scripts/setup.sh
 for installer in "${installers[@]}"; do stage "$installer" bash "$installer"; done
 stage "dev build" build_preset dev all
-stage tests ctest --preset dev -LE "$excluded" --output-junit Testing/results.xml
+stage tests run_tests build/dev --preset dev -LE "$excluded"
 stage "fault sweeps build" build_preset release sweeps
-stage "fault sweeps" ctest --preset sweeps --output-junit Testing/results.xml
+stage "fault sweeps" run_tests build/release --preset sweeps
 
 read -r total skipped < <(python3 - build/{dev,release}/Testing/results.xml <<'PY'
 import sys

@@ -6,7 +6,7 @@ stage() {
   local name=$1 begin=$SECONDS
   shift
   echo "=== $name"
-  "$@" || { local status=$?; echo "=== $name failed with status $status after $((SECONDS - begin)) s" >&2; stage_summary; exit "$status"; }
+  "$@" || { local status=$?; echo "=== $name failed with status $status after $((SECONDS - begin)) s" >&2; exit "$status"; }
   stage_names+=("$name")
   stage_seconds+=($((SECONDS - begin)))
 }
