@@ -35,8 +35,13 @@ class Transfer {
     Response response;
     set(CURLOPT_WRITEFUNCTION, append_body);
     set(CURLOPT_WRITEDATA, &response.body);
+    bool headers_complete = false;
+    set(CURLOPT_HEADERFUNCTION, track_headers);
+    set(CURLOPT_HEADERDATA, &headers_complete);
     set(CURLOPT_ERRORBUFFER, error_text_.data());
     if (const CURLcode code = curl_easy_perform(curl_.get()); code != CURLE_OK) return fail(error_of(code));
+    // libcurl 7.88 reports this as a complete response with an empty body.
+    if (!headers_complete) return fail(protocol_error("the connection closed before the end of the response headers"));
     response.status = static_cast<unsigned>(info(CURLINFO_RESPONSE_CODE));
     for (curl_header* header = nullptr; (header = curl_easy_nextheader(curl_.get(), CURLH_HEADER, -1, header)) != nullptr;) {
       response.headers.emplace_back(header->name, header->value);
@@ -50,6 +55,13 @@ class Transfer {
     auto* body = static_cast<std::string*>(target);
     if (body->size() + size > kAnswerBytesMax) return 0;
     body->append(data, size);
+    return size;
+  }
+
+  static std::size_t track_headers(char* data, std::size_t /*one*/, std::size_t size, void* complete) {
+    const std::string_view line(data, size);
+    if (line.starts_with("HTTP/")) *static_cast<bool*>(complete) = false;  // the final response may follow a 1xx one
+    if (line == "\r\n" || line == "\n") *static_cast<bool*>(complete) = true;
     return size;
   }
 
@@ -97,15 +109,17 @@ class Transfer {
     set(CURLOPT_HTTPHEADER, headers_.get());
   }
 
+  [[nodiscard]] Error protocol_error(std::string_view reason) const {
+    return Error(Errc::kProtocol, fmt::format("{} {} at {}: {}", request_.method, request_.target, to_string(endpoint_), reason));
+  }
+
   Error error_of(CURLcode code) {
     const std::string peer = to_string(endpoint_);
     const std::string reason = error_text_[0] != '\0' ? error_text_.data() : curl_easy_strerror(code);
     if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) {
       return Error(Errc::kUntrustedServer, fmt::format("cannot verify the certificate of {}: {}", peer, reason));
     }
-    if (info(CURLINFO_REQUEST_SIZE) > 0 || code == CURLE_SEND_ERROR || code == CURLE_SSL_CONNECT_ERROR) {
-      return Error(Errc::kProtocol, fmt::format("{} {} at {}: {}", request_.method, request_.target, peer, reason));
-    }
+    if (info(CURLINFO_REQUEST_SIZE) > 0 || code == CURLE_SEND_ERROR || code == CURLE_SSL_CONNECT_ERROR) return protocol_error(reason);
     const auto cause = static_cast<int>(info(CURLINFO_OS_ERRNO));
     if (cause == EACCES) return errno_error(cause, fmt::format("cannot connect to {}", peer));
     return Error(Errc::kNoDaemon,

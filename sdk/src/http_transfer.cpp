@@ -201,6 +201,12 @@ void HttpTransfer::finish(CURLcode code) {
   const bool status_suffices = !needs_response_body_ && headers_complete_ && status >= (sent_whole ? 200 : 300);
   const bool cut_by_us = code == CURLE_WRITE_ERROR && result_.body_cut;
   result_.resent = sends_ > 1;
+  // libcurl 7.88 reports this as a complete response with an empty body.
+  if (code == CURLE_OK && !headers_complete_) {
+    finish_without_response(CURLE_PARTIAL_FILE, sent_whole);
+    result_.problem = "the connection closed before the end of the response headers";
+    return;
+  }
   if (code == CURLE_OK || cut_by_us || status_suffices) {
     result_.body_cut = result_.body_cut || code != CURLE_OK;
     result_.end = HttpEnd::kAnswered;

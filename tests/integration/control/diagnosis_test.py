@@ -73,6 +73,17 @@ class Diagnosis(unittest.TestCase):
             self.eventually(r"(?s)connect attempts +[1-9].*next retry +\d", "why", "c")
             self.assertRegex(self.says("doctor", code=1), "connector c +FAILED")
 
+    def test_a_response_that_ends_in_its_headers_is_an_error(self):
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            server.settimeout(60)
+            command = [PROGRAM, "consume", "s/t", "--server", f"http://127.0.0.1:{server.getsockname()[1]}"]
+            with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as client:
+                with server.accept()[0] as connection:
+                    connection.recv(65536)
+                    connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Ty")
+                self.assertIn("closed before the end of the response headers", client.communicate(timeout=60)[1])
+        self.assertNotEqual(client.returncode, 0)
+
     def test_a_read_only_output_names_the_systemd_settings(self):
         (self.root / "out").mkdir()
         self.connector("file_sink", 'path = "../out/lines"')

@@ -72,6 +72,7 @@ class HttpSinkTest(HttpConnectorTest):
         cases = {
             "cut_body": ([TRUNCATED], "", 1),
             "cut_items": ([TRUNCATED, TRUNCATED.replace(b"100", b"4")], 'mode = "ndjson"\nitems.error = "/error"', 2),
+            "cut_headers": ([b"HTTP/1.1 200 OK\r\nServer: x\r\n", b"HTTP/1.1 200 OK\r\nContent-Ty"], "", 3),
             "only_interim": ([b"HTTP/1.1 100 Continue\r\n\r\n"], "", 2),
             "conflict": ([b"", OK.replace(b"200 OK", b"409 Conflict")], "", 3),
         }
