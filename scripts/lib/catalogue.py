@@ -178,7 +178,16 @@ class Case(unittest.TestCase):
         self.daemon = Daemon(self.build, {})
         self.enterContext(self.daemon)
         self.daemon.start()
+        self.addCleanup(self.check_no_crash)
         self.daemon.command("topic", "create", "test/data")
+
+    def check_no_crash(self) -> None:
+        """Fails with the daemon's log if it has crashed. The test itself sees only a broken connection."""
+        assert self.daemon.process
+        if self.daemon.process.poll() in (None, 0, -signal.SIGKILL):
+            return
+        log = self.daemon.log().partition("Shadow bytes")[0]  # omits ASan's memory dump
+        self.fail(f"the daemon exited with status {self.daemon.process.returncode}:\n{log[-8000:]}")
 
     def create(self) -> Json:
         """Creates the table or queue `self.name` and returns the connector's [plugin_config] for it."""
