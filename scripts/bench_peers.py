@@ -20,15 +20,12 @@ import sys
 import tempfile
 import time
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
+from ports import reserve_port
+
 CLIENTS = 8
 RECORD_BYTES = 100
 BATCH_RECORDS = 10
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def need(program, places=()):
@@ -66,7 +63,7 @@ def measure_sluice(program, scratch):
 
 
 def measure_redis(scratch, seconds):
-    server, client, port = need("redis-server"), need("redis-benchmark"), free_port()
+    server, client, port = need("redis-server"), need("redis-benchmark"), reserve_port()
     process = subprocess.Popen([server, "--port", str(port), "--bind", "127.0.0.1", "--dir", scratch, "--save", "", "--appendonly", "yes",
                                 "--appendfsync", "always", "--daemonize", "no"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
@@ -92,7 +89,7 @@ def redis_rate(command):
 def measure_postgres(scratch, seconds):
     places = sorted(glob.glob("/usr/lib/postgresql/*/bin"), reverse=True)
     initdb, postgres, pgbench, psql = (need(name, places) for name in ("initdb", "postgres", "pgbench", "psql"))
-    data, port = os.path.join(scratch, "postgres"), free_port()
+    data, port = os.path.join(scratch, "postgres"), reserve_port()
     as_user = []
     if os.geteuid() == 0:  # PostgreSQL refuses to run as root
         os.mkdir(data)
