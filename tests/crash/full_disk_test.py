@@ -168,8 +168,8 @@ path = ["{os.path.abspath(build)}/plugins"]
         wait_for(lambda: told(daemon, "log.storage_full"), 120, "log.storage_full in the daemon's log")
         before = len(delivered(root))
         print(f"full disk: admission stopped after {before} delivered lines; {shutil.disk_usage(disk).free} bytes are free", flush=True)
-        if metric(daemon, "sluice_storage_low") == 0:
-            raise AssertionError("sluice_storage_low is 0")
+        # A write can run out of space before the next sample of the free space sets the gauge.
+        wait_for(lambda: metric(daemon, "sluice_storage_low") > 0, 10, "sluice_storage_low")
         if not 0 < before < LINES:
             raise AssertionError(f"{before} of {LINES} lines before the disk was full")
 
