@@ -42,7 +42,10 @@ RegistryResponse call_registry(const RegistrySettings& settings, const std::stri
   set(CURLOPT_WRITEFUNCTION, append_response);
   set(CURLOPT_WRITEDATA, &response.body);
   if (!body.empty()) set(CURLOPT_POSTFIELDS, body.c_str());
-  if (!settings.ca_file.empty()) set(CURLOPT_CAINFO, settings.ca_file.c_str());
+  if (!settings.ca_file.empty()) {
+    set(CURLOPT_CAINFO, settings.ca_file.c_str());
+    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));  // its default keeps the system's CAs trusted
+  }
   if (!settings.token.empty()) {
     set(CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
     set(CURLOPT_XOAUTH2_BEARER, settings.token.c_str());

@@ -10,7 +10,9 @@ import io
 import json
 import os
 import random
+import shutil
 import socket
+import ssl
 import struct
 import subprocess
 import sys
@@ -47,10 +49,10 @@ table Item { id: ulong; ratio: double; color: Color = Blue; at: Point; tags: [st
 root_type Item;"""
 
 
-def convert(source, target, payloads):
+def convert(source, target, payloads, wrapper=()):
     """Returns the converted bytes, or the failure as a string, for each payload."""
     lines = b"".join(base64.b64encode(payload) + b"\n" for payload in payloads)
-    command = [CONVERT, json.dumps(source), json.dumps(target)]
+    command = [*wrapper, CONVERT, json.dumps(source), json.dumps(target)]
     output = subprocess.run(command, input=lines, stdout=subprocess.PIPE, check=True, env={**os.environ, "no_proxy": "*"}).stdout
     return [base64.b64decode(line[3:]) if line.startswith(b"ok ") else line.decode() for line in output.split(b"\n")[:-1]]
 
@@ -274,14 +276,33 @@ class ScriptedRegistry(http.server.BaseHTTPRequestHandler):
 
 
 class Registry(FormatTest):
-    def serve(self, kind, *responses):
+    def serve(self, kind, *responses, identity=None):
         server = http.server.HTTPServer(("127.0.0.1", 0), ScriptedRegistry)
+        if identity:
+            context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+            context.load_cert_chain(*identity)
+            server.socket = context.wrap_socket(server.socket, server_side=True)
         server.responses = [each if isinstance(each, tuple) else (200, each) for each in responses]
         server.requests = self.requests = []
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
-        return {"type": kind, "registry": f"http://127.0.0.1:{server.server_port}/", "timeout": "1m"}
+        return {"type": kind, "registry": f"{'https' if identity else 'http'}://127.0.0.1:{server.server_port}/", "timeout": "1m"}
+
+    def test_ca_file_replaces_the_system_cas(self):
+        os.mkdir("certs")
+        public, private = "certs/public.pem", "private.pem"
+        for cert in (public, private):
+            subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", f"/CN={Path(cert).stem}",
+                            "-addext", "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", f"{cert}.key"], check=True, capture_output=True)
+        subprocess.run(["openssl", "rehash", "certs"], check=True)
+        shutil.copy(public, "certs/ca-certificates.crt")
+        # In a private mount namespace the test's CA is a system CA.
+        wrapper = ["unshare", "-rm", "sh", "-c", 'mount --bind certs /etc/ssl/certs && exec "$@"', "sh"]
+        config = self.serve("avro", *[{"schema": '"long"'}] * 3, identity=(public, f"{public}.key"))
+        default, pinned, other = (convert(config | ca, JSON, [frame(1) + b"\2"], wrapper)[0] for ca in ({}, {"ca_file": public}, {"ca_file": private}))
+        self.assertEqual((default, pinned), (b"1", b"1"))
+        self.assertRegex(str(other), "^retry .*certificate")
 
     def test_avro_versions_resolve_to_the_reader_and_are_cached(self):
         old, new = record(a="int"), record({"name": "b", "type": "string", "default": "-"}, a="long")
