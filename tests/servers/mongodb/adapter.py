@@ -104,6 +104,15 @@ class Sink(catalogue.SinkCase):
         self.deliver([{"key": str(n), "payload": json.dumps({"n": n if n % 300 else 2})} for n in range(300, 1000)])
         self.assertEqual((len(self.read()), self.dead_lettered()), (4 + 697, 4 + 3))
 
+    def test_a_value_that_an_index_cannot_hold_is_rejected_alone(self):
+        self.connect(self.create())
+        for index in ([("flat", "2d")], [("nested.at", "2d")], [("round", "2dsphere")], [("hash", "hashed")], [("any.$**", 1), ("one", 1)]):
+            self.db.t.create_index(index)
+        bad = [{"flat": [200, 0]}, {"flat": ["a", "b"]}, {"flat": [1]}, {"nested": {"at": ["a", "b"]}}, {"round": [200, 0]}, {"hash": [1]},
+               {"any": 1, "one": [1, 2]}]
+        self.deliver([{"payload": json.dumps(row)} for one in bad for row in (one, {"flat": [1, 2]})])
+        self.assertEqual((len(self.read()), self.dead_lettered()), (len(bad), len(bad)))
+
     def test_missing_login_or_privilege_moves_nothing(self):
         settings = self.create()
         self.send([{"id": 1, "text": "a"}])

@@ -15,32 +15,17 @@ constexpr std::chrono::milliseconds kCancelCheck(50);
 constexpr std::int32_t kSocketTimeoutMs = 60'000;
 constexpr std::int64_t kDuplicateKey = 11000;
 // Write errors that a document causes. Others, such as a primary stepping down, arrive in the same list.
+// clang-format off
 constexpr auto kDocumentErrors = std::to_array<std::int64_t>({
-    2,
-    14,
-    15,  // BadValue, TypeMismatch, Overflow
-    52,
-    53,
-    54,
-    55,
-    56,
-    57,  // invalid field names and ids
-    61,
-    66,
-    121,  // ShardKeyNotFound, ImmutableField, DocumentValidationFailure
-    171,
-    201,
-    16746,
-    16755,
-    16766,
-    17261,
-    17262,
-    17280,  // values that an index cannot hold
-    10334,
-    17419,
-    17420,  // too large
+    2, 14, 15,                                                     // BadValue, TypeMismatch, Overflow
+    52, 53, 54, 55, 56, 57,                                        // invalid field names and ids
+    61, 66, 121,                                                   // ShardKeyNotFound, ImmutableField, DocumentValidationFailure
+    171, 201, 16746, 16755, 16766, 17261, 17262, 17280, 7246301,   // values that an index cannot hold
+    13026, 13027, 13067, 13068, 16804,                             // invalid points for a 2d index
+    10334, 17419, 17420,                                           // too large
     kDuplicateKey,
 });
+// clang-format on
 
 // Files and the daemon's own credentials must not be reachable through the URI.
 void check_uri_options(const mongoc_uri_t* uri) {
