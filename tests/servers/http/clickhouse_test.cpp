@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <map>
 #include <sstream>
 
 #include "connectors/sinks/clickhouse_sink/src/clickhouse_sink.hpp"
@@ -79,6 +80,21 @@ TEST_F(Clickhouse, KeepsValuesExactAndRejectsEachBadRowAlone) {
   EXPECT_THAT(rejected(send({R"({"other":1})"})), IsEmpty());
 }
 
+TEST_F(Clickhouse, RejectsARowThatAComputedColumnCannotConvert) {
+  for (const auto& [expression, good] : std::map<std::string, std::string>{{"toInt32(s)", "1"},
+                                                                           {"toFloat64(s)", "1.5"},
+                                                                           {"toDate(s)", "2024-01-02"},
+                                                                           {"toDateTime(s)", "2024-01-02 03:04:05"},
+                                                                           {"toUUID(s)", "00000000-0000-0000-0000-000000000001"},
+                                                                           {"CAST(s AS Enum8('a' = 1))", "a"}}) {
+    SCOPED_TRACE(expression);
+    server_.create("(s String, computed MATERIALIZED " + expression + ") ENGINE = Log");
+    open(R"("table": "rows")");
+    EXPECT_THAT(rejected(send({R"({"s":""})", R"({"s":")" + good + "\"}", R"({"s":"x"})"})), ElementsAre(0, 2));
+    EXPECT_THAT(server_.sql("SELECT s FROM rows"), ElementsAre(good));
+  }
+}
+
 TEST_F(Clickhouse, QuotesTheTableNameAndWaitsForAMissingTable) {
   const std::string config = R"("table": "a`b\\ &c", "text_field": "text")";
   const std::string table = R"(`a\`b\\ &c`)";
@@ -98,6 +114,10 @@ TEST_F(Clickhouse, ConfigurationErrorsAndLateExceptionsBlameNoRecord) {
   open(R"("table": "rows")");
   server_.intercept([](const HttpSeen&) { return HttpReply{.body = "Code: 252. DB::Exception: Too many parts"}; });
   expect_blocked(send({"{}"}), "Too many parts");
+  server_.intercept([](const HttpSeen&) {
+    return HttpReply{500, "Code: 32. Attempt to read after eof: while receiving packet: while executing 'FUNCTION dictGet"};
+  });
+  expect_blocked(send({"{}"}), "while receiving packet");
 }
 
 // Debian's server predates insert_deduplication_token.

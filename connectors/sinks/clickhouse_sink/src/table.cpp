@@ -40,8 +40,9 @@ constexpr std::array kDataErrors{
     691,  // UNKNOWN_ELEMENT_OF_ENUM
 };
 // ATTEMPT_TO_READ_AFTER_EOF, CANNOT_READ_ALL_DATA, BAD_ARGUMENTS, LOGICAL_ERROR, TYPE_MISMATCH and CANNOT_CONVERT_TYPE have other causes
-// too. They count only if the message names a field.
+// too. They count only if the message blames a value: in the input, or in the expression of a column or view.
 constexpr std::array kFieldErrors{32, 33, 36, 49, 53, 70};
+constexpr std::array kValuePhrases{"the value of key", "Cannot parse", "Unknown element", "after eof: while converting"};
 constexpr int kTooManyParts = 252;
 
 // Returns 0 if the response reports no exception.
@@ -55,8 +56,9 @@ int exception_code(const HttpResult& response) {
 }
 
 bool is_data_error(int code, std::string_view message) {
-  if (code == kTooManyParts) return message.find("partitions for single INSERT") != std::string_view::npos;
-  if (std::ranges::count(kFieldErrors, code) > 0) return message.find("the value of key") != std::string_view::npos;
+  const auto mentions = [&](const char* phrase) { return message.find(phrase) != std::string_view::npos; };
+  if (code == kTooManyParts) return mentions("partitions for single INSERT");
+  if (std::ranges::count(kFieldErrors, code) > 0) return std::ranges::any_of(kValuePhrases, mentions);
   return std::ranges::count(kDataErrors, code) > 0;
 }
 
