@@ -170,6 +170,112 @@ TEST_F(HttpSourceTest, ACursorMovesOnlyAfterTheLastPage) {
   EXPECT_THAT(after(1min), ElementsAre(R"({"t":2})"));
 }
 
+TEST_F(HttpSourceTest, ACursorGetsPastALimitOnPagingDepthWithoutSkippingEqualValues) {
+  api_.page("/feed", R"({"a":{"items":[{"t":8},{"t":9}]},"@x.next":"x"})");
+  api_.page("/feed?p=x", R"({"a":{"items":[{"t":10}]},"@x.next":"deep"})");
+  api_.set("/feed?p=deep", {.status = 400});
+  api_.page("/feed?since=9", R"({"a":{"items":[{"t":10},{"t":10,"unread":1}]}})");
+  ASSERT_EQ(open(std::string(kTokenPaging) + R"(, "cursor": {"field": "t", "parameter": "since"})"), "");
+  EXPECT_EQ(after(0s).size(), 3U);
+  EXPECT_THAT(after(1min), ElementsAre(R"({"t":10})", R"({"t":10,"unread":1})"));
+}
+
+TEST_F(HttpSourceTest, AnExpiredLinkKeepsTheCursorAfterARestartOrNack) {
+  const std::string config = std::string(kTokenPaging) + R"(, "cursor": {"field": "t", "parameter": "since"})";
+  api_.page("/feed", R"({"a":{"items":[{"t":1},{"t":2}]},"@x.next":"x"})");
+  for (const bool restart : {true, false}) {
+    api_.page("/feed?p=x", R"({"a":{"items":[{"t":3},{"t":4}]},"@x.next":"y"})");
+    source_.reset();
+    ASSERT_EQ(open(config), "");
+    ASSERT_EQ((*source_)->poll().records.size(), 2U);
+    ASSERT_FALSE((*source_)->ack());
+    ASSERT_EQ((*source_)->poll().records.size(), 2U);
+    ASSERT_FALSE((*source_)->nack());
+    api_.set("/feed?p=x", {.status = 410});
+    ASSERT_EQ(restart ? open(config) : "", "");
+    after(0s);
+    EXPECT_THAT(after(1min), ElementsAre(R"({"t":1})", R"({"t":2})"));
+  }
+}
+
+TEST(CursorRange, ResumesOnlyFromVisiblyAscendingValues) {
+  const auto resume = [](const Texts& values) {
+    http_source::CursorRange range;
+    for (const std::string& value : values) range.add(value);
+    return range.resume_value();
+  };
+  EXPECT_EQ(resume({"8", "9", "", "10", "10"}), "9");
+  EXPECT_EQ(resume({"2024-01-01T09:00:00Z", "2024-01-01T10:00:00.5Z"}), "2024-01-01T09:00:00Z");
+  for (const Texts& values : std::vector<Texts>{
+           {}, {"1", "1"}, {"10", "9"}, {"3", "2"}, {"-1", "-2"}, {"10.5", "9.5"}, {"a", "b"}, {"2024-02-01", "2024-01-01"}}) {
+    EXPECT_EQ(resume(values), "") << ::testing::PrintToString(values);
+  }
+}
+
+TEST_F(HttpSourceTest, APageWithoutCursorValuesIsEmittedAndReported) {
+  for (const std::string& record : Texts{R"({"t":null})", R"({"t":NaN})"}) {
+    api_.page("/feed", "[" + record + "]");
+    source_.reset();
+    ASSERT_EQ(open(R"("cursor": {"field": "t", "parameter": "since"})"), "");
+    EXPECT_THAT(after(0s), ElementsAre(record));
+    EXPECT_THAT(source_->host().conditions(), ElementsAre(::testing::Field(&Condition::subject, "cursor.field")));
+    api_.page("/feed", "[" + record + R"(,{"t":1}])");
+    api_.page("/feed?since=1", "[]");
+    EXPECT_THAT(after(1min), ElementsAre(R"({"t":1})"));
+    EXPECT_THAT(source_->host().conditions(), IsEmpty());
+    api_.once({.body = R"({"error":"busy"})"});
+    EXPECT_THAT(after(1min), IsEmpty());
+    EXPECT_THAT(error_, HasSubstr("no record has the field t"));
+  }
+}
+
+TEST_F(HttpSourceTest, AnUnfinishedLastLineWaitsForItsEnd) {
+  api_.page("/feed", "{\"id\":1}\n{\"id\":2,\"te");
+  ASSERT_EQ(open(R"("format": "lines")"), "");
+  EXPECT_THAT(after(0s), ElementsAre(R"({"id":1})"));
+  EXPECT_THAT(source_->host().conditions(), ElementsAre(::testing::Field(&Condition::code, "http.partial_line")));
+  api_.page("/feed", "{\"id\":1}\n{\"id\":2,\"text\":0}");
+  EXPECT_THAT(after(1min), ElementsAre(R"({"id":2,"text":0})"));
+  EXPECT_THAT(source_->host().conditions(), IsEmpty());
+}
+
+TEST_F(HttpSourceTest, AnInvalidLastLineWithClosedBracketsDoesNotWait) {
+  for (const std::string& line : Texts{R"({"v":NaN})", "{main} started {", R"({"a\\":"\"{",})"}) {
+    api_.page("/feed", line);
+    source_.reset();
+    ASSERT_EQ(open(R"("format": "lines")"), "");
+    EXPECT_THAT(after(0s), ElementsAre(line));
+  }
+}
+
+TEST(Page, KeepsNoEtagOfLinesThatMayBeTruncated) {
+  const auto settings = parse_config<http_source::Settings>(R"({"url": "http://127.0.0.1/", "format": "lines"})");
+  http_source::Page page(settings);
+  for (const std::string& length : Texts{"", "Content-Length: 2\r\n"}) {
+    page.parse({.status = 200, .body = "a\n", .problem = {}, .hint = {}, .header_lines = "ETag: v1\r\n" + length + "\r\n"});
+    EXPECT_EQ(page.etag(), length.empty() ? "" : "v1");
+  }
+}
+
+TEST(Page, WithALinkIsRejectedIfAClosedConnectionMayHaveCutItShort) {
+  const auto records = [](const std::string& format, const std::string& header, const std::string& body, int status = 200) {
+    const auto settings =
+        parse_config<http_source::Settings>(R"({"url": "http://127.0.0.1/", "paging": {"type": "link"}, "format": ")" + format + "\"}");
+    http_source::Page page(settings);
+    page.parse({.status = status, .body = body, .problem = {}, .hint = {}, .header_lines = "Link: <b>; rel=next\r\n" + header + "\r\n"});
+    return page.size();
+  };
+  for (const char* format : {"json", "lines"}) {
+    EXPECT_THROW(records(format, "", ""), ConnectorError);
+    EXPECT_THROW(records(format, "", R"({"id":)"), ConnectorError);
+    EXPECT_EQ(records(format, "", R"({"id":1})"), 1U);
+    EXPECT_EQ(records(format, "", "", 204), 0U);
+    EXPECT_EQ(records(format, "Content-Length: 0\r\n", ""), 0U);
+    EXPECT_EQ(records(format, "Transfer-Encoding: chunked\r\n", ""), 0U);
+  }
+  EXPECT_EQ(records("lines", "Content-Length: 6\r\n", R"({"id":)"), 1U);
+}
+
 TEST_F(HttpSourceTest, ReportsADescendingCursorAndAnUnseenPagingField) {
   api_.page("/feed", R"({"a":{"items":[{"t":2},{"t":1}]}})");
   ASSERT_EQ(open(std::string(kTokenPaging) + R"(, "cursor": {"field": "t", "parameter": "since"})"), "");

@@ -83,6 +83,7 @@ bool HttpSource::fetch() {
 
 void HttpSource::update_conditions() const {
   constexpr const char* kCode = "http.check_paging";
+  constexpr const char* kPartialLine = "http.partial_line";
   if (settings_.paging.field.empty() || page_.saw_paging_field() || !position_.page.empty()) {
     context_.clear_condition(kCode, "paging");
   } else {
@@ -93,13 +94,27 @@ void HttpSource::update_conditions() const {
     context_.set_condition({kCode, "cursor", Severity::kWarning, "records are not sorted by ascending " + settings_.cursor.field,
                             "request ascending order in url; otherwise records repeat or are missed"});
   }
+  if (!settings_.cursor.field.empty() && page_.size() > 0 && page_.cursor().empty()) {
+    context_.set_condition({kCode, "cursor.field", Severity::kWarning, "no record on the page has a value in " + settings_.cursor.field,
+                            "the cursor cannot move past such records; use paging, or filter them out in url"});
+  } else {
+    context_.clear_condition(kCode, "cursor.field");
+  }
+  if (page_.ends_in_partial_line()) {
+    context_.set_condition({kPartialLine, "response", Severity::kWarning, "the last line is incomplete JSON and has not been emitted",
+                            "it is emitted once its brackets close or it ends with a newline"});
+  } else {
+    context_.clear_condition(kPartialLine, "response");
+  }
 }
 
 void HttpSource::handle_failure(const Outcome& failure) {
   const int status = failure.code == "http.status" ? failure.http_status : 0;
   const bool page_expired = !position_.page.empty() && !settings_.paging.tail && (status == 400 || status == 404 || status == 410);
   if (page_expired) {
-    position_ = {.query = position_.query, .cursor = position_.cursor};
+    // The old cursor would lead to the same page again if the API limits the paging depth.
+    const std::string resume = pass_cursors_.resume_value();
+    position_ = {.query = position_.query, .cursor = resume.empty() ? position_.cursor : resume};
     visited_.clear();
     delay(settings_.poll_interval);
   }
@@ -146,6 +161,8 @@ void HttpSource::advance() {
   loaded_ = false;
   if (visited_.size() == kVisitedMax) visited_.clear();
   visited_.insert(extend_digest(0, current_url()));
+  if (position_.page.empty()) pass_cursors_ = {};
+  pass_cursors_.append(page_.cursors());
   if (!page_.cursor().empty()) position_.last_cursor = page_.cursor();
   if (next_url_.empty() || visited_.contains(extend_digest(0, next_url_))) return finish_pass();
   position_.page = next_url_;
@@ -179,6 +196,7 @@ void HttpSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
     acknowledged_ = std::move(in_flight_.front());
   } else {
     position_ = acknowledged_;
+    pass_cursors_ = {};
     loaded_ = false;
     visited_.clear();
     if (!held_failure_) due_ns_ = allowed_ns_;

@@ -50,6 +50,7 @@ class HttpSource : public Source {
   bool loaded_ = false;  // page_ belongs to position_
   std::string next_url_;
   Position position_;
+  CursorRange pass_cursors_;  // of the pages before position_ that this instance has emitted since the first page
   Position acknowledged_;
   std::deque<Position> in_flight_;
   std::uint64_t due_ns_ = 0;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "json_outline.hpp"
 
+#include <cstddef>
 #include <string>
 #include <utility>
 
@@ -13,23 +14,39 @@ std::string_view trim_space(std::string_view text) {
   return first == std::string_view::npos ? std::string_view() : text.substr(first, text.find_last_not_of(kSpace) + 1 - first);
 }
 
+// Tracks strings and brackets, one character at a time.
+class Nesting {
+ public:
+  // Returns false if the character is inside a string.
+  bool feed(char c) {
+    if (in_string_) {
+      in_string_ = escaped_ || c != '"';
+      escaped_ = !escaped_ && c == '\\';
+      return false;
+    }
+    in_string_ = c == '"';
+    if (c == '[' || c == '{') ++depth_;
+    if (c == ']' || c == '}') --depth_;
+    return true;
+  }
+  [[nodiscard]] std::ptrdiff_t depth() const { return depth_; }
+
+ private:
+  std::ptrdiff_t depth_ = 0;
+  bool in_string_ = false;
+  bool escaped_ = false;
+};
+
 // The elements of an array, or an object's names and values in turn. Returns nothing unless the text is exactly one such container.
 std::optional<std::vector<std::string_view>> split_container(std::string_view text, char opening, char closing) {
   if (!text.starts_with(opening) || !text.ends_with(closing)) return std::nullopt;
   std::vector<std::string_view> parts;
   std::size_t start = 1;
-  std::size_t depth = 0;
-  bool in_string = false;
+  Nesting nesting;
   for (std::size_t at = 0; at < text.size(); ++at) {
     const char c = text[at];
-    if (in_string) {
-      if (c == '\\') ++at;
-      in_string = c != '"';
-      continue;
-    }
-    in_string = c == '"';
-    if (c == '[' || c == '{') ++depth;
-    if (c == ']' || c == '}') --depth;
+    if (!nesting.feed(c)) continue;
+    const std::ptrdiff_t depth = nesting.depth();
     if (depth == 0 || (depth == 1 && (c == ',' || (c == ':' && opening == '{')))) {
       if (const auto part = trim_space(text.substr(start, at - start)); !part.empty()) parts.push_back(part);
       start = at + 1;
@@ -62,6 +79,14 @@ std::optional<ArrayOutline> outline_array(std::string_view json, std::string_vie
   auto elements = split_container(array, '[', ']');
   if (!elements) return std::nullopt;
   return ArrayOutline{array, *std::move(elements)};
+}
+
+bool is_unclosed(std::string_view json) {
+  Nesting nesting;
+  for (const char c : trim_space(json)) {
+    if (nesting.feed(c) && nesting.depth() <= 0) return false;
+  }
+  return nesting.depth() > 0;
 }
 
 }  // namespace sluice::http_source

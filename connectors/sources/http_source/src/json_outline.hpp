@@ -16,4 +16,7 @@ struct ArrayOutline {
 // The array at a dotted path, or the whole document if the path is empty. Returns nothing if there is no such array or it is not closed.
 [[nodiscard]] std::optional<ArrayOutline> outline_array(std::string_view json, std::string_view path);
 
+// True if the text ends before the bracket that closes its first one.
+[[nodiscard]] bool is_unclosed(std::string_view json);
+
 }  // namespace sluice::http_source

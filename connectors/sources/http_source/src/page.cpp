@@ -27,6 +27,11 @@ JsonValue find_field(JsonValue value, std::string_view path) {
   throw ConnectorError("http.invalid_response", "cannot read the response: " + reason, {.hint = hint});
 }
 
+// Otherwise the body ends when the connection closes, and a crash of the server looks like a complete response.
+bool has_known_length(const HttpResult& response) {
+  return response.status == 204 || !response.header("Content-Length").empty() || !response.header("Transfer-Encoding").empty();
+}
+
 }  // namespace
 
 void Page::parse(const HttpResult& response) {
@@ -34,9 +39,9 @@ void Page::parse(const HttpResult& response) {
   if (response.body_cut) throw_unreadable("it is larger than " + format_size(settings_.max_response_size), kSizeHint);
   bytes_.clear();
   items_.clear();
-  cursor_.clear();
+  cursors_ = {};
   cursor_start_ = 0;
-  cursor_descends_ = false;
+  cursor_descends_ = may_have_cursor_field_ = partial_line_ = false;
   next_ = settings_.paging.type == Paging::kLink ? find_next_link(response.header("Link")) : "";
   etag_ = response.header("ETag");
   if (!is_utf8(etag_) || etag_.size() > kStateValueBytesMax) etag_.clear();
@@ -44,7 +49,7 @@ void Page::parse(const HttpResult& response) {
     const bool compressed = detect_compression(response.body) == "gzip";
     const std::string inflated = compressed ? gzip_decompress(response.body, settings_.max_response_size.bytes) : "";
     const std::string& body = compressed ? inflated : response.body;
-    settings_.format == BodyFormat::kJson ? parse_json(body) : parse_lines(body);
+    settings_.format == BodyFormat::kJson ? parse_json(body) : parse_lines(body, !next_.empty() && has_known_length(response));
   } catch (const GzipError& error) {
     throw_unreadable(error.what(), error.cause() == GzipError::Cause::kTooLarge ? kSizeHint : "");
   } catch (const TextError& error) {
@@ -52,10 +57,16 @@ void Page::parse(const HttpResult& response) {
   } catch (const RecordError& error) {
     throw_unreadable(error.what(), R"(JSON must be Unicode; for NDJSON or text, set format = "lines")");
   }
-  if (!settings_.cursor.field.empty() && !items_.empty() && cursor_.empty()) {
+  if (!has_known_length(response)) {
+    if (!next_.empty() && (response.body.empty() || partial_line_)) {
+      throw_unreadable("the connection closed before the end of the page", "if the page is complete, make the server send Content-Length");
+    }
+    if (response.body.empty() || settings_.format != BodyFormat::kJson) etag_.clear();  // a 304 would hide the rest of a truncated body
+  }
+  if (!settings_.cursor.field.empty() && !items_.empty() && !may_have_cursor_field_) {
     throw_unreadable("no record has the field " + settings_.cursor.field, "check cursor.field and records_field");
   }
-  if (next_.size() > kStateValueBytesMax || cursor_.size() > kStateValueBytesMax) {
+  if (next_.size() > kStateValueBytesMax || cursor().size() > kStateValueBytesMax) {
     throw_unreadable("the cursor or next page is longer than 16 KiB", "check cursor.field and paging.field");
   }
 }
@@ -111,7 +122,7 @@ void Page::read_document(JsonValue root) {
   for (const JsonValue value : records) add_value(value);
 }
 
-void Page::parse_lines(std::string_view body) {
+void Page::parse_lines(std::string_view body, bool final) {
   LineDecoder decoder({.max_line_bytes = settings_.max_response_size.bytes});
   decoder.feed(body);
   decoder.finish();
@@ -127,7 +138,8 @@ void Page::parse_lines(std::string_view body) {
       bytes_ += line->text;
       add_item(value, Format::kJson);
     } catch (const RecordError&) {
-      add_text(line->text);
+      partial_line_ = !line->terminated && !final && is_unclosed(line->text);
+      if (!partial_line_) add_text(line->text);
     }
   }
 }
@@ -138,15 +150,18 @@ void Page::add_value(JsonValue value) {
 }
 
 void Page::add_text(std::string_view text) {
+  may_have_cursor_field_ = may_have_cursor_field_ || text.starts_with('{');
   bytes_ += text;
   add_item({}, is_utf8(text) ? Format::kText : Format::kRaw);
 }
 
 void Page::add_item(JsonValue value, Format item_format) {
-  if (const std::string_view at = find_field(value, settings_.cursor.field).text(); !at.empty() && at != cursor_) {
+  const JsonValue field = find_field(value, settings_.cursor.field);
+  may_have_cursor_field_ = may_have_cursor_field_ || field.exists();
+  if (const std::string_view at = field.text(); !at.empty() && at != cursor()) {
     // Numbers and timestamps of equal length compare as text. Opaque IDs have no visible order.
-    if (at.size() == cursor_.size() && at < cursor_ && at.find_first_not_of("0123456789-:.+TZ ") == at.npos) cursor_descends_ = true;
-    cursor_ = at;
+    if (at.size() == cursor().size() && at < cursor() && at.find_first_not_of("0123456789-:.+TZ ") == at.npos) cursor_descends_ = true;
+    cursors_.add(at);
     cursor_start_ = items_.size();
   }
   const std::size_t key_start = bytes_.size();

@@ -9,6 +9,7 @@
 #include <sluice/json_document.hpp>
 #include <sluice/record.hpp>
 
+#include "cursor_range.hpp"
 #include "settings.hpp"
 
 namespace sluice::http_source {
@@ -30,9 +31,12 @@ class Page {
   [[nodiscard]] const std::string& next() const { return next_; }
   [[nodiscard]] const std::string& etag() const { return etag_; }
   // The last cursor value on the page, and the index at which the records with that value start.
-  [[nodiscard]] const std::string& cursor() const { return cursor_; }
+  [[nodiscard]] const std::string& cursor() const { return cursors_.last(); }
   [[nodiscard]] std::size_t cursor_start() const { return cursor_start_; }
+  [[nodiscard]] const CursorRange& cursors() const { return cursors_; }
   [[nodiscard]] bool cursor_descends() const { return cursor_descends_; }
+  // True if the body ends inside a JSON line. That line is not among the records.
+  [[nodiscard]] bool ends_in_partial_line() const { return partial_line_; }
   // In this response or an earlier one.
   [[nodiscard]] bool saw_paging_field() const { return saw_paging_field_; }
 
@@ -45,7 +49,8 @@ class Page {
   };
 
   void parse_json(std::string_view body);
-  void parse_lines(std::string_view body);
+  // `final` means that the body is whole and will not grow.
+  void parse_lines(std::string_view body, bool final);
   void read_document(JsonValue root);
   [[nodiscard]] bool read_damaged_document(std::string_view text);
   void add_value(JsonValue value);
@@ -60,9 +65,11 @@ class Page {
   std::vector<Item> items_;
   std::string next_;
   std::string etag_;
-  std::string cursor_;
+  CursorRange cursors_;
   std::size_t cursor_start_ = 0;
   bool cursor_descends_ = false;
+  bool may_have_cursor_field_ = false;  // a record has the field, even as null, or is an object that cannot be parsed
+  bool partial_line_ = false;
   bool saw_paging_field_ = false;
 };
 
