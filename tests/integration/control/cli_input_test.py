@@ -86,6 +86,18 @@ class Offline(unittest.TestCase):
             self.assertEqual(code, 5, out)
             self.assertIn(cause, out)
 
+    def test_the_daemon_survives_a_deeply_nested_key(self):
+        deep = "a." * 100_000 + "a = 1\n"
+        self.daemon.start()
+        self.daemon.write("connectors.d/deep.toml", deep)
+        self.assertIn("nesting limit", "".join(self.daemon.run("reload")[1:]))
+        self.assertTrue(self.daemon.is_ready())
+        self.daemon.stop()
+        Path(self.daemon.config).write_text(deep)
+        code, out, err = self.daemon.run("run")
+        self.assertEqual(code, 5, err)
+        self.assertIn("nesting limit", out + err)
+
     def test_control_characters_in_a_file_name_are_escaped(self):
         for out in (self.check(b"=", name="a\x1b\nb")[1], self.daemon.run("doctor")[1]):
             self.assertIn(r"a\x1b\nb.toml", out)

@@ -88,7 +88,9 @@ class Diagnosis(unittest.TestCase):
         (self.root / "out").mkdir()
         self.connector("file_sink", 'path = "../out/lines"')
         read_only = ["unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o ro tmpfs "$0" && exec "$@"', str(self.root / "out")]
-        self.assertIn("ReadWritePaths", self.says("doctor", code=1, prefix=read_only))
+        report = self.says("doctor", code=1, prefix=read_only)
+        self.assertIn("ReadWritePaths", report)
+        self.assertIn("PrivateTmp", report)
 
     def test_an_unreadable_data_directory_is_not_reported_as_a_missing_daemon(self):
         (self.root / "data").mkdir(mode=0)
