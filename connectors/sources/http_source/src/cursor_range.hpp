@@ -6,6 +6,11 @@
 
 namespace sluice::http_source {
 
+// Such values of equal length compare as text. Opaque IDs have no visible order.
+inline bool looks_like_number_or_time(std::string_view value) {
+  return value.find_first_not_of("0123456789-:.+TZ ") == std::string_view::npos;
+}
+
 // The first and the last two distinct cursor values of consecutive records. A missing value is empty.
 class CursorRange {
  public:
@@ -27,7 +32,7 @@ class CursorRange {
   [[nodiscard]] std::string resume_value() const {
     const std::string both = first_ + last_;
     const bool integers = both.find_first_not_of("0123456789") == std::string::npos;
-    const bool timestamps = both.find_first_not_of("0123456789-:.+TZ ") == std::string::npos && first_.find('-') == 4;
+    const bool timestamps = looks_like_number_or_time(both) && first_.find('-') == 4;
     const bool ascends = integers && first_.size() != last_.size() ? first_.size() < last_.size() : first_ < last_;
     return (integers || timestamps) && ascends ? previous_ : "";
   }

@@ -45,11 +45,12 @@ void Page::parse(const HttpResult& response) {
   next_ = settings_.paging.type == Paging::kLink ? find_next_link(response.header("Link")) : "";
   etag_ = response.header("ETag");
   if (!is_utf8(etag_) || etag_.size() > kStateValueBytesMax) etag_.clear();
+  const bool known_length = has_known_length(response);
   try {
     const bool compressed = detect_compression(response.body) == "gzip";
     const std::string inflated = compressed ? gzip_decompress(response.body, settings_.max_response_size.bytes) : "";
     const std::string& body = compressed ? inflated : response.body;
-    settings_.format == BodyFormat::kJson ? parse_json(body) : parse_lines(body, !next_.empty() && has_known_length(response));
+    settings_.format == BodyFormat::kJson ? parse_json(body) : parse_lines(body, !next_.empty() && known_length);
   } catch (const GzipError& error) {
     throw_unreadable(error.what(), error.cause() == GzipError::Cause::kTooLarge ? kSizeHint : "");
   } catch (const TextError& error) {
@@ -57,7 +58,7 @@ void Page::parse(const HttpResult& response) {
   } catch (const RecordError& error) {
     throw_unreadable(error.what(), R"(JSON must be Unicode; for NDJSON or text, set format = "lines")");
   }
-  if (!has_known_length(response)) {
+  if (!known_length) {
     if (!next_.empty() && (response.body.empty() || partial_line_)) {
       throw_unreadable("the connection closed before the end of the page", "if the page is complete, make the server send Content-Length");
     }
@@ -159,8 +160,7 @@ void Page::add_item(JsonValue value, Format item_format) {
   const JsonValue field = find_field(value, settings_.cursor.field);
   may_have_cursor_field_ = may_have_cursor_field_ || field.exists();
   if (const std::string_view at = field.text(); !at.empty() && at != cursor()) {
-    // Numbers and timestamps of equal length compare as text. Opaque IDs have no visible order.
-    if (at.size() == cursor().size() && at < cursor() && at.find_first_not_of("0123456789-:.+TZ ") == at.npos) cursor_descends_ = true;
+    if (at.size() == cursor().size() && at < cursor() && looks_like_number_or_time(at)) cursor_descends_ = true;
     cursors_.add(at);
     cursor_start_ = items_.size();
   }
