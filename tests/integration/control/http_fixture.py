@@ -1,24 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Connector files, certificates and raw requests for the tests of the HTTP connectors and servers."""
+"""Connector files and raw requests for the tests of the HTTP connectors and servers."""
 
 import base64
 import json
 import re
 import socket
-import subprocess
 import unittest
 
 from daemon_fixture import Daemon, wait_for
-
-
-def make_certificate(folder, name, password=None):
-    """Writes a self-signed NAME.pem for 127.0.0.1 and NAME.key, and returns their paths."""
-    cert, key = f"{folder}/{name}.pem", f"{folder}/{name}.key"
-    command = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-days", "2", "-subj", f"/CN={name}"]
-    command += ["-addext", "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", key]
-    command += ["-passout", f"pass:{password}"] if password else ["-nodes"]
-    subprocess.run(command, check=True, capture_output=True)
-    return cert, key
 
 
 def exchange(port, request):

@@ -14,9 +14,10 @@ import threading
 from unittest import mock
 
 from daemon_fixture import PROGRAM, main, wait_for
-from http_fixture import HttpConnectorTest, make_certificate
+from http_fixture import HttpConnectorTest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "scripts/lib"))
+from certificates import make_certificate
 from ports import reserve_port
 
 OK = b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"

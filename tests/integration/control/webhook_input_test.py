@@ -9,9 +9,14 @@ import http.client
 import socket
 import ssl
 import subprocess
+import sys
+from pathlib import Path
 
 from daemon_fixture import main
-from http_fixture import HttpConnectorTest, make_certificate
+from http_fixture import HttpConnectorTest
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts/lib"))
+from certificates import make_certificate
 
 GZIP = {"Content-Encoding": "gzip"}
 TEXT = '{"name":"Zoë"}\n{"id":18446744073709551617}'

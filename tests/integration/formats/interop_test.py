@@ -26,6 +26,9 @@ import avro.io
 import avro.schema
 import flatbuffers
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts/lib"))
+from certificates import make_certificate
+
 CONVERT = os.path.abspath(sys.argv.pop(1))
 SEED = int(os.environ.get("SEED", random.randrange(2**32)))
 JSON = {"type": "json"}
@@ -291,15 +294,12 @@ class Registry(FormatTest):
 
     def test_ca_file_replaces_the_system_cas(self):
         os.mkdir("certs")
-        public, private = "certs/public.pem", "private.pem"
-        for cert in (public, private):
-            subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", f"/CN={Path(cert).stem}",
-                            "-addext", "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", f"{cert}.key"], check=True, capture_output=True)
+        (public, key), (private, _) = make_certificate("certs", "public"), make_certificate(".", "private")
         subprocess.run(["openssl", "rehash", "certs"], check=True)
         shutil.copy(public, "certs/ca-certificates.crt")
         # In a private mount namespace the test's CA is a system CA.
         wrapper = ["unshare", "-rm", "sh", "-c", 'mount --bind certs /etc/ssl/certs && exec "$@"', "sh"]
-        config = self.serve("avro", *[{"schema": '"long"'}] * 3, identity=(public, f"{public}.key"))
+        config = self.serve("avro", *[{"schema": '"long"'}] * 3, identity=(public, key))
         default, pinned, other = (convert(config | ca, JSON, [frame(1) + b"\2"], wrapper)[0] for ca in ({}, {"ca_file": public}, {"ca_file": private}))
         self.assertEqual((default, pinned), (b"1", b"1"))
         self.assertRegex(str(other), "^retry .*certificate")
