@@ -54,10 +54,18 @@ function(sluice_plugin_code target)
 endfunction()
 
 # sluice_library(core_base DEPS … PRIVATE_DEPS …): a static library of all .cpp and .hpp in and below the current folder; alias sluice::core_base.
+# A subfolder with its own CMakeLists.txt is left out.
 function(sluice_library name)
   cmake_parse_arguments(ARG "" "" "DEPS;PRIVATE_DEPS" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
   file(GLOB_RECURSE headers CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.hpp)
+  file(GLOB nested RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/*/CMakeLists.txt)
+  foreach(list IN LISTS nested)
+    cmake_path(GET list PARENT_PATH folder)
+    file(GLOB_RECURSE foreign ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*)
+    list(REMOVE_ITEM sources ${foreign})
+    list(REMOVE_ITEM headers ${foreign})
+  endforeach()
   set(target sluice_${name})
   if(sources)
     add_library(${target} STATIC ${sources})

@@ -13,3 +13,5 @@ include(commands/init/presets.cmake)
 add_executable(sluice main.cpp)
 target_link_libraries(sluice PRIVATE sluice::runtime_app)
 sluice_use_pch(sluice sluice_pch)
+
+sluice_add_subdirectories()

@@ -7,11 +7,11 @@
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
+#include "runtime/api/http/errc.hpp"
 #include "runtime/app/error_catalog.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/loader.hpp"
-#include "runtime/http/errc.hpp"
 
 namespace sluice::app {
 

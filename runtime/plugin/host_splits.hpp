@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The host's side of sluice.splits/2: which splits an instance has, and which one the running poll is of. Internal to runtime/plugin and
-// the plugin's side of runtime/isolation.
+// the plugin's side of runtime/plugin/isolation.
 #pragma once
 
 #include <atomic>

@@ -21,11 +21,27 @@ def git_paths(command: str, *arguments: str) -> set[Path]:
     return {Path(name) for name in output.split("\0") if os.path.isfile(name)}
 
 
+def git_lines(*arguments: str) -> list[str]:
+    return subprocess.run(["git", *arguments], check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
+
+
+def moved_files() -> set[Path]:
+    """Follows the first release's files through each commit, because one diff loses track of a file that has also changed a lot."""
+    names = set(git_lines("ls-tree", "-r", "--name-only", FIRST_RELEASE))
+    renames = ["--name-status", "--find-renames", "-l0", "--diff-filter=R"]
+    for line in git_lines("log", "--reverse", "--format=", *renames, f"{FIRST_RELEASE}..HEAD") + git_lines("diff", *renames, "HEAD"):
+        _, before, after = line.split("\t")
+        if before in names:
+            names.remove(before)
+            names.add(after)
+    return {Path(name) for name in names}
+
+
 def new_files() -> set[Path]:
     if subprocess.run(["git", "cat-file", "-e", FIRST_RELEASE], capture_output=True).returncode != 0:
         sys.exit(f"lint: commit {FIRST_RELEASE} is needed to tell new files from old ones; run `git fetch --unshallow`")
     added = git_paths("diff", "--name-only", "--find-renames", "-l0", "--diff-filter=A", FIRST_RELEASE)
-    return added | git_paths("ls-files", "--others", "--exclude-standard")
+    return (added - moved_files()) | git_paths("ls-files", "--others", "--exclude-standard")
 
 
 def scripts_in(files: list[Path], suffix: str, interpreter: bytes) -> list[Path]:
@@ -61,7 +77,7 @@ def check_javascript(files: list[Path]) -> bool:
     os.environ["NODE_PATH"] = str(modules)
     os.environ["PATH"] = f"{modules}/.bin:{os.environ['PATH']}"
     eslint = ["eslint", "--config", "scripts/lint-js/eslint.config.js", "--max-warnings=0"]
-    return all([run(eslint, [file for file in files if file.suffix == ".js"]), run(["tsc", "--project"], [Path("runtime/console/jsconfig.json")])])
+    return all([run(eslint, [file for file in files if file.suffix == ".js"]), run(["tsc", "--project"], [Path("runtime/api/console/jsconfig.json")])])
 
 
 def check_headers(files: list[Path]) -> bool:

@@ -10,7 +10,7 @@ sluice_fuzzer(index_fuzz DEPS sluice::core_log)
 sluice_fuzzer(partition_fuzz DEPS sluice::core_partition)
 sluice_fuzzer(catalog_fuzz DEPS sluice::core_metadata)
 sluice_fuzzer(process_message_fuzz DEPS sluice::runtime_base sluice::sdk_abi)
-target_sources(process_message_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/runtime/isolation/message.cpp)
+target_sources(process_message_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/runtime/plugin/isolation/message.cpp)
 sluice_fuzzer(state_fuzz DEPS sluice::core_vsr)
 sluice_fuzzer(transfer_fuzz DEPS sluice::core_node)
 

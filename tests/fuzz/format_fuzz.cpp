@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "runtime/format/avro/avro.hpp"
-#include "runtime/format/flatbuffers.hpp"
-#include "runtime/format/protobuf.hpp"
+#include "runtime/transform/format/avro/avro.hpp"
+#include "runtime/transform/format/flatbuffers.hpp"
+#include "runtime/transform/format/protobuf.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace {

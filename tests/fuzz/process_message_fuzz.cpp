@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "core/base/assert.hpp"
-#include "runtime/isolation/message.hpp"
+#include "runtime/plugin/isolation/message.hpp"
 
 namespace {
 

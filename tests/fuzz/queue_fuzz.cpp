@@ -7,8 +7,8 @@
 #include <sluice/name_template.hpp>
 #include <sluice/queue/settings.hpp>
 
-#include "connectors/nats/credentials.hpp"
-#include "connectors/nats/protocol.hpp"
+#include "connectors/lib/nats/credentials.hpp"
+#include "connectors/lib/nats/protocol.hpp"
 
 namespace {
 

@@ -3,8 +3,8 @@
 
 #include <sluice/line_decoder.hpp>
 
-#include "connectors/s3/credentials.hpp"
-#include "connectors/s3/responses.hpp"
+#include "connectors/lib/s3/credentials.hpp"
+#include "connectors/lib/s3/responses.hpp"
 #include "connectors/sinks/s3_sink/src/key_template.hpp"
 #include "connectors/sources/s3_source/src/source_state.hpp"
 

@@ -11,8 +11,8 @@
 #include "runtime/app/commands/table.hpp"
 #include "runtime/app/daemon/runtime_dir.hpp"
 #include "runtime/base/text.hpp"
-#include "runtime/cluster/options.hpp"
 #include "runtime/config/loader.hpp"
+#include "runtime/placement/cluster/options.hpp"
 
 namespace sluice::app {
 namespace {

@@ -10,8 +10,8 @@
 #include <thread>
 #include <vector>
 
+#include "runtime/api/http/access/credentials.hpp"
 #include "runtime/config/daemon_config.hpp"
-#include "runtime/http/access/credentials.hpp"
 
 namespace sluice::app {
 

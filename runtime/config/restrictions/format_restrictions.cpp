@@ -7,7 +7,7 @@
 #include "runtime/config/restrictions/allow_list.hpp"
 #include "runtime/config/restrictions/restrictions.hpp"
 #include "runtime/config/validate.hpp"
-#include "runtime/format/schema.hpp"
+#include "runtime/transform/format/schema.hpp"
 
 namespace sluice::config {
 namespace {

@@ -8,7 +8,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/config/plugin_config.hpp"
 #include "runtime/config/validate.hpp"
-#include "runtime/format/codecs.hpp"
+#include "runtime/transform/format/codecs.hpp"
 
 namespace sluice::config {
 namespace {

@@ -14,8 +14,6 @@
 
 #include "core/base/assert.hpp"
 #include "runtime/base/time_format.hpp"
-#include "runtime/contract/checked_plugin.hpp"
-#include "runtime/isolation/isolated_plugin.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
 #include "runtime/pipeline/failure.hpp"
@@ -24,6 +22,8 @@
 #include "runtime/pipeline/supervisor/crash_journal.hpp"
 #include "runtime/pipeline/supervisor/crew.hpp"
 #include "runtime/pipeline/supervisor/drain.hpp"
+#include "runtime/plugin/contract/checked_plugin.hpp"
+#include "runtime/plugin/isolation/isolated_plugin.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 
 namespace sluice::pipeline {

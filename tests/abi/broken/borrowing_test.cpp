@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "runtime/contract/checked_plugin.hpp"
+#include "runtime/plugin/contract/checked_plugin.hpp"
 #include "runtime/plugin/sink_instance.hpp"
 #include "tests/abi/broken/broken_fixture.hpp"
 

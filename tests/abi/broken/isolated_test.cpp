@@ -5,7 +5,7 @@
 #include <mutex>
 #include <thread>
 
-#include "runtime/isolation/isolated_plugin.hpp"
+#include "runtime/plugin/isolation/isolated_plugin.hpp"
 #include "runtime/plugin/sink_instance.hpp"
 #include "runtime/plugin/source_instance.hpp"
 #include "tests/abi/broken/broken_fixture.hpp"

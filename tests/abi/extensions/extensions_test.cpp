@@ -5,8 +5,8 @@
 #include <sluice/abi/config_validator.h>
 #include <sluice/abi/poll_options.h>
 
-#include "runtime/contract/checked_plugin.hpp"
-#include "runtime/isolation/isolated_plugin.hpp"
+#include "runtime/plugin/contract/checked_plugin.hpp"
+#include "runtime/plugin/isolation/isolated_plugin.hpp"
 #include "runtime/plugin/source_instance.hpp"
 #include "runtime/plugin/trial.hpp"
 #include "tests/abi/broken/broken_fixture.hpp"

@@ -25,8 +25,8 @@ class Routes(ClusterTest):
         wait_for(lambda: node.get("connectors/drain")["state"] == "running", "the sink")
         node.create_topic("s/unused")
         routes = operations(node.get("openapi.json"))  # lists the router's routes, documented or not
-        described = [route for file in SOURCE.glob("runtime/http/openapi/*.json") for route in operations(json.loads(file.read_text()))]
-        self.assertCountEqual(routes, described, "the router (first) and runtime/http/openapi/*.json (second) must have the same routes")
+        described = [route for file in SOURCE.glob("runtime/api/http/openapi/*.json") for route in operations(json.loads(file.read_text()))]
+        self.assertCountEqual(routes, described, "the router (first) and runtime/api/http/openapi/*.json (second) must have the same routes")
 
         with https(node) as api, plain(node, "metrics") as metrics:
             for route, operation in routes.items():

@@ -6,7 +6,7 @@
 
 #include <sluice/base64.hpp>
 
-#include "runtime/format/codecs.hpp"
+#include "runtime/transform/format/codecs.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace {

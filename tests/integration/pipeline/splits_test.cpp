@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "runtime/contract/checked_plugin.hpp"
 #include "runtime/pipeline/source/ended_splits.hpp"
+#include "runtime/plugin/contract/checked_plugin.hpp"
 #include "runtime/plugin/open_plugin.hpp"
 #include "tests/integration/pipeline/pipeline_fixture.hpp"
 

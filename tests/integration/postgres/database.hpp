@@ -14,7 +14,7 @@
 
 #include <sluice/testing/conformance.hpp>
 
-#include "connectors/postgres/row_format.hpp"
+#include "connectors/lib/postgres/row_format.hpp"
 
 namespace sluice::postgres {
 

@@ -16,7 +16,7 @@
 #include <thread>
 #include <vector>
 
-#include "connectors/kafka/client_settings.hpp"
+#include "connectors/lib/kafka/client_settings.hpp"
 
 namespace sluice::kafka {
 

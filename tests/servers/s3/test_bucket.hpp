@@ -11,7 +11,7 @@
 #include <sluice/testing/conformance.hpp>
 #include <sluice/testing/loopback_server.hpp>
 
-#include "connectors/s3/client.hpp"
+#include "connectors/lib/s3/client.hpp"
 
 namespace sluice::s3 {
 

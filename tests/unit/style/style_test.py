@@ -23,43 +23,60 @@ CORE = {
     "core/partition": ["core/base", "core/entry"],
     "core/vsr": ["core/base", "core/entry"],
     "core/bus": ["core/base", "core/entry", "core/vsr", "core/log"],
-    "core/cluster": ["core/base", "core/entry", "core/storage", "core/log", "core/metadata", "core/partition", "core/vsr", "core/bus", "core/node"],
     "core/node": ["core/base", "core/entry", "core/storage", "core/log", "core/metadata", "core/partition", "core/vsr", "core/bus"],
-    "core/client": ["core/base", "core/entry", "core/log", "core/metadata", "core/partition", "core/node", "core/bus", "core/cluster"],
+    "core/client": ["core/base", "core/entry", "core/log", "core/metadata", "core/partition", "core/node", "core/bus"],
 }
 PURE_SDK = ["sluice/abi/", "sluice/base64.hpp", "sluice/duration.hpp", "sluice/outcome_class.hpp", "sluice/retry.hpp", "sluice/size.hpp",
             "sluice/split_name.hpp", "sluice/utf8.hpp", "sluice/line_decoder.hpp", "sluice/gzip.hpp", "sluice/edit_distance.hpp",
             "sluice/http_request_head.hpp"]
-RUNTIME = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limits.hpp", "runtime"] + PURE_SDK
+CLIENT = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limits.hpp", "runtime/base"] + PURE_SDK
 # Code behind the store interfaces sees the client's value types, but neither the client nor its adapter.
-STORE_USER = [prefix for prefix in RUNTIME if prefix not in ("core/client", "runtime")] + [
-    "core/client/types.hpp", "core/client/topic.hpp", "core/client/append_batch.hpp", "runtime/store/store.hpp", "runtime/base",
-    "runtime/config", "runtime/plugin", "runtime/isolation", "runtime/contract"]
+STORE_USER = [prefix for prefix in CLIENT if prefix != "core/client"] + [
+    "core/client/types.hpp", "core/client/topic.hpp", "core/client/append_batch.hpp", "runtime/store/store.hpp",
+    "runtime/config", "runtime/plugin", "runtime/plugin/isolation", "runtime/plugin/contract"]
+TRANSFORM = ["core/base", "core/entry", "runtime/base", "runtime/transform"] + PURE_SDK
+ABOVE_API = CLIENT + ["runtime/plugin", "runtime/transform", "runtime/config", "runtime/store", "runtime/store/native", "runtime/store/kafka",
+                      "runtime/pipeline", "runtime/definitions", "runtime/api/http", "runtime/api/metrics",
+                      "core/log", "core/storage", "core/node"]
+# The parts of runtime/, lowest first. A part includes only parts before it.
+RUNTIME_PARTS = ["base", "plugin", "transform", "config", "store", "pipeline", "definitions", "api", "placement", "app"]
+CONNECTOR_PARTS = ["lib", "sources", "sinks"]
+# A prefix does not cover a subfolder that has its own entry here.
 INCLUDES = dict(CORE)
 INCLUDES.update({
     "tests/simulation/storage": ["core/base", "core/storage"],
     "sdk": ["sluice/"],
-    "connectors": ["sluice/"],
+    "connectors/lib": ["sluice/"],
+    "connectors/sources": ["sluice/", "connectors/lib"],
+    "connectors/sinks": ["sluice/", "connectors/lib"],
     "templates": ["sluice/"],
-    # The error catalog lists the codes of every library.
-    "runtime/app": RUNTIME + ["core/backup", "core/log", "core/storage", "core/node", "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp",
-                              "core/bus/errc.hpp"],
-    "runtime/bench": RUNTIME + ["core/log", "core/storage", "core/node", "core/entry"],
+    "runtime/base": CLIENT,
+    "runtime/plugin": CLIENT,
+    "runtime/plugin/contract": CLIENT + ["runtime/plugin"],
+    "runtime/plugin/isolation": CLIENT + ["runtime/plugin"],
+    "runtime/plugin/host": CLIENT + ["runtime/plugin", "runtime/plugin/isolation"],
+    "runtime/transform": TRANSFORM,
+    "runtime/transform/format": ["runtime/transform", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp"] + PURE_SDK,
+    "runtime/transform/jq_worker": TRANSFORM,
+    "runtime/config": CLIENT + ["runtime/transform", "runtime/transform/format"],
     "runtime/store": ["core/base", "core/client/types.hpp", "core/client/answer.hpp"],
-    "runtime/store/native": RUNTIME,
-    "runtime/transform": ["core/base", "core/entry", "runtime/base"] + PURE_SDK,
+    "runtime/store/native": CLIENT + ["runtime/store"],
+    "runtime/store/kafka": CLIENT + ["runtime/store", "runtime/config", "core/partition", "core/metadata/errc.hpp"],
     "runtime/pipeline": STORE_USER + ["runtime/transform"],
-    "runtime/metrics": STORE_USER + ["runtime/pipeline"],
-    "runtime/http": STORE_USER + ["runtime/console", "runtime/pipeline", "runtime/metrics"],
-    "runtime": RUNTIME,
+    "runtime/definitions": STORE_USER + ["runtime/pipeline", "runtime/store/definition_store.hpp"],
+    "runtime/api/console": ["runtime/base"],
+    "runtime/api/metrics": STORE_USER + ["runtime/pipeline"],
+    "runtime/api/http": STORE_USER + ["runtime/api/console", "runtime/pipeline", "runtime/api/metrics", "runtime/definitions",
+                                      "runtime/transform/chain.hpp"],
+    "runtime/placement": ABOVE_API,
+    "runtime/placement/cluster": ABOVE_API + ["runtime/placement", "core/metadata", "core/bus"],
+    "runtime/placement/kafka": ABOVE_API + ["runtime/placement", "runtime/placement/cluster"],
+    # The error catalog lists the codes of every library.
+    "runtime/app": ABOVE_API + ["runtime/placement", "runtime/placement/cluster", "runtime/placement/kafka", "runtime/app/bench", "core/backup",
+                                "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"],
+    "runtime/app/bench": ABOVE_API + ["core/entry"],
 })
-INCLUDES["runtime/definitions"] = STORE_USER + ["runtime/pipeline", "runtime/store/definition_store.hpp"]
-INCLUDES["runtime/http"] += ["runtime/definitions", "runtime/transform/chain.hpp"]
-INCLUDES["runtime/format"] = ["runtime/transform", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp"] + PURE_SDK
-INCLUDES["runtime/cluster"] = INCLUDES["runtime/app"] + ["core/metadata", "core/bus", "core/cluster"]
-INCLUDES["runtime/store/kafka"] = RUNTIME + ["core/partition", "core/metadata/errc.hpp"]
-INCLUDES["runtime/workers"] = INCLUDES["runtime/app"]
-ASIO_ALLOWED = ("core/bus", "core/cluster", "core/node", "core/client", "runtime", "connectors", "tests")
+ASIO_ALLOWED = ("core/bus", "core/node", "core/client", "runtime", "connectors", "tests")
 DLL_ALLOWED = ("runtime/plugin", "runtime/store/kafka/rdkafka", "tests/abi")
 PURE = ("core/entry", "core/metadata", "core/partition", "core/vsr")
 PURE_FORBIDDEN = {"thread", "mutex", "condition_variable", "fstream", "filesystem", "iostream", "random", "future", "fcntl.h", "unistd.h"}
@@ -122,8 +139,8 @@ def check_file(path, text, findings):
 def check_include(path, number, folder, allowed, target, findings):
     ours = target.startswith(("core/", "runtime/", "sdk/", "connectors/", "sluice/"))
     if ours and allowed is not None and "/tests/" not in path and not path.startswith("sdk/testing"):
-        own = target.startswith(folder + "/")
-        if not own and not any(target == prefix or target.startswith(prefix if prefix.endswith("/") else prefix + "/") for prefix in allowed):
+        owner = folder_of(target)
+        if owner != folder and not any(f"{target}/".startswith(prefix.rstrip("/") + "/") and len(prefix) >= len(owner) for prefix in allowed):
             findings.append((path, number, f"{folder} may not include {target}"))
     if target.startswith("tests/") and not path.startswith("tests/"):
         findings.append((path, number, "the product includes nothing of tests/"))
@@ -147,9 +164,23 @@ def check_folder_sizes(files, findings):
             findings.append((folder, 1, f"{count} source files, the limit is {FILES_PER_FOLDER_MAX}: group them into subfolders by role"))
 
 
+def check_layout(files, findings):
+    for top, parts in ("runtime", RUNTIME_PARTS), ("connectors", CONNECTOR_PARTS):
+        for name in sorted({path.split("/")[1] for path in files if path.startswith(top + "/") and path.count("/") > 1} - set(parts)):
+            findings.append((f"{top}/{name}", 1, f"{top}/ has only these parts: {', '.join(parts)}"))
+    for path in files:
+        if path.startswith("runtime/") and path.endswith((".cpp", ".hpp")) and not folder_of(path):
+            findings.append((path, 1, "its folder has no include rule"))
+    for folder, allowed in INCLUDES.items():
+        ranks = [RUNTIME_PARTS.index(path.split("/")[1]) for path in [folder, *allowed] if path.startswith("runtime/")]
+        if ranks and max(ranks) > ranks[0]:
+            findings.append((folder, 1, f"its include rule allows runtime/{RUNTIME_PARTS[max(ranks)]}, a higher part"))
+
+
 def main():
     findings = []
     files = tracked()
+    check_layout(files, findings)
     check_folder_sizes(files, findings)
     for path in files:
         full = os.path.join(ROOT, path)

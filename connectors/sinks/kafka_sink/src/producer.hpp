@@ -8,7 +8,7 @@
 
 #include <sluice/record.hpp>
 
-#include "connectors/kafka/client.hpp"
+#include "connectors/lib/kafka/client.hpp"
 #include "sink_settings.hpp"
 
 namespace sluice::kafka {

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "connectors/kafka/client_settings.hpp"
+#include "connectors/lib/kafka/client_settings.hpp"
 
 namespace sluice::kafka {
 

@@ -9,7 +9,7 @@
 #include <sluice/plugin.hpp>
 #include <sluice/queue/sink.hpp>
 
-#include "connectors/mqtt/client.hpp"
+#include "connectors/lib/mqtt/client.hpp"
 
 namespace sluice::mqtt {
 

@@ -10,7 +10,7 @@
 #include <sluice/plugin.hpp>
 #include <sluice/queue/sink.hpp>
 
-#include "connectors/nats/client.hpp"
+#include "connectors/lib/nats/client.hpp"
 
 namespace sluice::nats {
 

@@ -8,7 +8,7 @@
 #include <sluice/change_event.hpp>
 #include <sluice/record.hpp>
 
-#include "connectors/postgres/connection.hpp"
+#include "connectors/lib/postgres/connection.hpp"
 
 namespace sluice::postgres {
 

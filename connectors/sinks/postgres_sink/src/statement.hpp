@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "connectors/postgres/cell.hpp"
+#include "connectors/lib/postgres/cell.hpp"
 #include "target_table.hpp"
 
 namespace sluice::postgres {

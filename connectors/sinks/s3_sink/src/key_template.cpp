@@ -3,7 +3,7 @@
 
 #include <fmt/chrono.h>
 
-#include "connectors/s3/signature.hpp"
+#include "connectors/lib/s3/signature.hpp"
 
 namespace sluice::s3 {
 namespace {

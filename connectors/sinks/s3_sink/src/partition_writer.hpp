@@ -6,7 +6,7 @@
 
 #include <sluice/record.hpp>
 
-#include "connectors/s3/client.hpp"
+#include "connectors/lib/s3/client.hpp"
 #include "key_template.hpp"
 #include "sink_settings.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "connectors/s3/client_settings.hpp"
+#include "connectors/lib/s3/client_settings.hpp"
 
 namespace sluice::s3 {
 

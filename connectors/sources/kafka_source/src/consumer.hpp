@@ -10,7 +10,7 @@
 
 #include <sluice/source.hpp>
 
-#include "connectors/kafka/client.hpp"
+#include "connectors/lib/kafka/client.hpp"
 #include "message.hpp"
 #include "positions.hpp"
 #include "source_settings.hpp"

@@ -9,7 +9,7 @@
 
 #include <sluice/abi/record.h>
 
-#include "connectors/kafka/client_settings.hpp"
+#include "connectors/lib/kafka/client_settings.hpp"
 
 namespace sluice::kafka {
 

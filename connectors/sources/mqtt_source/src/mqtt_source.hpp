@@ -8,7 +8,7 @@
 #include <sluice/plugin.hpp>
 #include <sluice/queue/source.hpp>
 
-#include "connectors/mqtt/client.hpp"
+#include "connectors/lib/mqtt/client.hpp"
 
 namespace sluice::mqtt {
 

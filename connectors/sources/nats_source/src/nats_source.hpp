@@ -8,7 +8,7 @@
 #include <sluice/plugin.hpp>
 #include <sluice/queue/source.hpp>
 
-#include "connectors/nats/client.hpp"
+#include "connectors/lib/nats/client.hpp"
 
 namespace sluice::nats {
 

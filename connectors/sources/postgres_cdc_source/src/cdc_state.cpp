@@ -5,7 +5,7 @@
 
 #include <sluice/json_document.hpp>
 
-#include "connectors/postgres/row_format.hpp"
+#include "connectors/lib/postgres/row_format.hpp"
 
 namespace sluice::postgres {
 namespace {

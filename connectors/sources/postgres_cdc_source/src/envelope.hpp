@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "catalog.hpp"
-#include "connectors/postgres/outbox.hpp"
-#include "connectors/postgres/row_format.hpp"
+#include "connectors/lib/postgres/outbox.hpp"
+#include "connectors/lib/postgres/row_format.hpp"
 
 namespace sluice::postgres {
 

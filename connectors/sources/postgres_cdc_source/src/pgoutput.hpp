@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-#include "connectors/postgres/cell.hpp"
+#include "connectors/lib/postgres/cell.hpp"
 
 // Decodes the streaming replication protocol and version 1 of pgoutput. All views point into the input.
 namespace sluice::postgres::pgoutput {

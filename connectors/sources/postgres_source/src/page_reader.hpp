@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "connectors/postgres/outbox.hpp"
-#include "connectors/postgres/row_format.hpp"
+#include "connectors/lib/postgres/outbox.hpp"
+#include "connectors/lib/postgres/row_format.hpp"
 #include "polling_config.hpp"
 
 namespace sluice::postgres {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "connectors/postgres/connection.hpp"
+#include "connectors/lib/postgres/connection.hpp"
 
 namespace sluice::postgres {
 

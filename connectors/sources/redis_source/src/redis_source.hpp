@@ -9,7 +9,7 @@
 #include <sluice/plugin.hpp>
 #include <sluice/queue/source.hpp>
 
-#include "connectors/redis/client.hpp"
+#include "connectors/lib/redis/client.hpp"
 
 namespace sluice::redis {
 

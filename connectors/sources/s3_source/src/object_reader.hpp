@@ -10,7 +10,7 @@
 #include <sluice/gzip.hpp>
 #include <sluice/line_decoder.hpp>
 
-#include "connectors/s3/client.hpp"
+#include "connectors/lib/s3/client.hpp"
 
 namespace sluice::s3 {
 

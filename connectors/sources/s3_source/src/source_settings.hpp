@@ -5,7 +5,7 @@
 
 #include <sluice/record.hpp>
 
-#include "connectors/s3/client_settings.hpp"
+#include "connectors/lib/s3/client_settings.hpp"
 
 namespace sluice::s3 {
 

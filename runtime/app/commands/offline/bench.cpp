@@ -2,13 +2,13 @@
 #include <fmt/format.h>
 
 #include "core/base/random.hpp"
+#include "runtime/app/bench/cluster_bench.hpp"
+#include "runtime/app/bench/log_bench.hpp"
+#include "runtime/app/bench/pipe_bench.hpp"
+#include "runtime/app/bench/scale_bench.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/files.hpp"
-#include "runtime/bench/cluster_bench.hpp"
-#include "runtime/bench/log_bench.hpp"
-#include "runtime/bench/pipe_bench.hpp"
-#include "runtime/bench/scale_bench.hpp"
 
 namespace sluice::app {
 

@@ -5,13 +5,13 @@
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
+#include "runtime/api/http/access/certificate.hpp"
 #include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/config/validate.hpp"
-#include "runtime/http/access/certificate.hpp"
 #include "runtime/store/kafka/rdkafka/connection.hpp"
 
 namespace sluice::app {

@@ -16,6 +16,8 @@
 #include <boost/json.hpp>
 
 #include "core/storage/file_lock.hpp"
+#include "runtime/api/http/errc.hpp"
+#include "runtime/api/http/server.hpp"
 #include "runtime/app/commands/offline/doctor_findings.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/offline/sync_probe.hpp"
@@ -24,8 +26,6 @@
 #include "runtime/base/files.hpp"
 #include "runtime/base/host_port.hpp"
 #include "runtime/base/printable.hpp"
-#include "runtime/http/errc.hpp"
-#include "runtime/http/server.hpp"
 
 namespace sluice::app {
 

@@ -11,11 +11,11 @@
 
 #include "core/log/read/segment_dump.hpp"
 #include "core/storage/posix_storage.hpp"
+#include "runtime/api/http/record_json.hpp"
 #include "runtime/app/commands/offline/log_place.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/base/time_format.hpp"
-#include "runtime/http/record_json.hpp"
 
 namespace sluice::app {
 

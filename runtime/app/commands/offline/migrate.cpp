@@ -10,8 +10,8 @@
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/config/loader.hpp"
-#include "runtime/workers/migration.hpp"
-#include "runtime/workers/startup.hpp"
+#include "runtime/placement/kafka/migration.hpp"
+#include "runtime/placement/kafka/startup.hpp"
 
 namespace sluice::app {
 

@@ -6,11 +6,11 @@
 #include <fmt/format.h>
 
 #include "core/entry/limits.hpp"
+#include "runtime/api/http/record_json.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/base/files.hpp"
-#include "runtime/http/record_json.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 
 namespace sluice::app {

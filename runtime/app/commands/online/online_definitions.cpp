@@ -6,13 +6,13 @@
 
 #include <fmt/format.h>
 
+#include "runtime/api/http/errc.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/text_input.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/definitions/document.hpp"
-#include "runtime/http/errc.hpp"
 
 namespace sluice::app {
 namespace json = boost::json;

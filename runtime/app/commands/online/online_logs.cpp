@@ -3,10 +3,10 @@
 
 #include <fmt/format.h>
 
+#include "runtime/api/http/errc.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/base/recent_log.hpp"
-#include "runtime/http/errc.hpp"
 
 namespace sluice::app {
 

@@ -20,13 +20,13 @@
 #include "core/base/random.hpp"
 #include "core/client/topic.hpp"
 #include "core/entry/limits.hpp"
+#include "runtime/api/http/errc.hpp"
+#include "runtime/api/http/record_json.hpp"
+#include "runtime/api/http/server.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/app/commands/online/text_input.hpp"
 #include "runtime/app/commands/table.hpp"
-#include "runtime/http/errc.hpp"
-#include "runtime/http/record_json.hpp"
-#include "runtime/http/server.hpp"
 
 namespace sluice::app {
 

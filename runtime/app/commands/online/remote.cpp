@@ -10,9 +10,9 @@
 #include <sluice/line_decoder.hpp>
 
 #include "core/client/topic.hpp"
+#include "runtime/api/http/errc.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/config/client_config.hpp"
-#include "runtime/http/errc.hpp"
 
 namespace sluice::app {
 

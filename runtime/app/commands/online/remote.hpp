@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "core/base/result.hpp"
-#include "runtime/http/client.hpp"
+#include "runtime/api/http/client.hpp"
 
 namespace boost::json {
 class value;

@@ -11,7 +11,7 @@
 
 #include <fmt/format.h>
 
-#include "runtime/http/server.hpp"
+#include "runtime/api/http/server.hpp"
 
 namespace sluice::app {
 namespace {

@@ -5,14 +5,14 @@
 #include <boost/json.hpp>
 
 #include "core/entry/limits.hpp"
+#include "runtime/api/http/preview_json.hpp"
+#include "runtime/api/http/record_json.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/remote.hpp"
 #include "runtime/app/commands/online/text_input.hpp"
 #include "runtime/app/commands/transforms/dry_run.hpp"
 #include "runtime/app/commands/transforms/transform_commands.hpp"
 #include "runtime/base/printable.hpp"
-#include "runtime/http/preview_json.hpp"
-#include "runtime/http/record_json.hpp"
 #include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::app {

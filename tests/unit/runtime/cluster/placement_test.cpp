@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/cluster/placement.hpp"
+#include "runtime/placement/cluster/placement.hpp"
 
 #include <gtest/gtest.h>
 

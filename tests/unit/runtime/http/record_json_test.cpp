@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/http/record_json.hpp"
+#include "runtime/api/http/record_json.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

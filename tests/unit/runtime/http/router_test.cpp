@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/http/router.hpp"
+#include "runtime/api/http/router.hpp"
 
 #include <optional>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "runtime/http/errc.hpp"
+#include "runtime/api/http/errc.hpp"
 
 namespace sluice::http {
 namespace {

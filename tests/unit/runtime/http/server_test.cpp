@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/http/server.hpp"
+#include "runtime/api/http/server.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -21,8 +21,8 @@
 #include <boost/asio/read_until.hpp>
 #include <boost/asio/write.hpp>
 
-#include "runtime/http/client.hpp"
-#include "runtime/http/errc.hpp"
+#include "runtime/api/http/client.hpp"
+#include "runtime/api/http/errc.hpp"
 #include "tests/unit/core/temporary_directory.hpp"
 
 namespace sluice::http {

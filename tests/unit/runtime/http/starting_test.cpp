@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/http/starting.hpp"
+#include "runtime/api/http/starting.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <boost/json.hpp>
 
-#include "runtime/http/errc.hpp"
+#include "runtime/api/http/errc.hpp"
 
 namespace sluice::http {
 namespace {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/http/status_json.hpp"
+#include "runtime/api/http/status_json.hpp"
 
 #include <gtest/gtest.h>
 #include <boost/json.hpp>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/metrics/exposition.hpp"
+#include "runtime/api/metrics/exposition.hpp"
 
 #include <set>
 #include <sstream>

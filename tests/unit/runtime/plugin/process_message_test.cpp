@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "runtime/isolation/message.hpp"
+#include "runtime/plugin/isolation/message.hpp"
 
 namespace sluice::isolation {
 

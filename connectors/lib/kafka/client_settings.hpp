@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/binding.hpp>
+#include <sluice/retry_call.hpp>
+
+#include "connectors/lib/kafka/handles.hpp"
+
+namespace sluice::kafka {
+
+using Properties = std::map<std::string, std::string>;
+
+enum class Partitioning : std::uint8_t { kKey, kPreserve };
+constexpr auto enum_names(Partitioning /*unused*/) {
+  return std::to_array<EnumName<Partitioning>>({{"key", Partitioning::kKey}, {"preserve", Partitioning::kPreserve}});
+}
+
+struct TlsSettings {
+  bool enabled = false;
+  std::string ca_file{};
+  std::string cert_file{};
+  std::string key_file{};
+  Secret key_password{};
+
+  static void bind(Binding<TlsSettings>& b);
+};
+
+struct SaslSettings {
+  std::string mechanism{};
+  std::string username{};
+  Secret password{};
+
+  static void bind(Binding<SaslSettings>& b);
+};
+
+// The connection settings that the source and the sink share.
+struct ClientSettings {
+  std::vector<std::string> brokers{};
+  Duration timeout{};
+  TlsSettings tls{};
+  SaslSettings sasl{};
+  Properties properties{};
+  std::map<std::string, Secret> secret_properties{};
+  RetryKeys connect{};
+
+  template <typename C>
+  static void bind_client(Binding<C>& b) {
+    using namespace std::chrono_literals;
+    b.template required<std::vector<std::string>>("brokers", &C::brokers, {.min = 1, .max = 256}, "Bootstrap servers, each `host:port`.");
+    b.template optional<Duration>("timeout", &C::timeout, 10s, {1s, 5min}, "Timeout for connecting and for metadata and offset lookups.");
+    b.template optional<Properties>("properties", &C::properties, {}, "librdkafka properties. Quote both the name and the value.");
+    b.template optional<std::map<std::string, Secret>>("secret_properties", &C::secret_properties, {},
+                                                       "librdkafka properties whose values are masked in logs and API responses.");
+    b.template section<TlsSettings>("tls", &C::tls, "Encryption and client certificates.");
+    b.template section<SaslSettings>("sasl", &C::sasl, "SASL authentication.");
+    bind_connect<C>(b, &C::connect);
+  }
+
+  // Throws ConfigError. Does no I/O.
+  void validate_client() const;
+  // Applies the connector's `defaults`, these settings and the user's properties, in that order. Throws ConfigError.
+  [[nodiscard]] Handle<rd_kafka_conf_t> to_conf(Properties defaults) const;
+  [[nodiscard]] std::string broker_list() const;
+};
+
+[[nodiscard]] bool is_kafka_topic_name(std::string_view name);
+
+}  // namespace sluice::kafka

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <sluice/json_document.hpp>
+
+#include "connectors/lib/nats/protocol.hpp"
+#include "connectors/lib/net/socket.hpp"
+
+namespace sluice::nats {
+
+struct ClientSettings : BrokerSettings {
+  Secret token{};
+  Secret credentials{};
+
+  template <typename Config>
+  static void bind_client(Binding<Config>& b) {
+    b.template optional<Secret>("token", &Config::token, Secret(), "Authentication token.");
+    b.template optional<Secret>("credentials", &Config::credentials, Secret(), "Content of a `.creds` file, or an NKey seed.");
+    bind_broker(b);
+  }
+  void validate_client() const;
+};
+
+// Appends `,"name":"value"` to a JSON object, unless the value is empty.
+void append_member(std::string_view name, std::string_view value, std::string& json);
+
+// An authenticated connection with one inbox for all responses. Failures throw ConnectorError, after which the client is unusable. A
+// returned frame or JSON value is valid until the next one.
+class Client {
+ public:
+  Client(const ClientSettings& settings, const Context& context);
+
+  // Both queue a message. The caller has validated the subject. Requests get consecutive IDs from 1.
+  void publish(std::string_view subject, std::string_view body);
+  std::uint64_t request(std::string_view subject, std::string_view body, std::string_view headers = {});
+  // The ID of the request that a message responds to, or 0.
+  [[nodiscard]] std::uint64_t request_id(const Frame& message) const;
+
+  // Sends the queued messages and returns the next message in the inbox, or nothing after `wait`.
+  [[nodiscard]] std::optional<Frame> try_receive(Duration wait);
+  // The same, but fails after the timeout.
+  [[nodiscard]] Frame receive();
+
+  [[nodiscard]] JsonValue parse_json(std::string_view response);
+  // The server's limit for the headers and payload of one message.
+  [[nodiscard]] std::size_t max_payload() const { return max_payload_; }
+
+ private:
+  void log_in(const ClientSettings& settings, std::string_view nonce);
+  [[nodiscard]] std::optional<Frame> next_frame(Frame::Kind kind, Duration wait);
+  Frame expect(Frame::Kind kind);
+  void queue_content(std::string_view headers, std::string_view body);
+  void flush();
+
+  const Context& context_;
+  Duration timeout_;
+  net::Socket socket_;
+  std::string inbox_;
+  std::uint64_t last_request_ = 0;
+  std::size_t max_payload_ = 0;
+  std::string output_;
+  std::string input_;
+  std::size_t parsed_ = 0;  // bytes of input_
+  JsonDocument document_;
+};
+
+}  // namespace sluice::nats

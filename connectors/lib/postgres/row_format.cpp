@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/postgres/row_format.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include <sluice/json_document.hpp>
+
+namespace sluice::postgres {
+namespace {
+
+// From pg_type.dat. OIDs below kFirstUnstableOid are the same on every server.
+constexpr Oid kBool = 16;
+constexpr Oid kInt8 = 20;
+constexpr Oid kInt2 = 21;
+constexpr Oid kInt4 = 23;
+constexpr Oid kFloat4 = 700;
+constexpr Oid kFloat8 = 701;
+constexpr Oid kFirstUnstableOid = 10000;
+constexpr std::size_t kDateLength = 10;
+
+void append_value(Oid type, std::string_view text, std::string& out) {
+  // False for NaN, infinity and dates BC.
+  const bool ordinary = !text.empty() && text.back() >= '0' && text.back() <= '9';
+  if (type == kBool) {
+    out += text == "t" ? "true" : "false";
+  } else if (ordinary && (type == kInt2 || type == kInt4 || type == kInt8 || type == kFloat4 || type == kFloat8)) {
+    out += text;
+  } else if (ordinary && (type == kTimestamp || type == kTimestampTz) && text.find(' ') == kDateLength) {
+    const bool utc = text.ends_with("+00");
+    if (utc) text.remove_suffix(3);
+    out.append("\"").append(text.substr(0, kDateLength)).append("T").append(text.substr(kDateLength + 1)).append(utc ? "Z\"" : "\"");
+  } else {
+    append_json_string(text, out);
+  }
+}
+
+}  // namespace
+
+RowFormat::RowFormat(std::vector<SourceColumn> columns, Connection& catalog) : columns_(std::move(columns)) {
+  std::string entries;
+  for (const SourceColumn& column : columns_) {
+    std::string type = std::to_string(column.type);
+    if (column.type >= kFirstUnstableOid) {
+      const Rows name = catalog.query("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1", {type});
+      type = json_string(name.empty() ? "text" : name.view(0, 0));
+    }
+    labels_.push_back(json_string(column.name) + ':');
+    append_item(entries, fmt::format("{}[{},{},{:d}]", labels_.back(), type, column.modifier, column.key), ",");
+    has_key_ = has_key_ || column.key;
+  }
+  header_ = fmt::format("{{{}}}", entries);
+}
+
+std::optional<std::string> RowFormat::key(const Tuple& row) const {
+  if (!has_key_) return std::nullopt;
+  std::string out;
+  append_key(row, out);
+  return out;
+}
+
+void RowFormat::append_object(const Tuple& row, bool key_only, std::string& out) const {
+  out += '{';
+  for (std::size_t i = 0; i < columns_.size(); ++i) {
+    if (key_only && !columns_[i].key) continue;
+    if (out.back() != '{') out += ',';
+    out += labels_[i];
+    switch (row.at(i).kind) {
+      case Cell::Kind::kNull:
+        out += "null";
+        break;
+      case Cell::Kind::kUnchanged:
+        append_json_string(kUnavailableValue, out);
+        break;
+      case Cell::Kind::kText:
+        append_value(columns_[i].type, row[i].text, out);
+        break;
+    }
+  }
+  out += '}';
+}
+
+std::vector<SourceColumn> result_columns(const Rows& result) {
+  std::vector<SourceColumn> columns;
+  columns.reserve(static_cast<std::size_t>(PQnfields(result.get())));
+  for (int i = 0; i < PQnfields(result.get()); ++i) {
+    columns.push_back({.name = PQfname(result.get(), i), .type = PQftype(result.get(), i), .modifier = PQfmod(result.get(), i)});
+  }
+  return columns;
+}
+
+std::vector<std::string> key_columns(Connection& catalog, Oid table) {
+  const Rows rows = catalog.query(R"(
+      SELECT attname
+      FROM (SELECT * FROM pg_index WHERE indrelid = $1 AND indimmediate AND (indisprimary OR indisreplident)
+            ORDER BY indisreplident DESC LIMIT 1) i, generate_series(0, indnkeyatts - 1) n, pg_attribute
+      WHERE attrelid = indrelid AND attnum = indkey[n] ORDER BY n)",
+                                  {std::to_string(table)});
+  std::vector<std::string> names;
+  names.reserve(static_cast<std::size_t>(rows.size()));
+  for (int i = 0; i < rows.size(); ++i) names.push_back(rows.text(i, 0));
+  return names;
+}
+
+void mark_key(std::vector<SourceColumn>& columns, const std::vector<std::string>& names) {
+  const auto named = [&](const SourceColumn& column) { return std::ranges::find(names, column.name) != names.end(); };
+  const bool complete = std::ranges::count_if(columns, named) == std::ssize(names);
+  for (SourceColumn& column : columns) column.key = complete && named(column);
+}
+
+void read_tuple(const Rows& result, Tuple& tuple) {
+  tuple.clear();
+  for (int i = 0; i < PQnfields(result.get()); ++i) {
+    tuple.push_back({.kind = result.is_null(0, i) ? Cell::Kind::kNull : Cell::Kind::kText, .text = result.view(0, i)});
+  }
+}
+
+std::string json_string(std::string_view text) {
+  std::string out;
+  append_json_string(text, out);
+  return out;
+}
+
+}  // namespace sluice::postgres

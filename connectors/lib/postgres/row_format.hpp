@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/change_event.hpp>
+
+#include "connectors/lib/postgres/cell.hpp"
+#include "connectors/lib/postgres/connection.hpp"
+
+namespace sluice::postgres {
+
+// Record headers that the sources write and the sink reads. README.md describes them.
+using cdc::kColumnsHeader;
+using cdc::kGenerationHeader;
+using cdc::kNewKeyHeader;
+using cdc::kOldKeyHeader;
+using cdc::kUnavailableValue;
+inline constexpr std::string_view kSlotHeader = "postgres.slot";
+
+inline constexpr Oid kTimestamp = 1114;
+inline constexpr Oid kTimestampTz = 1184;
+
+struct SourceColumn {
+  std::string name;
+  Oid type = 0;
+  std::int32_t modifier = -1;
+  bool key = false;
+};
+
+// Encodes the rows of one table or query as JSON objects, without loss.
+class RowFormat {
+ public:
+  // Uses `catalog` to look up the names of user-defined types.
+  RowFormat(std::vector<SourceColumn> columns, Connection& catalog);
+
+  void append_row(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/false, out); }
+  void append_key(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/true, out); }
+  // Nothing if the table has no key.
+  [[nodiscard]] std::optional<std::string> key(const Tuple& row) const;
+  [[nodiscard]] const std::vector<SourceColumn>& columns() const { return columns_; }
+  // The value of kColumnsHeader.
+  [[nodiscard]] const std::string& header() const { return header_; }
+
+ private:
+  void append_object(const Tuple& row, bool key_only, std::string& out) const;
+
+  std::vector<SourceColumn> columns_;
+  std::vector<std::string> labels_;  // "name":
+  std::string header_;
+  bool has_key_ = false;
+};
+
+[[nodiscard]] std::vector<SourceColumn> result_columns(const Rows& result);
+// The columns of the table's replica identity index, or else of its primary key unless that is deferrable.
+[[nodiscard]] std::vector<std::string> key_columns(Connection& catalog, Oid table);
+// Marks exactly the named columns as the key, or none if one of them is absent.
+void mark_key(std::vector<SourceColumn>& columns, const std::vector<std::string>& names);
+// Points `tuple` at the first row of `result`.
+void read_tuple(const Rows& result, Tuple& tuple);
+[[nodiscard]] std::string json_string(std::string_view text);
+
+}  // namespace sluice::postgres

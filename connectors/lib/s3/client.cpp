@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/s3/client.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace sluice::s3 {
+namespace {
+
+constexpr Size kRangeSize = 4 * kMiB;
+
+HttpOptions client_options(const ClientSettings& settings) {
+  HttpOptions options = settings.http_options();
+  options.max_body = 2 * kRangeSize;  // also fits a page of the longest keys
+  return options;
+}
+
+// "." and ".." are ordinary text in a key, but libcurl would resolve them.
+std::string escape_dot_segments(std::string path) {
+  path += '/';
+  for (const char* segment : {"/./", "/../"}) {
+    for (std::size_t at = path.find(segment); at != std::string::npos; at = path.find(segment, at)) path.replace(at + 1, 1, "%2E");
+  }
+  path.pop_back();
+  return path;
+}
+
+}  // namespace
+
+Client::Client(const ClientSettings& settings, Context& context)
+    : settings_(settings), context_(context), address_(settings.address()), http_(client_options(settings), context.stop()) {}
+
+std::string Client::send(std::string_view method, const std::string& key, const Fields& query, Fields headers, std::string_view body) {
+  headers["host"] = address_.host;
+  CanonicalRequest request{method, address_.path + uri_encode(key, "/"), encode_query(query), std::move(headers), body};
+  // The server checks the signature against real time, whatever clock the host provides.
+  sign(request, load_credentials(settings_.credentials), settings_.region, std::time(nullptr));
+  std::vector<HttpHeader> views;
+  views.reserve(request.headers.size());
+  for (const auto& [name, value] : request.headers) views.push_back({name, value});
+  const std::string url = address_.scheme + address_.host + escape_dot_segments(request.path) + (query.empty() ? "" : "?") + request.query;
+  const HttpResult& result =
+      http_.perform({.method = method, .url = url, .headers = views, .body = body, .deadline_ns = context_.deadline_ns()});
+  context_.throw_if_cancelled();
+
+  const std::string operation = fmt::format("{} s3://{}/{}", method, settings_.bucket, key);
+  if (const auto failure = http_outcome(result, true)) {
+    if (result.end == HttpEnd::kAnswered) throw_error_response(operation, result.body, result.status, result.retry_after);
+    throw ConnectorError(failure->code, operation + ": " + failure->text, {.hint = failure->hint});
+  }
+  if (result.body_cut) throw S3Error("", operation + " returned an unexpectedly large response");
+  return result.body;
+}
+
+void Client::check_access(const std::string& prefix) {
+  check_connectivity(context_, settings_.connect.policy(), [&] { (void)list({.prefix = prefix, .max_keys = 1}); });
+}
+
+ListPage Client::list(const ListRequest& request) {
+  Fields query{{"list-type", "2"}, {"encoding-type", "url"}, {"prefix", request.prefix}, {"max-keys", std::to_string(request.max_keys)}};
+  if (!request.token.empty()) {
+    query["continuation-token"] = request.token;
+  } else if (!request.start_after.empty()) {
+    query["start-after"] = request.start_after;
+  }
+  return parse_listing(send("GET", "", query));
+}
+
+bool Client::exists(const std::string& key) {
+  // Unlike HEAD, a listing needs no permission to read the data, and tells a missing bucket from a missing key.
+  const ListPage page = list({.prefix = key, .max_keys = 1});
+  return !page.objects.empty() && page.objects.front().key == key;
+}
+
+std::optional<std::string> Client::get(const std::string& key) {
+  try {
+    return send("GET", key);
+  } catch (const S3Error& error) {
+    if (!error.is("NoSuchKey")) throw;
+    return std::nullopt;
+  }
+}
+
+std::string Client::read(const ObjectInfo& object, std::uint64_t offset) {
+  const std::uint64_t size = std::min(kRangeSize.bytes, object.size - offset);
+  std::string body =
+      send("GET", object.key, {}, {{"if-match", object.etag}, {"range", fmt::format("bytes={}-{}", offset, offset + size - 1)}});
+  if (body.size() != size)
+    throw S3Error("", fmt::format("S3 returned {} bytes of {} for a range of {} bytes", body.size(), object.key, size));
+  return body;
+}
+
+void Client::put(const std::string& key, std::string_view body, Fields headers) {
+  send("PUT", key, {}, std::move(headers), body);
+}
+
+Upload Client::create_upload(const std::string& key, Fields headers) {
+  return {key, parse_upload_id(send("POST", key, {{"uploads", ""}}, std::move(headers)))};
+}
+
+void Client::complete_upload(const Upload& upload, std::string_view body, std::size_t part_bytes) {
+  for (std::size_t part = 0; part * part_bytes < body.size(); ++part) {
+    send("PUT", upload.key, {{"partNumber", std::to_string(part + 1)}, {"uploadId", upload.id}}, {},
+         body.substr(part * part_bytes, part_bytes));
+  }
+  // HttpClient does not expose response headers, so the ETags come from ListParts.
+  const Fields query{{"uploadId", upload.id}};
+  const std::string request = completion_request(send("GET", upload.key, query), body.size());
+  check_completion(send("POST", upload.key, query, {{"content-type", "application/xml"}}, request));
+}
+
+void Client::abort_upload(const Upload& upload) {
+  try {
+    send("DELETE", upload.key, {{"uploadId", upload.id}});
+  } catch (const S3Error& error) {
+    if (!error.is("NoSuchUpload")) throw;
+  }
+}
+
+}  // namespace sluice::s3

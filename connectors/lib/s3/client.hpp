@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <sluice/context.hpp>
+
+#include "connectors/lib/s3/client_settings.hpp"
+#include "connectors/lib/s3/responses.hpp"
+#include "connectors/lib/s3/signature.hpp"
+
+namespace sluice::s3 {
+
+struct ListRequest {
+  std::string prefix{};
+  std::string start_after{};
+  std::string token{};
+  std::uint32_t max_keys = 1000;
+};
+
+struct Upload {
+  std::string key{};
+  std::string id{};
+};
+
+// Operations on one bucket. Each makes one attempt and throws an OutcomeError of connector scope if it fails. Not thread-safe.
+class Client {
+ public:
+  // Both arguments must outlive the client.
+  Client(const ClientSettings& settings, Context& context);
+
+  // Checks that the prefix can be listed, with the retries of the `connect` settings.
+  void check_access(const std::string& prefix);
+  [[nodiscard]] ListPage list(const ListRequest& request);
+  [[nodiscard]] bool exists(const std::string& key);
+  // For small objects. Returns nothing if the key does not exist.
+  [[nodiscard]] std::optional<std::string> get(const std::string& key);
+  // Returns up to 4 MiB from `offset`, which is below the size. Fails with PreconditionFailed if the object was replaced.
+  [[nodiscard]] std::string read(const ObjectInfo& object, std::uint64_t offset);
+  void put(const std::string& key, std::string_view body, Fields headers = {});
+
+  [[nodiscard]] Upload create_upload(const std::string& key, Fields headers);
+  // Sends the body in at most 1,000 parts and makes the object visible.
+  void complete_upload(const Upload& upload, std::string_view body, std::size_t part_bytes);
+  // Has no effect on an upload that is already completed or aborted.
+  void abort_upload(const Upload& upload);
+
+ private:
+  std::string send(std::string_view method, const std::string& key, const Fields& query = {}, Fields headers = {},
+                   std::string_view body = {});
+
+  const ClientSettings& settings_;
+  Context& context_;
+  BucketAddress address_;
+  HttpClient http_;
+};
+
+}  // namespace sluice::s3

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <array>
+#include <span>
+
+#include "runtime/api/http/access/role.hpp"
+
+namespace sluice::http {
+namespace {
+
+constexpr auto kAnonymousRoutes = std::to_array<std::string_view>({
+    "/",
+    "/console/{file}",
+    "/console/{folder}/{file}",
+    "/health",
+    "/api/v1/openapi.json",
+    "/api/v1/whoami",
+});
+
+constexpr auto kMonitoringRoutes = std::to_array<std::string_view>({"/health", "/metrics", "/ready", "/ready/{key}"});
+
+constexpr auto kReadOnlyRoutes = std::to_array<std::string_view>({
+    "/api/v1/cluster",
+    "/api/v1/connectors",
+    "/api/v1/connectors/{key}",
+    "/api/v1/connectors/{key}/audit",
+    "/api/v1/connectors/{key}/dead-letters",
+    "/api/v1/connectors/{key}/dead-letters/{offset}",
+    "/api/v1/connectors/{key}/logs",
+    "/api/v1/connectors/{key}/state",
+    "/api/v1/connectors/{key}/why",
+    "/api/v1/definitions",
+    "/api/v1/definitions/{key}",
+    "/api/v1/definitions/{key}/versions",
+    "/api/v1/definitions/{key}/versions/{version}",
+    "/api/v1/plugins",
+    "/api/v1/topics",
+    "/api/v1/topics/{stream}/{topic}",
+    "/api/v1/topics/{stream}/{topic}/records",
+    "/api/v1/version",
+});
+
+bool lists_route(std::span<const std::string_view> patterns, std::string_view method, std::string_view pattern) {
+  return method == "GET" && std::ranges::find(patterns, pattern) != patterns.end();
+}
+
+}  // namespace
+
+std::string_view to_string(Role role) {
+  if (role == Role::kAdmin) return "admin";
+  return role == Role::kReadOnly ? "read_only" : "anonymous";
+}
+
+Role required_role(std::string_view method, std::string_view pattern) {
+  if (lists_route(kAnonymousRoutes, method, pattern)) return Role::kAnonymous;
+  if (lists_route(kReadOnlyRoutes, method, pattern) || is_monitoring_route(method, pattern)) return Role::kReadOnly;
+  return Role::kAdmin;
+}
+
+bool is_monitoring_route(std::string_view method, std::string_view pattern) {
+  return lists_route(kMonitoringRoutes, method, pattern);
+}
+
+}  // namespace sluice::http

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+// Routes that help to write a definition: the installed plugins, and a preview of transforms.
+#include <set>
+
+#include <fmt/format.h>
+
+#include "runtime/api/http/api.hpp"
+#include "runtime/api/http/api_json.hpp"
+#include "runtime/api/http/errc.hpp"
+#include "runtime/api/http/preview_json.hpp"
+#include "runtime/api/http/record_json.hpp"
+#include "runtime/config/transforms/transform_config.hpp"
+#include "runtime/definitions/service.hpp"
+#include "runtime/plugin/plugin.hpp"
+
+namespace sluice::http {
+namespace json = boost::json;
+namespace {
+
+constexpr std::size_t kPreviewRecordsMax = 100;
+constexpr std::uint64_t kPreviewBodyBytesMax = 4U << 20;
+constexpr std::size_t kPreviewResponseBytesMax = 16U << 20;
+constexpr std::chrono::seconds kPreviewTimeMax{30};
+
+json::object descriptor_json(const plugin::ConnectorDescriptor& connector) {
+  boost::system::error_code no_schema;
+  return {{"id", connector.id},
+          {"type", connector.is_sink ? "sink" : "source"},
+          {"summary", connector.summary},
+          {"node_local", connector.node_local},
+          {"ordered", connector.ordered},
+          {"parallel", connector.parallel},
+          {"config_schema", json::parse(connector.config_schema_json, no_schema)}};
+}
+
+Response list_plugins(Api& api) {
+  json::array plugins;
+  json::array errors;
+  std::set<std::string> seen;  // the first directory of the search path wins
+  for (const auto& [file, description] : api.plugins.list()) {
+    const std::string id = file.stem().string();
+    if (!seen.insert(id).second) continue;
+    if (!description) {
+      errors.push_back(json::object{{"id", id}, {"error", description.error().message()}});
+      continue;
+    }
+    json::array connectors;
+    for (const auto& connector : description->connectors) connectors.push_back(descriptor_json(connector));
+    plugins.push_back(json::object{{"id", id}, {"version", description->version}, {"connectors", connectors}});
+  }
+  return json_response(json::object{{"plugins", plugins}, {"errors", errors}});
+}
+
+Result<std::vector<Record>> sample_records(json::value& given) {
+  json::array* items = given.if_array();
+  if (items == nullptr || items->empty() || items->size() > kPreviewRecordsMax)
+    return fail(Errc::kBadRequest, fmt::format("'records' must be an array of 1 to {} records", kPreviewRecordsMax));
+  std::vector<Record> records;
+  for (json::value& item : *items) {
+    if (json::object* fields = item.if_object()) {
+      fields->erase("offset");
+      fields->erase("timestamp");
+    }
+    auto parsed = record_from_json(json::serialize(item));
+    if (!parsed) return fail(Errc::kBadRequest, fmt::format("records[{}]: {}", records.size(), parsed.error().message()));
+    records.push_back(std::move(parsed->record));
+  }
+  return records;
+}
+
+// The value of $topic: the request's topic, or else the definition's first.
+Result<std::string> preview_topic(const json::object& body, const json::value& definition) {
+  SLUICE_TRY(const auto given, string_field(body, "topic"));
+  if (given) {
+    SLUICE_TRY(const auto name, client::parse_topic_name(*given));
+    return name.topic;
+  }
+  boost::system::error_code absent;
+  const json::value* first = definition.find_pointer("/streams/0/topic", absent);
+  return first != nullptr && first->is_string() ? std::string(first->get_string()) : "preview";
+}
+
+Result<Response> preview_transforms(Api& api, const Request& request) {
+  SLUICE_TRY(auto body, body_object(request, {"definition", "records", "topic"}));
+  SLUICE_TRY(const auto records, sample_records(body["records"]));
+  SLUICE_TRY(const auto document, definitions::require_document(body["definition"]));
+  SLUICE_TRY(const std::string topic, preview_topic(body, document.values));
+  SLUICE_TRY(auto connector, api.definition_service.transforms_of(document));
+  if (connector.transforms_json.empty()) connector.transforms_json = R"({"input_format": "raw"})";
+  SLUICE_TRY(const auto chain, config::make_chain(connector));
+  const std::stop_callback on_stop(request.stop, [&] { chain->cancel(); });
+  const auto deadline = api.clock.monotonic() + kPreviewTimeMax;
+  std::string results;
+  for (const Record& record : records) {
+    if (!results.empty()) results += ',';
+    const RecordView view = record.view();
+    chain->run({&view, 1}, {.topic = topic, .trace = true}, [&](std::size_t, const transform::Transformed& result) {
+      results += preview_json(view, result.trace, pipeline::check_outputs(result, topic, connector));
+    });
+    if (results.size() > kPreviewResponseBytesMax || api.clock.monotonic() > deadline)
+      return fail(sluice::Errc::kLimit, "the preview exceeds 16 MiB or 30 seconds; send fewer or smaller records");
+  }
+  return Response{.body = fmt::format("{{\"results\":[{}]}}\n", results)};
+}
+
+}  // namespace
+
+void add_authoring_routes(Router& router, Api& api) {
+  router.add({.method = "GET", .pattern = "/api/v1/plugins", .handler = [&api](const Request&) { return list_plugins(api); }});
+  router.add({.method = "POST",
+              .pattern = "/api/v1/preview",
+              .handler = once_started(api, preview_transforms),
+              .body_bytes_max = kPreviewBodyBytesMax,
+              .waits = true});
+}
+
+}  // namespace sluice::http

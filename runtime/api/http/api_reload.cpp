@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <utility>
+
+#include "runtime/api/http/api.hpp"
+#include "runtime/api/http/api_json.hpp"
+
+namespace sluice::http {
+
+namespace json = boost::json;
+
+namespace {
+
+Result<bool> dry_run_of(const Request& request) {
+  SLUICE_TRY(const auto body, body_object(request, {"dry_run"}));
+  SLUICE_TRY(const auto dry_run, bool_field(body, "dry_run"));
+  return dry_run.value_or(false);
+}
+
+Result<Response> reload_connectors(Api& api, const Request& request) {
+  SLUICE_TRY(const bool dry_run, dry_run_of(request));
+  SLUICE_CHECK(check_started(api));
+  const pipeline::ReloadReport report = api.reload(dry_run);
+  json::array connectors;
+  for (const pipeline::Change& change : report.changes) {
+    json::object row;
+    row["key"] = change.key;
+    row["action"] = pipeline::to_string(change.action);
+    row["error"] = change.error.empty() ? json::value(nullptr) : json::value(change.error);
+    connectors.push_back(std::move(row));
+  }
+  json::object out;
+  out["dry_run"] = dry_run;
+  out["ok"] = std::ranges::all_of(report.changes, [](const pipeline::Change& change) { return change.error.empty(); });
+  out["connectors"] = std::move(connectors);
+  out["warnings"] = json::array(report.warnings.begin(), report.warnings.end());
+  return json_response(out);
+}
+
+Result<Response> purge_connector(Api& api, const Request& request) {
+  SLUICE_TRY(const bool dry_run, dry_run_of(request));
+  SLUICE_CHECK(check_started(api));
+  const std::string& key = request.parameters.at("key");
+  SLUICE_TRY(const auto found, api.supervisor.purge(key, dry_run));
+  json::array partitions;
+  for (const pipeline::StoredProgress& stored : found) {
+    json::object row;
+    row["topic"] = client::to_string(stored.topic);
+    row["partition"] = stored.partition.value();
+    row["committed_next"] = stored.committed_next ? json::value(stored.committed_next->value()) : json::value(nullptr);
+    row["source_states"] = stored.source_states;
+    partitions.push_back(std::move(row));
+  }
+  json::object out;
+  out["connector"] = key;
+  out["done"] = !dry_run;
+  out["partitions"] = std::move(partitions);
+  return json_response(out);
+}
+
+}  // namespace
+
+void add_reload_routes(Router& router, Api& api) {
+  const Handler reload = answer_with([&api](const Request& request) { return reload_connectors(api, request); });
+  router.add({.method = "POST", .pattern = "/api/v1/reload", .handler = reload, .waits = true});
+  const Handler purge = answer_with([&api](const Request& request) { return purge_connector(api, request); });
+  router.add({.method = "POST", .pattern = "/api/v1/connectors/{key}/purge", .handler = purge, .waits = true});
+}
+
+}  // namespace sluice::http

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/placement/cluster/cluster_report.hpp"
+
+#include <algorithm>
+#include <boost/json.hpp>
+
+#include "runtime/api/metrics/families.hpp"
+
+namespace sluice::cluster {
+namespace json = boost::json;
+namespace {
+
+json::object member_json(const node::MemberStatus& member, const json::object& replicas, std::size_t groups, json::array& problems) {
+  std::uint64_t primaries = 0;
+  std::uint64_t lag = 0;
+  bool in_sync = member.caught_up && !replicas.empty() && replicas.size() == groups;
+  for (const auto& item : replicas) {
+    const json::value& replica = item.value();
+    const json::string& state = replica.at("state").as_string();
+    primaries += state == "primary" ? 1 : 0;
+    lag += replica.at("lag").to_number<std::uint64_t>();
+    in_sync = in_sync && (state == "primary" || state == "backup");
+    if (const json::string* problem = replica.at("problem").if_string()) {
+      problems.emplace_back(fmt::format("{} on node '{}': {}", std::string(item.key()), member.name, std::string(*problem)));
+    }
+  }
+  std::string_view state = in_sync ? "up" : "catching_up";
+  if (!member.has_space) state = "disk_full";
+  if (member.draining) state = "stopping";
+  if (!member.reachable) state = "unreachable";
+  return {{"name", member.name}, {"address", member.address}, {"state", state}, {"primaries", primaries},
+          {"lag", lag},          {"replicas", replicas}};
+}
+
+json::object assignment_json(const std::string& key, const Assignment& assignment, const std::vector<NodeState>& nodes,
+                             const node::ClusterStatus& status, json::array& problems) {
+  json::array standby;
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    if (!assignment.owner || assignment.owner == i || !nodes[i].inventory || !nodes[i].inventory->contains(key)) continue;
+    if (!assignment.definition.pinned) standby.emplace_back(status.members[i].name);
+    if (nodes[i].inventory->at(key).digest == assignment.definition.digest && !assignment.definition.pinned) continue;
+    if (assignment.definition.is_stored()) {
+      problems.emplace_back(fmt::format(
+          "connector '{}' has different versions on nodes '{}' and '{}'. If this persists, run `sluice reload` on both to see why", key,
+          status.members[*assignment.owner].name, status.members[i].name));
+      continue;
+    }
+    problems.emplace_back(fmt::format(
+        "connector '{}' has conflicting files on node '{}', which runs it, and node '{}'. Make them equal and reload both nodes", key,
+        status.members[*assignment.owner].name, status.members[i].name));
+  }
+  return {{"key", key},
+          {"node", assignment.owner ? json::value(status.members[*assignment.owner].name) : json::value()},
+          {"epoch", assignment.epoch.value()},
+          {"pinned", assignment.definition.pinned},
+          {"standby", std::move(standby)}};
+}
+
+}  // namespace
+
+json::object replicas_json(const node::Cluster& cluster) {
+  json::object out;
+  for (const node::ReplicaStatus& replica : cluster.replicas()) {
+    out[replica.name] = json::object{{"state", replica.state},
+                                     {"view", replica.view.value()},
+                                     {"applied", replica.applied.value()},
+                                     {"lag", replica.lag},
+                                     {"idle", replica.idle},
+                                     {"problem", replica.problem ? json::value(replica.problem->message()) : json::value()}};
+  }
+  return out;
+}
+
+json::object cluster_json(const node::ClusterStatus& status, const std::vector<json::object>& replicas,
+                          const Coordinator::Overview& overview) {
+  std::size_t groups = 0;
+  for (const json::object& of_member : replicas) groups = std::max(groups, of_member.size());
+  json::array problems;
+  json::array members;
+  json::array connectors;
+  for (std::size_t i = 0; i < status.members.size(); ++i) members.push_back(member_json(status.members[i], replicas[i], groups, problems));
+  for (const auto& [key, assignment] : overview.assignments)
+    connectors.push_back(assignment_json(key, assignment, overview.nodes, status, problems));
+  const bool healthy =
+      problems.empty() && std::ranges::all_of(members, [](const json::value& member) { return member.at("state") == "up"; });
+  return {
+      {"name", status.name},           {"node", status.members[status.self].name}, {"quorum", status.has_quorum},    {"healthy", healthy},
+      {"members", std::move(members)}, {"connectors", std::move(connectors)},      {"problems", std::move(problems)}};
+}
+
+std::string replication_metrics(const node::Cluster& cluster) {
+  const node::ClusterStatus status = cluster.status();
+  metrics::Families out;
+  out.add(out.gauge("sluice_cluster_quorum", "1 if this node reaches a majority of the cluster."), {}, status.has_quorum);
+  const auto per_peer = [&](std::size_t family, auto value) {
+    for (std::size_t i = 0; i < status.members.size(); ++i) {
+      if (i != status.self) out.add(family, {{"peer", status.members[i].name}}, value(status.members[i]));
+    }
+  };
+  const auto link_counter = [&](const char* name, const char* help, std::uint64_t bus::PeerStats::* field) {
+    per_peer(out.counter(name, help), [field](const node::MemberStatus& member) { return member.link.*field; });
+  };
+  per_peer(out.gauge("sluice_cluster_peer_up", "1 if the peer is reachable."),
+           [](const node::MemberStatus& member) { return member.reachable; });
+  link_counter("sluice_replica_socket_reads_total", "Completed socket reads on the link to the peer.", &bus::PeerStats::socket_reads);
+  link_counter("sluice_replica_inbound_frames_total", "Frames received from the peer.", &bus::PeerStats::inbound_frames);
+  link_counter("sluice_replica_inbound_bytes_total", "Bytes received from the peer.", &bus::PeerStats::inbound_bytes);
+  link_counter("sluice_replica_outbound_bytes_total", "Bytes sent to the peer.", &bus::PeerStats::outbound_bytes);
+  link_counter("sluice_replica_dropped_frames_total", "Frames dropped because the link was down or full.", &bus::PeerStats::dropped_frames);
+  const auto primary = out.gauge("sluice_replica_primary", "1 if this node is the primary of the group.");
+  const auto view = out.gauge("sluice_replica_view", "The group's view number, which increases with each election.");
+  const auto applied = out.gauge("sluice_replica_applied_op", "The newest log entry that this replica has applied.");
+  const auto lag = out.gauge("sluice_replica_lag_entries", "Committed log entries that this replica has not applied.");
+  for (const node::ReplicaStatus& replica : cluster.replicas()) {
+    const metrics::Labels labels{{"group", replica.name}};
+    out.add(primary, labels, replica.state == "primary");
+    out.add(view, labels, replica.view.value());
+    out.add(applied, labels, replica.applied.value());
+    out.add(lag, labels, replica.lag);
+  }
+  return out.text();
+}
+
+}  // namespace sluice::cluster

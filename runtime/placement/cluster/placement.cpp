@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/placement/cluster/placement.hpp"
+
+#include <set>
+#include <tuple>
+
+namespace sluice::cluster {
+namespace {
+
+bool stays(const std::string& key, const Assignment& assignment, const std::vector<NodeState>& nodes) {
+  if (!assignment.owner) return false;
+  const NodeState& owner = nodes.at(*assignment.owner);
+  if (owner.inventory && !owner.inventory->contains(key)) return false;
+  return assignment.definition.pinned || !owner.evicted;
+}
+
+}  // namespace
+
+std::map<std::string, std::size_t> plan_moves(const Assignments& assignments, const std::vector<NodeState>& nodes) {
+  std::set<std::string> unplaced;
+  for (const NodeState& node : nodes) {
+    if (!node.inventory) continue;
+    for (const auto& [key, definition] : *node.inventory) unplaced.insert(key);
+  }
+  std::vector<std::size_t> load(nodes.size());
+  for (const auto& [key, assignment] : assignments) {
+    if (!stays(key, assignment, nodes)) continue;
+    unplaced.erase(key);
+    ++load[*assignment.owner];
+  }
+  std::map<std::string, std::size_t> moves;
+  for (const std::string& key : unplaced) {
+    const auto current = assignments.find(key);
+    // The lowest rank wins: a pin, then the file that ran last, then the fewest connectors.
+    std::set<std::tuple<bool, bool, std::size_t, std::size_t>> ranks;
+    for (std::size_t i = 0; i < nodes.size(); ++i) {
+      if (!nodes[i].healthy || !nodes[i].inventory || !nodes[i].inventory->contains(key)) continue;
+      const Definition& offered = nodes[i].inventory->at(key);
+      ranks.emplace(!offered.pinned, current != assignments.end() && offered.digest != current->second.definition.digest, load[i], i);
+    }
+    if (ranks.empty()) continue;
+    moves[key] = std::get<3>(*ranks.begin());
+    ++load[moves[key]];
+  }
+  return moves;
+}
+
+}  // namespace sluice::cluster

@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+#include <cstring>
+#include <utility>
+
+#include "runtime/transform/format/avro/avro.hpp"
+#include "runtime/transform/format/avro/logical.hpp"
+#include "runtime/transform/format/wire.hpp"
+
+namespace sluice::format {
+namespace {
+
+static_assert(std::endian::native == std::endian::little, "floats are copied as they are");
+
+bool is_same_avro_type(const AvroType& writer, const AvroType& reader) {
+  return writer.kind == reader.kind && (writer.name == reader.name || std::ranges::count(reader.aliases, writer.name) > 0) &&
+         writer.size == reader.size;
+}
+
+bool is_promotable(AvroKind from, AvroKind to) {
+  if (from >= AvroKind::kInt && from < to && to <= AvroKind::kDouble) return true;
+  return (from == AvroKind::kBytes && to == AvroKind::kString) || (from == AvroKind::kString && to == AvroKind::kBytes);
+}
+
+// The reader's type, or the branch of it, that takes values of `writer`.
+const AvroType& resolve_avro(const AvroType& writer, const AvroType* reader) {
+  if (&writer == reader) return *reader;
+  using Candidates = std::span<const AvroType* const>;
+  const Candidates all = reader->kind == AvroKind::kUnion ? Candidates(reader->children) : Candidates(&reader, 1);
+  auto found = std::ranges::find_if(
+      all, [&](const AvroType* type) { return is_same_avro_type(writer, *type) && writer.full_name == type->full_name; });
+  if (found == all.end()) found = std::ranges::find_if(all, [&](const AvroType* type) { return is_same_avro_type(writer, *type); });
+  if (found == all.end()) found = std::ranges::find_if(all, [&](const AvroType* type) { return is_promotable(writer.kind, type->kind); });
+  if (found == all.end()) throw FormatError(fmt::format("it was written as {}, but reader_schema expects {}", writer.name, reader->name));
+  return **found;
+}
+
+class AvroDecoder {
+ public:
+  AvroDecoder(std::string_view payload, Arena& arena) : input_(payload), arena_(arena), values_left_(payload.size() * 64 + 1'000'000) {}
+
+  Value read_all(const AvroType& writer, const AvroType& reader, std::size_t depth) {
+    try {
+      const Value value = read(writer, reader, depth);
+      if (!input_.empty())
+        throw FormatError(
+            fmt::format("{} bytes follow the datum; check the schema, and set `registry` for framed payloads", input_.size()));
+      return value;
+    } catch (const FormatError& e) {
+      if (path_.empty()) throw;
+      throw FormatError(fmt::format("field \"{}\": {}", fmt::join(path_, "."), e.what()));
+    }
+  }
+
+ private:
+  Value read(const AvroType& writer, const AvroType& wanted, std::size_t depth) {
+    check_limits(depth, arena_);
+    // Nulls and empty records take no bytes, so the payload's size does not bound their number.
+    if (values_left_-- == 0) throw FormatError("the number of empty values is above the limit");
+    if (writer.kind == AvroKind::kUnion) {
+      const AvroType& branch = *writer.children[read_index(writer.children.size())];
+      return read(branch, &writer == &wanted ? branch : wanted, depth);
+    }
+    const AvroType& reader = resolve_avro(writer, &wanted);
+    // The writer's unit and scale say what the stored number means.
+    const AvroType& meaning = reader.logical != AvroLogical::kNone && writer.logical != AvroLogical::kNone ? writer : reader;
+    switch (writer.kind) {
+      case AvroKind::kBoolean: {
+        const char byte = take_bytes(input_, 1).front();
+        if (byte != 0 && byte != 1) throw FormatError("a boolean is neither 0 nor 1");
+        return Value::boolean(byte == 1);
+      }
+      case AvroKind::kInt:
+      case AvroKind::kLong: {
+        const std::int64_t number = take_zigzag(input_);
+        if (writer.kind == AvroKind::kInt && !std::in_range<std::int32_t>(number)) throw FormatError("an int has more than 32 bits");
+        return meaning.logical == AvroLogical::kNone ? Value::integer(arena_, number) : decode_temporal(meaning, number, arena_);
+      }
+      case AvroKind::kFloat:
+        if (reader.kind == AvroKind::kFloat) return float_value(arena_, read_real<float>());
+        return Value::real(arena_, static_cast<double>(read_real<float>()));
+      case AvroKind::kDouble:
+        return Value::real(arena_, read_real<double>());
+      case AvroKind::kBytes:
+      case AvroKind::kString:
+      case AvroKind::kFixed: {
+        const std::string_view bytes = take_bytes(input_, writer.kind == AvroKind::kFixed ? writer.size : take_zigzag(input_));
+        if (meaning.logical == AvroLogical::kDecimal) return decode_decimal(meaning, bytes, arena_);
+        return reader.kind == AvroKind::kString ? checked_string(bytes) : Value::bytes(bytes);
+      }
+      case AvroKind::kEnum:
+        return read_enum(writer, reader);
+      case AvroKind::kRecord:
+        return read_record(writer, reader, depth + 1);
+      case AvroKind::kArray:
+      case AvroKind::kMap:
+        return read_blocks(writer, reader, depth + 1);
+      default:
+        return {};
+    }
+  }
+
+  template <typename T>
+  T read_real() {
+    T number = 0;
+    std::memcpy(&number, take_bytes(input_, sizeof(T)).data(), sizeof(T));
+    return number;
+  }
+
+  std::size_t read_index(std::size_t count) {
+    const auto index = static_cast<std::size_t>(take_zigzag(input_));
+    if (index >= count) throw FormatError("a union or enum index is out of range; the payload may have another schema");
+    return index;
+  }
+
+  Value read_enum(const AvroType& writer, const AvroType& reader) {
+    const std::string_view symbol = writer.symbols[read_index(writer.symbols.size())];
+    if (reader.index.contains(symbol)) return Value::string(symbol);
+    if (reader.default_symbol.empty()) throw FormatError(fmt::format("reader_schema has neither the symbol \"{}\" nor a default", symbol));
+    return Value::string(reader.default_symbol);
+  }
+
+  Value read_record(const AvroType& writer, const AvroType& reader, std::size_t depth) {
+    std::vector<std::optional<Value>> values(reader.fields.size());
+    for (const AvroField& field : writer.fields) {
+      path_.push_back(field.name);
+      if (const auto found = reader.index.find(field.name); found != reader.index.end()) {
+        values[found->second] = read(*field.type, *reader.fields[found->second].type, depth);
+      } else {
+        read(*field.type, *field.type, depth);
+      }
+      path_.pop_back();
+    }
+    Value record = Value::object();
+    for (std::size_t i = 0; i < values.size(); ++i) {
+      const AvroField& field = reader.fields[i];
+      record.append(arena_, field.name, values[i] ? *values[i] : read_default(field, depth));
+    }
+    return record;
+  }
+
+  Value read_default(const AvroField& field, std::size_t depth) {
+    if (field.fallback == nullptr) throw FormatError(fmt::format("\"{}\" was not written and has no default in reader_schema", field.name));
+    return AvroDecoder(arena_.copy(encode_avro_default(field)), arena_).read_all(*field.type, *field.type, depth);
+  }
+
+  Value read_blocks(const AvroType& writer, const AvroType& reader, std::size_t depth) {
+    const bool is_map = writer.kind == AvroKind::kMap;
+    Value all = is_map ? Value::object() : Value::array();
+    while (std::int64_t count = take_zigzag(input_)) {
+      // A negative count is followed by the block's size in bytes.
+      if (count < 0) (void)take_zigzag(input_);
+      for (; count != 0; count += count < 0 ? 1 : -1) {
+        const Value key = is_map ? checked_string(take_bytes(input_, take_zigzag(input_))) : Value();
+        const Value item = read(*writer.children.front(), *reader.children.front(), depth);
+        if (is_map) {
+          all.append(arena_, key.text(), item);
+        } else {
+          all.push(arena_, item);
+        }
+      }
+    }
+    if (is_map) all.merge_duplicates();
+    return all;
+  }
+
+  std::string_view input_;
+  Arena& arena_;
+  std::size_t values_left_;
+  std::vector<std::string_view> path_;
+};
+
+}  // namespace
+
+Value decode_avro(const AvroType& writer, const AvroType& reader, std::string_view payload, Arena& arena) {
+  try {
+    return AvroDecoder(payload, arena).read_all(writer, reader, 0);
+  } catch (const FormatError&) {
+    if (payload.starts_with("Obj\x01")) throw FormatError("the payload is an Avro container file; each record must be one datum");
+    throw;
+  }
+}
+
+}  // namespace sluice::format

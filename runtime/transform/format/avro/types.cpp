@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/transform/format/avro/types.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+namespace sluice::format {
+namespace {
+
+// In the order of AvroKind.
+constexpr auto kAvroKindNames = std::to_array<std::string_view>(
+    {"null", "boolean", "int", "long", "float", "double", "bytes", "string", "record", "enum", "fixed", "array", "map"});
+
+struct TemporalType {
+  std::string_view name;
+  AvroKind kind;
+  AvroLogical logical;
+  int scale;
+};
+constexpr auto kTemporalTypes = std::to_array<TemporalType>({
+    {"date", AvroKind::kInt, AvroLogical::kDate, 0},
+    {"time-millis", AvroKind::kInt, AvroLogical::kTime, 3},
+    {"time-micros", AvroKind::kLong, AvroLogical::kTime, 6},
+    {"timestamp-millis", AvroKind::kLong, AvroLogical::kTimestamp, 3},
+    {"timestamp-micros", AvroKind::kLong, AvroLogical::kTimestamp, 6},
+    {"timestamp-nanos", AvroKind::kLong, AvroLogical::kTimestamp, 9},
+    {"local-timestamp-millis", AvroKind::kLong, AvroLogical::kLocalTimestamp, 3},
+    {"local-timestamp-micros", AvroKind::kLong, AvroLogical::kLocalTimestamp, 6},
+    {"local-timestamp-nanos", AvroKind::kLong, AvroLogical::kLocalTimestamp, 9},
+});
+
+Value avro_attribute(const Value& json, std::string_view name, Kind kind) {
+  const Value value = member(json, name);
+  if (!value.is(kind)) throw FormatError(fmt::format("\"{}\" must be {}", name, describe(kind)));
+  return value;
+}
+
+std::string qualified(std::string_view name, std::string_view space) {
+  return space.empty() || name.contains('.') ? std::string(name) : fmt::format("{}.{}", space, name);
+}
+
+std::string_view unqualified(std::string_view name) {
+  return name.contains('.') ? name.substr(name.rfind('.') + 1) : name;
+}
+
+// The specification requires an unknown or invalid logical type to be ignored.
+void parse_logical(AvroType& type, const Value& json) {
+  const std::string_view name = member(json, "logicalType").text();
+  for (const TemporalType& temporal : kTemporalTypes) {
+    if (temporal.name != name || temporal.kind != type.kind) continue;
+    type.logical = temporal.logical;
+    type.scale = temporal.scale;
+  }
+  if (name != "decimal" || (type.kind != AvroKind::kBytes && type.kind != AvroKind::kFixed)) return;
+  type.precision = member(json, "precision").to_int64().value_or(0);
+  type.scale = member(json, "scale").to_int64().value_or(0);
+  if (type.precision > 1000) throw FormatError("a decimal's precision is above the limit of 1000");
+  if (type.precision > 0 && type.scale >= 0 && type.scale <= type.precision) type.logical = AvroLogical::kDecimal;
+}
+
+}  // namespace
+
+AvroTypes::AvroTypes(const SchemaTexts& texts) {
+  for (const SchemaText& text : texts) root_ = parse(from_json(text.text, arena_), {});
+}
+
+const AvroType* AvroTypes::parse(const Value& json, std::string_view space) {
+  if (json.is(Kind::kArray)) return parse_union(json, space);
+  const Value name = json.is(Kind::kObject) ? member(json, "type") : json;
+  if (!name.is(Kind::kString)) throw FormatError(fmt::format("expected a type name, found {}", describe(name.kind())));
+  const auto* const known = std::ranges::find(kAvroKindNames, name.text());
+  if (known == kAvroKindNames.end()) {
+    auto found = named_.find(qualified(name.text(), space));
+    if (found == named_.end()) found = named_.find(std::string(name.text()));
+    if (found == named_.end()) throw FormatError(fmt::format("unknown type \"{}\"", name.text()));
+    return found->second;
+  }
+  AvroType& type = types_.emplace_back();
+  type.kind = static_cast<AvroKind>(known - kAvroKindNames.begin());
+  type.name = *known;
+  if (type.kind == AvroKind::kArray || type.kind == AvroKind::kMap) {
+    type.children.push_back(parse(member(json, type.kind == AvroKind::kArray ? "items" : "values"), space));
+  } else if (type.kind >= AvroKind::kRecord) {
+    parse_named(type, json, space);
+  }
+  parse_logical(type, json);
+  return &type;
+}
+
+const AvroType* AvroTypes::parse_union(const Value& json, std::string_view space) {
+  AvroType& type = types_.emplace_back();
+  type.kind = AvroKind::kUnion;
+  std::vector<std::string_view> names;
+  for (const Value& branch : json.items()) {
+    if (branch.is(Kind::kArray)) throw FormatError("a union cannot directly contain a union");
+    type.children.push_back(parse(branch, space));
+    names.push_back(type.children.back()->name);
+  }
+  type.name = arena_.copy(fmt::format("[{}]", fmt::join(names, ", ")));
+  return &type;
+}
+
+void AvroTypes::parse_named(AvroType& type, const Value& json, std::string_view space) {
+  const std::string_view name = avro_attribute(json, "name", Kind::kString).text();
+  if (const Value own = member(json, "namespace"); own.is(Kind::kString)) space = own.text();
+  if (name.contains('.')) space = name.substr(0, name.rfind('.'));
+  type.name = unqualified(name);
+  type.full_name = qualified(name, space);
+  if (!named_.emplace(type.full_name, &type).second) throw FormatError(fmt::format("the type \"{}\" is defined twice", type.full_name));
+  for (const Value& alias : member(json, "aliases").items()) type.aliases.push_back(unqualified(alias.text()));
+  if (type.kind == AvroKind::kRecord) {
+    parse_fields(type, avro_attribute(json, "fields", Kind::kArray), space);
+  } else if (type.kind == AvroKind::kFixed) {
+    type.size = member(json, "size").to_int64().value_or(-1);
+    if (type.size < 0 || type.size > 1 << 24) throw FormatError("\"size\" must be an integer from 0 to 16777216");
+  } else {
+    for (const Value& symbol : avro_attribute(json, "symbols", Kind::kArray).items()) {
+      if (!symbol.is(Kind::kString) || !type.index.emplace(symbol.text(), type.symbols.size()).second)
+        throw FormatError("\"symbols\" must be distinct strings");
+      type.symbols.push_back(symbol.text());
+    }
+    type.default_symbol = member(json, "default").text();
+  }
+}
+
+void AvroTypes::parse_fields(AvroType& type, const Value& fields, std::string_view space) {
+  for (const Value& field : fields.items()) {
+    const std::string_view name = avro_attribute(field, "name", Kind::kString).text();
+    try {
+      if (!type.index.emplace(name, type.fields.size()).second) throw FormatError("it is defined twice");
+      type.fields.push_back({.name = name, .type = parse(member(field, "type"), space), .fallback = field.find("default")});
+    } catch (const FormatError& e) {
+      throw FormatError(fmt::format("field \"{}\": {}", name, e.what()));
+    }
+  }
+  for (std::size_t i = 0; i < type.fields.size(); ++i) {
+    for (const Value& alias : member(fields.items()[i], "aliases").items()) type.index.emplace(alias.text(), i);
+  }
+}
+
+}  // namespace sluice::format

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "runtime/transform/format/schema.hpp"
+
+namespace sluice::format {
+
+enum class AvroKind : std::uint8_t {
+  kNull,
+  kBoolean,
+  kInt,
+  kLong,
+  kFloat,
+  kDouble,
+  kBytes,
+  kString,
+  kRecord,
+  kEnum,
+  kFixed,
+  kArray,
+  kMap,
+  kUnion
+};
+enum class AvroLogical : std::uint8_t { kNone, kDecimal, kDate, kTime, kTimestamp, kLocalTimestamp };
+
+struct AvroType;
+
+struct AvroField {
+  std::string_view name{};
+  const AvroType* type = nullptr;
+  const Value* fallback = nullptr;  // the default
+};
+
+struct AvroType {
+  AvroKind kind = AvroKind::kNull;
+  std::string_view name{};  // without namespace; the kind's name for an unnamed type
+  std::string full_name{};
+  std::vector<std::string_view> aliases{};
+  std::vector<AvroField> fields{};
+  std::vector<std::string_view> symbols{};
+  std::map<std::string_view, std::size_t> index{};  // of fields, their aliases, or symbols
+  std::string_view default_symbol{};
+  std::vector<const AvroType*> children{};  // a union's branches, or the one element type
+  std::int64_t size = 0;
+  AvroLogical logical = AvroLogical::kNone;
+  std::int64_t precision = 0;
+  std::int64_t scale = 0;  // fraction digits of a decimal, or of the seconds of a time
+};
+
+// A parsed Avro schema. It owns its types.
+class AvroTypes {
+ public:
+  // Throws FormatError.
+  explicit AvroTypes(const SchemaTexts& texts);
+
+  [[nodiscard]] const AvroType& root() const { return *root_; }
+
+ private:
+  [[nodiscard]] const AvroType* parse(const Value& json, std::string_view space);
+  [[nodiscard]] const AvroType* parse_union(const Value& json, std::string_view space);
+  void parse_named(AvroType& type, const Value& json, std::string_view space);
+  void parse_fields(AvroType& type, const Value& fields, std::string_view space);
+
+  Arena arena_;
+  std::deque<AvroType> types_;
+  std::map<std::string, const AvroType*> named_;
+  const AvroType* root_ = nullptr;
+};
+
+}  // namespace sluice::format

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/transform/format/codecs.hpp"
+
+#include <fmt/format.h>
+#include <sluice/abi/record.h>
+
+#include <sluice/duration.hpp>
+
+#include "runtime/transform/format/avro/avro.hpp"
+#include "runtime/transform/format/csv_codec.hpp"
+#include "runtime/transform/format/flatbuffers.hpp"
+#include "runtime/transform/format/protobuf.hpp"
+#include "runtime/transform/format/schema_codec.hpp"
+
+namespace sluice::format {
+namespace {
+
+using std::filesystem::path;
+
+// Reads the configuration of one SchemaCodec.
+class SchemaCodecBuilder {
+ public:
+  SchemaCodecBuilder(transform::Options& options, transform::Direction direction, const path& base_dir)
+      : options_(options), base_dir_(base_dir), encodes_(direction == transform::Direction::kEncode) {}
+
+  std::unique_ptr<transform::Codec> avro() {
+    read_registry("AVRO");
+    std::shared_ptr<const AvroTypes> reader;
+    if (!encodes_) load("reader_schema", [&](const path& file) { reader = std::make_shared<AvroTypes>(SchemaTexts{text_of(file)}); });
+    settings_.parse = [reader, ignore = ignores_unknown_fields()](const SchemaTexts& texts) {
+      return std::make_unique<AvroSchema>(texts, reader, ignore);
+    };
+    load("schema", [&](const path& file) { settings_.schema = settings_.parse({text_of(file)}); });
+    return finish("Avro", SLUICE_FORMAT_AVRO);
+  }
+
+  std::unique_ptr<transform::Codec> protobuf() {
+    read_registry("PROTOBUF");
+    ProtobufOptions chosen{
+        .framed = settings_.registry.has_value(), .encodes = encodes_, .ignore_unknown_fields = ignores_unknown_fields()};
+    if (encodes_ || !chosen.framed) chosen.message = text("message");
+    settings_.parse = [chosen](const SchemaTexts& texts) { return parse_protobuf_schema(texts, chosen); };
+    load("schema", [&](const path& file) { settings_.schema = load_protobuf_schema(file, chosen); });
+    return finish("Protobuf", SLUICE_FORMAT_PROTOBUF);
+  }
+
+  std::unique_ptr<transform::Codec> flatbuffers() {
+    const std::string root_type = text("root_type");
+    const bool ignore = ignores_unknown_fields();
+    (void)options_.required("schema");
+    load("schema", [&](const path& file) { settings_.schema = parse_flatbuffers_schema(text_of(file), root_type, ignore); });
+    return finish("FlatBuffers", SLUICE_FORMAT_FLATBUFFERS);
+  }
+
+ private:
+  static SchemaText text_of(const path& file) { return {file.string(), read_schema_text(file)}; }
+  std::string text(std::string_view key) { return std::string(options_.text(key, "")); }
+  bool ignores_unknown_fields() { return encodes_ && options_.flag("ignore_unknown_fields", false); }
+
+  // Calls `use` if the key names a file.
+  void load(std::string_view key, const std::function<void(const path&)>& use) {
+    if (options_.find(key) == nullptr) return;
+    const path file = base_dir_ / text(key);
+    try {
+      use(file);
+    } catch (const FormatError& e) {
+      options_.reject(key, fmt::format("{}: {}", file.string(), e.what()));
+    }
+  }
+
+  void read_registry(const char* schema_type) {
+    if (options_.find("registry") == nullptr) return;
+    RegistrySettings registry{.url = text("registry"),
+                              .schema_type = schema_type,
+                              .username = text("username"),
+                              .password = text("password"),
+                              .token = text("token")};
+    while (registry.url.ends_with('/')) registry.url.pop_back();
+    if (!is_registry_url(registry.url)) options_.reject("registry", "\"registry\" must be an http:// or https:// URL without a query");
+    if (registry.token.find_first_of("\r\n") != std::string::npos) options_.reject("token", "the token contains a line break");
+    load("ca_file", [&](const path& file) {
+      (void)read_schema_file(file);
+      registry.ca_file = file.string();
+    });
+    registry.timeout = parse_duration(options_.text("timeout", "5s")).value_or(Duration(0));
+    if (registry.timeout <= Duration(0) || registry.timeout > std::chrono::minutes(1))
+      options_.reject("timeout", "\"timeout\" must be a duration from 1ms to 1m");
+    settings_.registry.emplace(std::move(registry));
+
+    const bool has_file = options_.find("schema") != nullptr;
+    if (!encodes_) {
+      if (has_file)
+        options_.reject("schema", "with a registry, each payload names its schema; remove \"schema\", or use Avro's \"reader_schema\"");
+      return;
+    }
+    settings_.subject = text("subject");
+    if (settings_.subject.empty()) options_.reject("subject", "writing with a registry needs a \"subject\", such as \"orders-value\"");
+    if (has_file) {
+      settings_.auto_register = options_.flag("auto_register", true);
+    } else {
+      settings_.version = options_.integer("version", 0, 1, INT32_MAX);
+    }
+  }
+
+  std::unique_ptr<transform::Codec> finish(std::string_view name, std::uint16_t format) {
+    if (!settings_.schema && !settings_.registry)
+      options_.reject("schema", fmt::format("{} needs a \"schema\" file or a \"registry\" URL", name));
+    settings_.name = name;
+    settings_.format = format;
+    return std::make_unique<SchemaCodec>(std::move(settings_));
+  }
+
+  transform::Options& options_;
+  const path& base_dir_;
+  bool encodes_;
+  SchemaCodec::Settings settings_{};
+};
+
+}  // namespace
+
+transform::CodecFactory make_codec_factory(const std::filesystem::path& base_dir) {
+  return
+      [base_dir](std::string_view type, transform::Options& options, transform::Direction direction) -> std::unique_ptr<transform::Codec> {
+        if (type == "csv") return make_csv_codec(options, direction);
+        SchemaCodecBuilder builder(options, direction, base_dir);
+        if (type == "avro") return builder.avro();
+        if (type == "protobuf") return builder.protobuf();
+        return type == "flatbuffers" ? builder.flatbuffers() : nullptr;
+      };
+}
+
+}  // namespace sluice::format
