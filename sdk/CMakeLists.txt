@@ -68,6 +68,6 @@ install(TARGETS sluice_sdk_abi sluice_sdk_pure sluice_sdk sluice_sdk_testing EXP
 install(DIRECTORY include/sluice testing/include/sluice DESTINATION include COMPONENT sdk)
 install(EXPORT sluice-sdk-targets NAMESPACE sluice:: DESTINATION ${package_dir} COMPONENT sdk)
 configure_package_config_file(cmake/sluice-sdk-config.cmake.in ${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config.cmake INSTALL_DESTINATION ${package_dir})
-write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config-version.cmake VERSION ${SLUICE_VERSION} COMPATIBILITY SameMinorVersion)
+write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config-version.cmake VERSION ${SLUICE_VERSION} COMPATIBILITY AnyNewerVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config.cmake ${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config-version.cmake
   cmake/sluice_add_connector.cmake cmake/plugin.version DESTINATION ${package_dir} COMPONENT sdk)
