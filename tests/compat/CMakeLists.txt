@@ -1,4 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
+add_subdirectory(states)
+
 foreach(name data_test surface_test)
   add_test(NAME Compat.${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
   set_tests_properties(Compat.${name} PROPERTIES LABELS "integration;compat" TIMEOUT 300)

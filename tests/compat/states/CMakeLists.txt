@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+add_test(NAME States.inventory COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/inventory_test.py)
+set_tests_properties(States.inventory PROPERTIES LABELS "integration;compat")
+
+# sluice_states_test(SYSTEM LABELS PLUGIN): runs SYSTEM_samples.py if PLUGIN is built. Only Debian's interpreter finds Debian's modules.
+function(sluice_states_test system labels plugin)
+  if(TARGET ${plugin})
+    add_test(NAME States.${system} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/states_test.py ${CMAKE_BINARY_DIR} ${system})
+    set_tests_properties(States.${system} PROPERTIES LABELS "${labels}" TIMEOUT 900)
+  endif()
+endfunction()
+
+sluice_states_test(local "integration;compat" file_source)
+sluice_states_test(webapi "integration;compat" http_source)
+foreach(system mqtt mysql nats postgres redis)
+  sluice_states_test(${system} "integration;compat" ${system}_sink)
+endforeach()
+foreach(system clickhouse influxdb kafka mongodb s3)
+  sluice_states_test(${system} servers ${system}_sink)
+endforeach()
+sluice_states_test(opensearch servers elasticsearch_sink)

@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The document IDs and the checkpoints of mongodb_sink."""
+import json
+
+from bson import json_util
+from catalogue import PASSWORD
+from sample import SinkSample
+
+USES_ADAPTER = True
+
+
+class Database(SinkSample):
+    plugin = "mongodb_sink"
+
+    def setUp(self):
+        super().setUp()
+        self.db = self.enterContext(self.server.client())[self.target]
+        self.settings = {"uri": self.server.uri, "user": "sluice", "password": PASSWORD, "database": self.target}
+
+    def dump(self):
+        """Canonical Extended JSON, which keeps the BSON types."""
+        collections = {name: list(self.db[name].find()) for name in sorted(self.db.list_collection_names())}
+        self.freeze(collections=json.loads(json_util.dumps(collections, json_options=json_util.CANONICAL_JSON_OPTIONS)))
+
+    def load(self):
+        for name, documents in json_util.loads(json.dumps(self.thaw()["collections"])).items():
+            self.db[name].insert_many(documents)
+
+
+class Documents(Database):
+    file = "mongodb_sink.json"
+
+    def record(self):
+        self.deliver(self.settings, early=True)
+        self.dump()
+
+    def test_repeated_records_replace_the_frozen_documents(self):
+        self.load()
+        self.deliver(self.settings)
+        self.assertCountEqual(self.db.data.find({}, {"_id": False}), self.ALL)
+
+
+class Mirror(Database):
+    file = "mongodb_sink-cdc.json"
+
+    def record(self):
+        self.deliver(self.settings | {"mode": "cdc"}, self.CHANGES, early=True)
+        self.dump()
+
+    def select(self, table, columns):
+        return [[document[name].removeprefix("\\x") if name == "raw" else document[name] for name in columns] for document in self.db[table].find()]
+
+    def test_skips_events_up_to_the_checkpoint_and_applies_the_rest(self):
+        self.load()
+        # A truncate event would remove the frozen documents, and with them any sign of a changed ID or an ignored checkpoint.
+        self.deliver(self.settings | {"mode": "cdc", "apply_truncates": False}, self.CHANGES)
+        self.assert_mirrored(self.select)

@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The offsets table of mysql_sink."""
+import json
+
+import sql_sink
+from catalogue import PASSWORD
+
+USES_ADAPTER = True
+
+
+class Target:
+    plugin = "mysql_sink"
+
+    def sql(self, script):
+        return self.server.sql(f"USE {self.target}; {script}")
+
+    def create(self, script):
+        self.server.sql(f"CREATE DATABASE {self.target} CHARSET utf8mb4")
+        self.sql(script)
+        return {"host": "127.0.0.1", "port": self.server.port, "user": "sluice", "password": PASSWORD, "database": self.target}
+
+    def dump(self):
+        """mariadb-dump is not in the client package that the tests install."""
+        lines = []
+        for table in self.sql("SHOW TABLES"):
+            lines += ("\n".join(self.sql(f"SHOW CREATE TABLE {table}")).split("\t", 1)[1] + ";").splitlines()
+            columns = [line.split("\t")[0] for line in self.sql(f"SHOW COLUMNS FROM {table}")]
+            values = ", ".join("IF(raw IS NULL, 'NULL', CONCAT('0x', HEX(raw)))" if name == "raw" else f"CONVERT(QUOTE({name}) USING utf8mb4)"
+                               for name in columns)
+            lines += [f"INSERT INTO {table} VALUES ({row});" for row in self.sql(f"SELECT CONCAT_WS(', ', {values}) FROM {table}")]
+        return lines
+
+    def select(self, table, columns):
+        terms = ", ".join({"price": "CONCAT(price)", "raw": "LOWER(HEX(raw))"}.get(name, name) for name in columns)
+        return [json.loads(line) for line in self.sql(f"SELECT JSON_ARRAY({terms}) FROM {table}")]
+
+
+class Inserts(Target, sql_sink.Inserts):
+    file, schema = "mysql_sink.json", "CREATE TABLE data (id INT, text TEXT)"
+
+
+class Mirror(Target, sql_sink.Mirror):
+    file, options = "mysql_sink-cdc.json", {"mode": "cdc"}
+    schema = ("CREATE TABLE items (id BIGINT PRIMARY KEY, name TEXT, big TEXT, price DECIMAL(30, 2), raw BLOB);"
+              "CREATE TABLE notes (body TEXT, weight INT); CREATE TABLE later (id INT PRIMARY KEY, price DECIMAL(5, 1))")
