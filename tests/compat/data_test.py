@@ -7,6 +7,7 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration/control"))
+import sample
 from daemon_fixture import Daemon, main, wait_for
 
 RELEASE = Path(__file__).parent / "c36166b"
@@ -56,6 +57,17 @@ class ReleasedData(unittest.TestCase):
         for line, wanted in zip(out.splitlines(), expected, strict=True):
             record = json.loads(line)
             self.assertEqual({field: record[field] for field in wanted}, wanted)
+
+
+class DataOfAeaeaf7(sample.SampleTest):
+    def test_after_a_clean_stop(self):
+        self.check(self.single_node("data-clean.tar.xz"))
+
+    def test_after_a_kill(self):
+        self.check(self.single_node("data-killed.tar.xz"))
+
+    def test_a_killed_cluster(self):
+        self.check(self.three_nodes("cluster-killed.tar.xz"))
 
 
 if __name__ == "__main__":

@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Verifies and restores backups written by release aeaeaf7. Usage: backup_test.py BUILD SOURCE"""
+import json
+import shutil
+import sys
+import unittest
+
+import sample
+
+
+class ReleasedBackups(sample.SampleTest):
+    def setUp(self):
+        """The backups were taken from this sample, which also has the connector files and the expected records."""
+        self.cluster = self.single_node("data-clean.tar.xz")
+        self.node = self.cluster.nodes[0]
+
+    def replace_data_with(self, archive):
+        shutil.rmtree(self.node.data)
+        sample.extract(archive, self.node.root)
+
+    def restore(self, source):
+        summary = json.loads(self.node.cli("restore", source, "--json"))
+        self.assertEqual((summary["topics"], summary["partitions"]), (8, 9))
+        self.node.cli("log", "verify", "data", "--runtime-dir", self.cluster.runtime_dir)
+        self.check(self.cluster)
+
+    def test_a_backup_of_a_running_daemon(self):
+        self.replace_data_with("backup-online.tar.xz")
+        self.restore("backup")
+
+    def test_a_backup_of_a_stopped_daemon(self):
+        self.replace_data_with("backup-offline.tar.xz")
+        self.restore("backup")
+
+    def test_a_plain_copy_of_a_data_directory(self):
+        self.node.data.rename(self.node.root / "copy")
+        self.restore("copy")
+
+    def test_a_data_directory_that_was_rolled_back(self):
+        self.node.cli("restore", "--in-place")
+        self.check(self.cluster)
+
+    def test_a_corrupt_backup_is_refused(self):
+        self.replace_data_with("backup-online.tar.xz")
+        segment = max(self.node.root.glob("backup/groups/*/*.log"), key=lambda path: path.stat().st_size)
+        content = bytearray(segment.read_bytes())
+        content[len(content) // 2] ^= 0xFF
+        segment.write_bytes(content)
+        self.assertIn(segment.parent.name, self.node.cli("restore", "backup", code=1))
+        self.assertFalse((self.node.data / "format").exists())
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1], verbosity=2)

@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Unpacks the data samples of release aeaeaf7 and checks their content, which is the same in all of them."""
+import json
+import shutil
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration/cluster"))
+from cluster_fixture import Cluster, Node, wait_for
+
+RELEASE = Path(__file__).parent / "aeaeaf7"
+STATES = {"generate": "running", "drain": "running", "idle": "paused", "stored": "running", "strict": "running"}
+
+
+def extract(archive, folder):
+    subprocess.run(["tar", "--extract", "--no-same-owner", "--file", RELEASE / archive, "--directory", folder], check=True)
+
+
+def await_connectors(node):
+    wait_for(lambda: {row["key"]: row["state"] for row in node.get("connectors")["connectors"]} == STATES, f"the states {STATES}")
+
+
+def read(node, path):
+    """A cluster answers with 503 during an election."""
+    return wait_for(lambda: node.get(path), path)
+
+
+class SampleTest(unittest.TestCase):
+    def new_cluster(self, size):
+        cluster = Cluster(sys.argv[1], size)
+        self.addCleanup(cluster.remove)
+        return cluster
+
+    def load_expected(self, folder):
+        self.expected = [json.loads(line) for line in (folder / "expected.ndjson").read_text().splitlines()]
+        self.assertEqual(len(self.expected), 1400)
+        self.assertEqual(sum(record["payload"] is None for record in self.expected), 18)
+
+    def single_node(self, archive):
+        cluster = self.new_cluster(1)
+        extract(archive, cluster.nodes[0].root)
+        self.load_expected(cluster.nodes[0].root)
+        return cluster
+
+    def three_nodes(self, archive):
+        cluster = self.new_cluster(3)
+        first, second, third = cluster.nodes
+        cluster.nodes = [Node(cluster.build, cluster.root / "n0", third.address), first, second]
+        unpacked = cluster.root / "sample"
+        unpacked.mkdir()
+        extract(archive, unpacked)
+        self.load_expected(unpacked)
+        for node in cluster.nodes:
+            (unpacked / node.name).rename(node.data)
+            shutil.copytree(unpacked / "connectors.d", node.root / "connectors.d", dirs_exist_ok=True)
+            node.configure(cluster.nodes, "sample", "k" * 32)
+        return cluster
+
+    def start(self, cluster):
+        for node in cluster.nodes:
+            node.start()
+        if len(cluster.nodes) > 1:
+            cluster.await_health()
+        for node in cluster.nodes:
+            wait_for(lambda: cluster.check_alive() and node.request("GET", "/ready"), "a ready daemon")
+            await_connectors(node)
+
+    def check(self, cluster):
+        """Checks the content on every node, appends a record, restarts, and checks again."""
+        try:
+            self.start(cluster)
+            for node in cluster.nodes:
+                self.assert_content(node)
+            self.assert_nothing_was_repeated(cluster.nodes[0])
+            offset = cluster.nodes[0].produce("s/t", ["after the upgrade"], partition=1)
+            self.assertGreater(offset, self.expected[-1]["offset"])
+            self.expected.append({"partition": 1, "offset": offset, "payload": "after the upgrade"})
+            cluster.stop()
+            self.start(cluster)
+            self.assert_content(cluster.nodes[-1])
+            cluster.stop()
+        except Exception:
+            cluster.report()
+            raise
+
+    def assert_content(self, node):
+        self.assert_records(node)
+        self.assert_positions(node)
+        self.assert_stored_definition(node)
+        self.assert_dead_letter(node)
+
+    def assert_records(self, node):
+        records = wait_for(lambda: node.records("s/t", 0) + node.records("s/t", 1), "the records of s/t")
+        for record, wanted in zip(records, self.expected, strict=True):
+            self.assertEqual({field: record[field] for field in wanted}, wanted)
+        self.assertEqual(wait_for(lambda: node.payloads("s/z"), "the records of s/z"), [f"line {number}" for number in range(1000)])
+        for topic, compression in ("s/t", "lz4"), ("s/z", "zstd"):
+            self.assertEqual(read(node, f"topics/{topic}")["options"]["compression"], compression)
+
+    def assert_positions(self, node):
+        for key, count in ("drain", len(self.expected)), ("stored", 1000), ("strict", 1):
+            wait_for(lambda: node.delivered(key) == count, f"{count} records delivered by {key}")
+            self.assertTrue(read(node, f"connectors/{key}/audit")["consistent"], key)
+        idle = read(node, "connectors/idle")
+        self.assertEqual((idle["state"], [partition["committed_next"] for partition in idle["partitions"]]), ("paused", [500, 0]))
+        state = read(node, "connectors/generate/state")["state"]
+        self.assertEqual((state["in"], state["bytes"]), (500, "500"))
+
+    def assert_nothing_was_repeated(self, node):
+        """The byte counters start at 0 with the daemon. A connector that lost its position would have read its input again."""
+        self.assertEqual({key: read(node, f"connectors/{key}")["bytes_in"] for key in STATES}, dict.fromkeys(STATES, 0))
+
+    def assert_stored_definition(self, node):
+        active = read(node, "definitions/stored")
+        self.assertEqual((active["managed_by"], active["version"], active["definition"]["batching"]), ("api", 2, {"max_records": 200}))
+        self.assertEqual(read(node, "definitions/stored/versions/1")["definition"]["batching"], {"max_records": 100})
+
+    def assert_dead_letter(self, node):
+        self.assertEqual(len(read(node, "connectors/strict/dead-letters")["dead_letters"]), 1)
+        letter = read(node, "connectors/strict/dead-letters/0")
+        self.assertEqual((letter["source"]["topic"], letter["source"]["offset"], letter["reason"]["code"], letter["record"]["payload"]),
+                         ("s/mixed", 1, "pipeline.transform_failed", '{"n":"x"}'))
