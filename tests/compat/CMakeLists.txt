@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 add_subdirectory(states)
 
-foreach(name data_test surface_test)
+foreach(name backup_test config_test data_test surface_test)
   add_test(NAME Compat.${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
-  set_tests_properties(Compat.${name} PROPERTIES LABELS "integration;compat" TIMEOUT 300)
+  set_tests_properties(Compat.${name} PROPERTIES LABELS "integration;compat" TIMEOUT 600)
 endforeach()
+add_test(NAME Compat.kafka_surface COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/kafka_surface_test.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+set_tests_properties(Compat.kafka_surface PROPERTIES LABELS servers TIMEOUT 600)
 
 # Connectors scaffolded by the release build against today's SDK with their own CMakeLists.txt, and pass their own tests.
 file(ARCHIVE_EXTRACT INPUT ${CMAKE_CURRENT_SOURCE_DIR}/c36166b/scaffolds.tar.xz DESTINATION ${CMAKE_CURRENT_BINARY_DIR}/scaffolds)

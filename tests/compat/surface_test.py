@@ -1,36 +1,49 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that every public name of a released version still exists. Usage: surface_test.py BUILD SOURCE"""
-import os
-import shutil
-import subprocess
+"""Checks that every public name of each released version still exists. Usage: surface_test.py BUILD SOURCE"""
 import tempfile
 import unittest
 from pathlib import Path
 
 import surface
-from daemon_fixture import BUILD, PROGRAM, main
+from daemon_fixture import PROGRAM, main
+from observe import commands
+from observe.facts import Facts
 
-RELEASE = Path(__file__).parent / "c36166b"
+RELEASES = ("c36166b", "aeaeaf7")
+
+
+def pins(release):
+    return (Path(__file__).parent / release / "surface.txt").read_text().splitlines()
 
 
 class ReleasedSurface(unittest.TestCase):
     def test_nothing_was_removed(self):
         current = surface.observe()
-        missing = []
-        for line in (RELEASE / "surface.txt").read_text().splitlines():
-            subject, facts = line.split("\t")
-            # A field pinned without a type was null, and may have any value.
-            present = current[subject] | {fact.partition(":")[0] for fact in current[subject]}
-            missing += [f"{subject}: {fact}" for fact in facts.split() if fact not in present]
-        if missing:
-            self.fail("this build lacks:\n" + "\n".join(missing))
+        for release in RELEASES:
+            with self.subTest(release):
+                if missing := current.missing(pins(release)):
+                    self.fail(f"this build lacks these names of {release}:\n" + "\n".join(missing))
 
-    def test_every_configuration_key_is_accepted(self):
+
+class Comparison(unittest.TestCase):
+    def test_a_removed_flag_and_command_are_reported_and_an_added_flag_is_not(self):
         with tempfile.TemporaryDirectory() as folder:
-            shutil.copytree(RELEASE / "config", folder, dirs_exist_ok=True)
-            done = subprocess.run([PROGRAM, "check"], cwd=folder, env={**os.environ, "SLUICE__PLUGINS__PATH__0": f"{BUILD}/plugins"},
-                                  capture_output=True, text=True, timeout=120)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+            wrapper = Path(folder, "sluice")
+            wrapper.write_text(f"""#!/bin/sh\n'{PROGRAM}' "$@" | sed -e 's/^  --until-drained /  --until-finished /' -e '/^  migrate /d'\n""")
+            wrapper.chmod(0o755)
+            changed = Facts()
+            commands.observe(changed, wrapper)
+        self.assertIn("--until-finished", changed["flags: sluice run"])
+        missing = changed.missing(line for line in pins("aeaeaf7") if line.startswith("flags: "))
+        self.assertIn("flags: sluice migrate: --config", missing)
+        self.assertEqual([line for line in missing if not line.startswith("flags: sluice migrate: ")],
+                         [f"flags: sluice run: --until-drained{suffix}" for suffix in ("", ":optional", ":switch")])
+
+    def test_a_field_keeps_its_type_unless_it_was_null(self):
+        released, changed = Facts(), Facts()
+        released.note_json("GET /", "status=200", '{"kept": 1, "retyped": 1, "removed": null, "filled": null}')
+        changed.note_json("GET /", "status=200", '{"kept": 2, "retyped": "1", "filled": "text", "added": 1}')
+        self.assertEqual(changed.missing(released.lines()), ["GET /: .removed", "GET /: .retyped:number"])
 
 
 if __name__ == "__main__":
