@@ -8,11 +8,13 @@ endforeach()
 add_test(NAME Compat.kafka_surface COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/kafka_surface_test.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
 set_tests_properties(Compat.kafka_surface PROPERTIES LABELS servers TIMEOUT 600)
 
-# Connectors scaffolded by the release build against today's SDK with their own CMakeLists.txt, and pass their own tests.
-file(ARCHIVE_EXTRACT INPUT ${CMAKE_CURRENT_SOURCE_DIR}/c36166b/scaffolds.tar.xz DESTINATION ${CMAKE_CURRENT_BINARY_DIR}/scaffolds)
+# Connectors scaffolded by the releases build against today's SDK with their own CMakeLists.txt, and pass their own tests.
+foreach(release c36166b aeaeaf7)
+  file(ARCHIVE_EXTRACT INPUT ${CMAKE_CURRENT_SOURCE_DIR}/${release}/scaffolds.tar.xz DESTINATION ${CMAKE_CURRENT_BINARY_DIR}/scaffolds)
+endforeach()
 set(sluice-sdk_DIR ${CMAKE_SOURCE_DIR}/templates/in_tree)
 set(CMAKE_CXX_STANDARD 20)
-foreach(name released_sink released_source)
+foreach(name released_sink released_source aeaeaf7_sink aeaeaf7_source)
   add_subdirectory(${CMAKE_CURRENT_BINARY_DIR}/scaffolds/${name} ${name})
   set_property(GLOBAL APPEND PROPERTY SLUICE_UNIT_TESTS ${name}_test)
 endforeach()
