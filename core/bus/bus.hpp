@@ -54,6 +54,8 @@ struct Options {
 
 // Callbacks run on the bus thread, between start() and stop(). They must not block. They may call send() and stats(). Each is optional.
 struct Callbacks {
+  // Supplies this node's hello at every connection attempt, in place of Options::hello and within its size limit.
+  std::function<ByteVector()> hello{};
   // Decides whether an authenticated peer may connect. Runs on both ends at every connection attempt.
   std::function<Result<void>(PeerIndex peer, Bytes hello)> admit{};
   // Reports that an authenticated peer refused this node, with the peer's error. Repeats at every attempt.

@@ -57,14 +57,14 @@ Result<std::optional<Preamble>> decode_preamble(Bytes bytes) {
   return preamble;
 }
 
-ByteVector encode_hello(const Options& options) {
+ByteVector encode_hello(const Options& options, Bytes data) {
   ByteVector bytes;
   ByteWriter out(bytes);
   out.put_sized(options.cluster);
   out.put(options.config_epoch);
   out.put(digest_members(options));
   out.put(options.self);
-  out.put_sized(options.hello);
+  out.put_sized(data);
   return bytes;
 }
 

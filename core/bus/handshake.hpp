@@ -33,7 +33,7 @@ struct Hello {
   PeerIndex sender = 0;
   Bytes data{};
 };
-[[nodiscard]] ByteVector encode_hello(const Options& options);
+[[nodiscard]] ByteVector encode_hello(const Options& options, Bytes data);
 [[nodiscard]] Result<Hello> decode_hello(Bytes bytes);
 // Checks that the sender is a member of this cluster that belongs on this connection. `dialed` is empty on the accepting side.
 [[nodiscard]] Result<void> check_identity(const Options& options, const Hello& hello, std::optional<PeerIndex> dialed);

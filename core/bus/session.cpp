@@ -20,7 +20,10 @@ Result<void> Session::handshake() {
   if (state_ == State::kPreamble) SLUICE_CHECK(read_preamble());
   if (state_ == State::kTls) {
     SLUICE_TRY(const bool ready, tls_ ? tls_->handshake() : Result<bool>(true));
-    if (ready) SLUICE_CHECK(send_handshake(FrameKind::kHello, encode_hello(local_.options), State::kHello));
+    if (ready) {
+      const ByteVector data = local_.callbacks.hello ? local_.callbacks.hello() : local_.options.hello;
+      SLUICE_CHECK(send_handshake(FrameKind::kHello, encode_hello(local_.options, data), State::kHello));
+    }
   }
   while (state_ == State::kHello || state_ == State::kDecision) {
     const auto read = read_frame();

@@ -2,6 +2,7 @@
 #include "core/metadata/catalog.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -58,6 +59,10 @@ Result<void> Catalog::check(const Command& command) const {
                         },
                         [&](const LeaveGroup& leave) { return consumer_groups_.check(leave); },
                         [&](const StoreDefinition& store) { return stored_.check(store); },
+                        [](const RaiseFeatureLevel& raise) -> Result<void> {
+                          SLUICE_CHECK(read_feature_level(std::to_underlying(raise.level), "the command"));
+                          return {};
+                        },
                         [&](const auto& of_connector) { return connectors_.check(of_connector); },
                     },
                     command);
@@ -109,6 +114,7 @@ Result<Change> Catalog::apply(Op op, const Command& command) {
                  [&](const JoinGroup& join) { consumer_groups_.apply(op, join); },
                  [&](const LeaveGroup& leave) { consumer_groups_.apply(op, leave); },
                  [&](const StoreDefinition& store) { stored_.apply(op, store); },
+                 [&](const RaiseFeatureLevel& raise) { feature_level_ = std::max(feature_level_, raise.level); },
                  [&](const auto& of_connector) { connectors_.apply(op, of_connector); },
              },
              command);
@@ -145,6 +151,7 @@ ByteVector Catalog::encode_snapshot() const {
   std::uint16_t version = connectors_.all().empty() && consumer_groups_.all().empty() ? 2 : 3;
   for (const auto& [name, topic] : topics_) version = std::max(version, required_version(topic.options));
   if (!stored_.all().empty()) version = 5;
+  if (feature_level_ > FeatureLevel::kInitial) version = 6;
   writer.put(version);
   writer.put(applied_.value());
   writer.put(next_group_.value());
@@ -162,6 +169,7 @@ ByteVector Catalog::encode_snapshot() const {
   connectors_.encode(writer);
   consumer_groups_.encode(writer);
   if (version >= 5) stored_.encode(writer);
+  if (version >= 6) writer.put(std::to_underlying(feature_level_));
   return out;
 }
 
@@ -211,6 +219,9 @@ Result<Catalog> Catalog::decode_snapshot(Bytes bytes) {
     auto stored = StoredDefinitions::decode(reader, catalog.applied_);
     if (!stored) return malformed_snapshot("the stored definitions are truncated, out of order or out of range");
     catalog.stored_ = *std::move(stored);
+  }
+  if (*version >= 6) {
+    SLUICE_TRY(catalog.feature_level_, read_feature_level(reader.get<std::uint16_t>().value_or(0), "the catalog snapshot"));
   }
   if (!reader.finished()) return malformed_snapshot("bytes left over at the end");
   return catalog;

@@ -43,6 +43,7 @@ class Catalog {
   Result<Change> apply(Op op, const Command& command);
 
   [[nodiscard]] Op applied() const { return applied_; }
+  [[nodiscard]] FeatureLevel feature_level() const { return feature_level_; }
   [[nodiscard]] const std::map<TopicName, Topic>& topics() const { return topics_; }
   [[nodiscard]] const Topic* find(const TopicName& name) const;
   [[nodiscard]] const std::set<std::string, std::less<>>& paused() const { return paused_; }
@@ -67,6 +68,7 @@ class Catalog {
   Result<void> decode_tenures(ByteReader& reader);
 
   Op applied_;
+  FeatureLevel feature_level_ = FeatureLevel::kInitial;
   GroupId next_group_{1};  // group ids are never reused, not even after a delete
   std::size_t group_count_ = 0;
   std::map<TopicName, Topic> topics_;

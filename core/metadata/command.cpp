@@ -22,7 +22,8 @@ enum class CommandKind : std::uint16_t {
   kJoinGroup = 7,
   kLeaveGroup = 8,
   kSetRetention = 9,
-  kStoreDefinition = 10
+  kStoreDefinition = 10,
+  kRaiseFeatureLevel = 11
 };
 
 CommandKind kind_of(const Command& command) {
@@ -37,6 +38,7 @@ CommandKind kind_of(const Command& command) {
                         [](const PlaceConnector&) { return CommandKind::kPlaceConnector; },
                         [](const JoinGroup&) { return CommandKind::kJoinGroup; },
                         [](const LeaveGroup&) { return CommandKind::kLeaveGroup; },
+                        [](const RaiseFeatureLevel&) { return CommandKind::kRaiseFeatureLevel; },
                     },
                     command);
 }
@@ -45,6 +47,7 @@ CommandKind kind_of(const Command& command) {
 std::uint16_t version_for(CommandKind kind) {
   if (kind == CommandKind::kSetRetention) return 4;
   if (kind == CommandKind::kStoreDefinition) return 5;
+  if (kind == CommandKind::kRaiseFeatureLevel) return 6;
   return kind <= CommandKind::kSetPaused ? 2 : 3;
 }
 
@@ -180,6 +183,10 @@ Result<Command> decode_body(std::uint16_t kind, std::uint16_t version, ByteReade
     case CommandKind::kJoinGroup:
     case CommandKind::kLeaveGroup:
       return decode_group_command(known, reader);
+    case CommandKind::kRaiseFeatureLevel: {
+      SLUICE_TRY(const FeatureLevel level, read_feature_level(reader.get<std::uint16_t>().value_or(0), "a catalog command"));
+      return RaiseFeatureLevel{level};
+    }
   }
   return malformed_command(fmt::format("kind {} does not exist in version {}", kind, version));
 }
@@ -299,6 +306,7 @@ ByteVector encode(const Command& command) {
                    writer.put_sized(leave.member);
                    writer.put(leave.joined.value());
                  },
+                 [&](const RaiseFeatureLevel& raise) { writer.put(std::to_underlying(raise.level)); },
              },
              command);
   return out;

@@ -8,14 +8,15 @@
 
 #include "core/base/bytes.hpp"
 #include "core/base/result.hpp"
+#include "core/metadata/feature_level.hpp"
 #include "core/metadata/topic.hpp"
 
 namespace sluice::metadata {
 
 // Version of commands and snapshots. A reader takes every version up to this one and refuses a newer one with both numbers.
 // Version 3 is written for connectors and consumer groups alone, version 4 for topics with tagged options,
-// and version 5 for stored definitions.
-inline constexpr std::uint16_t kFormatVersion = 5;
+// version 5 for stored definitions, and version 6 for a feature level.
+inline constexpr std::uint16_t kFormatVersion = 6;
 
 struct CreateTopic {
   TopicName name;
@@ -73,8 +74,13 @@ struct LeaveGroup {
   Epoch joined;  // what its join made the generation
   friend bool operator==(const LeaveGroup&, const LeaveGroup&) = default;
 };
+// Allows the operations and formats of `level`. A level at or below the current one changes nothing.
+struct RaiseFeatureLevel {
+  FeatureLevel level = kNewestFeatureLevel;
+  friend bool operator==(const RaiseFeatureLevel&, const RaiseFeatureLevel&) = default;
+};
 using Command = std::variant<CreateTopic, DeleteTopic, SetPaused, DefineConnector, RemoveConnector, PlaceConnector, JoinGroup, LeaveGroup,
-                             SetRetention, StoreDefinition>;
+                             SetRetention, StoreDefinition, RaiseFeatureLevel>;
 
 [[nodiscard]] ByteVector encode(const Command& command);
 // Checks shape and version, not meaning: apply does that.

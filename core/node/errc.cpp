@@ -6,7 +6,7 @@
 namespace sluice::node {
 
 const ErrorInfo& error_info(Errc code) {
-  static constexpr std::array<ErrorInfo, 18> kTable{{
+  static constexpr std::array<ErrorInfo, 19> kTable{{
       {"node.foreign_directory", ErrorKind::kInvalidInput,
        "The data directory contains files that Sluice did not create. Set data_dir to an empty directory or to an existing Sluice data "
        "directory."},
@@ -49,6 +49,9 @@ const ErrorInfo& error_info(Errc code) {
       {"node.stale_directory", ErrorKind::kGiveUp,
        "The node's data directory is older than its peers remember, so it may lack writes that the node acknowledged. Run `sluice cluster "
        "replace` on the node to rebuild it from the others."},
+      {"node.feature_level", ErrorKind::kConflict,
+       "The feature level can be raised only while every member is running a release that supports it. Upgrade or start the nodes that "
+       "the message names, then run `sluice cluster upgrade`."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

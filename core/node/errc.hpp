@@ -26,6 +26,7 @@ enum class Errc : std::uint8_t {
   kReplicaBehind,
   kMembership,
   kStaleDirectory,
+  kFeatureLevel,
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 

@@ -265,6 +265,10 @@ void Node::propose(const metadata::Command& command, Completion<void> done) {
   done(fail(Errc::kStopped, "the node is closing"));
 }
 
+metadata::FeatureLevel Node::feature_level() const {
+  return impl_->feature_level;
+}
+
 void Node::inspect_catalog(Completion<const metadata::Catalog*> done) {
   {
     const std::shared_lock lock(impl_->groups_mutex);

@@ -126,6 +126,8 @@ class Node {
   // The catalog. A created topic has its partitions, and a deleted one has none, when the answer comes. node.partition_unavailable: the
   // topic is there, and so will be its partitions.
   void propose(const metadata::Command& command, Completion<void> done);
+  // Operations and formats up to this level may be written. Never ahead of the catalog's primary.
+  [[nodiscard]] metadata::FeatureLevel feature_level() const;
   // The catalog is valid inside the call.
   void inspect_catalog(Completion<const metadata::Catalog*> done);
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The parts of a node's start and reconciliation that differ when its groups are replicated.
+#include "core/node/cluster/level_agreement.hpp"
 #include "core/node/node_impl.hpp"
 
 namespace sluice::node {
@@ -9,8 +10,12 @@ Result<void> Node::Impl::open_cluster(std::unique_ptr<Membership> membership) {
   const MemberState member = membership->state();
   if (member.start_used && member.life.generation() != vsr::Generation(0) && !state_log->find(kCatalogDirectory))
     return fail(membership->mark_stale());
-  Cluster::Host host{
-      {}, *options.clock, room, [this](Error error) { warn(std::move(error)); }, [this](Error error) { fatal(std::move(error)); }};
+  Cluster::Host host{{},
+                     *options.clock,
+                     room,
+                     feature_level,
+                     [this](Error error) { warn(std::move(error)); },
+                     [this](Error error) { fatal(std::move(error)); }};
   for (const auto& shard : shards) host.shards.push_back(shard.get());
   SLUICE_TRY(cluster, Cluster::open(*options.cluster, std::move(membership), std::move(host)));
   return {};
@@ -83,6 +88,9 @@ void Node::Impl::reopen_catalog(Reconciler::Task done) {
 }
 
 void Node::Impl::forward_command(const metadata::Command& command, Completion<void> done) {
+  if (const auto* raise = std::get_if<metadata::RaiseFeatureLevel>(&command)) {
+    if (auto agreed = check_all_require(cluster->status(), raise->level); !agreed) return done(std::move(agreed));
+  }
   auto in_step = [this, command](Completion<void> answer) {
     const auto* create = std::get_if<metadata::CreateTopic>(&command);
     const metadata::Topic* topic = create != nullptr ? catalog->catalog().find(create->name) : nullptr;

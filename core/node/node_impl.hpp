@@ -134,7 +134,8 @@ class Node::Impl {
   LeftWitnesses left_witnesses;                        // of the run before; constant once partitions are opened
   std::unique_ptr<storage::WitnessFile> witness_file;  // outlives the hosts
   std::unique_ptr<StateLog> state_log;                 // outlives the jobs that write to it
-  std::unique_ptr<Cluster> cluster;                    // null on a standalone node; outlives the hosts
+  std::atomic<metadata::FeatureLevel> feature_level{metadata::FeatureLevel::kInitial};  // outlives the cluster and the hosts
+  std::unique_ptr<Cluster> cluster;                                                     // null on a standalone node; outlives the hosts
   std::unique_ptr<storage::IoThreads> io_threads;
   std::vector<std::unique_ptr<ShardScrub>> scrubs;   // of each shard; none if nothing is scrubbed. Outlive them
   std::vector<std::unique_ptr<StateWriter>> states;  // of each shard; outlive the hosts, also those in tasks that never run

@@ -218,6 +218,7 @@ void Node::Impl::adopt_catalog(OpenedCatalog opened) {
                                     [this] {
                                       if (catalog) partitions.notice();
                                     }};
+  host_options.feature_level = &feature_level;
   host_options.on_begins_anew = [this] {
     shard_of(kMetadataGroup).post([this] {
       catalog_must_reopen_ = true;

@@ -20,7 +20,7 @@ ByteVector valid_prefix(const LocalNode& local, PeerIndex sender, unsigned messa
   if (messages == 1) return bytes;
   Options theirs = local.options;
   theirs.self = sender;
-  const ByteVector hello = encode_hello(theirs);
+  const ByteVector hello = encode_hello(theirs, theirs.hello);
   ByteWriter(bytes).put_bytes(encode_frame_header(FrameKind::kHello, 0, hello.size()));
   if (messages > 2) ByteWriter(bytes).put_bytes(hello);
   return bytes;

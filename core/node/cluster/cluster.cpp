@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <algorithm>
 
+#include "core/node/cluster/level_agreement.hpp"
 #include "core/node/errc.hpp"
 
 namespace sluice::node {
@@ -66,13 +67,14 @@ ReplicaSeat Cluster::seat_for(GroupId group, View created_view, bool always_sync
 
 bus::Callbacks Cluster::callbacks() {
   bus::Callbacks out;
+  out.hello = [this] { return encode_member(membership_->state()); };
   out.admit = [this](bus::PeerIndex peer, Bytes hello) { return membership_->admit(peer, hello); };
   out.on_refused = [this](bus::PeerIndex, const std::string& code, const std::string&) {
     if (code == error_info(Errc::kStaleDirectory).name) host_.on_fatal(membership_->mark_stale());
   };
   out.on_link = [this](bus::PeerIndex peer, bool up) {
     peers_.on_link_change(peer);
-    if (up) return send(peer, FrameType::kWelcome, encode_member(membership_->state()));
+    if (up) return send(peer, FrameType::kWelcome, membership_->welcome());
     calls_->on_link_down(peer);
   };
   out.on_frame = [this](bus::PeerIndex peer, std::uint8_t type, ByteVector frame) {
@@ -132,15 +134,31 @@ void Cluster::send(bus::PeerIndex peer, FrameType type, ByteVector frame) {
 void Cluster::heartbeat() {
   Heartbeat own{.has_space = host_.room.level() == RoomLevel::kEnough,
                 .draining = draining_,
-                .caught_up = !joining_ && std::ranges::all_of(shards_, [](const auto& shard) { return shard->summary().caught_up; })};
-  publish(peers_.evaluate(own));
+                .caught_up = !joining_ && std::ranges::all_of(shards_, [](const auto& shard) { return shard->summary().caught_up; }),
+                .levels = {metadata::kNewestFeatureLevel, membership_->required_level()}};
+  const ClusterHealth health = peers_.evaluate(own);
+  publish(health);
   for (bus::PeerIndex peer = 0; peer < quorums_.count(); ++peer) {
     if (peer != options_.bus.self && bus_->is_up(peer)) send(peer, FrameType::kHeartbeat, encode_frame(own));
   }
+  follow_levels(health);
   if (!joining_) return;
   if (const auto head = replicas_of(kMetadataGroup).summary().catalog_head) {
     joining_ = false;
     if (auto stored = membership_->complete_join(*head); !stored) host_.on_warning(std::move(stored).error());
+  }
+}
+
+// The catalog's level is ahead only in a data directory that got it as a standalone node.
+void Cluster::follow_levels(const ClusterHealth& health) {
+  metadata::FeatureLevel level = host_.feature_level;
+  for (const PeerHealth& member : health.members) {
+    if (member.levels.required <= metadata::kNewestFeatureLevel) level = std::max(level, member.levels.required);
+  }
+  if (level <= membership_->required_level() || host_.clock.monotonic() < next_level_write_at_) return;
+  if (auto stored = membership_->require_level(level); !stored) {
+    next_level_write_at_ = host_.clock.monotonic() + options_.bus.warning_interval;
+    host_.on_warning(std::move(stored).error());
   }
 }
 
@@ -163,11 +181,13 @@ void Cluster::publish(const ClusterHealth& health) {
 ClusterStatus Cluster::status() const {
   const std::vector<bus::PeerStats> links = bus_->stats();
   const std::lock_guard lock(mutex_);
-  ClusterStatus out{.name = options_.bus.cluster, .self = options_.bus.self, .has_quorum = health_.has_quorum};
+  ClusterStatus out{
+      .name = options_.bus.cluster, .self = options_.bus.self, .has_quorum = health_.has_quorum, .feature_level = host_.feature_level};
   for (std::size_t i = 0; i < quorums_.count(); ++i) {
     const bus::Member& member = options_.bus.members[i];
     const PeerHealth& peer = health_.members[i];
-    out.members.push_back({member.name, member.address, peer.reachable, peer.has_space, peer.draining, peer.caught_up, links[i]});
+    out.members.push_back(
+        {member.name, member.address, peer.reachable, peer.has_space, peer.draining, peer.caught_up, links[i], peer.levels});
   }
   return out;
 }
@@ -187,6 +207,18 @@ void Cluster::drain(std::chrono::milliseconds timeout) {
     const bool has_successors = std::ranges::count_if(health_.members, &PeerHealth::can_lead) >= quorums_.replication();
     return !has_successors || std::ranges::all_of(shards_, [](const auto& shard) { return shard->summary().primaries == 0; });
   });
+}
+
+Result<void> Cluster::agree_on_level(metadata::FeatureLevel level, std::chrono::milliseconds timeout) {
+  SLUICE_CHECK(check_all_support(status(), level));
+  SLUICE_CHECK(membership_->require_level(level));
+  std::unique_lock lock(mutex_);
+  published_.wait_for(lock, timeout, [&] {
+    return std::ranges::all_of(std::span(health_.members).first(quorums_.count()),
+                               [&](const PeerHealth& member) { return member.levels.required >= level; });
+  });
+  lock.unlock();
+  return check_all_require(status(), level);
 }
 
 }  // namespace sluice::node

@@ -24,6 +24,7 @@ class Cluster {
     std::vector<Shard*> shards;
     const Clock& clock;
     const DiskRoom& room;
+    const std::atomic<metadata::FeatureLevel>& feature_level;  // of the local catalog replica
     std::function<void(Error)> on_warning;
     std::function<void(Error)> on_fatal;
   };
@@ -46,6 +47,9 @@ class Cluster {
   [[nodiscard]] PeerCalls& calls() { return *calls_; }
   // Tells the peers that this node is leaving and hands its primaries to them. Returns when that is done or impossible, or at the timeout.
   void drain(std::chrono::milliseconds timeout);
+  // Makes every member require `level`, which must precede the command RaiseFeatureLevel. Blocks until they do, or until the timeout.
+  // Changes nothing unless every member supports the level. Errors: node.feature_level, those of the storage.
+  [[nodiscard]] Result<void> agree_on_level(metadata::FeatureLevel level, std::chrono::milliseconds timeout);
 
  private:
   Cluster(ClusterOptions options, std::unique_ptr<Membership> membership, Host host);
@@ -55,6 +59,7 @@ class Cluster {
   void post_to(GroupId group, std::move_only_function<void(ReplicaAgent*)> task);
   void send(bus::PeerIndex peer, FrameType type, ByteVector frame);
   void heartbeat();
+  void follow_levels(const ClusterHealth& health);
   void publish(const ClusterHealth& health);
 
   const ClusterOptions options_;
@@ -66,6 +71,7 @@ class Cluster {
   std::unique_ptr<PeerCalls> calls_;
   std::atomic<bool> draining_{false};
   bool joining_;                              // heartbeat thread only
+  Clock::Monotonic next_level_write_at_{};    // heartbeat thread only
   Clock::Monotonic next_frame_warning_at_{};  // bus thread only
 
   mutable std::mutex mutex_;

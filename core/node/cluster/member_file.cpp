@@ -3,6 +3,8 @@
 
 #include <fmt/ranges.h>
 
+#include <utility>
+
 #include "core/base/checksum.hpp"
 #include "core/node/disk/data_directory.hpp"
 #include "core/node/errc.hpp"
@@ -11,7 +13,7 @@
 namespace sluice::node {
 namespace {
 
-constexpr std::uint16_t kMemberVersion = 1;
+constexpr std::uint16_t kMemberVersion = 2;  // written only with a feature level
 constexpr std::uint64_t kMemberBytesMax = 4096;
 
 }  // namespace
@@ -19,7 +21,9 @@ constexpr std::uint64_t kMemberBytesMax = 4096;
 ByteVector encode_member(const MemberState& state) {
   ByteVector out;
   ByteWriter writer(out);
-  writer.put(kMemberVersion);
+  const bool has_level = state.required_level > metadata::FeatureLevel::kInitial;
+  writer.put<std::uint16_t>(has_level ? kMemberVersion : 1);
+  if (has_level) writer.put(std::to_underlying(state.required_level));
   writer.put_sized(state.seat.cluster);
   writer.put(narrow<std::uint8_t>(state.seat.members.size()));
   for (const std::string& name : state.seat.members) writer.put_sized(name);
@@ -46,11 +50,13 @@ Result<MemberState> decode_member(Bytes bytes) {
   const auto u8 = [&] { return reader.get<std::uint8_t>().value_or(0); };
   const auto u64 = [&] { return reader.get<std::uint64_t>().value_or(0); };
   const auto text = [&] { return std::string(as_text(reader.get_sized().value_or(Bytes{}))); };
-  if (const auto version = reader.get<std::uint16_t>(); version > kMemberVersion) {
+  const std::uint16_t version = reader.get<std::uint16_t>().value_or(0);
+  if (version > kMemberVersion) {
     return fail(Errc::kNewerFormat,
-                fmt::format("the cluster membership has version {}; this release reads up to {}", *version, kMemberVersion));
+                fmt::format("the cluster membership has version {}; this release reads up to {}", version, kMemberVersion));
   }
   MemberState state;
+  if (version >= 2) state.required_level = metadata::FeatureLevel{reader.get<std::uint16_t>().value_or(0)};
   state.seat.cluster = text();
   state.seat.members.resize(u8());
   for (std::string& name : state.seat.members) name = text();
@@ -70,6 +76,11 @@ Result<MemberState> decode_member(Bytes bytes) {
   const std::size_t count = state.seat.members.size();
   if (u64() != checksum || !reader.finished() || !vsr::Quorums::of(count) || state.seat.self >= count) {
     return fail(Errc::kDamagedDirectory, "the cluster membership is corrupt. Run `sluice cluster replace` on this node");
+  }
+  if (state.required_level > metadata::kNewestFeatureLevel) {
+    return fail(Errc::kNewerFormat,
+                fmt::format("node '{}' needs feature level {}, and this release supports levels up to {}. Run a newer release",
+                            state.seat.members[state.seat.self], state.required_level, metadata::kNewestFeatureLevel));
   }
   return state;
 }

@@ -10,6 +10,7 @@
 
 #include "core/base/bytes.hpp"
 #include "core/base/result.hpp"
+#include "core/metadata/feature_level.hpp"
 #include "core/storage/storage.hpp"
 #include "core/vsr/peer_lives.hpp"
 
@@ -41,6 +42,8 @@ struct MemberState {
   vsr::Life life{};
   bool start_used = true;  // whether the newest start in `life` has been connected to a peer
   std::array<KnownStart, vsr::kReplicasMax> peers{};
+  // A release without this level can neither open the data directory nor connect to this node.
+  metadata::FeatureLevel required_level = metadata::FeatureLevel::kInitial;
 
   [[nodiscard]] bool is_enrolled() const { return cluster_id != U128{}; }
 };

@@ -122,6 +122,7 @@ Result<void> Membership::admit(bus::PeerIndex peer, Bytes hello) {
   return update([&](MemberState& state) {
     state.start_used = true;
     state.peers.at(peer) = newest_start(other);
+    state.required_level = std::max(state.required_level, other.required_level);
   });
 }
 
@@ -135,6 +136,17 @@ Error Membership::mark_stale() {
 Result<void> Membership::complete_join(Op catalog_head) {
   // Op 0 would mean a founding member.
   return update([&](MemberState& state) { state.member_since = std::min(state.member_since, std::max(catalog_head, Op(1))); });
+}
+
+Result<void> Membership::require_level(metadata::FeatureLevel level) {
+  return update([&](MemberState& state) { state.required_level = std::max(state.required_level, level); });
+}
+
+// Has no level, so that a joining node of any release can read it. An older one then reports the level when its handshake fails.
+ByteVector Membership::welcome() const {
+  MemberState own = state();
+  own.required_level = metadata::FeatureLevel::kInitial;
+  return encode_member(own);
 }
 
 MemberState Membership::state() const {
@@ -156,6 +168,7 @@ Result<void> Membership::update(const std::function<void(MemberState&)>& change)
   if (encode_member(next) == encode_member(state_)) return {};
   SLUICE_CHECK(write_member_file(storage_, data_dir_, next));
   state_ = std::move(next);
+  required_level_ = state_.required_level;
   return {};
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -32,7 +33,7 @@ class Membership {
                                                                 const std::function<void(Error)>& on_warning);
 
   Membership(storage::Storage& storage, std::string data_dir, MemberState state)
-      : storage_(storage), data_dir_(std::move(data_dir)), state_(std::move(state)) {}
+      : storage_(storage), data_dir_(std::move(data_dir)), state_(std::move(state)), required_level_(state_.required_level) {}
 
   // Records this start. Call once, before connecting.
   [[nodiscard]] Result<void> begin_start(Random& random);
@@ -41,8 +42,14 @@ class Membership {
   [[nodiscard]] Error mark_stale();
   // Ends a join: groups created after `catalog_head` cannot have been on an earlier disk.
   [[nodiscard]] Result<void> complete_join(Op catalog_head);
+  // Durably shuts out releases without `level`. The required level never decreases.
+  [[nodiscard]] Result<void> require_level(metadata::FeatureLevel level);
 
   [[nodiscard]] MemberState state() const;
+  // Does not wait for a write of the file, unlike state().
+  [[nodiscard]] metadata::FeatureLevel required_level() const { return required_level_; }
+  // The body of the welcome frame.
+  [[nodiscard]] ByteVector welcome() const;
   [[nodiscard]] bus::Options bus_options(const ClusterOptions& options) const;
 
  private:
@@ -53,6 +60,7 @@ class Membership {
   const std::string data_dir_;
   mutable std::mutex mutex_;
   MemberState state_;
+  std::atomic<metadata::FeatureLevel> required_level_;
 };
 
 }  // namespace sluice::node

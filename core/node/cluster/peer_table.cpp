@@ -27,7 +27,8 @@ ClusterHealth PeerTable::evaluate(Heartbeat& own) const {
     const bool heard = i == self_ || (peer.heard_at && now - *peer.heard_at < kPeerTimeout);
     if (heard) own.hears = static_cast<std::uint8_t>(own.hears | 1U << i);
     const Heartbeat& last = i == self_ ? own : peer.last;
-    health.members.at(i) = {heard && (last.hears & 1U << self_) != 0, last.has_space, last.draining, last.caught_up, peer.link};
+    health.members.at(i) = {
+        heard && (last.hears & 1U << self_) != 0, last.has_space, last.draining, last.caught_up, peer.link, last.levels};
     reachable += health.members.at(i).reachable ? 1 : 0;
   }
   health.has_quorum = reachable >= quorums_.replication();

@@ -23,6 +23,7 @@ struct PeerHealth {
   bool draining = false;
   bool caught_up = false;
   std::uint64_t link = 0;  // changes whenever frames to or from the peer may have been lost
+  MemberLevels levels{};
 
   [[nodiscard]] bool can_lead() const { return reachable && has_space && !draining; }
   friend bool operator==(const PeerHealth&, const PeerHealth&) = default;

@@ -10,6 +10,7 @@
 #include "core/base/error.hpp"
 #include "core/base/ids.hpp"
 #include "core/bus/bus.hpp"
+#include "core/metadata/feature_level.hpp"
 
 namespace sluice::node {
 
@@ -26,6 +27,13 @@ struct ReplicaStatus {
   std::optional<Error> problem{};  // needs an operator
 };
 
+// The defaults describe release 0.1, which reports no levels.
+struct MemberLevels {
+  metadata::FeatureLevel supported = metadata::FeatureLevel::kInitial;  // the newest level of the member's release
+  metadata::FeatureLevel required = metadata::FeatureLevel::kInitial;   // see MemberState::required_level
+  friend bool operator==(const MemberLevels&, const MemberLevels&) = default;
+};
+
 struct MemberStatus {
   std::string name{};
   std::string address{};
@@ -34,6 +42,7 @@ struct MemberStatus {
   bool draining = false;
   bool caught_up = false;
   bus::PeerStats link{};
+  MemberLevels levels{};  // current only while the member is reachable
 };
 
 struct ClusterStatus {
@@ -41,6 +50,7 @@ struct ClusterStatus {
   std::uint8_t self = 0;
   bool has_quorum = false;
   std::vector<MemberStatus> members{};
+  metadata::FeatureLevel feature_level = metadata::FeatureLevel::kInitial;  // of the local catalog replica
 };
 
 }  // namespace sluice::node

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/node/cluster/wire.hpp"
 
+#include <utility>
+
 #include "core/base/error_codes.hpp"
 #include "core/bus/errc.hpp"
 #include "core/entry/errc.hpp"
@@ -21,6 +23,7 @@ class FieldReader : public ByteReader {
   std::uint8_t u8() { return get<std::uint8_t>().value_or(0); }
   std::uint32_t u32() { return get<std::uint32_t>().value_or(0); }
   std::uint64_t u64() { return get<std::uint64_t>().value_or(0); }
+  metadata::FeatureLevel level() { return metadata::FeatureLevel{get<std::uint16_t>().value_or(0)}; }
   bool flag() { return u8() != 0; }
   std::string text() { return std::string(as_text(get_sized().value_or(Bytes{}))); }
 
@@ -61,12 +64,16 @@ ByteVector encode_frame(const Heartbeat& heartbeat) {
   writer.put(heartbeat.wall.value());
   for (const bool flag : {heartbeat.has_space, heartbeat.draining, heartbeat.caught_up}) put_flag(writer, flag);
   writer.put(heartbeat.hears);
+  writer.put(std::to_underlying(heartbeat.levels.supported));
+  writer.put(std::to_underlying(heartbeat.levels.required));
   return out;
 }
 
 Result<Heartbeat> decode_heartbeat(Bytes frame) {
   FieldReader in(frame);
-  return in.finish(Heartbeat{TimestampUs(static_cast<std::int64_t>(in.u64())), in.flag(), in.flag(), in.flag(), in.u8()});
+  Heartbeat out{TimestampUs(static_cast<std::int64_t>(in.u64())), in.flag(), in.flag(), in.flag(), in.u8()};
+  if (!in.finished()) out.levels = {in.level(), in.level()};
+  return in.finish(out);
 }
 
 ByteVector encode_frame(const GroupMark& mark) {

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "core/bus/bus.hpp"
+#include "core/node/cluster/status.hpp"
 #include "core/node/group/proposal.hpp"
 #include "core/node/partition/partition_host.hpp"
 
@@ -20,6 +21,7 @@ struct Heartbeat {
   bool draining = false;   // the node is shutting down and should not lead
   bool caught_up = false;  // all of its replicas are current
   std::uint8_t hears = 0;  // bit i: it receives the heartbeats of member i
+  MemberLevels levels{};
 };
 
 // The body of kSleep and kWake.

@@ -18,7 +18,13 @@ CatalogHost::CatalogHost(Options options, std::unique_ptr<log::EntryLog> log, me
       catalog_(std::move(catalog)),
       changed_(catalog_.applied()),
       told_(changed_),
-      group_(std::move(log), *this, clock, start, std::move(peers)) {}
+      group_(std::move(log), *this, clock, start, std::move(peers)) {
+  publish_level();
+}
+
+void CatalogHost::publish_level() const {
+  if (options_.feature_level != nullptr) *options_.feature_level = catalog_.feature_level();
+}
 
 void CatalogHost::propose(metadata::Command command, Done done) {
   // What others have committed may be missing in the catalog here, and the view is that of another one.
@@ -63,6 +69,7 @@ Result<void> CatalogHost::apply(const entry::EntryView& entry) {
   SLUICE_TRY(const metadata::Command command, metadata::decode_command(entry.body()));
   SLUICE_TRY(last_change_, catalog_.apply(entry.header().op, command));
   if (last_change_.affects_partitions()) changed_ = entry.header().op;
+  publish_level();
   return {};
 }
 

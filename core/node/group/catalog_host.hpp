@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -28,7 +29,8 @@ class CatalogHost final : public StateMachine {
     const DiskRoom* room = nullptr;  // what may be written; null: everything
     // Topics were created, changed or deleted: the partitions are out of step. Before anybody else hears of it.
     std::function<void()> on_change = {};
-    std::function<void()> on_begins_anew = {};  // as StateMachine::on_begins_anew
+    std::function<void()> on_begins_anew = {};                     // as StateMachine::on_begins_anew
+    std::atomic<metadata::FeatureLevel>* feature_level = nullptr;  // receives the catalog's level, for readers on other threads
   };
   CatalogHost(Options options, std::unique_ptr<log::EntryLog> log, metadata::Catalog catalog, const Clock& clock, const GroupStart& start,
               std::unique_ptr<GroupPeers> peers = nullptr);
@@ -62,6 +64,7 @@ class CatalogHost final : public StateMachine {
     if (options_.on_begins_anew) options_.on_begins_anew();
   }
   void tell_change();
+  void publish_level() const;
 
   Options options_;
   metadata::Catalog catalog_;

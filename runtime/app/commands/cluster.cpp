@@ -2,6 +2,7 @@
 #include "runtime/app/commands/cluster.hpp"
 
 #include <boost/json.hpp>
+#include <set>
 
 #include "core/log/recovery/verify.hpp"
 #include "core/node/cluster/reconfigure.hpp"
@@ -81,6 +82,40 @@ Result<std::string> run_member_action(MemberAction action, const config::DaemonC
   return fmt::format("{}\nThe old contents are in {}; delete them once the cluster is healthy.", joined, printable(kept));
 }
 
+// Empty for a daemon that has no feature level: release 0.1, or the Kafka back end.
+std::string feature_level_text(const boost::json::value& status) {
+  const boost::json::value& level = value_field(status, "feature_level");
+  if (!level.is_number()) return "";
+  std::set<std::uint64_t> supported;
+  std::string listed;
+  bool all_known = true;
+  for (const auto& row : array_field(status, "members")) {
+    const boost::json::value& newest = value_field(row, "supported_feature_level");
+    all_known = all_known && newest.is_number();
+    if (!newest.is_number()) continue;
+    supported.insert(newest.to_number<std::uint64_t>());
+    listed += fmt::format("{}{} up to {}", listed.empty() ? "" : ", ", text_field(row, "name"), text_field(row, "supported_feature_level"));
+  }
+  std::string out = "feature level " + text_field(status, "feature_level");
+  if (supported.size() > 1) {
+    out += fmt::format("; the nodes run different releases ({})", listed);
+  } else if (all_known && !supported.empty() && *supported.begin() > level.to_number<std::uint64_t>()) {
+    out += fmt::format("; `sluice cluster upgrade` raises it to {}", *supported.begin());
+  }
+  return out + "\n";
+}
+
+// Replaces the error of a daemon that lacks a cluster route.
+Result<boost::json::value> explain_missing_route(Result<boost::json::value> response, const char* why) {
+  if (!response && response.error().to_string().contains("http.no_such_route")) return fail(Errc::kInvalidArgument, why);
+  return response;
+}
+
+Result<boost::json::value> get_cluster(const Remote& remote) {
+  return explain_missing_route(remote.get("/api/v1/cluster"),
+                               "the daemon is a standalone node: its configuration has no [cluster] table with 3 or 5 members");
+}
+
 std::string cluster_text(const boost::json::value& status, bool with_replicas) {
   const char* health = value_field(status, "quorum") == true ? "degraded" : "no quorum";
   if (value_field(status, "healthy") == true) health = "healthy";
@@ -103,6 +138,7 @@ std::string cluster_text(const boost::json::value& status, bool with_replicas) {
     connectors.add({text_field(row, "key"), text_field(row, "node"), standby.empty() ? "none" : standby});
   }
   std::string out = fmt::format("cluster {}: {} (as seen by {})\n", text_field(status, "name"), health, text_field(status, "node"));
+  out += feature_level_text(status);
   for (const Table* table : {&members, &connectors, &replicas}) out += table->empty() ? "" : "\n" + table->text();
   for (const auto& problem : array_field(status, "problems")) out += fmt::format("\nproblem: {}\n", printable(problem.as_string()));
   return out;
@@ -124,17 +160,31 @@ Result<ExitCode> change_member(const Console& console, MemberAction action, cons
 
 Result<ExitCode> cluster_status(const Console& console, const ServerOptions& server, bool with_replicas) {
   SLUICE_TRY(const Remote remote, Remote::find(server));
-  const auto response = remote.get("/api/v1/cluster");
-  if (!response && response.error().to_string().contains("http.no_such_route")) {
-    return fail(Errc::kInvalidArgument, "the daemon is a standalone node: its configuration has no [cluster] table with 3 or 5 members");
-  }
-  SLUICE_TRY(const auto status, response);
+  SLUICE_TRY(const auto status, get_cluster(remote));
   if (console.json()) {
     console.print_json(status);
   } else {
     console.print(cluster_text(status, with_replicas));
   }
   return value_field(status, "healthy") == true ? ExitCode::kOk : ExitCode::kFailure;
+}
+
+Result<ExitCode> upgrade_cluster(const Console& console, const ServerOptions& server, bool confirmed) {
+  SLUICE_TRY(const Remote remote, Remote::find(server));
+  SLUICE_CHECK(get_cluster(remote));
+  if (!confirmed) {
+    return fail(Errc::kInvalidArgument,
+                "after the feature level is raised, no node can return to an older release. Nothing was changed. Repeat with --yes");
+  }
+  SLUICE_TRY(const auto result, explain_missing_route(remote.post("/api/v1/cluster/upgrade", boost::json::object()),
+                                                      "the daemon has no feature level: it runs release 0.1, or on the Kafka back end"));
+  if (console.json()) {
+    console.print_json(result);
+  } else {
+    const bool raised = value_field(result, "feature_level") != value_field(result, "previous_feature_level");
+    console.print(fmt::format("The feature level is {} {}.\n", raised ? "now" : "already", text_field(result, "feature_level")));
+  }
+  return ExitCode::kOk;
 }
 
 }  // namespace sluice::app

@@ -20,5 +20,7 @@ struct MemberCommand {
 [[nodiscard]] Result<ExitCode> change_member(const Console& console, MemberAction action, const MemberCommand& command);
 // Exits with kFailure unless the cluster is healthy.
 [[nodiscard]] Result<ExitCode> cluster_status(const Console& console, const ServerOptions& server, bool with_replicas);
+// Raises the feature level to the newest one of the daemon's release.
+[[nodiscard]] Result<ExitCode> upgrade_cluster(const Console& console, const ServerOptions& server, bool confirmed);
 
 }  // namespace sluice::app

@@ -50,6 +50,7 @@
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/placement/cluster/cluster_api.hpp"
 #include "runtime/placement/cluster/options.hpp"
+#include "runtime/placement/cluster/upgrade_route.hpp"
 #include "runtime/placement/kafka/startup.hpp"
 #include "runtime/placement/kafka/workers_api.hpp"
 #include "runtime/store/native/native_store.hpp"
@@ -155,6 +156,7 @@ class Daemon {
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
     if (scheduler_) workers_api_ = std::make_unique<workers::WorkersApi>(kafka_->internal(), *scheduler_, router);
     if (coordinator_) cluster_api_ = std::make_unique<cluster::ClusterApi>(*node_->cluster(), *coordinator_, router);
+    if (coordinator_) cluster::add_upgrade_route(router, *node_);
     http::add_whoami_route(router);
     http::add_openapi_route(router, std::string(version()));
     server_->replace_routes(std::move(router));

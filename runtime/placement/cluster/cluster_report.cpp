@@ -28,8 +28,9 @@ json::object member_json(const node::MemberStatus& member, const json::object& r
   if (!member.has_space) state = "disk_full";
   if (member.draining) state = "stopping";
   if (!member.reachable) state = "unreachable";
-  return {{"name", member.name}, {"address", member.address}, {"state", state}, {"primaries", primaries},
-          {"lag", lag},          {"replicas", replicas}};
+  const json::value supported = member.reachable ? json::value(std::to_underlying(member.levels.supported)) : json::value();
+  return {{"name", member.name},  {"address", member.address},           {"state", state}, {"primaries", primaries}, {"lag", lag},
+          {"replicas", replicas}, {"supported_feature_level", supported}};
 }
 
 json::object assignment_json(const std::string& key, const Assignment& assignment, const std::vector<NodeState>& nodes,
@@ -83,15 +84,24 @@ json::object cluster_json(const node::ClusterStatus& status, const std::vector<j
     connectors.push_back(assignment_json(key, assignment, overview.nodes, status, problems));
   const bool healthy =
       problems.empty() && std::ranges::all_of(members, [](const json::value& member) { return member.at("state") == "up"; });
-  return {
-      {"name", status.name},           {"node", status.members[status.self].name}, {"quorum", status.has_quorum},    {"healthy", healthy},
-      {"members", std::move(members)}, {"connectors", std::move(connectors)},      {"problems", std::move(problems)}};
+  return {{"name", status.name},
+          {"node", status.members[status.self].name},
+          {"quorum", status.has_quorum},
+          {"healthy", healthy},
+          {"members", std::move(members)},
+          {"connectors", std::move(connectors)},
+          {"problems", std::move(problems)},
+          {"feature_level", std::to_underlying(status.feature_level)}};
 }
 
 std::string replication_metrics(const node::Cluster& cluster) {
   const node::ClusterStatus status = cluster.status();
   metrics::Families out;
   out.add(out.gauge("sluice_cluster_quorum", "1 if this node reaches a majority of the cluster."), {}, status.has_quorum);
+  out.add(out.gauge("sluice_cluster_feature_level", "The feature level that the cluster uses."), {},
+          std::to_underlying(status.feature_level));
+  out.add(out.gauge("sluice_cluster_supported_feature_level", "The newest feature level of this node's release."), {},
+          std::to_underlying(metadata::kNewestFeatureLevel));
   const auto per_peer = [&](std::size_t family, auto value) {
     for (std::size_t i = 0; i < status.members.size(); ++i) {
       if (i != status.self) out.add(family, {{"peer", status.members[i].name}}, value(status.members[i]));

@@ -56,12 +56,15 @@ void add_top_command(CLI::App& app, CommandLine& line) {
 }
 
 void add_cluster_commands(CLI::App& app, CommandLine& line) {
-  CLI::App& group = add_group(app, "cluster", "Create, inspect and repair a cluster");
+  CLI::App& group = add_group(app, "cluster", "Create, inspect, upgrade and repair a cluster");
   auto& replicas = line.make<bool>();
   add_remote_command(group, line, "status", "Show the nodes and where connectors run; exit with 1 unless healthy", [&](const Console& c) {
     return cluster_status(c, line.server, replicas);
   })->add_flag("--replicas", replicas, "Also list every replica");
   auto& member = line.make<MemberCommand>();
+  add_remote_command(group, line, "upgrade", "Raise the feature level once every node runs this release", [&](const Console& c) {
+    return upgrade_cluster(c, line.server, member.confirmed);
+  })->add_flag("--yes", member.confirmed, "Confirm that no node will return to an older release");
   const auto offline = [&](const char* name, MemberAction action, const char* help) {
     CLI::App* command = group.add_subcommand(name, help);
     add_json_option(*command, line);

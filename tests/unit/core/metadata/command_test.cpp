@@ -131,8 +131,8 @@ TEST(Command, RefusesANewerVersionNamingBoth) {
   const auto refused = decode_command(bytes);
   ASSERT_FALSE(refused.has_value());
   EXPECT_TRUE(refused.error().is(Errc::kTooNew));
-  EXPECT_NE(refused.error().message().find("version 6"), std::string::npos);
-  EXPECT_NE(refused.error().message().find("up to 5"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("version 7"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("up to 6"), std::string::npos);
 }
 
 TEST(Command, RefusesEveryTruncationAndAnExtraByte) {

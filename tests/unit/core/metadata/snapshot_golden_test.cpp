@@ -44,6 +44,7 @@ Catalog expected(std::uint16_t version) {
                                    JoinGroup{{{"s", "a"}, "g"}, "m1"}, JoinGroup{{{"s", "b"}, "g"}, "m1"}});
   }
   if (version >= 5) history.emplace_back(StoreDefinition{"c", Op(0), "{}"});
+  if (version >= 6) history.emplace_back(RaiseFeatureLevel{FeatureLevel::kNegotiated});
   Catalog catalog;
   std::uint64_t op = 0;
   for (const Command& command : history) EXPECT_TRUE(catalog.apply(Op(++op), command).has_value());

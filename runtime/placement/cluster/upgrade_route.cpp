@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/placement/cluster/upgrade_route.hpp"
+
+#include "core/client/answer.hpp"
+#include "core/node/cluster/cluster.hpp"
+#include "runtime/api/http/api_json.hpp"
+
+namespace sluice::cluster {
+namespace {
+
+constexpr std::chrono::seconds kAgreementTimeout{5};
+constexpr std::chrono::seconds kRaiseTimeout{15};
+
+Result<http::Response> upgrade(node::Node& node, const http::Request& request) {
+  SLUICE_CHECK(http::body_object(request, {}));
+  const metadata::FeatureLevel before = node.feature_level();
+  const metadata::RaiseFeatureLevel raise{metadata::kNewestFeatureLevel};
+  if (before < raise.level) {
+    SLUICE_CHECK(node.cluster()->agree_on_level(raise.level, kAgreementTimeout));
+    SLUICE_CHECK(client::Answer<void>::wait(kRaiseTimeout, [&](auto done) { node.propose(raise, std::move(done)); }));
+  }
+  return http::json_response({{"feature_level", std::to_underlying(raise.level)}, {"previous_feature_level", std::to_underlying(before)}});
+}
+
+}  // namespace
+
+void add_upgrade_route(http::Router& router, node::Node& node) {
+  const http::Handler handler = http::answer_with([&node](const http::Request& request) { return upgrade(node, request); });
+  router.add({.method = "POST", .pattern = "/api/v1/cluster/upgrade", .handler = handler, .waits = true});
+}
+
+}  // namespace sluice::cluster

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "core/node/cluster/level_agreement.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <utility>
+
+#include "core/bus/handshake.hpp"
+#include "core/bus/vsr_codec.hpp"
+#include "core/log/format/segment_page.hpp"
+#include "core/metadata/command.hpp"
+#include "core/node/cluster/member_file.hpp"
+#include "core/node/cluster/wire.hpp"
+#include "core/node/disk/data_directory.hpp"
+#include "core/node/errc.hpp"
+#include "core/partition/op.hpp"
+
+namespace sluice::node {
+namespace {
+
+using metadata::FeatureLevel;
+using testing::HasSubstr;
+
+constexpr FeatureLevel kSecond = FeatureLevel::kNegotiated;
+
+ClusterStatus three_members(MemberLevels levels) {
+  ClusterStatus status;
+  for (const char* name : {"a", "b", "c"}) status.members.push_back({.name = name, .reachable = true, .levels = levels});
+  return status;
+}
+
+TEST(LevelAgreement, NamesEveryMemberThatPreventsIt) {
+  ClusterStatus status = three_members({.supported = kSecond});
+  EXPECT_TRUE(check_all_support(status, kSecond));
+  status.members[0].reachable = false;
+  status.members[1].has_space = false;
+  status.members[2].levels = {};
+  const auto refused = check_all_support(status, kSecond);
+  ASSERT_FALSE(refused);
+  EXPECT_TRUE(refused.error().is(Errc::kFeatureLevel));
+  EXPECT_THAT(refused.error().message(), testing::AllOf(HasSubstr("'a' is unreachable"), HasSubstr("'b' is out of disk space"),
+                                                        HasSubstr("'c' supports only level 1")));
+}
+
+TEST(LevelAgreement, IsCompleteOnlyWhenEveryMemberHasStoredTheLevel) {
+  ClusterStatus status = three_members({kSecond, kSecond});
+  EXPECT_TRUE(check_all_require(status, kSecond));
+  status.members[1].levels.required = FeatureLevel::kInitial;
+  const auto refused = check_all_require(status, kSecond);
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().message(), HasSubstr("'b' has not stored the level"));
+}
+
+TEST(LevelAgreement, TakesAHeartbeatWithoutLevelsForTheFirstRelease) {
+  const MemberLevels levels{kSecond, FeatureLevel::kInitial};
+  ByteVector frame = encode_frame(Heartbeat{.hears = 5, .levels = levels});
+  EXPECT_EQ(decode_heartbeat(frame)->levels, levels);
+  frame.resize(frame.size() - 4);
+  EXPECT_EQ(decode_heartbeat(frame)->levels, MemberLevels{});
+  EXPECT_EQ(decode_heartbeat(frame)->hears, 5);
+}
+
+TEST(LevelAgreement, ChangesTheMemberFileVersionOnlyWithALevel) {
+  MemberState state{.seat = {"demo", {"a", "b", "c"}, 1}};
+  EXPECT_EQ(load_le<std::uint16_t>(encode_member(state).data()), 1);
+  state.required_level = kSecond;
+  EXPECT_EQ(load_le<std::uint16_t>(encode_member(state).data()), 2);
+  EXPECT_EQ(decode_member(encode_member(state))->required_level, kSecond);
+
+  state.required_level = FeatureLevel{static_cast<std::uint16_t>(std::to_underlying(metadata::kNewestFeatureLevel) + 1)};
+  const auto refused = decode_member(encode_member(state));
+  ASSERT_FALSE(refused);
+  EXPECT_TRUE(refused.error().is(Errc::kNewerFormat));
+  EXPECT_THAT(refused.error().message(), HasSubstr(fmt::format("node 'b' needs feature level {}", state.required_level)));
+}
+
+// A member of the previous release must never receive a newer version. To raise one, see "Feature levels" in docs/internals/cluster.md.
+TEST(LevelAgreement, CoversEveryFormatVersion) {
+  EXPECT_EQ(metadata::kNewestFeatureLevel, FeatureLevel::kNegotiated);
+  EXPECT_EQ(metadata::kFormatVersion, 6);
+  EXPECT_EQ(std::variant_size_v<metadata::Command>, 11U);
+  EXPECT_EQ(partition::kOpVersion, 5);
+  EXPECT_EQ(std::variant_size_v<partition::PartitionOp>, 8U);
+  EXPECT_EQ(partition::kEnvelopeVersion, 2);
+  EXPECT_EQ(log::kSegmentVersion, 2U);
+  EXPECT_EQ(kReplicatedDirectoryFormat, 2U);
+  EXPECT_EQ(bus::kProtocolVersion, 1);
+  EXPECT_EQ(bus::kVsrCodecVersion, 1);
+}
+
+}  // namespace
+}  // namespace sluice::node
