@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Builds release aeaeaf7 from the git history into the user's cache, and prints the directory. Safe to run again.
+# SLUICE_PREVIOUS_BUILD names an existing build directory of that release instead.
+set -euo pipefail
+cd "$(dirname "$0")/../../.."
+
+release=aeaeaf7
+target=${SLUICE_PREVIOUS_BUILD:-${XDG_CACHE_HOME:-$HOME/.cache}/sluice/release-$release}
+
+if [[ -z ${SLUICE_PREVIOUS_BUILD:-} && ! -d $target ]]; then
+  git cat-file -e "$release" || { echo "The upgrade test needs commit $release. Run \`git fetch --unshallow\`." >&2; exit 1; }
+  scripts/setup.sh --build >&2
+  mkdir -p "$(dirname "$target")"
+  staging=$(mktemp -d "$target.XXXXXX")
+  trap 'rm -rf "$staging"' EXIT
+  git archive "$release" | tar --extract --directory "$staging"
+  cd "$staging"
+  cmake --preset release >&2
+  cmake --build --preset release --target sluice sluice-plugin-host random_source null_sink >&2
+  mkdir kept
+  mv build/release/{bin,plugins} kept
+  mv -T kept "$target"
+fi
+echo "$target"

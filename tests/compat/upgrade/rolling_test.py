@@ -1,0 +1,197 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Upgrades a three-node cluster of the previous release, one node at a time. Usage: rolling_test.py BUILD"""
+import hashlib
+import shutil
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "integration/cluster"))
+from cluster_fixture import ClusterTest, connector, main, wait_for
+from fault_loop import PARTITIONS, Writer, await_progress, check_history
+
+NEW = Path(sys.argv[1]).resolve()
+OLD = Path(subprocess.run([Path(__file__).parent / "install.sh"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip())
+
+
+def stored_bytes(node):
+    """A digest of each file that holds records or cluster state."""
+    files = [*node.data.glob("groups/*/*"), *node.data.glob("member"), node.data / "format"]
+    return {path: hashlib.sha256(path.read_bytes()).hexdigest() for path in files if path.is_file()}
+
+
+def status_text(node):
+    return subprocess.run([node.build / "bin/sluice", "cluster", "status"], cwd=node.root, capture_output=True, text=True, timeout=120).stdout
+
+
+class RollingUpgrade(ClusterTest):
+    def install(self, node, build):
+        node.build = build
+        node.configure(self.nodes)
+
+    def form(self, build):
+        for node in self.nodes:
+            node.build = build
+        self.cluster.deploy("gen", connector("gen", "random_source", "s/gen", config="rate = 100"))
+        self.cluster.deploy("drain", connector("drain", "null_sink", "s/gen"))
+        self.cluster.form()
+        self.nodes[0].create_topic("s/t", partitions=PARTITIONS)
+
+    def start_load(self):
+        self.done = threading.Event()
+        self.addCleanup(self.done.set)
+        self.writers = [Writer(node, self.done) for node in self.nodes]
+        for writer in self.writers:
+            writer.start()
+        await_progress(self.writers, with_job=True)
+
+    def check_load(self):
+        await_progress(self.writers, with_job=True)
+        self.done.set()
+        for writer in self.writers:
+            writer.join()
+        check_history(self.cluster, self.writers)
+        for node in self.nodes:
+            self.assertNotRegex(node.log(), r"bus\.bad_|metadata\.(malformed|too_new)")
+
+    def roll(self, node, build, wipe=False):
+        """Restarts one node on another release. The other two must accept writes and run the job meanwhile."""
+        node.stop()
+        await_progress([writer for writer in self.writers if writer.node is not node], with_job=True)
+        self.install(node, build)
+        if wipe:
+            node.wipe()
+            node.cli("cluster", "join")
+        self.cluster.start()
+        await_progress(self.writers, with_job=True)
+
+    def raise_level(self, node):
+        def raised():  # an election leaves the outcome unknown
+            return node.post("cluster/upgrade")["feature_level"] == 2
+        wait_for(raised, "the new feature level")
+        self.await_level(2)
+
+    def await_level(self, level):
+        for node in self.cluster.others(None):
+            wait_for(lambda node=node: node.get("cluster")["feature_level"] == level, f"level {level} on {node.name}")
+
+    def test_upgrade_under_load(self):
+        n1, n2, n3 = self.nodes
+        self.form(OLD)
+        self.start_load()
+        stored = n1.root / "stored.toml"
+        stored.write_text(connector("stored", "null_sink", "s/t"))
+        n1.cli("connector", "create", stored)
+        wait_for(lambda: n1.post("connectors/stored/pause"), "the pause")
+
+        self.roll(n1, NEW)
+        refusal = n1.cli("cluster", "upgrade", "--yes", code=1)
+        self.assertIn("node 'n2' supports only level 1", refusal)
+        self.assertIn("node 'n3' supports only level 1", refusal)
+        self.assertIn("different releases (n1 up to 2, n2 up to 1, n3 up to 1)", status_text(n1))
+        # Each release applies the other's catalog commands and serves the other's connectors.
+        for node in n1, n2:
+            node.create_topic(f"s/by_{node.name}")
+        for node in self.nodes:
+            for key in "gen", "drain":
+                wait_for(lambda node=node, key=key: node.get(f"connectors/{key}")["state"] == "running", f"{key} through {node.name}")
+
+        self.roll(n2, NEW)
+        n3.stop()
+        wait_for(lambda: n1.get("cluster")["members"][2]["state"] == "unreachable", "the loss of n3")
+        self.assertIn("node 'n3' is unreachable", n1.cli("cluster", "upgrade", "--yes", code=1))
+        self.install(n3, NEW)
+        self.cluster.start()
+        self.assertIn("feature level 1; `sluice cluster upgrade` raises it to 2", status_text(n3))
+        self.assertIn("Nothing was changed", n3.cli("cluster", "upgrade", code=2))
+        self.await_level(1)
+
+        self.raise_level(n3)
+        self.assertIn("already 2", n3.cli("cluster", "upgrade", "--yes"))
+        self.assertIn("sluice_cluster_feature_level 2", n2.request("GET", "/metrics"))
+        self.cluster.kill_all()
+        self.cluster.start()
+        self.await_level(2)
+        self.roll(n2, NEW, wipe=True)
+        self.await_level(2)
+
+        self.check_load()
+        self.assertEqual(n2.get("connectors/stored")["state"], "paused")
+        self.assertLessEqual({"s/by_n1", "s/by_n2"}, {topic["name"] for topic in n2.get("topics")["topics"]})
+
+    def test_rollback_under_load_before_the_level_is_raised(self):
+        self.form(OLD)
+        self.start_load()
+        self.roll(self.nodes[2], NEW, wipe=True)
+        self.nodes[2].cli("cluster", "upgrade", "--yes", code=1)
+        for node in self.nodes[:2]:
+            self.roll(node, NEW)
+        self.roll(self.nodes[2], OLD, wipe=True)
+        for node in self.nodes[:2]:
+            self.roll(node, OLD)
+        self.check_load()
+
+    def test_previous_release_refuses_a_raised_level(self):
+        n1, n2, n3 = self.nodes
+        self.form(NEW)
+        n1.produce("s/t", ["kept"])
+        self.raise_level(n1)
+
+        n3.stop()
+        before = stored_bytes(n3)
+        self.install(n3, OLD)
+        n3.start()
+        self.assertNotEqual(n3.wait(), 0)
+        self.assertIn("node.newer_format", n3.log())
+        self.assertEqual(stored_bytes(n3), before)
+
+        # With an empty data directory it starts, but gets no link and no record.
+        n3.wipe()
+        (n3.root / "daemon.log").unlink()
+        n3.cli("cluster", "join")
+        n3.start()
+        wait_for(lambda: "node.newer_format" in n3.log(), "the refusal")
+        wait_for(lambda: n1.produce("s/t", ["unseen"], partition=1) >= 0, "a write without n3")
+        self.assertEqual(n1.get("cluster")["members"][2]["state"], "unreachable")
+        self.assertEqual([path.name for path in n3.data.glob("groups/*")], ["0-0"])
+        n3.kill()
+        self.install(n3, NEW)
+        self.cluster.start()
+        self.await_level(2)
+        self.assert_everywhere("s/t", ["kept"])
+
+        # The level stays with the data when a member becomes a standalone node.
+        self.cluster.stop()
+        n2.cli("cluster", "recover", "--accept-loss")
+        before = stored_bytes(n2)
+        n2.build = OLD
+        n2.configure([])
+        n2.start()
+        self.assertNotEqual(n2.wait(), 0)
+        self.assertIn("metadata.too_new", n2.log())
+        self.assertEqual(stored_bytes(n2), before)
+
+    def test_files_replaced_under_running_nodes(self):
+        """A package upgrade replaces the programs and plugins long before the daemon restarts."""
+        prefix = self.cluster.root / "prefix"
+
+        def unpack(build, *names):
+            for name in names:
+                (prefix / name).parent.mkdir(parents=True, exist_ok=True)
+                (prefix / name).unlink(missing_ok=True)
+                shutil.copy(build / name, prefix / name)
+        programs = "bin/sluice", "bin/sluice-plugin-host", "bin/sluice-jq"
+        unpack(OLD, *programs, "plugins/random_source.so", "plugins/null_sink.so")
+        self.form(prefix)
+        self.start_load()
+        unpack(NEW, *programs)  # not the plugins: the previous release cannot load one that was built with sanitizers
+        await_progress(self.writers, with_job=True)
+        for node in self.nodes:
+            self.roll(node, prefix)
+        self.raise_level(self.nodes[0])
+        self.check_load()
+
+
+if __name__ == "__main__":
+    main()
