@@ -3,7 +3,8 @@ add_test(NAME Style.HoldsForTheWholeTree COMMAND Python3::Interpreter ${CMAKE_SO
 add_test(NAME Style.ArchitectureTableIsTrue COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/architecture_test.py ${CMAKE_SOURCE_DIR})
 add_test(NAME Style.GuideNamesTestsThatExist COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/guide_test.py ${CMAKE_SOURCE_DIR})
 add_test(NAME Style.DocumentationLinksResolve COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/links_test.py)
-set_tests_properties(Style.DocumentationLinksResolve Style.HoldsForTheWholeTree Style.ArchitectureTableIsTrue Style.GuideNamesTestsThatExist PROPERTIES LABELS "style")
+add_test(NAME Style.CiSelectsSuites COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/suites_test.py)
+set_tests_properties(Style.CiSelectsSuites Style.DocumentationLinksResolve Style.HoldsForTheWholeTree Style.ArchitectureTableIsTrue Style.GuideNamesTestsThatExist PROPERTIES LABELS "style")
 add_test(NAME Style.PureFoldersCallNothingElse
   COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/pure_symbols_test.py ${CMAKE_BINARY_DIR})
 add_test(NAME Style.ConnectorsShareTheirRetryKeys

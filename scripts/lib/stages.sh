@@ -10,30 +10,11 @@ stage() {
   stage_names+=("$name")
   stage_seconds+=($((SECONDS - begin)))
 }
-# budget MINUTES NAME STAGE…: what these stages may take together on two cores. It is printed, and fails nothing: machines differ.
-budgets=()
-budget() {
-  budgets+=("$(printf '%s|' "$@")")
-}
-print_budget() {  # minutes name stages…
-  local minutes=$1 name=$2 i wanted sum=0
-  shift 2
-  for wanted in "$@"; do
-    for i in "${!stage_names[@]}"; do
-      if [ "${stage_names[i]}" = "$wanted" ] || [ "$wanted" = all ]; then sum=$((sum + stage_seconds[i])); fi
-    done
-  done
-  printf '%6s  of %2s  %s%s\n' "$((sum / 60)):$(printf %02d $((sum % 60)))" "$minutes" "$name" "$([ "$sum" -le $((minutes * 60)) ] || echo '  OVER BUDGET')"
-}
 stage_summary() {
-  local i row parts
+  local i
   echo "--- minutes per stage"
   for i in "${!stage_names[@]}"; do
     printf '%6s  %s\n' "$((stage_seconds[i] / 60)):$(printf %02d $((stage_seconds[i] % 60)))" "${stage_names[i]}"
-  done
-  for row in "${budgets[@]}"; do
-    IFS='|' read -ra parts <<<"$row"
-    print_budget "${parts[@]}"
   done
 }
 # build_preset PRESET TARGET…: configures the preset with every connector and builds the targets.
