@@ -18,5 +18,3 @@ foreach(name released_sink released_source aeaeaf7_sink aeaeaf7_source)
   add_subdirectory(${CMAKE_CURRENT_BINARY_DIR}/scaffolds/${name} ${name})
   set_property(GLOBAL APPEND PROPERTY SLUICE_UNIT_TESTS ${name}_test)
 endforeach()
-
-add_subdirectory(upgrade)

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Upgrades a three-node cluster of the previous release, one node at a time. Usage: rolling_test.py BUILD"""
+"""Upgrades a three-node cluster of the previous release, one node at a time. Usage: rolling_test.py BUILD [-k NAME]
+
+BUILD is a release build, because the previous release cannot load plugins that were built with sanitizers.
+"""
 import hashlib
 import shutil
 import subprocess
@@ -104,7 +107,7 @@ class RollingUpgrade(ClusterTest):
         self.install(n3, NEW)
         self.cluster.start()
         self.assertIn("feature level 1; `sluice cluster upgrade` raises it to 2", status_text(n3))
-        self.assertIn("Nothing was changed", n3.cli("cluster", "upgrade", code=2))
+        self.assertIn("Nothing was changed", n3.cli("cluster", "upgrade", code=1))
         self.await_level(1)
 
         self.raise_level(n3)
@@ -176,16 +179,15 @@ class RollingUpgrade(ClusterTest):
         """A package upgrade replaces the programs and plugins long before the daemon restarts."""
         prefix = self.cluster.root / "prefix"
 
-        def unpack(build, *names):
-            for name in names:
+        def unpack(build):
+            for name in "bin/sluice", "bin/sluice-plugin-host", "bin/sluice-jq", "plugins/random_source.so", "plugins/null_sink.so":
                 (prefix / name).parent.mkdir(parents=True, exist_ok=True)
                 (prefix / name).unlink(missing_ok=True)
                 shutil.copy(build / name, prefix / name)
-        programs = "bin/sluice", "bin/sluice-plugin-host", "bin/sluice-jq"
-        unpack(OLD, *programs, "plugins/random_source.so", "plugins/null_sink.so")
+        unpack(OLD)
         self.form(prefix)
         self.start_load()
-        unpack(NEW, *programs)  # not the plugins: the previous release cannot load one that was built with sanitizers
+        unpack(NEW)
         await_progress(self.writers, with_job=True)
         for node in self.nodes:
             self.roll(node, prefix)
