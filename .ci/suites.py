@@ -43,9 +43,12 @@ def rotating(suites: dict[str, Suite]) -> list[str]:
     return [rest[int(git("rev-parse", "HEAD")[-7:], 16) % len(rest)]] if rest else []
 
 
-def run_server_tests(installers: list[str], *selection: str) -> None:
-    for installer in installers:
-        subprocess.run(["bash", installer], check=True)
+def install(scripts: list[str]) -> None:
+    for script in scripts:
+        subprocess.run(["bash", script], check=True)
+
+
+def run_server_tests(*selection: str) -> None:
     results = Path("build/dev/Testing/suite.xml").resolve()
     ctest = ["ctest", "--preset", "dev", "-L", "^servers$", *selection, "--output-junit", str(results), "--test-output-truncation", "head"]
     if subprocess.run(ctest).returncode != 0:
@@ -54,8 +57,9 @@ def run_server_tests(installers: list[str], *selection: str) -> None:
 
 
 def run(suite: Suite) -> None:
+    install(suite.install)
     if suite.tests:
-        run_server_tests(suite.install, "-R", f"^({suite.tests})$")
+        run_server_tests("-R", f"^({suite.tests})$")
     if suite.command:
         subprocess.run(suite.command, check=True)
 
@@ -63,8 +67,8 @@ def run(suite: Suite) -> None:
 def run_unlisted(suites: dict[str, Suite]) -> None:
     """Runs the server tests that no suite lists, so that a new test cannot be forgotten."""
     listed = {installer for suite in suites.values() for installer in suite.install}
-    installers = sorted({str(path) for path in Path("tests").rglob("install.sh")} - listed)
-    run_server_tests(installers, "-E", f"^({'|'.join(suite.tests for suite in suites.values() if suite.tests)})$")
+    install(sorted({str(path) for path in Path("tests/servers").glob("*/install.sh")} - listed))
+    run_server_tests("-E", f"^({'|'.join(suite.tests for suite in suites.values() if suite.tests)})$")
 
 
 def main() -> None:

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installs missing packages, builds and runs the tests: the fault sweeps optimised, the rest under ASan and UBSan.
 #   scripts/test.sh         every test that needs only Debian's packages
-#   scripts/test.sh --all   also runs each install.sh under tests/ and the tests labelled `servers`
+#   scripts/test.sh --all   also runs tests/servers/*/install.sh and the tests labelled `servers`
 # Fails if a test is skipped or if fewer tests run than tests/count_floor requires.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -11,7 +11,7 @@ shopt -s nullglob
 
 case "$*" in
   "") excluded='^(sweep|servers)$' installers=() ;;
-  --all) excluded='^sweep$' installers=(tests/*/*/install.sh) ;;
+  --all) excluded='^sweep$' installers=(tests/servers/*/install.sh) ;;
   *) echo "usage: scripts/test.sh [--all]" >&2; exit 2 ;;
 esac
 
