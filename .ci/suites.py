@@ -33,7 +33,7 @@ def recent_commits() -> list[str]:
 
 def touched(suites: dict[str, Suite]) -> list[str]:
     commits = recent_commits()
-    return [name for name, suite in suites.items() if git("log", "-1", "--format=%h", *commits, "--", *suite.paths, ":!*.md")]
+    return [name for name, suite in suites.items() if git("log", "-1", "--first-parent", "--format=%h", *commits, "--", *suite.paths, ":!*.md")]
 
 
 def rotating(suites: dict[str, Suite]) -> list[str]:
