@@ -71,6 +71,14 @@ class Bus::Impl final : public Connection::Owner {
     return pushed != Link::Push::kDropped;
   }
 
+  void disconnect(PeerIndex index, Error reason) {
+    boost::asio::post(io_, [this, index, reason = std::move(reason)] {
+      if (!is_up(index)) return;
+      const auto connection = peers_[index].connection;
+      connection->close(reason);
+    });
+  }
+
   [[nodiscard]] bool is_up(PeerIndex index) const { return index < peers_.size() && peers_[index].link.stats().up; }
   [[nodiscard]] std::uint16_t port() const { return bound_.port(); }
   [[nodiscard]] std::vector<PeerStats> stats() const {
@@ -257,6 +265,10 @@ void Bus::stop() {
 bool Bus::send(PeerIndex peer, Lane lane, std::uint8_t type, ByteVector head, SharedBytes body) {
   if (!body.owner) ByteWriter(head).put_bytes(std::exchange(body.bytes, {}));
   return impl_->send(peer, lane, {.type = type, .head = std::move(head), .body = std::move(body)});
+}
+
+void Bus::disconnect(PeerIndex peer, Error reason) {
+  impl_->disconnect(peer, std::move(reason));
 }
 
 bool Bus::is_up(PeerIndex peer) const {

@@ -109,6 +109,9 @@ class Bus {
   // the lane is full, the frame exceeds kFrameBytesMax or `peer` is not another member.
   bool send(PeerIndex peer, Lane lane, std::uint8_t type, ByteVector head, SharedBytes body = {});
 
+  // Closes the link to `peer`, if it is up, so that both ends repeat the handshake. Thread-safe and non-blocking.
+  void disconnect(PeerIndex peer, Error reason);
+
   // Thread-safe.
   [[nodiscard]] bool is_up(PeerIndex peer) const;
   // Indexed like Options::members. Thread-safe.

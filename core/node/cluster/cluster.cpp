@@ -8,6 +8,11 @@
 #include "core/node/errc.hpp"
 
 namespace sluice::node {
+namespace {
+
+constexpr std::chrono::seconds kLevelWriteInterval{3};
+
+}  // namespace
 
 Cluster::Cluster(ClusterOptions options, std::unique_ptr<Membership> membership, Host host)
     : options_(std::move(options)),
@@ -34,6 +39,7 @@ Result<std::unique_ptr<Cluster>> Cluster::open(const ClusterOptions& options, st
 }
 
 void Cluster::start() {
+  require_or_warn(host_.feature_level);  // a data directory can have got its level as a standalone node
   for (const auto& shard : shards_) shard->peers().shard.post([replicas = shard.get()] { replicas->start(); });
   bus_->start();
   heartbeats_ = std::jthread([this](const std::stop_token& stop) {
@@ -48,6 +54,7 @@ void Cluster::start() {
 
 void Cluster::stop() {
   heartbeats_ = {};
+  level_writer_ = {};
   bus_->stop();
 }
 
@@ -149,17 +156,24 @@ void Cluster::heartbeat() {
   }
 }
 
-// The catalog's level is ahead only in a data directory that got it as a standalone node.
 void Cluster::follow_levels(const ClusterHealth& health) {
-  metadata::FeatureLevel level = host_.feature_level;
-  for (const PeerHealth& member : health.members) {
+  const metadata::FeatureLevel required = membership_->required_level();
+  metadata::FeatureLevel level = required;
+  for (bus::PeerIndex peer = 0; peer < quorums_.count(); ++peer) {
+    const PeerHealth& member = health.members.at(peer);
     if (member.levels.required <= metadata::kNewestFeatureLevel) level = std::max(level, member.levels.required);
+    // Such a link is older than this node's level. The next handshake fails.
+    if (member.reachable && member.levels.supported < required) {
+      bus_->disconnect(peer, Error(Errc::kFeatureLevel, fmt::format("the peer's release lacks feature level {}; upgrade it", required)));
+    }
   }
-  if (level <= membership_->required_level() || host_.clock.monotonic() < next_level_write_at_) return;
-  if (auto stored = membership_->require_level(level); !stored) {
-    next_level_write_at_ = host_.clock.monotonic() + options_.bus.warning_interval;
-    host_.on_warning(std::move(stored).error());
-  }
+  if (level == required || host_.clock.monotonic() < next_level_write_at_) return;
+  next_level_write_at_ = host_.clock.monotonic() + kLevelWriteInterval;
+  level_writer_ = std::jthread([this, level] { require_or_warn(level); });  // a slow sync must not delay heartbeats
+}
+
+void Cluster::require_or_warn(metadata::FeatureLevel level) {
+  if (auto stored = membership_->require_level(level); !stored) host_.on_warning(std::move(stored).error());
 }
 
 void Cluster::publish(const ClusterHealth& health) {

@@ -60,6 +60,7 @@ class Cluster {
   void send(bus::PeerIndex peer, FrameType type, ByteVector frame);
   void heartbeat();
   void follow_levels(const ClusterHealth& health);
+  void require_or_warn(metadata::FeatureLevel level);
   void publish(const ClusterHealth& health);
 
   const ClusterOptions options_;
@@ -79,6 +80,7 @@ class Cluster {
   ClusterHealth health_;
 
   std::unique_ptr<bus::Bus> bus_;
+  std::jthread level_writer_;  // started by the heartbeat thread
   std::jthread heartbeats_;
 };
 

@@ -71,6 +71,10 @@ Result<void> Membership::enroll(const ClusterOptions& options, const std::functi
   bool answered = false;
   bus::Callbacks callbacks;
   callbacks.on_warning = on_warning;
+  callbacks.admit = [&](bus::PeerIndex, Bytes hello) -> Result<void> {
+    SLUICE_TRY(const MemberState peer, decode_member(hello));
+    return require_level(peer.required_level);
+  };
   callbacks.on_frame = [&](bus::PeerIndex, std::uint8_t type, const ByteVector& body) {
     if (static_cast<FrameType>(type) != FrameType::kWelcome) return;
     if (auto peer = decode_member(body); peer && !std::exchange(answered, true)) welcomed.set_value(*std::move(peer));
@@ -142,7 +146,7 @@ Result<void> Membership::require_level(metadata::FeatureLevel level) {
   return update([&](MemberState& state) { state.required_level = std::max(state.required_level, level); });
 }
 
-// Has no level, so that a joining node of any release can read it. An older one then reports the level when its handshake fails.
+// Has no level, so that a joining node of any release can read it. Release 0.1 then logs why its handshake fails.
 ByteVector Membership::welcome() const {
   MemberState own = state();
   own.required_level = metadata::FeatureLevel::kInitial;

@@ -111,11 +111,6 @@ Result<boost::json::value> explain_missing_route(Result<boost::json::value> resp
   return response;
 }
 
-Result<boost::json::value> get_cluster(const Remote& remote) {
-  return explain_missing_route(remote.get("/api/v1/cluster"),
-                               "the daemon is a standalone node: its configuration has no [cluster] table with 3 or 5 members");
-}
-
 std::string cluster_text(const boost::json::value& status, bool with_replicas) {
   const char* health = value_field(status, "quorum") == true ? "degraded" : "no quorum";
   if (value_field(status, "healthy") == true) health = "healthy";
@@ -160,7 +155,9 @@ Result<ExitCode> change_member(const Console& console, MemberAction action, cons
 
 Result<ExitCode> cluster_status(const Console& console, const ServerOptions& server, bool with_replicas) {
   SLUICE_TRY(const Remote remote, Remote::find(server));
-  SLUICE_TRY(const auto status, get_cluster(remote));
+  SLUICE_TRY(const auto status,
+             explain_missing_route(remote.get("/api/v1/cluster"),
+                                   "the daemon is a standalone node: its configuration has no [cluster] table with 3 or 5 members"));
   if (console.json()) {
     console.print_json(status);
   } else {
@@ -171,7 +168,6 @@ Result<ExitCode> cluster_status(const Console& console, const ServerOptions& ser
 
 Result<ExitCode> upgrade_cluster(const Console& console, const ServerOptions& server, bool confirmed) {
   SLUICE_TRY(const Remote remote, Remote::find(server));
-  SLUICE_CHECK(get_cluster(remote));
   if (!confirmed) {
     return fail(Errc::kInvalidArgument,
                 "after the feature level is raised, no node can return to an older release. Nothing was changed. Repeat with --yes");

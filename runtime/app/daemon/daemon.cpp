@@ -156,7 +156,7 @@ class Daemon {
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
     if (scheduler_) workers_api_ = std::make_unique<workers::WorkersApi>(kafka_->internal(), *scheduler_, router);
     if (coordinator_) cluster_api_ = std::make_unique<cluster::ClusterApi>(*node_->cluster(), *coordinator_, router);
-    if (coordinator_) cluster::add_upgrade_route(router, *node_);
+    if (node_) cluster::add_upgrade_route(router, *node_);
     http::add_whoami_route(router);
     http::add_openapi_route(router, std::string(version()));
     server_->replace_routes(std::move(router));

@@ -82,6 +82,12 @@ json::object cluster_json(const node::ClusterStatus& status, const std::vector<j
   for (std::size_t i = 0; i < status.members.size(); ++i) members.push_back(member_json(status.members[i], replicas[i], groups, problems));
   for (const auto& [key, assignment] : overview.assignments)
     connectors.push_back(assignment_json(key, assignment, overview.nodes, status, problems));
+  if (const node::MemberStatus& self = status.members[status.self]; self.caught_up && self.levels.required > status.feature_level) {
+    problems.emplace_back(
+        fmt::format("the upgrade to feature level {} is unfinished, and this node cannot return to the previous release. "
+                    "Run `sluice cluster upgrade --yes`",
+                    self.levels.required));
+  }
   const bool healthy =
       problems.empty() && std::ranges::all_of(members, [](const json::value& member) { return member.at("state") == "up"; });
   return {{"name", status.name},

@@ -6,7 +6,7 @@
 
 namespace sluice::cluster {
 
-// Adds POST /api/v1/cluster/upgrade, which raises the feature level to this release's. `node` is a cluster member and outlives the router.
+// Adds POST /api/v1/cluster/upgrade, which raises the feature level to this release's. `node` may be standalone, and outlives the router.
 void add_upgrade_route(http::Router& router, node::Node& node);
 
 }  // namespace sluice::cluster

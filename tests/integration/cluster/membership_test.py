@@ -10,6 +10,45 @@ RELEASED = Path(__file__).resolve().parents[2] / "compat/c36166b"
 
 
 class Membership(ClusterTest):
+    def test_feature_level_of_a_standalone_node_reaches_the_grown_cluster(self):
+        first = self.nodes[0]
+        first.start()
+        first.create_topic("s/t")
+        self.assertIn("now 2", first.cli("cluster", "upgrade", "--yes"))
+        first.stop()
+        self.cluster.configure()
+        first.cli("cluster", "grow")
+        for node in self.nodes[1:]:
+            shutil.copytree(first.data, node.data)
+            node.cli("cluster", "grow")
+        self.cluster.start()
+        for node in self.nodes:
+            self.assertEqual(node.get("cluster")["feature_level"], 2)
+            self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 2, 0]))
+
+    def test_feature_level_needs_every_member(self):
+        n1, _, n3 = self.nodes
+        self.cluster.form()
+        n3.kill()
+        wait_for(lambda: n1.get("cluster")["members"][2]["supported_feature_level"] is None, "the loss of n3")
+        self.assertIn("node 'n3' is unreachable", n1.cli("cluster", "upgrade", "--yes", code=1))
+        self.assertEqual((n1.data / "member").read_bytes()[:2], bytes([1, 0]))
+
+    def test_unfinished_upgrade_is_reported_until_it_is_repeated(self):
+        n1, _, n3 = self.nodes
+        self.cluster.form()
+        obstacle = n3.data / "member.staging"
+        obstacle.mkdir()
+        refusal = n1.cli("cluster", "upgrade", "--yes", code=1)
+        self.assertIn("node 'n3' has not stored the level", refusal)
+        self.assertIn("the upgrade is unfinished", refusal)
+        wait_for(lambda: "level 2 is unfinished" in str(n1.get("cluster")["problems"]), "the problem")
+        self.assertEqual(n1.get("cluster")["feature_level"], 1)
+        obstacle.rmdir()
+        wait_for(lambda: n1.post("cluster/upgrade"), "the upgrade")
+        self.cluster.await_health()
+        self.assertEqual(n3.get("cluster")["feature_level"], 2)
+
     def grow_from(self, first):
         self.cluster.configure()
         first.cli("cluster", "grow")

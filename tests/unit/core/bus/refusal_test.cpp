@@ -44,6 +44,21 @@ TEST_F(Refusals, TheRefusedSideLearnsTheReasonAndWarnsOnce) {
   }
 }
 
+TEST_F(Refusals, DisconnectRepeatsTheHandshakeWithTheCurrentHello) {
+  std::atomic<bool> raised{false};
+  Node a(member(0), {.hello = [&] { return bytes_of(raised ? "level 2" : "level 1"); }});
+  Node b(member(1), {.admit = [](PeerIndex, Bytes hello) -> Result<void> {
+           if (as_text(hello) == "level 1") return {};
+           return fail(Errc::kConfigMismatch, std::string(as_text(hello)));
+         }});
+  ASSERT_TRUE(a.await_links({true}));
+  raised = true;
+  a->disconnect(1, Error(Errc::kRefused, "too old"));
+  ASSERT_TRUE(a.await([](const auto& seen) { return !seen.refusals.empty(); }));
+  EXPECT_EQ(a.events().refusals[0], "bus.config_mismatch: level 2");
+  EXPECT_EQ(a.events().links, (std::vector{true, false}));
+}
+
 TEST_F(Refusals, StrangersDoNotDisturbAnEstablishedLink) {
   Node a(member(0));
   Node b(member(1));
