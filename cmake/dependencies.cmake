@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # Every third-party package of the product, from Debian. docs/adr/ says why each one.
 find_package(Threads REQUIRED)
+if(POLICY CMP0167)
+  cmake_policy(SET CMP0167 NEW)  # Boost's own package configuration
+endif()
 find_package(Boost 1.81 REQUIRED COMPONENTS json url)
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
@@ -15,6 +18,12 @@ pkg_check_modules(tomlplusplus REQUIRED IMPORTED_TARGET tomlplusplus)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(lz4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
+# Only RE2's libraries are looked up: its compiler flags on Debian 12 include -std=c++11, and the static queries of pkg_check_modules take
+# half a minute on Debian 13.
+execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --libs-only-L --libs-only-l re2 OUTPUT_VARIABLE re2_libraries COMMAND_ERROR_IS_FATAL ANY)
+separate_arguments(re2_libraries UNIX_COMMAND "${re2_libraries}")
+add_library(PkgConfig::re2 INTERFACE IMPORTED)
+target_link_libraries(PkgConfig::re2 INTERFACE ${re2_libraries})
 find_package(CLI11 REQUIRED)
 find_path(VALIJSON_INCLUDE_DIR valijson/validator.hpp REQUIRED)
 find_package(prometheus-cpp REQUIRED COMPONENTS core)

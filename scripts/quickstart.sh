@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Sets everything up on Debian 12, builds the release and runs the main job: FILE → file_source → log → file_sink.
+# Sets everything up on Debian 12 or 13, builds the release and runs the main job: FILE → file_source → log → file_sink.
 #   scripts/quickstart.sh [FILE]   default: /var/log/dpkg.log, or a shipped sample if there is none
 #   scripts/quickstart.sh --cluster   runs a job on three local nodes and kills one of them
 #   scripts/quickstart.sh --stop   stops every daemon that it started

@@ -1,53 +1,94 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs what building, testing and running Sluice needs on Debian 12, and only what is missing. Idempotent.
+# Installs what building, testing and running Sluice needs on Debian 12 or 13, and only what is missing. Idempotent.
 #   scripts/setup.sh                       everything (default)
-#   scripts/setup.sh --build               what a release build of every connector needs
+#   scripts/setup.sh --build               what a release build of every connector and its packages need
 #   scripts/setup.sh --build FOLDER...     what the daemon and these connector or test folders need
-# A folder under connectors/ or tests/ lists its own Debian packages in packages.txt; "#" starts a comment.
+#   scripts/setup.sh --list ...            prints the packages instead of installing them
+# A folder lists its own Debian packages in packages.txt; "#" starts a comment.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 build_packages=(
   libcsv-dev libflatbuffers-dev libprotobuf-dev libprotoc-dev libjs-chart.js
   clang-19 libclang-rt-19-dev mold ccache libjemalloc2 cmake ninja-build pkg-config git ca-certificates python3 dpkg-dev file
-  g++-12 libstdc++-12-dev libboost1.81-dev libboost-json1.81-dev libboost-url1.81-dev libtomlplusplus-dev libfmt-dev libspdlog-dev libcli11-dev
+  g++ libtomlplusplus-dev libfmt-dev libspdlog-dev libcli11-dev
   liblz4-dev libzstd-dev
   libcurl4-openssl-dev libssl-dev libvalijson-dev libxxhash-dev prometheus-cpp-dev zlib1g-dev libgtest-dev libgmock-dev libsqlite3-dev
   libjq-dev librdkafka-dev libre2-dev
 )
 # clang-tidy 22 skips system headers, which makes it over twice as fast as version 19.
 test_packages=(
-  e2fsprogs mount gcc-12 clang-tidy-22 clang-format-19 llvm-19 strace binutils openssl iproute2 util-linux curl
+  e2fsprogs mount gcc-12 g++-12 clang-tidy-22 clang-format-19 llvm-19 strace binutils openssl iproute2 util-linux curl
   redis-server libhiredis-dev sqlite3 logrotate nftables shellcheck python3-venv xz-utils tinyproxy-bin
 )
 
+# Prints the folder and, recursively, the folders under connectors/ that define a library which it links.
+with_libraries() {  # folder
+  local target list
+  echo "$1"
+  [ -f "$1/CMakeLists.txt" ] || return 0
+  while read -r target; do
+    while read -r list; do
+      [ "$list" -ef "$1/CMakeLists.txt" ] || with_libraries "$(dirname "$list")"
+    done < <(grep -rlE --include=CMakeLists.txt "add_library\($target\b" connectors)
+  done < <(sed 's/#.*//' "$1/CMakeLists.txt" | grep -oE '\bsluice_\w+' | sort -u)
+}
+
+list_only=false
+if [ "${1:-}" = --list ]; then
+  list_only=true
+  shift
+fi
+
+. /etc/os-release
+system=${ID:-}-${VERSION_ID:-}
 packages=("${build_packages[@]}")
+if [ "$system" = debian-12 ]; then
+  # The default Boost of Debian 12 is 1.74.
+  packages+=(libboost1.81-dev libboost-json1.81-dev libboost-url1.81-dev)
+else
+  packages+=(libboost-dev libboost-json-dev libboost-url-dev)
+fi
+
 if [ $# -eq 0 ]; then
   packages+=("${test_packages[@]}")
   # Only the linters need Node.js. Debian's npm conflicts with other Node.js packages, so an installed one is kept.
   command -v npm >/dev/null || packages+=(nodejs npm)
-  mapfile -t lists < <(find connectors tests -name packages.txt)
+  mapfile -t lists < <(find connectors packaging tests -name packages.txt)
+elif [ "$*" = --build ]; then
+  mapfile -t lists < <(find connectors packaging -name packages.txt)
 elif [ "$1" = --build ]; then
   shift
-  [ $# -gt 0 ] || set -- connectors/*/*/
+  folders=()
   for folder in "$@"; do
     [ -d "$folder" ] || { echo "setup: no such folder: $folder" >&2; exit 2; }
+    mapfile -t -O "${#folders[@]}" folders < <(with_libraries "$folder")
   done
-  mapfile -t lists < <(find "$@" -maxdepth 1 -name packages.txt)
+  mapfile -t lists < <(find "${folders[@]}" -maxdepth 1 -name packages.txt)
 else
-  echo "usage: scripts/setup.sh [--build [FOLDER...]]" >&2
+  echo "usage: scripts/setup.sh [--list] [--build [FOLDER...]]" >&2
   exit 2
 fi
 for list in "${lists[@]}"; do
   mapfile -t -O "${#packages[@]}" packages < <(sed 's/#.*//' "$list" | grep -oE '[^[:space:]]+')
 done
-
-. /etc/os-release
-if [ "${ID:-}" != debian ] || [ "${VERSION_ID:-}" != 12 ]; then
-  echo "setup: only Debian 12 is supported (found ${PRETTY_NAME:-unknown}); install the equivalents of these packages: ${packages[*]}" >&2
-  exit 1
+# Only Debian 12 has the client that the ClickHouse server test uses.
+[ "$system" = debian-12 ] || packages=("${packages[@]/#clickhouse-client/}")
+mapfile -t packages < <(printf '%s\n' "${packages[@]}" | grep . | sort -u)
+if "$list_only"; then
+  printf '%s\n' "${packages[@]}"
+  exit 0
 fi
+
+case $system in
+  debian-12 | debian-13) ;;
+  ubuntu-24.04) echo "setup: Ubuntu 24.04 is untested; trying the packages of Debian 13" >&2 ;;
+  *)
+    echo "setup: only Debian 12 and 13 are supported (found ${PRETTY_NAME:-unknown}); install the equivalents of these packages: ${packages[*]}" >&2
+    exit 1
+    ;;
+esac
 
 missing=()
 for package in "${packages[@]}"; do
@@ -66,5 +107,5 @@ if [ "$(id -u)" -ne 0 ]; then
 fi
 echo "setup: installing ${missing[*]}"
 "${as_root[@]}" apt-get update -qq
-"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" </dev/null >/dev/null
+"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -qq --no-install-recommends "${missing[@]}" </dev/null >/dev/null
 echo "setup: done"

@@ -56,7 +56,7 @@ std::vector<ValueTest> read_value_tests(Options& options) {
   }
   if (options.find("matches") != nullptr) {
     tests.emplace_back([pattern = read_pattern(options, "matches")](Value value) {
-      return !value.is_container() && !value.is(Kind::kNull) && RE2::PartialMatch(value.text(), *pattern);
+      return !value.is_container() && !value.is(Kind::kNull) && RE2::PartialMatch(for_re2(value.text()), *pattern);
     });
   }
   if (options.find("exists") != nullptr) {

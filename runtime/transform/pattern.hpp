@@ -7,6 +7,11 @@
 
 namespace sluice::transform {
 
+// Debian 13's RE2 takes an absl::string_view, to which std::string_view does not convert.
+[[nodiscard]] inline re2::StringPiece for_re2(std::string_view text) {
+  return {text.data(), text.size()};
+}
+
 // Compiles the regular expression at `key`, and reports a syntax error there.
 [[nodiscard]] inline std::shared_ptr<const RE2> read_pattern(Options& options, std::string_view key) {
   auto pattern = std::make_shared<const RE2>(std::string(options.text(key)), RE2::Quiet);

@@ -59,7 +59,7 @@ Result<void> read_rfc5424_header(Scanner& in, SyslogParts& parts, Arena& arena) 
 Result<void> read_rfc3164_header(Scanner& in, SyslogParts& parts) {
   static const RE2 kTime(R"(([A-Z][a-z]{2} +\d\d? \d\d:\d\d:\d\d(?:\.\d+)?|\d{4}-\d\d-\d\dT\d\d:\d\d:\S+) )");
   re2::StringPiece time;
-  if (!kTime.Match(in.rest, 0, in.rest.size(), RE2::ANCHOR_START, &time, 1)) {
+  if (!kTime.Match({in.rest.data(), in.rest.size()}, 0, in.rest.size(), RE2::ANCHOR_START, &time, 1)) {
     // RFC 3164, 4.3.2: without a valid timestamp, everything after the priority is the message.
     if (!parts.facility.empty()) return {};
     return syslog_expected("a timestamp such as \"Mar  1 12:30:45\"");

@@ -55,7 +55,7 @@ StepPtr make_parse_regex(Options& options) {
     options.reject("pattern", "two groups have the same name");
   std::vector<re2::StringPiece> groups(pattern->NumberOfCapturingGroups() + 1);
   return parsing_step(options, [pattern, groups](std::string_view line, Arena& arena) mutable -> Result<Value> {
-    if (!pattern->Match(line, 0, line.size(), RE2::UNANCHORED, groups.data(), static_cast<int>(groups.size()))) {
+    if (!pattern->Match(for_re2(line), 0, line.size(), RE2::UNANCHORED, groups.data(), static_cast<int>(groups.size()))) {
       return fail(Errc::kDecode, "the text does not match the pattern");
     }
     Value parsed = Value::object();

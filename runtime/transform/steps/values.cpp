@@ -112,7 +112,7 @@ struct Masker {
     std::size_t copied = 0;
     re2::StringPiece match;
     for (std::size_t at = 0; at < text.size() && out.size() <= kWorkBytesMax;) {
-      if (!pattern->Match(text, at, text.size(), RE2::UNANCHORED, &match, 1)) break;
+      if (!pattern->Match(for_re2(text), at, text.size(), RE2::UNANCHORED, &match, 1)) break;
       const auto start = static_cast<std::size_t>(match.data() - text.data());
       at = start + std::max<std::size_t>(match.size(), 1);
       if (match.empty()) continue;

@@ -1,0 +1,3 @@
+# SPDX-License-Identifier: Apache-2.0
+add_test(NAME Packaging.setup COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/setup_test.py)
+set_tests_properties(Packaging.setup PROPERTIES LABELS integration TIMEOUT 300)
