@@ -4,7 +4,8 @@
 #include <fmt/format.h>
 
 #include <cmath>
-#include <utility>
+#include <cstdlib>
+#include <cstring>
 
 #include "runtime/transform/decimal.hpp"
 #include "runtime/transform/json.hpp"
@@ -138,16 +139,22 @@ Result<void> check_exact() {
               "pass it through unchanged, or cast the field to a string before this step");
 }
 
-bool library_is_supported() {
-  const auto noticed = [] { return std::exchange(numbers.read_rounded, false); };
-  const jv large = jv_number(0x1p60);
-  jv_free(jv_dump_string(large, 0));
-  return noticed() && jv_equal(large, jv_number(1)) == 0 && noticed() && jv_cmp(large, jv_number(1)) > 0 && noticed();
+void end_records() {
+  begin_record();
+  numbers.running = false;
 }
 
 extern "C" [[gnu::visibility("default"), gnu::used]] double jv_number_value(jv number) {
   if (number.kind_flags == JV_KIND_NUMBER && is_rounded(number)) numbers.read_rounded = true;
   return number.u.number;
+}
+
+// Only libjq 1.7 calls this. Like the parser of 1.6, it accepts decimal notation, "nan" and "infinity".
+extern "C" [[gnu::visibility("default"), gnu::used]] jv jv_number_with_literal(const char* text) {
+  char* end = nullptr;
+  const double value = std::strtod(text, &end);
+  const bool only_for_c = std::strpbrk(text, "xX(\v\f") != nullptr;
+  return end == text || *end != '\0' || only_for_c ? jv_invalid() : jv_number(value);
 }
 
 extern "C" [[gnu::visibility("default"), gnu::used]] jv jv_parse_sized(const char* text, int length) {

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// Carries exact numbers through libjq 1.6, which stores every number as a double.
+// Carries exact numbers through libjq 1.6 and 1.7, as doubles.
 //
 // A jv is passed by value, and a number leaves its `size` member unused. to_jv() stores the index of the number's text there. The
 // index survives wherever jq only moves the number, and any computation makes a new number without it.
 // libjq reads a number only through jv_number_value(). This program replaces that function to notice each read of a rounded number.
 // It also replaces jv_parse_sized(), so that fromjson and tonumber keep the text too.
+// libjq 1.7 has a second, decimal kind of number. The replaced jv_number_with_literal() makes a double instead, so that kind never occurs.
 #pragma once
 
 extern "C" {
@@ -43,7 +44,7 @@ transform::Arena& begin_record();
 [[nodiscard]] Result<transform::Value> from_jv(const Owned& value, std::size_t depth = 0);
 // Fails if a rounded number has been read since begin_record().
 [[nodiscard]] Result<void> check_exact();
-// Tests that the loaded libjq behaves as described above.
-[[nodiscard]] bool library_is_supported();
+// Returns to the state before the first begin_record(), so that another program can be compiled.
+void end_records();
 
 }  // namespace sluice::jq_worker

@@ -6,20 +6,11 @@
 #include <cstdlib>
 
 #include "runtime/transform/jq/protocol.hpp"
+#include "runtime/transform/jq_worker/prelude.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace sluice::jq_worker {
 namespace {
-
-// Goes in front of the program, on its first line. A program that does not start the text cannot use import or include.
-std::string prelude(bool metadata) {
-  std::string text;
-  for (const char* const name : {"input", "inputs", "input_filename", "input_line_number", "modulemeta", "get_search_list",
-                                 "get_prog_origin", "get_jq_origin", "halt", "halt_error", "halt_error(code)"}) {
-    text += fmt::format(R"(def {0}: error("{0} is not available in a transform"); )", name);
-  }
-  return text + (metadata ? ".[0] as {$key, $headers, $timestamp, $topic} | .[1] | " : ". | ");
-}
 
 std::string message_text(const Owned& message) {
   return std::string(Owned(message.kind() == JV_KIND_STRING ? message.copy() : jv_dump_string(message.copy(), 0)).text());
@@ -51,8 +42,7 @@ Interpreter::Interpreter() : state_(jq_init()) {
 }
 
 Result<void> Interpreter::compile(std::string_view program, bool metadata) {
-  if (!library_is_supported())
-    return fail(Errc::kInternal, "this build of libjq cannot keep numbers exact; install libjq1 1.6 from Debian 12");
+  end_records();
   metadata_ = metadata;
   if (jq_compile(state_, prelude(metadata).append(program).c_str()) == 0)
     return fail(Errc::kInvalidArgument, tidy_compile_error(compile_error_));

@@ -19,6 +19,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/transform/jq/protocol.hpp"
 #include "runtime/transform/jq_worker/interpreter.hpp"
+#include "runtime/transform/jq_worker/library_check.hpp"
 #include "runtime/transform/json.hpp"
 #include "runtime/transform/options.hpp"
 
@@ -125,6 +126,7 @@ Result<void> serve() {
   if (!confine(settings.integer("memory_bytes", 0, 0, INT64_MAX / 2)) || !start_cpu_timer()) {
     return fail(errno_error(errno, "cannot set the limits of the jq process"));
   }
+  SLUICE_CHECK(check_library());
   Interpreter interpreter;
   SLUICE_CHECK(interpreter.compile(settings.text("program"), settings.flag("metadata", false)));
   serve_records(interpreter, settings.integer("timeout_ms", 0, 0, INT64_MAX));

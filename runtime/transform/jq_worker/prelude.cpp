@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/transform/jq_worker/prelude.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+namespace sluice::jq_worker {
+namespace {
+
+// Only one of the two versions has these.
+constexpr std::string_view kAddedOrRemoved = R"jq(
+def leaf_paths: paths(scalars);
+def recurse_down: recurse;
+def scalars_or_empty: select((type != "array" and type != "object") or length == 0);
+def abs: if . < 0 then -. else . end;
+def pick(wanted): . as $whole | reduce path(wanted) as $path (null; setpath($path; $whole | getpath($path)));
+def debug(messages): (messages | empty), .;
+def stderr: .;
+)jq";
+
+// libjq 1.6 gets these wrong: limit(0; f) has an output, `|= empty` skips array elements, and `try` breaks `|=`, any and all.
+// The compiler turns `|=` into a call of _modify.
+constexpr std::string_view kCorrected = R"jq(
+def _library_limit($count; items): limit($count; items);
+def limit($count; items): if $count == 0 then empty else _library_limit($count; items) end;
+def nth($index; items):
+  if $index < 0 then error("nth doesn't support negative indices") else [limit($index + 1; items)][$index | ceil:][] end;
+def any(items; condition): [first(items | select(condition))] != [];
+def any(condition): any(.[]; condition);
+def all(items; condition): [first(items | select(condition | not))] == [];
+def all(condition): all(.[]; condition);
+def _modify(targets; update):
+  reduce path(targets) as $path ([., []];
+    [first(.[0] | getpath($path) | update)] as $new
+    | if $new == [] then setpath([1, (.[1] | length)]; $path) else setpath([0] + $path; $new[0]) end)
+  | .[1] as $deleted | .[0] | delpaths($deleted);
+def map_values(f): .[] |= f;
+def walk(f): def visit: if type == "object" then map_values(visit) elif type == "array" then map(visit) else . end | f; visit;
+)jq";
+
+// libjq 1.6 repeats empty matches, and its gsub matches ^ again after each replacement.
+// libjq 1.7 gives empty matches captures, and adds an empty match after a match that reaches the end of the text.
+constexpr std::string_view kRegularExpressions = R"jq(
+def _library_match($regex; $flags): match($regex; $flags);
+def match($regex; $flags):
+  length as $length
+  | foreach _library_match($regex; $flags) as $match ([-1];
+      [$match.offset + ([$match.length, 1] | max), $match.offset >= .[0] and .[0] != $length];
+      if .[1] | not then empty elif $match.length == 0 then $match + {captures: []} else $match end);
+def match($regex): if $regex | type == "array" then match($regex[0]; $regex[1]) else match($regex; null) end;
+def _named_groups: reduce (.captures[] | select(.name != null)) as $group ({}; .[$group.name] = $group.string);
+def capture($regex; $flags): match($regex; $flags) | _named_groups;
+def capture($regex): match($regex) | _named_groups;
+def scan($regex; $flags): match($regex; "g" + $flags) | if .captures == [] then .string else [.captures[].string] end;
+def scan($regex): scan($regex; null);
+def splits($regex; $flags):
+  [0, (match($regex; "g" + $flags) | .offset, .offset + .length), length] as $bounds
+  | range(0; $bounds | length; 2) as $index | .[$bounds[$index]:$bounds[$index + 1]];
+def splits($regex): splits($regex; null);
+def split($regex; $flags): [splits($regex; $flags)];
+def sub($regex; replacement; $flags):
+  . as $text | [match($regex; $flags)] as $matches
+  | def from($index; $offset):
+      if $index == ($matches | length) then $text[$offset:]
+      else $matches[$index] as $match
+        | $text[$offset:$match.offset] + ($match | _named_groups | replacement) + from($index + 1; $match.offset + $match.length)
+      end;
+    from(0; 0);
+def sub($regex; replacement):
+  if $regex | type == "array" then sub($regex[0]; replacement; $regex[1]) else sub($regex; replacement; null) end;
+def gsub($regex; replacement; $flags): sub($regex; replacement; $flags + "g");
+def gsub($regex; replacement): sub($regex; replacement; "g");
+)jq";
+
+// libjq 1.7 also escapes these five characters in @uri. The compiler turns @name into a call of format.
+constexpr std::string_view kUriFormat = R"jq(
+def _library_format($name): format($name);
+def format($name):
+  _library_format($name)
+  | if $name != "uri" then .
+    else reduce (["%21", "!"], ["%27", "'"], ["%28", "("], ["%29", ")"], ["%2A", "*"]) as [$code, $plain] (.; split($code) | join($plain))
+    end;
+)jq";
+
+}  // namespace
+
+std::string prelude(bool metadata) {
+  std::string text;
+  for (const char* const name : {"input", "inputs", "input_filename", "input_line_number", "modulemeta", "get_search_list",
+                                 "get_prog_origin", "get_jq_origin", "halt", "halt_error", "halt_error(code)"}) {
+    text += fmt::format(R"(def {0}: error("{0} is not available in a transform"); )", name);
+  }
+  text.append(kAddedOrRemoved).append(kCorrected).append(kRegularExpressions).append(kUriFormat);
+  std::ranges::replace(text, '\n', ' ');
+  return text + (metadata ? ".[0] as {$key, $headers, $timestamp, $topic} | .[1] | " : ". | ");
+}
+
+}  // namespace sluice::jq_worker
