@@ -6,9 +6,18 @@ install(CODE "set(CMAKE_INSTALL_BINDIR \"${CMAKE_INSTALL_BINDIR}\")
 configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/sluice.service.in\"
   \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/systemd/system/sluice.service\" @ONLY)" COMPONENT daemon)
 install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION share/doc/sluice COMPONENT daemon)
+install(FILES ${CMAKE_SOURCE_DIR}/CHANGELOG.md DESTINATION share/doc/sluice COMPONENT daemon OPTIONAL)
 install(FILES sluice.toml.example DESTINATION share/sluice COMPONENT daemon)
 install(FILES sluice.bash-completion DESTINATION share/bash-completion/completions RENAME sluice COMPONENT daemon)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy DESTINATION share/sluice COMPONENT daemon PATTERN README.md EXCLUDE)
+
+get_property(missing_libraries GLOBAL PROPERTY SLUICE_MISSING_LIBRARIES)
+if(missing_libraries)
+  list(REMOVE_DUPLICATES missing_libraries)
+  list(JOIN missing_libraries ", " missing_libraries)
+  install(CODE "message(WARNING \"This build lacks the connectors that need ${missing_libraries}. \"
+    \"Run scripts/setup.sh --build, then configure and build again.\")" COMPONENT daemon)
+endif()
 
 add_custom_command(OUTPUT sluice.1.gz DEPENDS sluice make_man_page.py
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/make_man_page.py $<TARGET_FILE:sluice> ${SLUICE_VERSION} sluice.1.gz)
@@ -44,8 +53,8 @@ durable, replicated log.")
   install(FILES debian/copyright ${CMAKE_CURRENT_BINARY_DIR}/changelog.gz DESTINATION share/doc/${name} COMPONENT ${component})
 endmacro()
 
-# `cpack` in a build directory with target `product` built: sluice_VERSION_ARCH.deb and sluice-sdk_VERSION_ARCH.deb.
-set(CPACK_GENERATOR DEB)
+# `cpack` in a build directory with target `product` built makes the Debian packages (-G DEB) and the archive (-G External).
+set(CPACK_GENERATOR DEB External)
 set(CPACK_PACKAGE_VERSION ${SLUICE_VERSION})
 set(CPACK_PACKAGE_CONTACT "${SLUICE_MAINTAINER}")
 set(CPACK_PACKAGE_DIRECTORY ${CMAKE_BINARY_DIR}/packages)
@@ -70,4 +79,11 @@ foreach(package IN LISTS connector_packages)
   set(CPACK_DEBIAN_${component}_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_${component}_PACKAGE_DEPENDS "sluice (= ${SLUICE_VERSION}), libcurl4 (>= ${SLUICE_CURL_MINIMUM})")
 endforeach()
+
+add_library(sluice_archive_paths SHARED archive/paths.c)
+install(TARGETS sluice_archive_paths LIBRARY DESTINATION lib/sluice/lib COMPONENT archive EXCLUDE_FROM_ALL)
+set(CPACK_EXTERNAL_PACKAGE_SCRIPT ${CMAKE_CURRENT_SOURCE_DIR}/archive/package.cmake)
+set(CPACK_SLUICE_BUILD ${CMAKE_BINARY_DIR})
+set(CPACK_SLUICE_PYTHON ${Python3_EXECUTABLE})
+set(CPACK_SLUICE_COMPONENTS ${CPACK_COMPONENTS_ALL} archive)
 include(CPack)

@@ -6,7 +6,7 @@ COPY . .
 RUN scripts/setup.sh --build \
     && cmake --preset release \
     && cmake --build --preset release --target product \
-    && env -C build/release cpack \
+    && env -C build/release cpack -G DEB \
     && rm build/release/packages/sluice-sdk_*.deb
 
 FROM debian:12-slim

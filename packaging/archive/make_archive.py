@@ -1,0 +1,108 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Makes the relocatable archive of a build and prints its path. Usage: make_archive.py BUILD VERSION OUTPUT_FOLDER COMPONENT..."""
+import os
+import platform
+import re
+import shutil
+import subprocess
+import sys
+import sysconfig
+import tempfile
+from pathlib import Path
+
+PREFIX = "/opt/sluice"  # only the systemd unit names it
+LIBRARIES = "lib/sluice/lib"
+NOTICES = "share/doc/sluice/third-party"
+SYSTEM_FOLDER = Path("/usr/lib") / sysconfig.get_config_var("MULTIARCH")
+# These come from the user's system. A bundled libstdc++ would break plugins that were built with a newer compiler.
+SYSTEM_LIBRARY = re.compile(r"(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+))\.so")
+# Loaded with dlopen, so ldd does not list them. paths.c names the folders.
+LOADED_LIBRARIES = ["librdkafka.so.1"]
+MODULES = {"mariadb": "libmariadb3/plugin/*.so", "openssl": "ossl-modules/legacy.so", "sasl": "sasl2/libgssapiv2.so"}
+
+
+def run(*command: str | Path, **environment: str) -> str:
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith("LD_")}
+    return subprocess.check_output(command, text=True, env=inherited | {"LC_ALL": "C"} | environment)
+
+
+def needed_libraries(files: list[Path]) -> dict[str, Path]:
+    """Maps the soname of every direct and indirect dependency to its file."""
+    listing = run("ldd", *files)
+    if missing := re.findall(r"(\S+) => not found", listing):
+        sys.exit(f"archive: {', '.join(sorted(set(missing)))} not found; run scripts/setup.sh --build")
+    return {name: Path(path) for name, path in re.findall(r"\t(\S+) => (.+) \(0x", listing) if not SYSTEM_LIBRARY.match(name)}
+
+
+def files_to_bundle(root: Path) -> dict[str, Path]:
+    """Maps each name under LIBRARIES to the system's file."""
+    files = {name: SYSTEM_FOLDER / name for name in LOADED_LIBRARIES}
+    for folder, pattern in MODULES.items():
+        modules = sorted(SYSTEM_FOLDER.glob(pattern))
+        if not modules:
+            sys.exit(f"archive: {SYSTEM_FOLDER / pattern} not found; run scripts/setup.sh --build")
+        files |= {f"{folder}/{module.name}": module for module in modules}
+    return files | needed_libraries([*root.glob("bin/*"), *root.glob("lib/sluice/plugins/*.so"), *files.values()])
+
+
+def bundle(root: Path, files: dict[str, Path]) -> None:
+    for name, source in files.items():
+        copy = root / LIBRARIES / name
+        copy.parent.mkdir(exist_ok=True)
+        shutil.copyfile(source, copy)
+        if run("patchelf", "--print-rpath", copy).strip():
+            run("patchelf", "--remove-rpath", copy)  # it would hide the program's RPATH
+    # Unlike RUNPATH, a program's RPATH applies to everything that it loads. Plugins cannot have their own, because the daemon loads copies.
+    for program in root.glob("bin/*"):
+        if program.name != "sluice-jq":  # jq programs must see an empty environment
+            run("patchelf", "--add-needed", "libsluice_archive_paths.so", program)
+        run("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/../{LIBRARIES}", program)
+
+
+def owning_packages(files: dict[str, Path]) -> dict[str, str]:
+    """Maps each name to the Debian package of its file."""
+    # Debian 12 records some files of /usr/lib under /lib.
+    paths = {name: str(file.resolve()).removeprefix("/usr") for name, file in files.items()}
+    owners = {}
+    for line in run("dpkg-query", "--search", *(f"*{path}" for path in paths.values())).splitlines():
+        package, _, path = line.partition(": ")
+        owners[path.removeprefix("/usr")] = package
+    return {name: owners[path] for name, path in paths.items()}
+
+
+def add_licences(root: Path, files: dict[str, Path]) -> None:
+    notices = root / NOTICES
+    packages = owning_packages(files)
+    sources = dict(line.split(" ", 1) for line in run(
+        "dpkg-query", "--show", "--showformat=${binary:Package} ${source:Package} ${source:Version}\n", *set(packages.values())).splitlines())
+    rows = ["# File in lib/sluice/lib, its licence file in this folder, and the Debian source package and version that it was built from.",
+            "# The licence files refer to /usr/share/common-licenses, which is copied here."]
+    for name, package in sorted(packages.items()):
+        short_name = package.partition(":")[0]
+        shutil.copyfile(f"/usr/share/doc/{short_name}/copyright", notices / f"{short_name}.copyright")
+        rows.append(f"{name} {short_name}.copyright {sources[package]}")
+    (notices / "libraries.txt").write_text("\n".join(rows) + "\n")
+    shutil.copytree("/usr/share/common-licenses", notices / "common-licenses", symlinks=True)
+
+
+def main() -> None:
+    build, version, output, *components = sys.argv[1:]
+    # The name gives the builder's glibc, which the bundled libraries may need.
+    glibc = run("getconf", "GNU_LIBC_VERSION").split()[1]
+    name = f"sluice-{version}"
+    archive = Path(output) / f"{name}-linux-{platform.machine()}-glibc{glibc}.tar.gz"
+    with tempfile.TemporaryDirectory(dir=output) as stage:
+        for component in components:
+            run("cmake", "--install", build, "--component", component, "--prefix", PREFIX, "--strip", DESTDIR=stage)
+        root = Path(stage + PREFIX).rename(Path(stage) / name)
+        files = files_to_bundle(root)
+        bundle(root, files)
+        add_licences(root, files)
+        run("tar", "--create", "--file", archive, "--use-compress-program=pigz --no-name", "--sort=name", "--owner=0", "--group=0",
+            "--numeric-owner", "--mode=u+rw,go=rX", "--directory", stage, name)
+    print(archive)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,5 @@
+# SPDX-License-Identifier: Apache-2.0
+# Run by cpack's External generator. The TGZ generator would record the builder as the owner of every file.
+execute_process(COMMAND ${CPACK_SLUICE_PYTHON} ${CMAKE_CURRENT_LIST_DIR}/make_archive.py
+  ${CPACK_SLUICE_BUILD} ${CPACK_PACKAGE_VERSION} ${CPACK_TOPLEVEL_DIRECTORY} ${CPACK_SLUICE_COMPONENTS}
+  OUTPUT_VARIABLE CPACK_EXTERNAL_BUILT_PACKAGES OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)

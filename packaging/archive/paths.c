@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+// The archive's programs load this library first. The bundled libraries have Debian's paths compiled in, so it points them to the
+// bundled modules and to the system's CA certificates. A variable that the user has set is kept.
+#define _GNU_SOURCE
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static void point_to_modules(const char* variable, const char* programs, const char* folder) {
+  char* path = NULL;
+  if (asprintf(&path, "%s/../lib/sluice/lib/%s", programs, folder) < 0) return;
+  setenv(variable, path, 0);
+  free(path);
+}
+
+static void point_to_certificates(void) {
+  if (access("/usr/lib/ssl/certs", F_OK) == 0) return;
+  // The places that the bundled libcurl uses.
+  setenv("SSL_CERT_FILE", "/etc/ssl/certs/ca-certificates.crt", 0);
+  setenv("SSL_CERT_DIR", "/etc/ssl/certs", 0);
+}
+
+__attribute__((constructor)) static void set_paths(void) {
+  point_to_certificates();
+  char programs[PATH_MAX];
+  if (realpath("/proc/self/exe", programs) == NULL) return;
+  *strrchr(programs, '/') = '\0';
+  point_to_modules("MARIADB_PLUGIN_DIR", programs, "mariadb");
+  point_to_modules("OPENSSL_MODULES", programs, "openssl");
+  point_to_modules("SASL_PATH", programs, "sasl");
+}
