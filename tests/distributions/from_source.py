@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Follows the README on a fresh Debian, in a clone of the current commit."""
+import re
+
+from installation import SOURCE, InstallationTest
+from system import System, output_of
+
+CLONE = "/home/sluice"
+
+
+class FromSource(InstallationTest):
+    suite: str
+    libjq: str
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.system = System(cls.suite)
+        cls.addClassCleanup(cls.system.close)
+        cls.system.share_compiler_cache()
+        cls.system.install("sudo")
+        output_of("git", "clone", "--quiet", "--depth", "1", SOURCE.as_uri(), cls.system.path(CLONE))
+        # The README's order. The quickstart configures the same build directory with fewer libraries.
+        cls.system.show(f"cd {CLONE}; scripts/quickstart.sh | tee /tmp/quickstart.log; scripts/quickstart.sh --stop")
+        recipe = re.search(r"^\*\*Install\*\*.*?^```sh\n(.*?)^```", cls.system.path(f"{CLONE}/README.md").read_text(), re.DOTALL | re.MULTILINE)
+        assert recipe, "README.md has no sh block after **Install**"
+        cls.system.show(f"cd {CLONE}\n{recipe[1]}")
+
+    def test_the_quickstart_copies_the_real_dpkg_log(self) -> None:
+        self.assertIn("input and output are equal", self.system.path("/tmp/quickstart.log").read_text())
+        copied = self.system.run(f"cat {CLONE}/.quickstart/dpkg_log-*/out/lines.ndjson")
+        self.assertIn("status installed clang-19", copied)
+
+    def test_the_recipe_installs_every_connector(self) -> None:
+        self.assert_every_connector_loads("/usr/local/bin/sluice")
+
+    def test_a_jq_job_is_right(self) -> None:
+        self.assertRegex(self.system.run("dpkg-query --show --showformat='${Version}' libjq1"), f"^{self.libjq}")
+        self.assert_jq_job_is_right("/usr/local/bin/sluice")
+
+    def test_the_packages_install_and_the_archive_names_this_glibc(self) -> None:
+        self.system.run(f"cd {CLONE}/build/release; cpack")
+        glibc = self.system.run("getconf GNU_LIBC_VERSION").split()[1]
+        self.assertEqual(len(list(self.system.path(CLONE).glob(f"build/release/packages/*-glibc{glibc}.tar.gz"))), 1)
+        # A second system shows that the packages declare all that they need.
+        self.system, builder = System(self.suite), self.system
+        self.addCleanup(self.system.close)
+        self.system.share(builder.path(f"{CLONE}/build/release/packages"), "/packages", "ro")
+        self.system.install("$(ls /packages/*.deb | grep -v sluice-sdk)")
+        self.system.run("apt-get install --simulate /packages/sluice-sdk_*.deb")
+        self.assert_every_connector_loads("/usr/bin/sluice")
+        self.assert_jq_job_is_right("/usr/bin/sluice")
+
+
+class Debian12(FromSource):
+    suite, libjq = "bookworm", "1.6"
+
+
+class Debian13(FromSource):
+    suite, libjq = "trixie", "1.7"
+
+    def test_the_jq_unit_tests_pass(self) -> None:
+        self.system.show(f"cd {CLONE}; cmake --build --preset release --target unit_runtime_transform")
+        output = self.system.run(f"cd {CLONE}; build/release/bin/unit_runtime_transform")
+        self.assertIn("[       OK ] Jq.", output)
