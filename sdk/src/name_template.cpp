@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <ctime>
 
 #include <sluice/outcome.hpp>
 
@@ -27,9 +26,7 @@ std::string_view template_header(const Record& record, std::string_view name) {
   return last;
 }
 
-void append_template_time(const Record& record, const std::string& format, std::string& out) {
-  const std::chrono::microseconds time(record.origin_timestamp_us() != 0 ? record.origin_timestamp_us() : record.timestamp_us());
-  const std::time_t seconds = std::chrono::floor<std::chrono::seconds>(time).count();
+void append_template_time(std::time_t seconds, const std::string& format, std::string& out) {
   std::tm utc{};
   gmtime_r(&seconds, &utc);
   std::array<char, 32> text{};
@@ -47,10 +44,10 @@ std::string_view checked_template_value(const std::string& placeholder, std::str
 
 }  // namespace
 
-NameTemplate::NameTemplate(const std::string& pointer, std::string_view pattern) {
+NameTemplate::NameTemplate(const std::string& pointer, std::string_view pattern, const Dialect& dialect) : escape_(dialect.escape) {
   while (!pattern.empty()) {
-    const bool escaped = pattern.starts_with("{{") || pattern.starts_with("}}");
-    if (escaped || (pattern[0] != '{' && pattern[0] != '}')) {
+    const bool escaped = dialect.doubled_braces && (pattern.starts_with("{{") || pattern.starts_with("}}"));
+    if (escaped || (pattern[0] != '{' && (pattern[0] != '}' || !dialect.doubled_braces))) {
       if (parts_.empty() || parts_.back().kind != Kind::kLiteral) parts_.push_back({Kind::kLiteral, ""});
       parts_.back().text += pattern[0];
       pattern.remove_prefix(escaped ? 2 : 1);
@@ -58,33 +55,45 @@ NameTemplate::NameTemplate(const std::string& pointer, std::string_view pattern)
     }
     const std::size_t end = pattern.find_first_of("{}", 1);
     if (pattern[0] == '}' || end == std::string_view::npos || pattern[end] == '{') {
-      throw ConfigError(pointer, "the template has an unmatched brace", "write {{ or }} for a literal brace");
+      throw ConfigError(pointer, pattern[0] == '}' ? "the template has an unmatched brace" : "a placeholder has no closing brace",
+                        dialect.doubled_braces ? "write {{ or }} for a literal brace" : "");
     }
-    parts_.push_back(parse_placeholder(pointer, std::string(pattern.substr(1, end - 1))));
+    parts_.push_back(parse_placeholder(pointer, std::string(pattern.substr(1, end - 1)), dialect));
     if (parts_.back().kind == Kind::kField && !document_) document_ = std::make_unique<JsonDocument>();
     pattern.remove_prefix(end + 1);
   }
 }
 
-NameTemplate::Part NameTemplate::parse_placeholder(const std::string& pointer, const std::string& name) {
-  if (name == "stream") return {Kind::kStream, name};
-  if (name == "topic") return {Kind::kTopic, name};
-  if (name == "partition") return {Kind::kPartition, name};
-  if (name == "key") return {Kind::kKey, name};
-  if (name == "date") return {Kind::kTime, name, "%Y-%m-%d"};
-  if (name == "year") return {Kind::kTime, name, "%Y"};
-  if (name == "month") return {Kind::kTime, name, "%m"};
-  if (name == "day") return {Kind::kTime, name, "%d"};
+NameTemplate::Part NameTemplate::parse_placeholder(const std::string& pointer, const std::string& name, const Dialect& dialect) {
+  const auto accepts = [&](const std::string& listed) { return dialect.placeholders.find('{' + listed + '}') != std::string_view::npos; };
   const std::string argument = name.substr(name.find('.') + 1);
-  if (name.starts_with("header.") && !argument.empty()) return {Kind::kHeader, name, argument};
-  if (name.starts_with("field.") && !argument.empty()) return {Kind::kField, name, argument};
-  throw ConfigError(pointer, "{" + name + "} is not a placeholder",
-                    "use {stream}, {topic}, {partition}, {key}, {header.NAME}, {field.PATH}, {date}, {year}, {month} or {day}");
+  if (name.starts_with("header.") && !argument.empty() && accepts("header.NAME")) return {Kind::kHeader, name, argument};
+  if (name.starts_with("field.") && !argument.empty() && accepts("field.PATH")) return {Kind::kField, name, argument};
+  const std::string year = dialect.pad_year ? "%04Y" : "%Y";
+  for (const Part& part : {Part{Kind::kStream, "stream"},
+                           {Kind::kTopic, "topic"},
+                           {Kind::kPartition, "partition"},
+                           {Kind::kKey, "key"},
+                           {Kind::kTime, "date", year + "-%m-%d"},
+                           {Kind::kTime, "year", year},
+                           {Kind::kTime, "month", "%m"},
+                           {Kind::kTime, "day", "%d"},
+                           {Kind::kTime, "hour", "%H"},
+                           {Kind::kTime, "minute", "%M"}}) {
+    if (part.text == name && accepts(name)) return part;
+  }
+  throw ConfigError(pointer, "unknown placeholder {" + name + "}", "use " + std::string(dialect.placeholders));
 }
 
 void NameTemplate::render(const Batch& batch, const Record& record, std::string& out, std::string_view forbidden) {
-  const sluice_origin* origin = record.abi().origin;  // set for a redriven dead letter
-  const JsonValue payload = document_ && !record.is_tombstone() ? document_->parse(record.payload_or_empty()) : JsonValue();
+  const auto time = std::chrono::floor<std::chrono::seconds>(std::chrono::microseconds(record.event_time_us()));
+  render({batch.origin_of(record), time.count(), &record}, out, forbidden);
+}
+
+void NameTemplate::render(const Input& input, std::string& out, std::string_view forbidden) {
+  const Record* record = input.record;
+  const JsonValue payload = document_ && !record->is_tombstone() ? document_->parse(record->payload_or_empty()) : JsonValue();
+  const auto append = [&](std::string_view value) { escape_ != nullptr ? out.append(escape_(value)) : out.append(value); };
   out.clear();
   for (const Part& part : parts_) {
     switch (part.kind) {
@@ -92,25 +101,25 @@ void NameTemplate::render(const Batch& batch, const Record& record, std::string&
         out += part.text;
         break;
       case Kind::kStream:
-        out += origin != nullptr ? view(origin->stream) : batch.stream();
+        append(input.location.stream);
         break;
       case Kind::kTopic:
-        out += origin != nullptr ? view(origin->topic) : batch.topic();
+        append(input.location.topic);
         break;
       case Kind::kPartition:
-        out += std::to_string(origin != nullptr ? origin->partition : batch.partition());
+        out += std::to_string(input.location.partition);
         break;
       case Kind::kTime:
-        append_template_time(record, part.argument, out);
+        append_template_time(input.time, part.argument, out);
         break;
       case Kind::kKey:
-        out += checked_template_value(part.text, record.key_or_empty(), forbidden);
+        append(checked_template_value(part.text, record->key_or_empty(), forbidden));
         break;
       case Kind::kHeader:
-        out += checked_template_value(part.text, template_header(record, part.argument), forbidden);
+        append(checked_template_value(part.text, template_header(*record, part.argument), forbidden));
         break;
       case Kind::kField:
-        out += checked_template_value(part.text, template_field(payload, part.argument), forbidden);
+        append(checked_template_value(part.text, template_field(payload, part.argument), forbidden));
         break;
     }
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <ctime>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -16,12 +17,29 @@ namespace sluice {
 // docs/reference/name-templates.md. One thread at a time.
 class NameTemplate {
  public:
-  // Throws ConfigError at the JSON pointer `pointer`.
-  NameTemplate(const std::string& pointer, std::string_view pattern);
+  // What one setting accepts, and how it writes values. The text of `placeholders` is needed only during construction.
+  struct Dialect {
+    // The accepted placeholders, as the error for any other lists them. {hour} and {minute} also exist.
+    std::string_view placeholders = "{stream}, {topic}, {partition}, {key}, {header.NAME}, {field.PATH}, {date}, {year}, {month} or {day}";
+    std::string (*escape)(std::string_view value) = nullptr;  // applied to each stream, topic, key, header and field
+    bool doubled_braces = true;                               // if false, "{" always opens a placeholder and any other "}" is literal
+    bool pad_year = false;                                    // to four digits
+  };
+  struct Input {
+    Batch::Location location{};
+    std::time_t time = 0;
+    const Record* record = nullptr;  // required if uses_content()
+  };
+
+  // Both throw ConfigError at the JSON pointer `pointer`.
+  NameTemplate(const std::string& pointer, std::string_view pattern) : NameTemplate(pointer, pattern, Dialect{}) {}
+  NameTemplate(const std::string& pointer, std::string_view pattern, const Dialect& dialect);
 
   // Replaces `out` with the record's name. Throws RecordError if a key, header or field is missing, is empty or contains a byte of
   // `forbidden`.
   void render(const Batch& batch, const Record& record, std::string& out, std::string_view forbidden = {});
+  // The same for a location and time of the caller's choice.
+  void render(const Input& input, std::string& out, std::string_view forbidden = {});
 
   [[nodiscard]] bool is_constant() const;
   // True if the name depends on a key, header or field, so that a bad name can be one record's fault.
@@ -37,9 +55,10 @@ class NameTemplate {
     std::string argument{};  // a header name, field path or strftime format
   };
 
-  [[nodiscard]] static Part parse_placeholder(const std::string& pointer, const std::string& name);
+  [[nodiscard]] static Part parse_placeholder(const std::string& pointer, const std::string& name, const Dialect& dialect);
 
   std::vector<Part> parts_;
+  std::string (*escape_)(std::string_view value);
   std::unique_ptr<JsonDocument> document_;  // null unless a placeholder reads the payload
 };
 

@@ -74,7 +74,11 @@ class Record {
   [[nodiscard]] std::uint32_t schema_id() const { return abi_->schema_id; }
   [[nodiscard]] std::int64_t origin_timestamp_us() const { return abi_->origin_timestamp_us; }
   [[nodiscard]] std::int64_t timestamp_us() const { return abi_->timestamp_us; }
+  // The origin timestamp if the record has one, else the time when the log stored it.
+  [[nodiscard]] std::int64_t event_time_us() const { return origin_timestamp_us() != 0 ? origin_timestamp_us() : timestamp_us(); }
   [[nodiscard]] std::uint64_t offset() const { return abi_->offset; }
+  // True for a dead letter that `sluice dlq retry` sends again.
+  [[nodiscard]] bool is_redriven() const { return abi_->origin != nullptr; }
 
   [[nodiscard]] const sluice_record& abi() const { return *abi_; }
 
@@ -112,6 +116,12 @@ class Batch {
     std::uint32_t stride_ = 0;
   };
 
+  struct Location {
+    std::string_view stream{};
+    std::string_view topic{};
+    std::uint32_t partition = 0;
+  };
+
   explicit Batch(const sluice_batch& abi) : abi_(&abi) {}
 
   [[nodiscard]] std::uint32_t size() const { return abi_->record_count; }
@@ -124,6 +134,12 @@ class Batch {
   [[nodiscard]] std::uint32_t partition() const { return abi_->partition; }
   [[nodiscard]] std::uint64_t incarnation() const { return abi_->incarnation; }
   [[nodiscard]] std::uint64_t epoch() const { return abi_->epoch; }
+  // Where `record` was first stored. A batch of redriven records names the dead-letter topic, and can mix records of several topics.
+  [[nodiscard]] Location origin_of(const Record& record) const {
+    const sluice_origin* origin = record.abi().origin;
+    if (origin == nullptr) return {stream(), topic(), partition()};
+    return {view(origin->stream), view(origin->topic), origin->partition};
+  }
 
   [[nodiscard]] const sluice_batch& abi() const { return *abi_; }
 

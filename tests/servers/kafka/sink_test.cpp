@@ -130,6 +130,12 @@ TEST(Settings, NameTheMistake) {
   }
 }
 
+TEST(Settings, TheTopicTakesOnlyStreamAndTopic) {
+  for (const std::string topic : {"{key}", "{partition}", "{date}", "{field.a}", "{{topic}}", "{topic", "topic}"}) {
+    EXPECT_THROW((void)parse_config<SinkSettings>(R"({"brokers":["127.0.0.1:1"],"topic":")" + topic + "\"}"), ConfigError) << topic;
+  }
+}
+
 TEST(Settings, AreInTheReadme) {
   EXPECT_TRUE(readme().contains(config_table<SinkSettings>())) << config_table<SinkSettings>();
 }

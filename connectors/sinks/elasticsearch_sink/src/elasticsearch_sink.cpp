@@ -107,8 +107,7 @@ void ElasticsearchSink::encode_document(const Batch& batch, const Record& record
     out += '}';
   } else if (settings_.mode == Mode::kDataStream) {
     begin_item("create", out);
-    const std::int64_t time_us = record.origin_timestamp_us() != 0 ? record.origin_timestamp_us() : record.timestamp_us();
-    payload_.append_to(out, document["@timestamp"].exists() ? "" : "@timestamp", std::to_string(time_us / 1000));
+    payload_.append_to(out, document["@timestamp"].exists() ? "" : "@timestamp", std::to_string(record.event_time_us() / 1000));
   } else {
     begin_item("index", out);
     payload_.append_to(out);
@@ -122,8 +121,7 @@ void ElasticsearchSink::encode_change(const Batch& batch, const Record& record, 
   select_index(batch, record);
   claim_index(table_of_index_, index_, std::string("table ").append(event->schema).append(".").append(event->table));
   if (event->operation == ChangeOperation::kTruncate) {
-    if (record.abi().origin != nullptr)
-      throw RecordError("elasticsearch.rejected", "a retried truncate event would delete newer documents");
+    if (record.is_redriven()) throw RecordError("elasticsearch.rejected", "a retried truncate event would delete newer documents");
     api_.send(body_);
     return api_.truncate(index_);
   }

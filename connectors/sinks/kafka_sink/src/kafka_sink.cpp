@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <set>
-#include <utility>
 #include <vector>
 
 namespace sluice::kafka {
@@ -34,12 +33,6 @@ rd_kafka_resp_err_t mark_done(std::span<const std::uint32_t> indexes, std::span<
   return first_error;
 }
 
-// A batch of redriven dead letters names the dead-letter topic, and can mix records from several topics.
-std::pair<std::string_view, std::string_view> origin_stream_and_topic(const Batch& batch, std::uint32_t index) {
-  if (const sluice_origin* origin = batch[index].abi().origin) return {view(origin->stream), view(origin->topic)};
-  return {batch.stream(), batch.topic()};
-}
-
 Outcome rejection(const std::string& topic, rd_kafka_resp_err_t error) {
   return RecordError("kafka.record_rejected", "Kafka topic " + topic + " rejected the record: " + rd_kafka_err2str(error),
                      {.hint = "check the topic's max.message.bytes and timestamp limits; a compacted topic requires a key"})
@@ -68,13 +61,16 @@ void KafkaSink::write(const Batch& batch, WriteResult& result) {
 void KafkaSink::deliver(const Batch& batch, WriteResult& result) {
   std::vector<bool> done(batch.size());
   std::vector<std::uint32_t> indexes;
+  std::string topic;
   std::size_t window = batch.size();
   for (std::uint32_t next = 0; next < batch.size();) {
     context_.throw_if_cancelled();
-    const auto origin = origin_stream_and_topic(batch, next);
-    const std::string topic = settings_.kafka_topic(origin.first, origin.second);
+    const Batch::Location first = batch.origin_of(batch[next]);
+    topic_template_.render({.location = first}, topic);
     indexes.clear();
-    for (std::uint32_t i = next; i < batch.size() && indexes.size() < window && origin_stream_and_topic(batch, i) == origin; ++i) {
+    for (std::uint32_t i = next; i < batch.size() && indexes.size() < window; ++i) {
+      const Batch::Location origin = batch.origin_of(batch[i]);
+      if (origin.stream != first.stream || origin.topic != first.topic) break;
       if (!done[i]) indexes.push_back(i);
     }
     const rd_kafka_resp_err_t error = mark_done(indexes, producer_->send(topic, batch, indexes), done);

@@ -29,6 +29,7 @@ class KafkaSink final : public Sink {
 
   Config settings_;
   Context& context_;
+  NameTemplate topic_template_ = settings_.topic_template();
   std::unique_ptr<Producer> producer_;  // null after a failure, until the next write
 };
 

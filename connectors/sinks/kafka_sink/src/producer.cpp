@@ -35,11 +35,6 @@ rd_kafka_headers_t* copy_headers(std::span<const Header> headers) {
   return copy;
 }
 
-std::int32_t origin_partition(const Batch& batch, const Record& record) {
-  const sluice_origin* origin = record.abi().origin;  // set for a redriven dead letter
-  return static_cast<std::int32_t>(origin != nullptr ? origin->partition : batch.partition());
-}
-
 void store_report(const rd_kafka_message_t& message) {
   *static_cast<DeliveryReport*>(message._private) = {.error = message.err, .partition = message.partition};
 }
@@ -58,8 +53,8 @@ std::span<const DeliveryReport> Producer::send(const std::string& topic, const B
   reports_.assign(indexes.size(), {});
   for (std::size_t i = 0; i < indexes.size(); ++i) {
     const Record record = batch[indexes[i]];
-    const std::int32_t partition =
-        settings_.partitioning == Partitioning::kPreserve ? origin_partition(batch, record) : RD_KAFKA_PARTITION_UA;
+    const bool preserve = settings_.partitioning == Partitioning::kPreserve;
+    const std::int32_t partition = preserve ? static_cast<std::int32_t>(batch.origin_of(record).partition) : RD_KAFKA_PARTITION_UA;
     rd_kafka_resp_err_t error = enqueue(handle, partition, record, reports_[i]);
     if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
       wait_for_reports();
@@ -72,6 +67,7 @@ std::span<const DeliveryReport> Producer::send(const std::string& topic, const B
 }
 
 rd_kafka_resp_err_t Producer::enqueue(rd_kafka_topic_t* topic, std::int32_t partition, const Record& record, DeliveryReport& report) {
+  // Not event_time_us(), because Kafka has no timestamps before 1970.
   const std::int64_t timestamp_ms = (record.origin_timestamp_us() > 0 ? record.origin_timestamp_us() : record.timestamp_us()) / 1000;
   rd_kafka_headers_t* headers = copy_headers(record.headers());
   const rd_kafka_resp_err_t error =

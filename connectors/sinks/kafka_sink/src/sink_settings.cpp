@@ -4,9 +4,11 @@
 namespace sluice::kafka {
 namespace {
 
-void replace_all(std::string& text, std::string_view placeholder, std::string_view value) {
-  for (auto at = text.find(placeholder); at != std::string::npos; at = text.find(placeholder, at + value.size())) {
-    text.replace(at, placeholder.size(), value);
+bool has_valid_topic(const SinkSettings& settings) {
+  try {
+    return is_kafka_topic_name(settings.topic_template().example());
+  } catch (const ConfigError&) {
+    return false;
   }
 }
 
@@ -21,18 +23,11 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
 }
 
 void SinkSettings::validate() const {
-  if (!is_kafka_topic_name(kafka_topic("s", "t"))) {
+  if (!has_valid_topic(*this)) {
     throw ConfigError("/topic", "\"" + topic + "\" is not a valid Kafka topic name",
                       "use up to 249 letters, digits, '.', '_' and '-', and the placeholders {stream} and {topic}");
   }
   validate_client();
-}
-
-std::string SinkSettings::kafka_topic(std::string_view stream, std::string_view sluice_topic) const {
-  std::string name = topic;
-  replace_all(name, "{stream}", stream);
-  replace_all(name, "{topic}", sluice_topic);
-  return name;
 }
 
 }  // namespace sluice::kafka

@@ -2,7 +2,8 @@
 #pragma once
 
 #include <string>
-#include <string_view>
+
+#include <sluice/name_template.hpp>
 
 #include "connectors/lib/kafka/client_settings.hpp"
 
@@ -14,8 +15,7 @@ struct SinkSettings : ClientSettings {
 
   static void bind(Binding<SinkSettings>& b);
   void validate() const;
-  // Expands the placeholders in `topic`.
-  [[nodiscard]] std::string kafka_topic(std::string_view stream, std::string_view sluice_topic) const;
+  [[nodiscard]] NameTemplate topic_template() const { return {"/topic", topic, {.placeholders = "{stream} or {topic}"}}; }
 };
 
 }  // namespace sluice::kafka

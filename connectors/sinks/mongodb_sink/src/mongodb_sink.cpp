@@ -66,7 +66,7 @@ Document MongodbSink::document_id(const Batch& batch, const Record& record, Json
 }
 
 void MongodbSink::add_record(const Batch& batch, const Record& record, BulkWriter& writer) {
-  const std::string_view topic = record.abi().origin != nullptr ? view(record.abi().origin->topic) : batch.topic();
+  const std::string_view topic = batch.origin_of(record).topic;
   const std::string collection(settings_.collection.empty() ? topic : settings_.collection);
   if (settings_.collection.empty() && !settings_.is_target_name(topic)) {
     throw ConfigError("/collection", "topic " + collection + " cannot be a collection name", "Set `collection`.");

@@ -1,31 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "key_template.hpp"
 
-#include <fmt/chrono.h>
-
-#include "connectors/lib/s3/signature.hpp"
+#include <sluice/http/service.hpp>
+#include <sluice/name_template.hpp>
 
 namespace sluice::s3 {
-namespace {
-
-std::string expand_placeholder(std::string_view placeholder, const PartitionName& name, const std::tm& time) {
-  if (placeholder == "{stream}") return key_segment(name.stream);
-  if (placeholder == "{topic}") return key_segment(name.topic);
-  if (placeholder == "{partition}") return std::to_string(name.partition);
-  if (placeholder == "{date}") return fmt::format("{:%Y-%m-%d}", time);
-  if (placeholder == "{year}") return fmt::format("{:%Y}", time);
-  if (placeholder == "{month}") return fmt::format("{:%m}", time);
-  if (placeholder == "{day}") return fmt::format("{:%d}", time);
-  if (placeholder == "{hour}") return fmt::format("{:%H}", time);
-  if (placeholder == "{minute}") return fmt::format("{:%M}", time);
-  throw ConfigError("/path_template", fmt::format("unknown placeholder {}", placeholder),
-                    "use {stream}, {topic}, {partition}, {date}, {year}, {month}, {day}, {hour} or {minute}");
-}
-
-}  // namespace
 
 std::string key_segment(std::string_view name) {
-  return name.starts_with('.') ? "%2E" + uri_encode(name.substr(1)) : uri_encode(name);
+  return name.starts_with('.') ? "%2E" + url_encode(name.substr(1)) : url_encode(name);
 }
 
 std::string as_directory(std::string path, const char* pointer) {
@@ -38,19 +20,15 @@ std::string as_directory(std::string path, const char* pointer) {
   return path;
 }
 
-std::string expand_path(std::string_view path_template, const PartitionName& name, std::time_t time) {
-  const std::tm utc = fmt::gmtime(time);
+std::string expand_path(std::string_view path_template, const Batch::Location& location, std::time_t time) {
+  // Changing `escape`, `doubled_braces` or `pad_year` would move the objects of existing configurations.
+  constexpr NameTemplate::Dialect kDialect{
+      .placeholders = "{stream}, {topic}, {partition}, {date}, {year}, {month}, {day}, {hour} or {minute}",
+      .escape = key_segment,
+      .doubled_braces = false,
+      .pad_year = true};
   std::string path;
-  for (std::size_t at = 0; at < path_template.size(); ++at) {
-    if (path_template[at] != '{') {
-      path += path_template[at];
-      continue;
-    }
-    const std::size_t end = path_template.find('}', at);
-    if (end == std::string_view::npos) throw ConfigError("/path_template", "a placeholder has no closing brace");
-    path += expand_placeholder(path_template.substr(at, end - at + 1), name, utc);
-    at = end;
-  }
+  NameTemplate("/path_template", path_template, kDialect).render({.location = location, .time = time}, path);
   return as_directory(std::move(path), "/path_template");
 }
 

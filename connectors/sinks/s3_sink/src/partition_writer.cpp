@@ -30,7 +30,6 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, Client& client, C
     : settings_(settings),
       client_(client),
       context_(context),
-      name_{std::string(part.stream()), std::string(part.topic()), part.partition()},
       stem_(file_stem(part, context.connector_key())),
       state_key_(fmt::format("{}{}/{}.json", settings.state_directory(), key_segment(context.connector_key()), stem_)),
       durable_next_(part.committed_next()) {
@@ -69,18 +68,12 @@ void PartitionWriter::announce(const Upload& attempt, std::uint64_t next) {
   client_.put(state_key_, state + "}\n", {{"content-type", "application/json"}});
 }
 
-const std::string& PartitionWriter::directory_of(const Record& record) {
-  const bool use_origin = settings_.path_time == PathTime::kOrigin && record.origin_timestamp_us() != 0;
-  const std::chrono::microseconds time(use_origin ? record.origin_timestamp_us() : record.timestamp_us());
+const std::string& PartitionWriter::directory_of(const Batch& batch, const Record& record) {
+  const std::chrono::microseconds time(settings_.path_time == PathTime::kOrigin ? record.event_time_us() : record.timestamp_us());
   const auto minute = std::chrono::floor<std::chrono::minutes>(time);
-  if (const auto* origin = record.abi().origin) {
-    // A retried dead letter belongs with the topic it came from.
-    const PartitionName name{std::string(view(origin->stream)), std::string(view(origin->topic)), origin->partition};
-    directory_ = expand_path(settings_.path_template, name, std::chrono::seconds(minute).count());
-    directory_time_.reset();
-  } else if (directory_time_ != minute) {
-    directory_ = expand_path(settings_.path_template, name_, std::chrono::seconds(minute).count());
-    directory_time_ = minute;
+  if (record.is_redriven() || directory_time_ != minute) {
+    directory_ = expand_path(settings_.path_template, batch.origin_of(record), std::chrono::seconds(minute).count());
+    directory_time_ = record.is_redriven() ? std::nullopt : std::optional(minute);
   }
   return directory_;
 }
@@ -94,7 +87,7 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
       throw RecordError("s3.tombstone", "a tombstone has no payload to write in the raw format", {.hint = "set format = \"ndjson\""});
     }
   }
-  const std::string& directory = directory_of(batch[first]);
+  const std::string& directory = directory_of(batch, batch[first]);
   if (object_ && (object_->sealed || object_->directory != directory || object_->body.size() >= settings_.object_size.bytes)) upload();
   if (!object_) object_ = OpenObject{.directory = directory, .first = offset, .last = offset, .body = {}, .sealed = false, .attempt = {}};
   for (std::uint32_t i = first; i < end; ++i) {

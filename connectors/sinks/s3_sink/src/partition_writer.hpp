@@ -44,12 +44,11 @@ class PartitionWriter {
   [[nodiscard]] bool abort_or_confirm(const Upload& attempt);
   void announce(const Upload& attempt, std::uint64_t next);
   void seal(OpenObject& object) const;
-  [[nodiscard]] const std::string& directory_of(const Record& record);
+  [[nodiscard]] const std::string& directory_of(const Batch& batch, const Record& record);
 
   const SinkSettings& settings_;
   Client& client_;
   Context& context_;
-  PartitionName name_;
   std::string stem_;  // the start of every file name of this partition
   std::string state_key_;
   std::uint64_t durable_next_;
