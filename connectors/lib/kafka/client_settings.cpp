@@ -64,15 +64,6 @@ void validate_sasl(const SaslSettings& sasl) {
 
 }  // namespace
 
-void TlsSettings::bind(Binding<TlsSettings>& b) {
-  b.optional("enabled", &TlsSettings::enabled, false, "Connect with TLS, and verify the broker's certificate and host name.");
-  b.optional("ca_file", &TlsSettings::ca_file, {}, "PEM file of trusted CAs. Empty uses the system's.");
-  b.optional("cert_file", &TlsSettings::cert_file, {}, "PEM file of the client certificate.");
-  b.optional("key_file", &TlsSettings::key_file, {}, "PEM file of the client's private key.");
-  b.optional("key_password", &TlsSettings::key_password, {}, "Password of the private key.");
-  for (const char* key : {"ca_file", "cert_file", "key_file"}) b.path(key);
-}
-
 void SaslSettings::bind(Binding<SaslSettings>& b) {
   b.optional("mechanism", &SaslSettings::mechanism, {},
              "`PLAIN`, `SCRAM-SHA-256`, `SCRAM-SHA-512`, `GSSAPI` or `OAUTHBEARER`. Empty disables SASL.");
@@ -85,10 +76,6 @@ void ClientSettings::validate_client() const {
     if (broker.empty() || broker.find('/') != std::string::npos) {
       throw ConfigError("/brokers", "\"" + broker + "\" is not a broker address", "write host:port, without a scheme");
     }
-  }
-  if (tls.cert_file.empty() != tls.key_file.empty()) throw ConfigError("/tls", "cert_file and key_file must be set together");
-  if (!tls.enabled && (!tls.ca_file.empty() || !tls.cert_file.empty())) {
-    throw ConfigError("/tls/enabled", "TLS files are set, but TLS is disabled", "set tls.enabled = true");
   }
   validate_sasl(sasl);
   (void)to_conf({});

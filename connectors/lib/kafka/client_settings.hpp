@@ -11,6 +11,7 @@
 
 #include <sluice/binding.hpp>
 #include <sluice/retry_call.hpp>
+#include <sluice/tls_settings.hpp>
 
 #include "connectors/lib/kafka/handles.hpp"
 
@@ -23,14 +24,8 @@ constexpr auto enum_names(Partitioning /*unused*/) {
   return std::to_array<EnumName<Partitioning>>({{"key", Partitioning::kKey}, {"preserve", Partitioning::kPreserve}});
 }
 
-struct TlsSettings {
-  bool enabled = false;
-  std::string ca_file{};
-  std::string cert_file{};
-  std::string key_file{};
-  Secret key_password{};
-
-  static void bind(Binding<TlsSettings>& b);
+struct Tls : TlsSettings {
+  static void bind(Binding<Tls>& b) { bind_tls(b, PrivateKey::kEncryptedFile); }
 };
 
 struct SaslSettings {
@@ -45,7 +40,7 @@ struct SaslSettings {
 struct ClientSettings {
   std::vector<std::string> brokers{};
   Duration timeout{};
-  TlsSettings tls{};
+  Tls tls{};
   SaslSettings sasl{};
   Properties properties{};
   std::map<std::string, Secret> secret_properties{};
@@ -59,7 +54,7 @@ struct ClientSettings {
     b.template optional<Properties>("properties", &C::properties, {}, "librdkafka properties. Quote both the name and the value.");
     b.template optional<std::map<std::string, Secret>>("secret_properties", &C::secret_properties, {},
                                                        "librdkafka properties whose values are masked in logs and API responses.");
-    b.template section<TlsSettings>("tls", &C::tls, "Encryption and client certificates.");
+    b.template section<Tls>("tls", &C::tls, "Encryption and client certificates.");
     b.template section<SaslSettings>("sasl", &C::sasl, "SASL authentication.");
     bind_connect<C>(b, &C::connect);
   }

@@ -5,14 +5,6 @@
 
 namespace sluice::mongodb_sink {
 
-void Tls::bind(Binding<Tls>& b) {
-  b.optional("enabled", &Tls::enabled, false, "Connect with TLS. The other `tls` keys, `tls=true` in the URI and `mongodb+srv` imply it.");
-  b.optional("ca_file", &Tls::ca_file, "", "PEM file of trusted CAs. Empty uses the system's.");
-  b.optional("cert_file", &Tls::cert_file, "", "PEM file with the client certificate and its private key.");
-  b.path("ca_file");
-  b.path("cert_file");
-}
-
 void Settings::bind(Binding<Settings>& b) {
   b.required("uri", &Settings::uri, "Connection string, starting with `mongodb://` or `mongodb+srv://`.");
   b.required("database", &Settings::database, {.min = 1, .max = 63}, "Target database.");
@@ -27,7 +19,7 @@ void Settings::bind(Binding<Settings>& b) {
              "Empty the collection on a truncate event. Every snapshot starts with one.");
   b.optional("checkpoint_collection", &Settings::checkpoint_collection, "sluice_checkpoints", {.min = 1, .max = 120},
              "Collection that makes replays safe in `cdc` mode.");
-  b.section("tls", &Settings::tls, "TLS settings.");
+  b.section("tls", &Settings::tls, "TLS settings. A file here, `tls=true` in the URI and `mongodb+srv` each imply `enabled`.");
   bind_connect(b, &Settings::connect);
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include <sluice/retry_call.hpp>
+#include <sluice/tls_settings.hpp>
 
 namespace sluice::mongodb_sink {
 
@@ -14,13 +15,9 @@ constexpr auto enum_names(Mode /*tag*/) {
   return std::to_array<EnumName<Mode>>({{"insert", Mode::kInsert}, {"upsert", Mode::kUpsert}, {"cdc", Mode::kCdc}});
 }
 
-// Unlike sluice::TlsSettings it has no key_file, because the driver reads the certificate and its key from one file.
-struct Tls {
-  bool enabled = false;
-  std::string ca_file;
-  std::string cert_file;
-
-  static void bind(Binding<Tls>& b);
+struct Tls : TlsSettings {
+  static void bind(Binding<Tls>& b) { bind_tls(b, PrivateKey::kInCertFile); }
+  void validate() const = delete;  // every combination is valid, because a file implies `enabled`
 };
 
 struct Settings {
