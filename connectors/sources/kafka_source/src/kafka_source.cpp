@@ -8,7 +8,7 @@ void KafkaSource::open(std::optional<std::string_view> state) {
   has_stored_state_ = state.has_value();
   check_connectivity(context_, settings_.connect.policy(), [this] {
     consumer_ = std::make_unique<Consumer>(settings_, positions_, context_);
-    if (!has_stored_state_ && settings_.start_from == StartFrom::kLatest) consumer_->skip_to_latest();
+    if (!has_stored_state_ && settings_.start_from == QueueStart::kLatest) consumer_->skip_to_latest();
   });
 }
 

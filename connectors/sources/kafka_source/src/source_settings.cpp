@@ -14,7 +14,7 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("topic_pattern", &SourceSettings::topic_pattern, {}, {.min = 0, .max = 1024},
              "Regular expression (RE2) that must match the whole topic name. Names that start with `__` never match.");
   b.optional("group_id", &SourceSettings::group_id, {}, "Consumer group to join. Empty reads all partitions without a group.");
-  b.optional("start_from", &SourceSettings::start_from, StartFrom::kEarliest,
+  b.optional("start_from", &SourceSettings::start_from, QueueStart::kEarliest,
              "Where the first run starts. Topics and partitions that appear later are read from their beginning.");
   b.optional("on_out_of_range", &SourceSettings::on_out_of_range, OutOfRange::kError,
              "Action when Kafka no longer has the next offset: fail, or continue at the earliest offset.");
@@ -22,7 +22,7 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
              "Write each Kafka topic to a Sluice topic of the same name, in the stream of the first `[[streams]]` entry.");
   b.optional("partitioning", &SourceSettings::partitioning, Partitioning::kPreserve,
              "`preserve` uses the Kafka partition number modulo the Sluice partition count. `key` hashes the key.");
-  b.optional("format", &SourceSettings::format, ValueFormat::kRaw,
+  b.optional("format", &SourceSettings::format, MessageFormat::kRaw,
              "Format that sinks see on the records. Values are not parsed or changed.");
   b.optional("metadata_headers", &SourceSettings::metadata_headers, false,
              "Add the headers `kafka.topic`, `kafka.partition` and `kafka.offset`.");

@@ -7,25 +7,15 @@
 #include <string>
 #include <vector>
 
-#include <sluice/abi/record.h>
+#include <sluice/queue/settings.hpp>
 
 #include "connectors/lib/kafka/client_settings.hpp"
 
 namespace sluice::kafka {
 
-enum class StartFrom : std::uint8_t { kEarliest, kLatest };
-constexpr auto enum_names(StartFrom /*unused*/) {
-  return std::to_array<EnumName<StartFrom>>({{"earliest", StartFrom::kEarliest}, {"latest", StartFrom::kLatest}});
-}
-
 enum class OutOfRange : std::uint8_t { kError, kEarliest };
 constexpr auto enum_names(OutOfRange /*unused*/) {
   return std::to_array<EnumName<OutOfRange>>({{"error", OutOfRange::kError}, {"earliest", OutOfRange::kEarliest}});
-}
-
-enum class ValueFormat : std::uint8_t { kRaw = SLUICE_FORMAT_RAW, kJson = SLUICE_FORMAT_JSON, kText = SLUICE_FORMAT_TEXT };
-constexpr auto enum_names(ValueFormat /*unused*/) {
-  return std::to_array<EnumName<ValueFormat>>({{"raw", ValueFormat::kRaw}, {"json", ValueFormat::kJson}, {"text", ValueFormat::kText}});
 }
 
 using TopicFilter = std::function<bool(const std::string&)>;
@@ -34,11 +24,11 @@ struct SourceSettings : ClientSettings {
   std::vector<std::string> topics{};
   std::string topic_pattern{};
   std::string group_id{};
-  StartFrom start_from = StartFrom::kEarliest;
+  QueueStart start_from = QueueStart::kEarliest;
   OutOfRange on_out_of_range = OutOfRange::kError;
   bool route_by_topic = false;
   Partitioning partitioning = Partitioning::kPreserve;
-  ValueFormat format = ValueFormat::kRaw;
+  MessageFormat format = MessageFormat::kRaw;
   bool metadata_headers = false;
   Duration refresh_interval{};
 

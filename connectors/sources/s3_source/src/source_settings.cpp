@@ -19,7 +19,7 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
              "Pause between listings.");
   b.optional("page_size", &SourceSettings::page_size, 1000, {1, 1000}, "Keys per list request.");
   b.optional("max_objects", &SourceSettings::max_objects, 100'000, {1, 100'000}, "Maximum number of objects that `rescan` tracks.");
-  b.optional("format", &SourceSettings::format, PayloadFormat::kText, "Format label of the records. The source does not validate it.");
+  b.optional("format", &SourceSettings::format, MessageFormat::kText, "Format label of the records. The source does not validate it.");
   b.optional("encoding", &SourceSettings::encoding, "auto",
              "`auto` (UTF-8, UTF-16 or UTF-32), `binary`, or an iconv name such as `windows-1252`.");
   bind_client(b);

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include <sluice/message_format.hpp>
 #include <sluice/record.hpp>
 
 #include "connectors/lib/s3/client_settings.hpp"
@@ -10,14 +11,9 @@
 namespace sluice::s3 {
 
 enum class Discovery : std::uint8_t { kRescan, kAscending };
-enum class PayloadFormat : std::uint8_t { kRaw = SLUICE_FORMAT_RAW, kJson = SLUICE_FORMAT_JSON, kText = SLUICE_FORMAT_TEXT };
 
 constexpr auto enum_names(Discovery) {
   return std::to_array<EnumName<Discovery>>({{"rescan", Discovery::kRescan}, {"ascending", Discovery::kAscending}});
-}
-constexpr auto enum_names(PayloadFormat) {
-  return std::to_array<EnumName<PayloadFormat>>(
-      {{"text", PayloadFormat::kText}, {"json", PayloadFormat::kJson}, {"raw", PayloadFormat::kRaw}});
 }
 
 struct SourceSettings : ClientSettings {
@@ -28,7 +24,7 @@ struct SourceSettings : ClientSettings {
   Duration scan_interval{};
   std::uint32_t page_size = 0;
   std::uint32_t max_objects = 0;
-  PayloadFormat format = PayloadFormat::kText;
+  MessageFormat format = MessageFormat::kText;
   std::string encoding{};
 
   static void bind(Binding<SourceSettings>& b);

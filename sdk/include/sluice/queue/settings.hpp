@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include <sluice/binding.hpp>
+#include <sluice/message_format.hpp>
 #include <sluice/record.hpp>
 #include <sluice/retry_call.hpp>
 #include <sluice/tls_settings.hpp>
@@ -50,13 +51,6 @@ struct BrokerSettings {
 enum class QueueStart : std::uint8_t { kEarliest, kLatest };
 constexpr auto enum_names(QueueStart /*unused*/) {
   return std::to_array<EnumName<QueueStart>>({{"earliest", QueueStart::kEarliest}, {"latest", QueueStart::kLatest}});
-}
-
-// The format label of payloads that a source does not parse.
-enum class MessageFormat : std::uint8_t { kRaw = SLUICE_FORMAT_RAW, kJson = SLUICE_FORMAT_JSON, kText = SLUICE_FORMAT_TEXT };
-constexpr auto enum_names(MessageFormat /*unused*/) {
-  return std::to_array<EnumName<MessageFormat>>(
-      {{"raw", MessageFormat::kRaw}, {"json", MessageFormat::kJson}, {"text", MessageFormat::kText}});
 }
 
 }  // namespace sluice
