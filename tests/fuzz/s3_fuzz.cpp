@@ -27,7 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   may_reject<sluice::TextError>([&] { (void)s3::parse_profile(text, "a"); });
   may_reject([&] { (void)s3::parse_listing(text); });
-  may_reject([&] { (void)s3::completion_request(text, 1); });
+  may_reject([&] { (void)s3::completion_request({std::string(text)}); });
   may_reject([&] {
     if (('/' + s3::expand_path(text, {"..", "a/../b", 0}, 0)).contains("/../")) std::abort();
   });

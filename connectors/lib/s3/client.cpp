@@ -31,9 +31,10 @@ std::string escape_dot_segments(std::string path) {
 Client::Client(const ClientSettings& settings, Context& context)
     : settings_(settings), context_(context), address_(settings.address()), http_(client_options(settings), context.stop()) {}
 
-std::string Client::send(std::string_view method, const std::string& key, const Fields& query, Fields headers, std::string_view body) {
+const HttpResult& Client::send(std::string_view method, const std::string& key, const Fields& query, Fields headers,
+                               std::string_view body) {
   headers["host"] = address_.host;
-  CanonicalRequest request{method, address_.path + uri_encode(key, "/"), encode_query(query), std::move(headers), body};
+  CanonicalRequest request{method, address_.path + encode_path(key), encode_query(query), std::move(headers), body};
   // The server checks the signature against real time, whatever clock the host provides.
   sign(request, load_credentials(settings_.credentials), settings_.region, std::time(nullptr));
   std::vector<HttpHeader> views;
@@ -50,7 +51,7 @@ std::string Client::send(std::string_view method, const std::string& key, const 
     throw ConnectorError(failure->code, operation + ": " + failure->text, {.hint = failure->hint});
   }
   if (result.body_cut) throw S3Error("", operation + " returned an unexpectedly large response");
-  return result.body;
+  return result;
 }
 
 void Client::check_access(const std::string& prefix) {
@@ -64,7 +65,7 @@ ListPage Client::list(const ListRequest& request) {
   } else if (!request.start_after.empty()) {
     query["start-after"] = request.start_after;
   }
-  return parse_listing(send("GET", "", query));
+  return parse_listing(send("GET", "", query).body);
 }
 
 bool Client::exists(const std::string& key) {
@@ -75,7 +76,7 @@ bool Client::exists(const std::string& key) {
 
 std::optional<std::string> Client::get(const std::string& key) {
   try {
-    return send("GET", key);
+    return send("GET", key).body;
   } catch (const S3Error& error) {
     if (!error.is("NoSuchKey")) throw;
     return std::nullopt;
@@ -85,7 +86,7 @@ std::optional<std::string> Client::get(const std::string& key) {
 std::string Client::read(const ObjectInfo& object, std::uint64_t offset) {
   const std::uint64_t size = std::min(kRangeSize.bytes, object.size - offset);
   std::string body =
-      send("GET", object.key, {}, {{"if-match", object.etag}, {"range", fmt::format("bytes={}-{}", offset, offset + size - 1)}});
+      send("GET", object.key, {}, {{"if-match", object.etag}, {"range", fmt::format("bytes={}-{}", offset, offset + size - 1)}}).body;
   if (body.size() != size)
     throw S3Error("", fmt::format("S3 returned {} bytes of {} for a range of {} bytes", body.size(), object.key, size));
   return body;
@@ -96,18 +97,17 @@ void Client::put(const std::string& key, std::string_view body, Fields headers) 
 }
 
 Upload Client::create_upload(const std::string& key, Fields headers) {
-  return {key, parse_upload_id(send("POST", key, {{"uploads", ""}}, std::move(headers)))};
+  return {key, parse_upload_id(send("POST", key, {{"uploads", ""}}, std::move(headers)).body)};
 }
 
 void Client::complete_upload(const Upload& upload, std::string_view body, std::size_t part_bytes) {
-  for (std::size_t part = 0; part * part_bytes < body.size(); ++part) {
-    send("PUT", upload.key, {{"partNumber", std::to_string(part + 1)}, {"uploadId", upload.id}}, {},
-         body.substr(part * part_bytes, part_bytes));
+  std::vector<std::string> etags;
+  for (std::size_t at = 0; at < body.size(); at += part_bytes) {
+    const Fields query{{"partNumber", std::to_string(etags.size() + 1)}, {"uploadId", upload.id}};
+    etags.push_back(send("PUT", upload.key, query, {}, body.substr(at, part_bytes)).header("ETag"));
   }
-  // HttpClient does not expose response headers, so the ETags come from ListParts.
-  const Fields query{{"uploadId", upload.id}};
-  const std::string request = completion_request(send("GET", upload.key, query), body.size());
-  check_completion(send("POST", upload.key, query, {{"content-type", "application/xml"}}, request));
+  const std::string request = completion_request(etags);
+  check_completion(send("POST", upload.key, {{"uploadId", upload.id}}, {{"content-type", "application/xml"}}, request).body);
 }
 
 void Client::abort_upload(const Upload& upload) {

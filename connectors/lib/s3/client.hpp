@@ -42,14 +42,15 @@ class Client {
   void put(const std::string& key, std::string_view body, Fields headers = {});
 
   [[nodiscard]] Upload create_upload(const std::string& key, Fields headers);
-  // Sends the body in at most 1,000 parts and makes the object visible.
+  // Sends the body in parts and makes the object visible.
   void complete_upload(const Upload& upload, std::string_view body, std::size_t part_bytes);
   // Has no effect on an upload that is already completed or aborted.
   void abort_upload(const Upload& upload);
 
  private:
-  std::string send(std::string_view method, const std::string& key, const Fields& query = {}, Fields headers = {},
-                   std::string_view body = {});
+  // The response is valid until the next request.
+  const HttpResult& send(std::string_view method, const std::string& key, const Fields& query = {}, Fields headers = {},
+                         std::string_view body = {});
 
   const ClientSettings& settings_;
   Context& context_;

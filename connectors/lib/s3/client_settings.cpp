@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/s3/client_settings.hpp"
 
+#include <sluice/http/service.hpp>
+
 #include "connectors/lib/s3/signature.hpp"
 
 namespace sluice::s3 {
 
 void ClientSettings::validate_client() const {
   validate_http();
-  if (uri_encode(bucket) != bucket) {
+  if (url_encode(bucket) != bucket) {
     throw ConfigError("/bucket", '"' + bucket + "\" is not a bucket name", "give only the name, without s3:// or a path");
   }
-  if (uri_encode(region) != region) throw ConfigError("/region", '"' + region + "\" is not a region name such as eu-west-1");
+  if (url_encode(region) != region) throw ConfigError("/region", '"' + region + "\" is not a region name such as eu-west-1");
   if (endpoint.empty()) return;
   validate_http_url("/endpoint", endpoint);
   if (address().host.find_first_of("/?#@") != std::string::npos) {

@@ -85,17 +85,15 @@ std::string parse_upload_id(std::string_view xml) {
   return required_text(load_root(document, xml, "InitiateMultipartUploadResult", "CreateMultipartUpload"), "UploadId");
 }
 
-std::string completion_request(std::string_view parts_xml, std::uint64_t object_bytes) {
-  pugi::xml_document listing;
+std::string completion_request(const std::vector<std::string>& etags) {
   pugi::xml_document request;
   pugi::xml_node root = request.append_child("CompleteMultipartUpload");
-  std::uint64_t bytes = 0;
-  for (const pugi::xml_node listed : load_root(listing, parts_xml, "ListPartsResult", "ListParts").children("Part")) {
+  for (std::size_t i = 0; i < etags.size(); ++i) {
+    if (etags[i].empty()) throw S3Error("", fmt::format("the S3 response to part {} has no ETag header", i + 1));
     pugi::xml_node part = root.append_child("Part");
-    for (const char* name : {"PartNumber", "ETag"}) part.append_child(name).text() = required_text(listed, name).c_str();
-    bytes += required_size(listed);
+    part.append_child("PartNumber").text() = i + 1;
+    part.append_child("ETag").text() = etags[i].c_str();
   }
-  if (bytes != object_bytes) throw S3Error("", fmt::format("S3 lists {} of the {} bytes uploaded", bytes, object_bytes));
   std::ostringstream out;
   request.save(out, "", pugi::format_raw);
   return out.str();

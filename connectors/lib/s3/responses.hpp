@@ -38,8 +38,8 @@ struct ListPage {
 [[noreturn]] void throw_error_response(std::string_view operation, std::string_view xml, int status, Duration retry_after = {});
 [[nodiscard]] ListPage parse_listing(std::string_view xml);
 [[nodiscard]] std::string parse_upload_id(std::string_view xml);
-// Converts a ListParts response to a CompleteMultipartUpload request. The parts must add up to `object_bytes`.
-[[nodiscard]] std::string completion_request(std::string_view parts_xml, std::uint64_t object_bytes);
+// Builds a CompleteMultipartUpload request from the ETag header of each part, in order.
+[[nodiscard]] std::string completion_request(const std::vector<std::string>& etags);
 // CompleteMultipartUpload can fail after it has sent status 200.
 void check_completion(std::string_view xml);
 

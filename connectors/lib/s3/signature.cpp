@@ -8,6 +8,7 @@
 
 #include <array>
 
+#include <sluice/http/service.hpp>
 #include <sluice/record.hpp>
 
 namespace sluice::s3 {
@@ -30,22 +31,15 @@ Digest hmac(const Key& key, std::string_view text) {
 
 }  // namespace
 
-std::string uri_encode(std::string_view text, std::string_view keep) {
+std::string encode_path(std::string_view key) {
   std::string out;
-  for (const char c : text) {
-    const bool alphanumeric = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (alphanumeric || c == '-' || c == '.' || c == '_' || c == '~' || keep.find(c) != std::string_view::npos) {
-      out += c;
-    } else {
-      out += fmt::format("%{:02X}", static_cast<unsigned char>(c));
-    }
-  }
+  for (const char& c : key) out += c == '/' ? "/" : url_encode({&c, 1});
   return out;
 }
 
 std::string encode_query(const Fields& parameters) {
   std::string out;
-  for (const auto& [name, value] : parameters) out += fmt::format("{}{}={}", out.empty() ? "" : "&", name, uri_encode(value));
+  for (const auto& [name, value] : parameters) out += fmt::format("{}{}={}", out.empty() ? "" : "&", name, url_encode(value));
   return out;
 }
 

@@ -16,14 +16,13 @@ using Fields = std::map<std::string, std::string>;
 
 struct CanonicalRequest {
   std::string_view method{};
-  std::string path{};   // from uri_encode
+  std::string path{};   // from encode_path
   std::string query{};  // from encode_query
   Fields headers{};     // includes host
   std::string_view body{};
 };
 
-// Percent-encodes every byte except the unreserved characters of RFC 3986 and those in `keep`.
-[[nodiscard]] std::string uri_encode(std::string_view text, std::string_view keep = {});
+[[nodiscard]] std::string encode_path(std::string_view key);
 [[nodiscard]] std::string encode_query(const Fields& parameters);
 [[nodiscard]] std::string sha256_hex(std::string_view bytes);
 

@@ -12,7 +12,7 @@ using ::testing::HasSubstr;
 using ::testing::StartsWith;
 using Fault = TestBucket::Fault;
 
-constexpr std::size_t kCompleteRequest = 4;  // after create, announce, one part and list
+constexpr std::size_t kCompleteRequest = 3;  // after create, announce and one part
 
 struct Subject : WithBucket<testing::SinkSubjectOf<S3Sink, testing::kNoRefusals>> {
   [[nodiscard]] std::string config() const override { return bucket.config(R"("format":"raw",)" + options); }
@@ -156,6 +156,17 @@ TEST_F(S3SinkTest, RejectsACorruptStateObject) {
 TEST(Offline, NamesStayOneSegment) {
   EXPECT_EQ(expand_path("{stream}/{topic}/p={partition}/{year}{month}{day}{minute}", {"..", "a/{date}", 7}, 86'580),
             "%2E./a%2F%7Bdate%7D/p=7/1970010203/");
+}
+
+TEST(Offline, PathsKeepClosingBracesAndPadTheYear) {
+  EXPECT_EQ(expand_path("a}/{topic}}}/{date}/{year}", {"s", "t", 0}, -62'135'596'800), "a}/t}}/0001-01-01/0001/");
+  for (const char* pattern : {"{{", "{{topic}}", "{key}", "{header.h}", "{field.a}"}) {
+    EXPECT_THROW((void)expand_path(pattern, {"s", "t", 0}, 0), ConfigError) << pattern;
+  }
+}
+
+TEST(Offline, APartWithoutAnETagIsNotCompleted) {
+  EXPECT_THAT([] { (void)completion_request({"\"a\"", ""}); }, ::testing::ThrowsMessage<S3Error>(HasSubstr("part 2 has no ETag")));
 }
 
 TEST(Offline, SettingsNameTheMistake) {

@@ -54,7 +54,7 @@ class TestBucket {
     HttpClient http({.max_body = 16 * kMiB}, {});
     const HttpResult& result =
         http.perform({.method = request.method, .url = settings_.endpoint + request.target, .headers = headers, .body = request.body});
-    return {.status = result.status, .body = result.body};
+    return {.status = result.status, .body = result.body, .headers = {{"ETag", result.header("ETag")}}};
   }
 
  private:
