@@ -3,19 +3,12 @@
 
 #include <curl/curl.h>
 
-#include <algorithm>
 #include <utility>
 
 #include <sluice/base64.hpp>
 
 namespace sluice {
 namespace {
-
-bool has_service_header(const std::map<std::string, Secret>& headers, std::string_view name) {
-  return std::ranges::any_of(headers, [name](const auto& header) {
-    return header.first.size() == name.size() && curl_strnequal(header.first.data(), name.data(), name.size()) != 0;
-  });
-}
 
 HttpOptions service_options(const HttpSettings& settings, Size max_response) {
   HttpOptions options = settings.http_options();
@@ -33,13 +26,13 @@ void HttpServiceSettings::validate_service(const std::string& token_key, const S
   validate_http();
   for (const auto& [name, value] : headers) validate_http_header("/headers", name, value);
   for (const std::string name : {"Content-Length", "Content-Encoding", "Transfer-Encoding"}) {
-    if (has_service_header(headers, name)) throw ConfigError("/headers", "the connector sets the header " + name + " itself");
+    if (find_http_header(headers, name) != nullptr) throw ConfigError("/headers", "the connector sets the header " + name + " itself");
   }
   if (username.find(':') != std::string::npos) throw ConfigError("/username", "basic authentication allows no colon in a user name");
   if (username.empty() && !password.empty()) throw ConfigError("/password", "password requires username");
   if (!token.empty() && !username.empty()) throw ConfigError("/" + token_key, "set either " + token_key + " or username");
   if (token.reveal().find_first_of("\r\n") != std::string_view::npos) throw ConfigError("/" + token_key, "the value contains a line break");
-  if ((!token.empty() || !username.empty()) && has_service_header(headers, "Authorization")) {
+  if ((!token.empty() || !username.empty()) && find_http_header(headers, "Authorization") != nullptr) {
     throw ConfigError("/headers", "set either an Authorization header or " + (token.empty() ? "username" : token_key));
   }
 }
@@ -55,15 +48,28 @@ void HttpService::authorize(std::string_view scheme, const Secret& token) {
 }
 
 const HttpResult& HttpService::send(HttpRequest request) {
-  views_.clear();
-  for (const auto& [name, value] : headers_) views_.push_back({name, value.reveal()});
-  for (const HttpHeader& header : request.headers) {
-    if (!has_service_header(headers_, header.name)) views_.push_back(header);
-  }
-  request.headers = views_;
+  const std::vector<HttpHeader> headers = merge_http_headers(headers_, request.headers);
+  request.headers = headers;
   const HttpResult& result = client_.perform(request);
   if (result.end != HttpEnd::kAnswered) throw_http_error(result);
   return result;
+}
+
+const std::string* find_http_header(const std::map<std::string, Secret>& configured, std::string_view name) {
+  for (const auto& [spelling, value] : configured) {
+    if (spelling.size() == name.size() && curl_strnequal(spelling.data(), name.data(), name.size()) != 0) return &spelling;
+  }
+  return nullptr;
+}
+
+std::vector<HttpHeader> merge_http_headers(const std::map<std::string, Secret>& configured, std::span<const HttpHeader> defaults) {
+  std::vector<HttpHeader> headers;
+  headers.reserve(configured.size() + defaults.size());
+  for (const auto& [name, value] : configured) headers.push_back({name, value.reveal()});
+  for (const HttpHeader& header : defaults) {
+    if (find_http_header(configured, header.name) == nullptr) headers.push_back(header);
+  }
+  return headers;
 }
 
 void throw_http_error(const HttpResult& result, std::string hint) {

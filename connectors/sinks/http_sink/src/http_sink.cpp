@@ -7,6 +7,7 @@
 #include <chrono>
 #include <string>
 
+#include <sluice/http/service.hpp>
 #include <sluice/retry_call.hpp>
 
 #include "item_report.hpp"
@@ -33,12 +34,7 @@ bool is_for_good(const Outcome& outcome) {
 
 }  // namespace
 
-HttpSink::HttpSink(Config config, Context& context) : config_(std::move(config)), context_(context), shown_url_(redact_url(config_.url)) {
-  for (const auto& [name, value] : config_.headers) {
-    headers_.push_back({name, value.reveal()});
-    has_content_type_ = has_content_type_ || is_same_header(name, "Content-Type");
-  }
-}
+HttpSink::HttpSink(Config config, Context& context) : config_(std::move(config)), context_(context), shown_url_(redact_url(config_.url)) {}
 
 void HttpSink::open() {
   HttpOptions options = config_.http_options();
@@ -50,8 +46,9 @@ void HttpSink::open() {
 
 void HttpSink::probe() {
   const std::string_view method = name_of(config_.probe);
+  const std::vector<HttpHeader> headers = merge_http_headers(config_.headers, {});
   const HttpResult& answer = client_->perform(
-      {.method = method, .url = config_.url, .headers = headers_, .deadline_ns = context_.deadline_ns(), .needs_response_body = false});
+      {.method = method, .url = config_.url, .headers = headers, .deadline_ns = context_.deadline_ns(), .needs_response_body = false});
   std::optional<Outcome> outcome = http_outcome(answer, true);
   if (!outcome) return;
   if (outcome->outcome_class == OutcomeClass::kCancelled) throw CancelledError();
@@ -131,23 +128,18 @@ std::uint32_t HttpSink::send(Write& write, Chunk chunk) {
   }
   free->is_free = false;
   free->chunk = chunk;
-  const std::size_t configured = headers_.size();
-  const std::string_view content_type = content_type_of(config_.mode, write.batch[chunk.first].format());
-  std::string key;
-  if (!has_content_type_) headers_.push_back({"Content-Type", content_type});
-  if (config_.compression == Compression::kGzip) headers_.push_back({"Content-Encoding", "gzip"});
-  if (config_.mode == Mode::kIndividual) {
-    key = dedup_key(write.batch, write.batch[chunk.first]);
-    headers_.push_back({"Idempotency-Key", key});
-  }
+  std::vector<HttpHeader> ours{{"Content-Type", content_type_of(config_.mode, write.batch[chunk.first].format())}};
+  if (config_.compression == Compression::kGzip) ours.push_back({"Content-Encoding", "gzip"});
+  const std::string key = config_.mode == Mode::kIndividual ? dedup_key(write.batch, write.batch[chunk.first]) : "";
+  if (!key.empty()) ours.push_back({"Idempotency-Key", key});
+  const std::vector<HttpHeader> headers = merge_http_headers(config_.headers, ours);
   client_->start({.method = name_of(config_.method),
                   .url = config_.url,
-                  .headers = headers_,
+                  .headers = headers,
                   .body = free->body,
                   .deadline_ns = context_.deadline_ns(),
                   .needs_response_body = config_.items.is_used()},
                  static_cast<std::size_t>(free - requests_.begin()));
-  headers_.resize(configured);
   return chunk.count;
 }
 

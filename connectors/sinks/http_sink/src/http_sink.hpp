@@ -75,8 +75,6 @@ class HttpSink final : public Sink {
   Ordering ordering_ = Ordering::kPartition;
   std::vector<Request> requests_;  // outlives the client, which reads the bodies
   std::unique_ptr<HttpClient> client_;
-  std::vector<HttpHeader> headers_;
-  bool has_content_type_ = false;
   bool probe_warned_ = false;
   std::string shown_url_;
   ConflictRetries conflicts_{config_.conflict_retries};

@@ -6,19 +6,19 @@
 #include <algorithm>
 #include <string_view>
 
-#include <sluice/http_client.hpp>
+#include <sluice/http/service.hpp>
 
 #include "item_report.hpp"
 
 namespace sluice::http_sink {
 namespace {
 
-void validate_header(const std::string& name, const Secret& value, Compression compression) {
-  static constexpr std::array<std::string_view, 4> kOurs{"Idempotency-Key", "Content-Length", "Transfer-Encoding", "Host"};
-  validate_http_header("/headers", name, value);
-  const auto is_named = [&](std::string_view ours) { return is_same_header(ours, name); };
-  if (std::ranges::any_of(kOurs, is_named) || (compression != Compression::kNone && is_named("Content-Encoding"))) {
-    throw ConfigError("/headers/" + name, fmt::format("http_sink sets the header {} itself; remove it from headers", name));
+void validate_headers(const HttpSinkConfig& config) {
+  for (const auto& [name, value] : config.headers) validate_http_header("/headers", name, value);
+  for (const std::string_view ours : {"Idempotency-Key", "Content-Length", "Transfer-Encoding", "Host", "Content-Encoding"}) {
+    const std::string* name = find_http_header(config.headers, ours);
+    if (name == nullptr || (ours == "Content-Encoding" && config.compression == Compression::kNone)) continue;
+    throw ConfigError("/headers/" + *name, fmt::format("http_sink sets the header {} itself; remove it from headers", *name));
   }
 }
 
@@ -36,11 +36,6 @@ void validate_statuses(const HttpSinkConfig& config) {
 }
 
 }  // namespace
-
-bool is_same_header(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(), [&](char x, char y) { return lower(x) == lower(y); });
-}
 
 void ItemsConfig::bind(Binding<ItemsConfig>& b) {
   b.optional("list", &ItemsConfig::list, "", {.min = 0, .max = 512},
@@ -87,7 +82,7 @@ void HttpSinkConfig::validate() const {
   validate_http_url("/url", url);
   validate_http();
   validate_statuses(*this);
-  for (const auto& [name, value] : headers) validate_header(name, value, compression);
+  validate_headers(*this);
   if (mode == Mode::kIndividual && items.is_used()) {
     throw ConfigError("/items", "items requires a batch mode: ndjson, json_array or text");
   }

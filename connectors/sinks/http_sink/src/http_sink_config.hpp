@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include <sluice/binding.hpp>
@@ -72,8 +71,5 @@ struct HttpSinkConfig : HttpSettings {
   static void bind(Binding<HttpSinkConfig>& b);
   void validate() const;
 };
-
-// Names of headers are the same in upper and lower case.
-[[nodiscard]] bool is_same_header(std::string_view a, std::string_view b);
 
 }  // namespace sluice::http_sink

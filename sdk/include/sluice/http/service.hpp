@@ -48,8 +48,13 @@ class HttpService {
  private:
   HttpClient client_;
   std::map<std::string, Secret> headers_;
-  std::vector<HttpHeader> views_;
 };
+
+// Returns the configured spelling of the header `name`, which matches in any case, or null.
+[[nodiscard]] const std::string* find_http_header(const std::map<std::string, Secret>& configured, std::string_view name);
+// Returns views of the configured headers, and of each of the `defaults` that they do not override.
+[[nodiscard]] std::vector<HttpHeader> merge_http_headers(const std::map<std::string, Secret>& configured,
+                                                         std::span<const HttpHeader> defaults);
 
 // Throws CancelledError, or a transient error of scope connector: the daemon retries, and no record is dead-lettered.
 [[noreturn]] void throw_http_error(const HttpResult& result, std::string hint = {});
