@@ -31,7 +31,7 @@ with_libraries() {  # folder
   while read -r target; do
     while read -r list; do
       [ "$list" -ef "$1/CMakeLists.txt" ] || with_libraries "$(dirname "$list")"
-    done < <(grep -rlE --include=CMakeLists.txt "add_library\($target\b" connectors)
+    done < <(grep -rlE --include=CMakeLists.txt "(add_library|^sluice_connector_library)\($target\b" connectors)
   done < <(sed 's/#.*//' "$1/CMakeLists.txt" | grep -oE '\bsluice_\w+' | sort -u)
 }
 

@@ -12,16 +12,42 @@ JsonValue without_connect_schema(JsonValue value) {
   return value["schema"].exists() && value["payload"].kind() == JsonKind::kObject ? value["payload"] : value;
 }
 
-bool is_repeated_change(const Record& record, JsonValue source, AppliedChanges& applied) {
+std::optional<ChangePosition> read_position(const Record& record, JsonValue source) {
   const std::string_view generation = header_or_empty(record, cdc::kGenerationHeader);
-  const auto lsn = source["commit_lsn"].as_int64();
+  const auto commit = source["commit_lsn"].as_int64();
   const auto index = source["index"].as_int64();
-  // Redriven dead letters are in no particular order.
-  if (generation.empty() || !lsn || !index || record.abi().origin != nullptr) return false;
-  return !applied.advance(generation, *lsn, *index);
+  if (generation.empty() || !commit || !index) return std::nullopt;
+  return ChangePosition{.generation = generation, .commit = *commit, .index = *index};
+}
+
+// The OIDs are those of PostgreSQL's pg_type.dat.
+ColumnType postgres_column_type(std::string_view oid) {
+  using enum ColumnType;
+  static const std::map<std::string_view, ColumnType> kTypes = {
+      {"16", kBool},        {"17", kBinary},        {"20", kInteger},   {"21", kInteger}, {"23", kInteger}, {"25", kText},
+      {"114", kJson},       {"700", kFloat},        {"701", kFloat},    {"1042", kText},  {"1043", kText},  {"1082", kDate},
+      {"1114", kTimestamp}, {"1184", kTimestampTz}, {"1700", kDecimal}, {"3802", kJson}};
+  const auto found = kTypes.find(oid);
+  return found == kTypes.end() ? kOther : found->second;
 }
 
 }  // namespace
+
+std::vector<ColumnDescription> describe_columns(std::string_view source_columns) {
+  std::vector<ColumnDescription> columns;
+  JsonDocument document;
+  for (const JsonValue entry : source_columns.empty() ? JsonValue() : document.parse(source_columns)) {
+    std::vector<JsonValue> items;  // type, modifier, is key
+    for (const JsonValue item : entry) items.push_back(item);
+    items.resize(3);
+    columns.push_back({.name = std::string(entry.key()),
+                       .type = postgres_column_type(items[0].text()),
+                       .key = items[2].as_int64() == 1,
+                       .native_type = std::string(items[0].text()),
+                       .native_modifier = std::string(items[1].text())});
+  }
+  return columns;
+}
 
 std::string_view header_or_empty(const Record& record, std::string_view name) {
   for (const Header& header : record.headers()) {
@@ -69,7 +95,10 @@ const ChangeEvent* ChangeEventReader::read(const Record& record, AppliedChanges*
   if (op.size() != 1 || op.find_first_of("crudt") != 0) {
     throw RecordError(error_code_, "the payload is not a change event: `op` must be c, r, u, d or t");
   }
-  if (applied != nullptr && is_repeated_change(record, source, *applied)) return nullptr;
+  const auto& position = event_.position = read_position(record, source);
+  // Redriven dead letters are in no particular order.
+  const bool ordered = applied != nullptr && position && record.abi().origin == nullptr;
+  if (ordered && !applied->advance(position->generation, position->commit, position->index)) return nullptr;
   event_.source_columns = header_or_empty(record, cdc::kColumnsHeader);
   // Only postgres_cdc_source keeps both halves of a key change in one partition.
   const bool merge = key_changes_ == KeyChanges::kUpdate && !event_.source_columns.empty();

@@ -156,18 +156,6 @@ bool is_identifier(std::string_view name) {
   return !name.empty() && name.size() <= kIdentifierBytesMax && name.find('\0') == std::string_view::npos;
 }
 
-std::string quote(std::string_view text, char mark) {
-  std::string out(1, mark);
-  for (const char c : text) out.append(c == mark ? 2 : 1, c);
-  out += mark;
-  return out;
-}
-
-void append_item(std::string& list, std::string_view item, std::string_view separator) {
-  if (!list.empty()) list += separator;
-  list += item;
-}
-
 std::uint64_t deadline_after(const Context& context, Duration delay) {
   return context.monotonic_ns() + (static_cast<std::uint64_t>(delay.count()) * kNsPerMs);
 }

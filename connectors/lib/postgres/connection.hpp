@@ -13,7 +13,11 @@
 #include <sluice/retry_call.hpp>
 #include <sluice/secret.hpp>
 
+#include "connectors/lib/sql/text.hpp"
+
 namespace sluice::postgres {
+
+using sql::append_item, sql::quote;
 
 // The settings that all PostgreSQL connectors share.
 struct ConnectionConfig {
@@ -106,10 +110,6 @@ inline constexpr std::size_t kIdentifierBytesMax = 63;
 
 // True if PostgreSQL stores the name unchanged.
 [[nodiscard]] bool is_identifier(std::string_view name);
-// Encloses text in `mark` and doubles each `mark` inside it. The default makes an SQL identifier.
-[[nodiscard]] std::string quote(std::string_view text, char mark = '"');
-// Appends `item` to a separated list.
-void append_item(std::string& list, std::string_view item, std::string_view separator = ", ");
 [[nodiscard]] std::uint64_t deadline_after(const Context& context, Duration delay);
 
 }  // namespace sluice::postgres

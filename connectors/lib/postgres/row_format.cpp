@@ -10,24 +10,18 @@
 namespace sluice::postgres {
 namespace {
 
-// From pg_type.dat. OIDs below kFirstUnstableOid are the same on every server.
-constexpr Oid kBool = 16;
-constexpr Oid kInt8 = 20;
-constexpr Oid kInt2 = 21;
-constexpr Oid kInt4 = 23;
-constexpr Oid kFloat4 = 700;
-constexpr Oid kFloat8 = 701;
+// Lower OIDs are the same on every server.
 constexpr Oid kFirstUnstableOid = 10000;
 constexpr std::size_t kDateLength = 10;
 
-void append_value(Oid type, std::string_view text, std::string& out) {
+void append_value(ColumnType type, std::string_view text, std::string& out) {
   // False for NaN, infinity and dates BC.
   const bool ordinary = !text.empty() && text.back() >= '0' && text.back() <= '9';
-  if (type == kBool) {
+  if (type == ColumnType::kBool) {
     out += text == "t" ? "true" : "false";
-  } else if (ordinary && (type == kInt2 || type == kInt4 || type == kInt8 || type == kFloat4 || type == kFloat8)) {
+  } else if (ordinary && (type == ColumnType::kInteger || type == ColumnType::kFloat)) {
     out += text;
-  } else if (ordinary && (type == kTimestamp || type == kTimestampTz) && text.find(' ') == kDateLength) {
+  } else if (ordinary && (type == ColumnType::kTimestamp || type == ColumnType::kTimestampTz) && text.find(' ') == kDateLength) {
     const bool utc = text.ends_with("+00");
     if (utc) text.remove_suffix(3);
     out.append("\"").append(text.substr(0, kDateLength)).append("T").append(text.substr(kDateLength + 1)).append(utc ? "Z\"" : "\"");
@@ -38,9 +32,9 @@ void append_value(Oid type, std::string_view text, std::string& out) {
 
 }  // namespace
 
-RowFormat::RowFormat(std::vector<SourceColumn> columns, Connection& catalog) : columns_(std::move(columns)) {
+RowFormat::RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog) {
   std::string entries;
-  for (const SourceColumn& column : columns_) {
+  for (const SourceColumn& column : columns) {
     std::string type = std::to_string(column.type);
     if (column.type >= kFirstUnstableOid) {
       const Rows name = catalog.query("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1", {type});
@@ -51,6 +45,7 @@ RowFormat::RowFormat(std::vector<SourceColumn> columns, Connection& catalog) : c
     has_key_ = has_key_ || column.key;
   }
   header_ = fmt::format("{{{}}}", entries);
+  columns_ = describe_columns(header_);
 }
 
 std::optional<std::string> RowFormat::key(const Tuple& row) const {
@@ -71,7 +66,7 @@ void RowFormat::append_object(const Tuple& row, bool key_only, std::string& out)
         out += "null";
         break;
       case Cell::Kind::kUnchanged:
-        append_json_string(kUnavailableValue, out);
+        append_json_string(cdc::kUnavailableValue, out);
         break;
       case Cell::Kind::kText:
         append_value(columns_[i].type, row[i].text, out);

@@ -9,17 +9,14 @@
 
 #include <sluice/change_event.hpp>
 
-#include "connectors/lib/postgres/cell.hpp"
+#include "connectors/lib/cdc/cell.hpp"
 #include "connectors/lib/postgres/connection.hpp"
 
 namespace sluice::postgres {
 
-// Record headers that the sources write and the sink reads. README.md describes them.
-using cdc::kColumnsHeader;
-using cdc::kGenerationHeader;
-using cdc::kNewKeyHeader;
-using cdc::kOldKeyHeader;
-using cdc::kUnavailableValue;
+using cdc::Cell, cdc::Tuple;
+
+// README.md describes this header and those of <sluice/change_event.hpp>.
 inline constexpr std::string_view kSlotHeader = "postgres.slot";
 
 inline constexpr Oid kTimestamp = 1114;
@@ -36,20 +33,20 @@ struct SourceColumn {
 class RowFormat {
  public:
   // Uses `catalog` to look up the names of user-defined types.
-  RowFormat(std::vector<SourceColumn> columns, Connection& catalog);
+  RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog);
 
   void append_row(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/false, out); }
   void append_key(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/true, out); }
   // Nothing if the table has no key.
   [[nodiscard]] std::optional<std::string> key(const Tuple& row) const;
-  [[nodiscard]] const std::vector<SourceColumn>& columns() const { return columns_; }
-  // The value of kColumnsHeader.
+  [[nodiscard]] const std::vector<ColumnDescription>& columns() const { return columns_; }
+  // The value of cdc::kColumnsHeader.
   [[nodiscard]] const std::string& header() const { return header_; }
 
  private:
   void append_object(const Tuple& row, bool key_only, std::string& out) const;
 
-  std::vector<SourceColumn> columns_;
+  std::vector<ColumnDescription> columns_;
   std::vector<std::string> labels_;  // "name":
   std::string header_;
   bool has_key_ = false;

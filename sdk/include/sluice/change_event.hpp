@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,6 +32,28 @@ enum class ChangeOperation : std::uint8_t {
   kTruncate,
 };
 
+// The place of an event in its source's history. Within one generation, (commit, index) grows with each event of a table.
+struct ChangePosition {
+  std::string_view generation;  // changes when the source starts over
+  std::int64_t commit = 0;      // orders transactions; PostgreSQL's commit LSN
+  std::int64_t index = 0;       // orders the events of one transaction
+};
+
+enum class ColumnType : std::uint8_t { kOther, kBool, kInteger, kFloat, kDecimal, kText, kBinary, kDate, kTimestamp, kTimestampTz, kJson };
+
+// A column of the source table.
+struct ColumnDescription {
+  std::string name;
+  ColumnType type = ColumnType::kOther;
+  bool key = false;
+  // The exact type, for a sink of the same database system. PostgreSQL gives a built-in OID or a qualified name, and atttypmod.
+  std::string native_type = {};
+  std::string native_modifier = {};
+};
+
+// Decodes ChangeEvent::source_columns. Returns no columns for an empty text. Throws RecordError if the text is not JSON.
+[[nodiscard]] std::vector<ColumnDescription> describe_columns(std::string_view source_columns);
+
 // Valid until the reader's next call, and no longer than the record. JsonValue::key() gives the name of a column.
 struct ChangeEvent {
   ChangeOperation operation = ChangeOperation::kInsert;
@@ -43,6 +66,7 @@ struct ChangeEvent {
   bool changes_key = false;         // an update with the old key in `match` and the new one in `values`
   std::string_view source_columns;  // cdc::kColumnsHeader, if present
   JsonValue envelope;
+  std::optional<ChangePosition> position = {};  // absent if the source gives none
 };
 
 // The last event of a partition that a sink has applied, per source generation. After a crash, a source repeats events at new offsets.

@@ -150,6 +150,35 @@ TEST(PostgresSink, StopsIfTheDatabaseLostCommits) {
   EXPECT_THAT(problem(writer.sink->write(writer.part, {insert_event(2)}).failure), HasSubstr("went back from 1 to 0"));
 }
 
+TEST(PostgresSink, StopsIfItsOffsetRowIsDeleted) {
+  const Client db = fresh_database("CREATE TABLE t (n int)");
+  Writer writer(R"("mode": "cdc")");
+  db("DELETE FROM sluice_offsets");
+  EXPECT_THAT(problem(writer.sink->write(writer.part, {insert_event(1)}).failure), HasSubstr(R"(has disappeared from "sluice_offsets")"));
+}
+
+TEST(PostgresSink, StoresAGenerationWithQuotesAndBackslashes) {
+  const Client db = fresh_database("CREATE TABLE t (n int)");
+  const std::string generation = R"(a'b\'c"\)";
+  EXPECT_EQ(Writer(R"("mode": "cdc")").write({insert_event(1, generation)}), Lines{});
+  EXPECT_EQ(db("SELECT jsonb_object_keys(applied) FROM sluice_offsets"), Lines{generation});
+  Writer(R"("mode": "cdc")", {.cluster_id_low = 5}).write({insert_event(1, generation), insert_event(2, generation)});
+  EXPECT_EQ(db("TABLE t"), (Lines{"1", "2"}));
+}
+
+TEST(PostgresSink, RejectsARecordThatFailsAtCommit) {
+  const Client db = fresh_database("CREATE TABLE topic (n int UNIQUE DEFERRABLE INITIALLY DEFERRED)");
+  EXPECT_EQ(Writer(R"("payload_column": "n")").write({{.payload = "1"}, {.payload = "01"}, {.payload = "2"}}), Lines{"01"});
+  EXPECT_EQ(db("TABLE topic"), (Lines{"1", "2"}));
+}
+
+TEST(PostgresSink, KeyNamesAreCaseSensitiveAndKeysMayBeNull) {
+  const Client db = fresh_database("CREATE TABLE topic (id int UNIQUE, n int)");
+  Writer writer(R"("mode": "upsert", "key_columns": ["id"])");
+  EXPECT_EQ(writer.write({{.key = R"({"ID":1})", .payload = R"({"n":1})"}, {.payload = R"({"id":null,"n":2})"}}), Lines{R"({"n":1})"});
+  EXPECT_EQ(db("SELECT n FROM topic"), Lines{"2"});
+}
+
 TEST(PostgresSink, SnapshotEventsOverwriteExistingRows) {
   const Client db = fresh_database("CREATE TABLE t (id int PRIMARY KEY, s text); INSERT INTO t VALUES (30, 'old')");
   Records records(40);

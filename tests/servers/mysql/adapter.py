@@ -95,6 +95,12 @@ class Sink(catalogue.SinkCase):
         self.assertEqual(self.dead_lettered(), 3)
         self.assertIn("same value in a unique index", self.daemon.command("dlq", "list", self.name, "--json"))
 
+    def test_key_names_ignore_case_and_null_keys_are_rejected(self):
+        self.connect(self.create("id INT UNIQUE, n INT") | {"mode": "upsert", "key_columns": ["id"]})
+        self.deliver([{"key": '{"ID": 1}', "payload": '{"n": 1}'}, {"payload": '{"Id": 2, "n": 2}'}, {"payload": '{"id": null, "n": 3}'}])
+        self.assertCountEqual(self.select("id, n"), [[1, 1], [2, 2]])
+        self.assertEqual(self.dead_lettered(), 1)
+
     def test_upsert_without_a_required_column_is_dead_lettered(self):
         self.connect(self.create("id INT PRIMARY KEY, name TEXT NOT NULL, n INT") | {"mode": "upsert"})
         self.write({"id": 1, "name": "a", "n": 1}, {"id": 1, "n": 2})

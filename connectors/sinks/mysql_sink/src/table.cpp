@@ -10,7 +10,7 @@ namespace {
 
 std::string lower_case(std::string_view name) {
   std::string out(name);
-  for (char& c : out) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  for (char& c : out) c = sql::ascii_lower(c);
   return out;
 }
 
@@ -30,8 +30,8 @@ ColumnKind kind_of(std::string_view type) {
 Table::Table(Connection& sql, std::string_view name) : quoted_(quote_name(name)) {
   // Field, Type, Collation, Null, Key, Default, Extra
   for (const auto& row : sql.query("SHOW FULL COLUMNS FROM " + quoted_)) {
-    columns_[lower_case(row.at(0))] = {
-        .quoted = quote_name(row.at(0)), .kind = kind_of(row.at(1)), .generated = row.at(6).find(" GENERATED") != std::string::npos};
+    const bool generated = row.at(6).find(" GENERATED") != std::string::npos;
+    columns_[lower_case(row[0])] = {.name = row[0], .quoted = quote_name(row[0]), .kind = kind_of(row[1]), .generated = generated};
     if (row.at(2).ends_with("_ci") && (row.at(4) == "PRI" || row.at(4) == "UNI")) case_insensitive_key_ = true;
   }
   // Table, Non_unique, Key_name, Seq_in_index, Column_name, Collation, Cardinality, Sub_part. An index on a prefix matches no key.
@@ -68,7 +68,7 @@ const Table::Key& Table::primary_key() const {
 void Table::require_unique(const Key& key) const {
   if (std::ranges::any_of(unique_indexes_, [&](const auto& index) { return index.second == key; })) return;
   std::string names;
-  for (const Column* column : key) names.append(names.empty() ? "" : ", ").append(column->quoted);
+  for (const Column* column : key) sql::append_item(names, column->quoted);
   throw ConnectorError("mysql.setup", fmt::format("table {} has no unique index on ({})", quoted_, names), {.hint = "Add the index."});
 }
 

@@ -6,27 +6,13 @@
 #include <string>
 #include <string_view>
 
-#include <sluice/json_document.hpp>
-
-#include "connection.hpp"
+#include "connectors/lib/mysql/connection.hpp"
+#include "connectors/lib/sql/record_decoder.hpp"
 
 namespace sluice::mysql_sink {
 
-enum class ColumnKind : std::uint8_t { kText, kChar, kNumber, kFloat, kBit, kBinary, kDateTime, kOther };
-
-struct Column {
-  std::string quoted;
-  ColumnKind kind = ColumnKind::kOther;
-  bool generated = false;
-};
-
-// One value for one column.
-struct Cell {
-  const Column* column = nullptr;
-  JsonValue value = {};
-  std::string_view bytes = {};  // a whole payload or key; used if `value` is missing
-  bool from_postgres = false;
-};
+using mysql::Connection, mysql::quote_name, mysql::reject_record;
+using sql::Column, sql::ColumnKind, sql::Field, sql::RowChange;
 
 // The definition of a table, as the server reports it.
 class Table {
@@ -55,7 +41,7 @@ class Table {
   bool case_insensitive_key_ = false;
 };
 
-// Appends the cell as a literal that suits its column. Throws RecordError.
-void append_value(const Connection& connection, const Cell& cell, std::string& sql);
+// Appends a field of `change` as a literal that suits its column. Throws RecordError.
+void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql);
 
 }  // namespace sluice::mysql_sink

@@ -36,7 +36,7 @@ std::string to_utc(std::string text) {
 }
 
 // Numbers are unquoted, because the server compares a string with a number as doubles, and reads 'abc' as 0.
-void append_number(const Cell& cell, std::string_view text, std::string& sql) {
+void append_number(const Field& cell, std::string_view text, std::string& sql) {
   if (const auto flag = cell.value.as_bool()) {
     sql += *flag ? '1' : '0';
   } else if (cell.column->kind == ColumnKind::kBit && cell.value.kind() == JsonKind::kString && text.find_first_not_of("01") == text.npos) {
@@ -48,20 +48,20 @@ void append_number(const Cell& cell, std::string_view text, std::string& sql) {
   }
 }
 
-void append_binary(const Cell& cell, std::string_view text, std::string& sql) {
+void append_binary(bool from_postgres, std::string_view text, std::string& sql) {
   constexpr std::string_view kHex = "0123456789abcdef";
   sql += "X'";
-  if (cell.from_postgres && text.starts_with("\\x") && text.size() % 2 == 0 && text.find_first_not_of(kHex, 2) == text.npos) {
+  if (from_postgres && text.starts_with("\\x") && text.size() % 2 == 0 && text.find_first_not_of(kHex, 2) == text.npos) {
     sql += text.substr(2);
   } else {
-    for (const char c : text) sql.append({kHex[static_cast<unsigned char>(c) / 16U], kHex[static_cast<unsigned char>(c) % 16U]});
+    sql::append_hex(text, sql);
   }
   sql += '\'';
 }
 
 }  // namespace
 
-void append_value(const Connection& connection, const Cell& cell, std::string& sql) {
+void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql) {
   const JsonKind json = cell.value.kind();
   const ColumnKind kind = cell.column->kind;
   std::string_view text = json == JsonKind::kMissing ? cell.bytes : cell.value.text();
@@ -75,7 +75,7 @@ void append_value(const Connection& connection, const Cell& cell, std::string& s
   } else if (kind == ColumnKind::kNumber || kind == ColumnKind::kFloat || kind == ColumnKind::kBit) {
     append_number(cell, text, sql);
   } else if (kind == ColumnKind::kBinary) {
-    append_binary(cell, text, sql);
+    append_binary(!change.source_columns.empty() && !cell.is_payload, text, sql);
   } else if (json == JsonKind::kMissing && !is_utf8(text)) {
     reject_record(fmt::format("the value for column {} is not UTF-8; use a BLOB column for binary data", cell.column->quoted));
   } else if (kind != ColumnKind::kDateTime) {

@@ -5,21 +5,23 @@ namespace sluice::postgres {
 
 void SinkConfig::bind(Binding<SinkConfig>& b) {
   bind_connection(b);
-  b.optional("mode", &SinkConfig::mode, SinkMode::kInsert, "Insert each record, upsert it by key, or apply it as a change event.");
+  b.optional<Mode>("mode", &SinkConfig::mode, Mode::kInsert, "Insert each record, upsert it by key, or apply it as a change event.");
   b.optional("schema", &SinkConfig::schema, "",
              "Target schema, unquoted. Defaults to the event's schema in `cdc` mode, else to the current schema.");
-  b.optional("table", &SinkConfig::table, "",
-             "Target table, unquoted and without schema. Defaults to the event's table in `cdc` mode, else to the topic name.");
-  b.optional("key_columns", &SinkConfig::key_columns, {},
-             "Columns that identify a row. Defaults to the table's primary key. Not for `cdc` mode, which uses the record key.");
-  b.optional("payload_column", &SinkConfig::payload_column, "",
-             "Store the whole payload in this jsonb, text or bytea column instead of mapping fields to columns.");
+  b.optional<std::string>(
+      "table", &SinkConfig::table, "",
+      "Target table, unquoted and without schema. Defaults to the event's table in `cdc` mode, else to the topic name.");
+  b.optional<std::vector<std::string>>(
+      "key_columns", &SinkConfig::key_columns, {},
+      "Columns that identify a row. Defaults to the table's primary key. Not for `cdc` mode, which uses the record key.");
+  b.optional<std::string>("payload_column", &SinkConfig::payload_column, "",
+                          "Store the whole payload in this jsonb, text or bytea column instead of mapping fields to columns.");
   b.optional("create_tables", &SinkConfig::create_tables, false, "Create missing schemas, tables and columns.");
-  b.optional("ignore_unknown_fields", &SinkConfig::ignore_unknown_fields, false, "Drop fields that have no column.");
-  b.optional("apply_truncates", &SinkConfig::apply_truncates, true,
-             "Empty the target table on a truncate event. Every snapshot starts with one.");
-  b.optional("offsets_table", &SinkConfig::offsets_table, "sluice_offsets",
-             "Table on the search path that stores the sink's offsets. Created if missing.");
+  b.optional<bool>("ignore_unknown_fields", &SinkConfig::ignore_unknown_fields, false, "Drop fields that have no column.");
+  b.optional<bool>("apply_truncates", &SinkConfig::apply_truncates, true,
+                   "Empty the target table on a truncate event. Every snapshot starts with one.");
+  b.optional<std::string>("offsets_table", &SinkConfig::offsets_table, "sluice_offsets",
+                          "Table on the search path that stores the sink's offsets. Created if missing.");
 }
 
 void SinkConfig::validate() const {
@@ -35,9 +37,8 @@ void SinkConfig::validate() const {
   if (schema.empty() && table.find('.') != std::string::npos) {
     throw ConfigError("/table", "`table` does not include the schema", "Set `schema` separately.");
   }
-  if (mode == SinkMode::kCdc && !payload_column.empty())
-    throw ConfigError("/payload_column", "`payload_column` does not apply in cdc mode");
-  if (mode == SinkMode::kCdc && !key_columns.empty()) throw ConfigError("/key_columns", "`key_columns` does not apply in cdc mode");
+  validate_mode();
+  if (mode == Mode::kCdc && !key_columns.empty()) throw ConfigError("/key_columns", "`key_columns` does not apply in cdc mode");
 }
 
 }  // namespace sluice::postgres

@@ -9,37 +9,46 @@
 
 namespace sluice::postgres {
 
-// One connection to the target database, with the table definitions and statements cached for it.
-class SinkSession {
+inline constexpr sql::Dialect kDialect{
+    .record_error = "postgres.record",
+    .partition_column = "partition",
+    .now = "now()",
+    .nothing_applied = "NULL",
+    .keep_existing = "ON CONFLICT DO NOTHING",
+    .offset_error = "postgres.offsets",
+    .offset_went_back = "the database lost committed records: its offset for {topic} went back from {committed} to {stored}",
+    .offset_missing = "the row for {stream}/{topic} has disappeared from {table}",
+    .offset_missing_hint = "Check that the database still has its data, then restart the connector."};
+
+class SinkSession final : public sql::Session {
  public:
   SinkSession(const SinkConfig& config, const Context& context);
 
-  [[nodiscard]] Connection& sql() { return sql_; }
-  [[nodiscard]] OffsetStore& offsets() { return offsets_; }
-
-  // Starts a transaction and returns what the database already has of the partition.
-  [[nodiscard]] Progress begin(const OffsetStore::Key& key);
-  // With `optimistic`, rows that should be new are inserted without a conflict clause, which allows COPY.
-  void apply(const Record& record, std::string_view topic, Progress& progress, bool optimistic);
-  void commit(const OffsetStore::Key& key, const Progress& progress);
-  void rollback();
+  Rows query(const std::string& statement) override;
+  [[nodiscard]] std::string literal(std::string_view text) const override;
+  void check() override;
+  void create_offsets_table_if_missing() override;
+  // On the first attempt, rows that should be new are inserted without a conflict clause, which allows COPY.
+  void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;
+  void flush() override { writer_.finish(); }
+  void rollback(bool first_attempt) override;
+  [[nodiscard]] bool is_record_fault(const ConnectorError& error) const override;
 
  private:
-  [[nodiscard]] TargetTable& table();
-  [[nodiscard]] const std::vector<std::string>& upsert_key();
-  [[nodiscard]] const Statement& statement();
+  [[nodiscard]] TargetTable& table(const RowChange& change);
+  [[nodiscard]] const std::vector<std::string>& key_names(const RowChange& change);
+  [[nodiscard]] const Statement& statement(const RowChange& change);
   void clear_caches();
 
   const SinkConfig& config_;
   Connection sql_;
-  OffsetStore offsets_;
-  RecordDecoder decoder_;
-  RowWriter writer_;
+  sql::RecordDecoder decoder_{kDialect, config_};
+  RowWriter writer_{sql_};
   std::map<std::pair<std::string, std::string>, TargetTable> tables_;
   std::unordered_map<std::string, Statement> statements_;
 
   // Buffers for the current record.
-  RowChange change_;
+  std::vector<std::string> key_;
   std::string shape_;
   Tuple row_;
   std::vector<std::string> scratch_;

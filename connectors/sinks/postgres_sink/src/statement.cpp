@@ -31,25 +31,21 @@ void append_array_literal(JsonValue array, std::string& out) {
   out += '}';
 }
 
-std::string_view bytes_as_text(std::string_view bytes, TargetColumn::Kind kind, std::string& scratch) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
+std::string_view bytes_as_text(std::string_view bytes, ColumnKind kind, std::string& scratch) {
   constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-  if (kind == TargetColumn::Kind::kJson && bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
-  if (kind != TargetColumn::Kind::kBytea) return bytes;
+  if (kind == ColumnKind::kJson && bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
+  if (kind != ColumnKind::kBinary) return bytes;
   scratch = "\\x";
-  for (const char c : bytes) {
-    scratch += kDigits[static_cast<unsigned char>(c) / 16U];
-    scratch += kDigits[static_cast<unsigned char>(c) % 16U];
-  }
+  sql::append_hex(bytes, scratch);
   return scratch;
 }
 
-std::string_view field_as_text(const Field& field, TargetColumn::Kind target, bool is_text, std::string& scratch) {
+std::string_view field_as_text(const Field& field, ColumnKind target, bool is_text, std::string& scratch) {
   const JsonKind kind = field.value.kind();
   if (kind == JsonKind::kMissing) return bytes_as_text(field.bytes, target, scratch);
-  if (kind != JsonKind::kArray && kind != JsonKind::kObject && (is_text || target != TargetColumn::Kind::kJson)) return field.value.text();
+  if (kind != JsonKind::kArray && kind != JsonKind::kObject && (is_text || target != ColumnKind::kJson)) return field.value.text();
   scratch.clear();
-  if (kind == JsonKind::kArray && target == TargetColumn::Kind::kArray) {
+  if (kind == JsonKind::kArray && target == ColumnKind::kArray) {
     append_array_literal(field.value, scratch);
   } else {
     field.value.append_json(scratch);
@@ -57,18 +53,18 @@ std::string_view field_as_text(const Field& field, TargetColumn::Kind target, bo
   return scratch;
 }
 
-const TargetColumn* writable_column(const TargetTable& table, const Field& field) {
-  const TargetColumn* const column = table.column(field.name);
+const Column* writable_column(const TargetTable& table, const Field& field) {
+  const Column* const column = table.column(field.name);
   return column == nullptr || column->generated ? nullptr : column;
 }
 
 }  // namespace
 
 Statement::Statement(const TargetTable& table, const RowChange& change, bool fields_are_text) : fields_are_text_(fields_are_text) {
-  if (change.operation == Operation::kDelete) {
+  if (change.operation == ChangeOperation::kDelete) {
     sql_ = fmt::format("DELETE FROM {} WHERE {}", table.own_rows(), condition(table, change));
     needs_row_ = change.match_whole_row;
-  } else if (change.operation == Operation::kUpdate) {
+  } else if (change.operation == ChangeOperation::kUpdate) {
     const std::string set = assignments(table, change);
     sql_ = set.empty() ? fmt::format("SELECT FROM {}", table.own_rows()) : fmt::format("UPDATE {} SET {}", table.own_rows(), set);
     sql_.append(" WHERE ").append(condition(table, change));
@@ -78,7 +74,7 @@ Statement::Statement(const TargetTable& table, const RowChange& change, bool fie
   }
 }
 
-std::string Statement::parameter(bool from_match, std::size_t field, const TargetColumn& column) {
+std::string Statement::parameter(bool from_match, std::size_t field, const Column& column) {
   parameters_.push_back({.from_match = from_match, .field = field, .kind = column.kind});
   return fmt::format("${}", parameters_.size());
 }
@@ -88,16 +84,16 @@ void Statement::build_insert(const TargetTable& table, const RowChange& change) 
   std::string values;
   std::string updates;
   for (std::size_t i = 0; i < change.values.size(); ++i) {
-    const TargetColumn* const column = writable_column(table, change.values[i]);
+    const Column* const column = writable_column(table, change.values[i]);
     if (column == nullptr) continue;
-    append_item(names, column->sql);
+    append_item(names, column->quoted);
     append_item(values, parameter(/*from_match=*/false, i, *column));
-    if (!column->identity_always) append_item(updates, fmt::format("{0} = excluded.{0}", column->sql));
+    if (!column->identity_always) append_item(updates, fmt::format("{0} = excluded.{0}", column->quoted));
   }
   if (names.empty()) reject_record(fmt::format("the record has no field for any column of {}", table.sql_name()));
   sql_ = fmt::format("INSERT INTO {} AS target ({}) OVERRIDING SYSTEM VALUE VALUES ({})", table.sql_name(), names, values);
   if (table.supports_copy()) copy_sql_ = fmt::format("COPY {} ({}) FROM STDIN", table.sql_name(), names);
-  if (change.operation != Operation::kUpsert) return;
+  if (change.operation != ChangeOperation::kUpsert) return;
   std::string key;
   for (const Field& field : change.match) append_item(key, quote(field.name));
   if (key.empty()) reject_record("the record's key has no fields");
@@ -107,10 +103,10 @@ void Statement::build_insert(const TargetTable& table, const RowChange& change) 
 std::string Statement::assignments(const TargetTable& table, const RowChange& change) {
   std::string list;
   for (std::size_t i = 0; i < change.values.size(); ++i) {
-    const TargetColumn* const column = writable_column(table, change.values[i]);
+    const Column* const column = writable_column(table, change.values[i]);
     const bool new_key = change.changes_key && std::ranges::count(change.match, change.values[i].name, &Field::name) > 0;
     if (column == nullptr || (column->identity_always && !new_key)) continue;
-    append_item(list, fmt::format("{} = {}", column->sql, parameter(/*from_match=*/false, i, *column)));
+    append_item(list, fmt::format("{} = {}", column->quoted, parameter(/*from_match=*/false, i, *column)));
   }
   return list;
 }
@@ -118,13 +114,13 @@ std::string Statement::assignments(const TargetTable& table, const RowChange& ch
 std::string Statement::condition(const TargetTable& table, const RowChange& change) {
   std::string terms;
   for (std::size_t i = 0; i < change.match.size(); ++i) {
-    const TargetColumn* const column = table.column(change.match[i].name);
+    const Column* const column = table.column(change.match[i].name);
     if (column == nullptr) continue;
     const std::string value = parameter(/*from_match=*/true, i, *column);
     // Whole rows are compared as text: json and point have no equality, and 1.0 must not match 1.00.
     append_item(terms,
-                change.match_whole_row ? fmt::format("{}::text IS NOT DISTINCT FROM {}::{}::text", column->sql, value, column->type)
-                                       : fmt::format("{} = {}", column->sql, value),
+                change.match_whole_row ? fmt::format("{}::text IS NOT DISTINCT FROM {}::{}::text", column->quoted, value, column->type)
+                                       : fmt::format("{} = {}", column->quoted, value),
                 " AND ");
   }
   if (terms.empty()) reject_record("the record has no fields that identify a row");

@@ -4,7 +4,6 @@
 #include <string>
 #include <vector>
 
-#include "connectors/lib/postgres/cell.hpp"
 #include "target_table.hpp"
 
 namespace sluice::postgres {
@@ -27,10 +26,10 @@ class Statement {
   struct Parameter {
     bool from_match;
     std::size_t field;
-    TargetColumn::Kind kind;
+    ColumnKind kind;
   };
 
-  [[nodiscard]] std::string parameter(bool from_match, std::size_t field, const TargetColumn& column);
+  [[nodiscard]] std::string parameter(bool from_match, std::size_t field, const Column& column);
   void build_insert(const TargetTable& table, const RowChange& change);
   [[nodiscard]] std::string assignments(const TargetTable& table, const RowChange& change);
   [[nodiscard]] std::string condition(const TargetTable& table, const RowChange& change);

@@ -5,17 +5,13 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/postgres/row_format.hpp"
-
 namespace sluice::postgres {
 namespace {
 
-// An entry of kColumnsHeader is [type, modifier, is key].
-JsonValue element(JsonValue array, int index) {
-  for (const JsonValue item : array) {
-    if (index-- == 0) return item;
-  }
-  return {};
+ColumnKind kind_of(std::string_view output_function) {
+  if (output_function == "json_out" || output_function == "jsonb_out") return ColumnKind::kJson;
+  if (output_function == "byteaout") return ColumnKind::kBinary;
+  return output_function == "array_out" ? ColumnKind::kArray : ColumnKind::kOther;
 }
 
 std::string checked_name(std::string_view name) {
@@ -62,23 +58,21 @@ void TargetTable::load() {
   supports_copy_ = table.flag(0, 1);
   primary_key_ = key_columns(sql_, static_cast<Oid>(table.number(0, 0)));
   const Rows rows = sql_.query(R"(
-      SELECT attname, format_type(atttypid, atttypmod),
-        CASE typoutput::text WHEN 'json_out' THEN 'j' WHEN 'jsonb_out' THEN 'j' WHEN 'byteaout' THEN 'b' WHEN 'array_out' THEN 'a'
-          ELSE 'o' END,
-        attgenerated <> '', attidentity = 'a'
+      SELECT attname, format_type(atttypid, atttypmod), typoutput::text, attgenerated <> '', attidentity = 'a'
       FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = $1 AND attnum > 0)",
                                {table.text(0, 0)});
   columns_.clear();
   for (int i = 0; i < rows.size(); ++i) {
-    columns_[rows.text(i, 0)] = {.sql = quote(rows.view(i, 0)),
+    columns_[rows.text(i, 0)] = {.name = rows.text(i, 0),
+                                 .quoted = quote(rows.view(i, 0)),
                                  .type = rows.text(i, 1),
-                                 .kind = static_cast<TargetColumn::Kind>(rows.view(i, 2).front()),
+                                 .kind = kind_of(rows.view(i, 2)),
                                  .generated = rows.flag(i, 3),
                                  .identity_always = rows.flag(i, 4)};
   }
 }
 
-const TargetColumn* TargetTable::column(std::string_view name) const {
+const Column* TargetTable::column(std::string_view name) const {
   const auto found = columns_.find(name);
   return found == columns_.end() ? nullptr : &found->second;
 }
@@ -90,35 +84,34 @@ void TargetTable::require_exists() const {
 }
 
 // Type names come from the server, never from the record.
-std::string TargetTable::define(const Field& field, JsonValue source_columns) {
+std::string TargetTable::define(const Field& field, const std::vector<ColumnDescription>& source_columns) {
   std::string type(field.name == config_.payload_column ? "jsonb" : inferred_type(field.value));
-  if (const JsonValue source = source_columns[field.name]; source.exists()) {
+  if (const auto source = std::ranges::find(source_columns, field.name, &ColumnDescription::name); source != source_columns.end()) {
     const Rows known = sql_.query(
         "SELECT format_type(oid, $2) FROM pg_type WHERE typtype <> 'p' AND $1 IN (oid::text, format('%s.%I', typnamespace::regnamespace, "
         "typname))",
-        {std::string(element(source, 0).text()), std::string(element(source, 1).text())});
+        {source->native_type, source->native_modifier});
     type = known.empty() ? "text" : known.view(0, 0);
   }
   return fmt::format("{} {}", checked_name(field.name), type);
 }
 
-void TargetTable::create(const RowChange& change, JsonValue source_columns) {
+void TargetTable::create(const RowChange& change, const std::vector<ColumnDescription>& source_columns) {
   std::string columns;
   std::string key;
   for (const std::string& name : config_.key_columns) append_item(key, quote(name));
-  const bool derive_key = key.empty() && config_.mode != SinkMode::kInsert;
-  for (const JsonValue source : source_columns) {
-    append_item(columns, define({.name = source.key()}, source_columns));
-    if (derive_key && element(source, 2).as_int64() == 1) append_item(key, quote(source.key()));
+  const bool derive_key = key.empty() && config_.mode != Mode::kInsert;
+  for (const ColumnDescription& source : source_columns) {
+    append_item(columns, define({.name = source.name}, source_columns));
+    if (derive_key && source.key) append_item(key, quote(source.name));
   }
-  if (!source_columns.exists()) {
+  if (change.source_columns.empty()) {
     for (const Field& field : change.values.empty() ? change.match : change.values) append_item(columns, define(field, {}));
     for (const Field& field : change.match) {
       if (derive_key && !change.match_whole_row) append_item(key, checked_name(field.name));
     }
   }
-  if (key.empty() && config_.mode == SinkMode::kUpsert)
-    throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
+  if (key.empty() && config_.mode == Mode::kUpsert) throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
   if (!key.empty()) append_item(columns, fmt::format("PRIMARY KEY ({})", key));
   if (sql_.query("SELECT to_regnamespace($1)", {quote(schema_)}).is_null(0, 0)) sql_.query("CREATE SCHEMA IF NOT EXISTS " + quote(schema_));
   sql_.query(fmt::format("CREATE TABLE IF NOT EXISTS {} ({})", sql_name_, columns));
@@ -126,8 +119,7 @@ void TargetTable::create(const RowChange& change, JsonValue source_columns) {
 }
 
 void TargetTable::adapt(const RowChange& change) {
-  JsonDocument document;
-  const JsonValue source_columns = change.source_columns.empty() ? JsonValue() : document.parse(change.source_columns);
+  const auto source_columns = describe_columns(change.source_columns);
   const auto missing = [this](const Field& field) { return column(field.name) == nullptr; };
   if (exists_ && std::ranges::none_of(change.values, missing) && std::ranges::none_of(change.match, missing)) return;
   // Workers that race to create a table would get a unique violation, which looks like a bad record.
@@ -143,7 +135,7 @@ void TargetTable::adapt(const RowChange& change) {
         const std::string text = fmt::format("table {} has no column {}", sql_name_, checked_name(field.name));
         const ErrorDetail detail{.hint = "Add the column, or set `create_tables` or `ignore_unknown_fields`."};
         // After a schema change at the source, every following record would fail too.
-        if (essential || source_columns.exists() || config_.mode == SinkMode::kCdc) throw ConnectorError("postgres.setup", text, detail);
+        if (essential || !change.source_columns.empty() || config_.mode == Mode::kCdc) throw ConnectorError("postgres.setup", text, detail);
         throw RecordError("postgres.record", text, detail);
       }
       sql_.query(fmt::format("ALTER TABLE {} ADD COLUMN IF NOT EXISTS {}", sql_name_, define(field, source_columns)));
@@ -152,7 +144,7 @@ void TargetTable::adapt(const RowChange& change) {
   }
 }
 
-void TargetTable::truncate(const RowChange& change) {
+void TargetTable::truncate(const RowChange& change, std::string_view source_slot) {
   if (!exists_ && change.source_columns.empty()) return;  // nothing to empty, and nothing to create the table from
   adapt(change);
   const Rows facts = sql_.query(R"(
@@ -161,7 +153,7 @@ void TargetTable::truncate(const RowChange& change) {
                        AND schemaname = $3 AND tablename = $4),
         EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid) OR NOT has_table_privilege(c.oid, 'TRUNCATE')
       FROM pg_class c WHERE oid = $1::regclass)",
-                                {sql_name_, std::string(change.source_slot), schema_, name_});
+                                {sql_name_, std::string(source_slot), schema_, name_});
   if (facts.flag(0, 0)) {
     throw ConfigError("/connection", fmt::format("refusing to overwrite {}: it is a published table of the source database", sql_name_),
                       "Point the sink at another database, or set `schema`.");
@@ -173,14 +165,13 @@ void TargetTable::truncate(const RowChange& change) {
 
 // A source table that gains a key is sent again, starting with a truncate.
 void TargetTable::add_source_key(const RowChange& change) {
-  JsonDocument document;
-  const JsonValue source_columns = document.parse(change.source_columns);
+  const auto source_columns = describe_columns(change.source_columns);
   std::string actions;
   std::string key;
-  for (const JsonValue source : source_columns) {
-    if (element(source, 2).as_int64() != 1) continue;
-    append_item(actions, "ADD COLUMN IF NOT EXISTS " + define({.name = source.key()}, source_columns));
-    append_item(key, quote(source.key()));
+  for (const ColumnDescription& source : source_columns) {
+    if (!source.key) continue;
+    append_item(actions, "ADD COLUMN IF NOT EXISTS " + define({.name = source.name}, source_columns));
+    append_item(key, quote(source.name));
   }
   if (key.empty()) return;
   sql_.query(fmt::format("ALTER TABLE {} {}, ADD PRIMARY KEY ({})", sql_name_, actions, key));

@@ -5,18 +5,17 @@
 #include <string>
 #include <vector>
 
-#include "row_change.hpp"
+#include "connectors/lib/postgres/row_format.hpp"
+#include "connectors/lib/sql/record_decoder.hpp"
+#include "sink_config.hpp"
 
 namespace sluice::postgres {
 
-struct TargetColumn {
-  enum class Kind : char { kJson = 'j', kBytea = 'b', kArray = 'a', kOther = 'o' };
-  std::string sql;   // quoted name
-  std::string type;  // as the server formats it
-  Kind kind = Kind::kOther;
-  bool generated = false;
-  bool identity_always = false;
-};
+using sql::Column, sql::ColumnKind, sql::Field, sql::RowChange;
+
+[[noreturn]] inline void reject_record(std::string reason) {
+  throw RecordError("postgres.record", std::move(reason));
+}
 
 // The definition of one target table, and the DDL that adapts it to records.
 class TargetTable {
@@ -27,10 +26,11 @@ class TargetTable {
   // Creates the table or its missing columns if the configuration allows. Throws if the change still does not fit.
   void adapt(const RowChange& change);
   void require_exists() const;
-  void truncate(const RowChange& change);
+  // `source_slot` is the value of kSlotHeader.
+  void truncate(const RowChange& change, std::string_view source_slot);
 
   // Null if there is no such column.
-  [[nodiscard]] const TargetColumn* column(std::string_view name) const;
+  [[nodiscard]] const Column* column(std::string_view name) const;
   [[nodiscard]] const std::string& sql_name() const { return sql_name_; }
   [[nodiscard]] const std::vector<std::string>& primary_key() const { return primary_key_; }
   // The name for UPDATE, DELETE and TRUNCATE. It covers partitions, but not tables that inherit from this one.
@@ -40,8 +40,8 @@ class TargetTable {
  private:
   void load();
   void add_source_key(const RowChange& change);
-  void create(const RowChange& change, JsonValue source_columns);
-  [[nodiscard]] std::string define(const Field& field, JsonValue source_columns);
+  void create(const RowChange& change, const std::vector<ColumnDescription>& source_columns);
+  [[nodiscard]] std::string define(const Field& field, const std::vector<ColumnDescription>& source_columns);
 
   Connection& sql_;
   const SinkConfig& config_;
@@ -51,7 +51,7 @@ class TargetTable {
   std::string own_rows_;
   bool exists_ = false;
   bool supports_copy_ = false;
-  std::map<std::string, TargetColumn, std::less<>> columns_;
+  std::map<std::string, Column, std::less<>> columns_;
   std::vector<std::string> primary_key_;
 };
 

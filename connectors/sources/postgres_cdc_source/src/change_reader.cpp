@@ -30,7 +30,7 @@ void ChangeReader::operator()(const pgoutput::Relation& relation) {
     columns.push_back({.name = std::string(column.name), .type = column.type, .modifier = column.modifier, .key = column.identity});
   }
   if (relation.full_identity) mark_key(columns, key_columns(catalog_.sql(), relation.oid));
-  table.envelope = std::make_unique<Envelope>(config_, *state_.capture, name, std::move(columns), catalog_.sql());
+  table.envelope = std::make_unique<Envelope>(config_, *state_.capture, name, columns, catalog_.sql());
   const auto snapshot = state_.capture->snapshots.find(name.id(config_));
   table.is_new = snapshot == state_.capture->snapshots.end();
   table.snapshot_lsn = table.is_new ? 0 : snapshot->second.lsn;
@@ -68,8 +68,8 @@ void ChangeReader::operator()(const pgoutput::Change& change) {
     --earlier.position.index;
     Event removal = envelope->event('d', earlier, rows);
     Event creation = envelope->event('c', stamp_, {.after = &change.after});
-    removal.header = {kNewKeyHeader, creation.key.value_or("")};
-    creation.header = {kOldKeyHeader, removal.key.value_or("")};
+    removal.header = {cdc::kNewKeyHeader, creation.key.value_or("")};
+    creation.header = {cdc::kOldKeyHeader, removal.key.value_or("")};
     push_delete(std::move(removal));
     outbox_.push(std::move(creation), state_);
   } else {

@@ -6,10 +6,12 @@
 #include <vector>
 
 #include "catalog.hpp"
-#include "connectors/lib/postgres/outbox.hpp"
+#include "connectors/lib/cdc/envelope.hpp"
 #include "connectors/lib/postgres/row_format.hpp"
 
 namespace sluice::postgres {
+
+using cdc::Event, cdc::Outbox, cdc::RowImages;
 
 // When and where an event happened.
 struct Stamp {
@@ -19,16 +21,11 @@ struct Stamp {
   std::uint32_t xid = 0;  // 0 in a snapshot
 };
 
-struct RowImages {
-  const Tuple* before = nullptr;
-  bool before_is_key = false;  // the other columns of `before` are unknown
-  const Tuple* after = nullptr;
-};
-
-// Builds one table's events in Debezium's JSON envelope.
+// Builds one table's events, with PostgreSQL's headers and "source" object.
 class Envelope {
  public:
-  Envelope(const CdcConfig& config, const Capture& capture, const TableName& table, std::vector<SourceColumn> columns, Connection& catalog);
+  Envelope(const CdcConfig& config, const Capture& capture, const TableName& table, const std::vector<SourceColumn>& columns,
+           Connection& catalog);
 
   [[nodiscard]] Event event(char op, const Stamp& stamp, const RowImages& rows) const;
   [[nodiscard]] Event truncate(const Stamp& stamp) const;
@@ -36,8 +33,8 @@ class Envelope {
 
  private:
   RowFormat format_;
-  std::shared_ptr<const Destination> destination_;
-  std::string source_;  // the constant start of the "source" member
+  std::shared_ptr<const cdc::Destination> destination_;
+  std::string source_;  // the constant start of the "source" object
   std::string slot_;
 };
 

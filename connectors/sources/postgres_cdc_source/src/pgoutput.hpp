@@ -6,10 +6,12 @@
 #include <variant>
 #include <vector>
 
-#include "connectors/lib/postgres/cell.hpp"
+#include "connectors/lib/cdc/cell.hpp"
 
 // Decodes the streaming replication protocol and version 1 of pgoutput. All views point into the input.
 namespace sluice::postgres::pgoutput {
+
+using cdc::Cell, cdc::Tuple;
 
 struct Ignored {};
 struct Keepalive {

@@ -52,7 +52,7 @@ void Snapshot::begin_table(const TableName& table, const Capture& capture) {
     append_item(list, quote(rows.view(i, 0)));
   }
   mark_key(columns, key_columns(sql_, table.oid));
-  envelope_ = std::make_unique<Envelope>(config_, capture, table, std::move(columns), sql_);
+  envelope_ = std::make_unique<Envelope>(config_, capture, table, columns, sql_);
   sql_.stream(fmt::format("SELECT {} FROM {} {} WHERE {}", list, rows.view(0, 3), table.sql(), rows.view(0, 4)));
   const std::string progress = fmt::format("reading the snapshot of {} (table {} of {})", table.sql(), current_ + 1, tables_.size());
   context_.log(LogLevel::kInfo, progress);

@@ -113,8 +113,8 @@ void PageReader::describe() {
          .hint = "Use a full-precision timestamp, or a `query` that excludes the current second or day."});
   }
   mark_key(columns, key);
-  format_ = std::make_unique<RowFormat>(std::move(columns), sql_);
-  destination_ = std::make_shared<Destination>(Destination{.headers = {{kColumnsHeader, format_->header()}}});
+  format_ = std::make_unique<RowFormat>(columns, sql_);
+  destination_ = std::make_shared<cdc::Destination>(cdc::Destination{.headers = {{cdc::kColumnsHeader, format_->header()}}});
 }
 
 // The FROM and WHERE clauses for rows after the cursor and up to the horizon.
@@ -179,7 +179,7 @@ bool PageReader::start_page(const Cursor& cursor) {
   return false;
 }
 
-bool PageReader::step(Cursor& cursor, Outbox<Cursor>& outbox) {
+bool PageReader::step(Cursor& cursor, cdc::Outbox<Cursor>& outbox) {
   if (!next_ && !start_page(cursor)) return false;
   const Rows row = std::exchange(next_, sql_.next_row());
   const int rank = PQnfields(row.get()) - 1;

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "connectors/lib/postgres/outbox.hpp"
+#include "connectors/lib/cdc/outbox.hpp"
 #include "connectors/lib/postgres/row_format.hpp"
 #include "polling_config.hpp"
 
@@ -29,7 +29,7 @@ class PageReader {
   PageReader(const PollingConfig& config, const Context& context);
 
   // Queues the next row and advances `cursor`. Returns false if no row is ready.
-  [[nodiscard]] bool step(Cursor& cursor, Outbox<Cursor>& outbox);
+  [[nodiscard]] bool step(Cursor& cursor, cdc::Outbox<Cursor>& outbox);
 
  private:
   void describe();
@@ -46,7 +46,7 @@ class PageReader {
   std::string cursor_list_;
   std::vector<int> cursor_fields_;
   std::unique_ptr<RowFormat> format_;
-  std::shared_ptr<const Destination> destination_;
+  std::shared_ptr<const cdc::Destination> destination_;
 
   std::vector<std::string> horizon_;  // empty between rounds
   std::string blockers_;              // SQL array of the transactions that were open when the horizon was fixed

@@ -27,7 +27,7 @@ class PollingSource final : public Source {
   Config config_;
   Context& context_;
   Cursor cursor_{.config = &config_};  // as of the last row read
-  Outbox<Cursor> outbox_;
+  cdc::Outbox<Cursor> outbox_;
   std::unique_ptr<PageReader> reader_;
 };
 

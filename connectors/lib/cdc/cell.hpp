@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-namespace sluice::postgres {
+namespace sluice::cdc {
 
-// One column value in PostgreSQL's text format. kUnchanged is a TOAST value that logical decoding did not send.
+// One column value in the database's text format. kUnchanged is a value that the database did not send, such as a TOAST value.
 struct Cell {
   enum class Kind : std::uint8_t { kNull, kUnchanged, kText };
   Kind kind = Kind::kNull;
@@ -17,4 +17,4 @@ struct Cell {
 };
 using Tuple = std::vector<Cell>;
 
-}  // namespace sluice::postgres
+}  // namespace sluice::cdc

@@ -1,24 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connection.hpp"
+#include "connectors/lib/mysql/connection.hpp"
 
 #include <errmsg.h>
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <mysqld_error.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <chrono>
 
-namespace sluice::mysql_sink {
+namespace sluice::mysql {
 namespace {
 
 constexpr int kCancelCheckMs = 50;
 constexpr std::size_t kPacketOverhead = 16;
-constexpr unsigned kMysqlCheckViolated = 3819;  // MySQL's code; MariaDB uses SQLSTATE 23000
 
 // The library's wait callback has no argument for user data.
 thread_local const Context* waiting_context = nullptr;
@@ -39,25 +36,7 @@ int wait_for_socket(my_socket socket, my_bool is_read, int timeout_ms) {
   return 0;
 }
 
-bool is_value_error(unsigned code, std::string_view sqlstate) {
-  constexpr auto kCodes = std::to_array<unsigned>({WARN_DATA_TRUNCATED, ER_NO_DEFAULT_FOR_FIELD, ER_TRUNCATED_WRONG_VALUE_FOR_FIELD,
-                                                   ER_INVALID_CHARACTER_STRING, ER_WRONG_VALUE, ER_NO_PARTITION_FOR_GIVEN_VALUE,
-                                                   ER_TOO_BIG_ROWSIZE, ER_CANT_AGGREGATE_2COLLATIONS, kMysqlCheckViolated});
-  // Data exception, constraint violation, SIGNAL in a trigger.
-  return sqlstate.starts_with("22") || sqlstate.starts_with("23") || sqlstate == "45000" || std::ranges::count(kCodes, code) > 0;
-}
-
 }  // namespace
-
-void reject_record(std::string reason) {
-  throw RecordError("mysql.record", std::move(reason));
-}
-
-std::string quote_name(std::string_view name) {
-  std::string out = "`";
-  for (const char c : name) out.append(c == '`' ? 2U : 1U, c);
-  return out + '`';
-}
 
 Connection::Interrupt::Interrupt(int socket) : socket_(::fcntl(socket, F_DUPFD_CLOEXEC, 0)) {
   if (socket_ < 0) throw ConnectorError("mysql.connection", "too many open files");
@@ -71,8 +50,8 @@ void Connection::Interrupt::operator()() const {
   ::shutdown(socket_, SHUT_RDWR);
 }
 
-Connection::Connection(const Settings& settings, const Context& context)
-    : context_(context), mirrors_(settings.mode == Mode::kCdc), handle_(mysql_init(nullptr)) {
+Connection::Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault)
+    : context_(context), is_record_fault_(is_record_fault), handle_(mysql_init(nullptr)) {
   if (!handle_) throw std::bad_alloc();
   set_options(settings);
   if (const CancellableCall call(context_);
@@ -85,12 +64,10 @@ Connection::Connection(const Settings& settings, const Context& context)
   query(
       "SET NAMES utf8mb4, sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00', "
       "autocommit = 1, completion_type = 0, sql_safe_updates = 0, wait_timeout = 60");
-  // The tables of a mirror advance independently, and the source has its own events for cascaded changes.
-  if (mirrors_) query("SET foreign_key_checks = 0");
   max_statement_bytes_ = std::stoull(query("SELECT @@max_allowed_packet").at(0).at(0)) - kPacketOverhead;
 }
 
-void Connection::set_options(const Settings& settings) {
+void Connection::set_options(const ConnectionConfig& settings) {
   const auto set = [this](mysql_option option, auto* value) {
     if (mysql_optionsv(handle_.get(), option, value) != 0) throw_error();
   };
@@ -121,9 +98,7 @@ void Connection::throw_error() const {
   context_.throw_if_cancelled();
   const unsigned code = mysql_errno(handle_.get());
   const std::string text = fmt::format("{} (error {})", mysql_error(handle_.get()), code);
-  // In a mirror, these concern every event until the table is changed.
-  const bool must_wait = mirrors_ && (code == ER_NO_DEFAULT_FOR_FIELD || code == ER_NO_PARTITION_FOR_GIVEN_VALUE);
-  if (!must_wait && is_value_error(code, mysql_sqlstate(handle_.get()))) reject_record(text);
+  if (is_record_fault_ != nullptr && is_record_fault_(code, mysql_sqlstate(handle_.get()))) reject_record(text);
   if (code >= CR_MIN_ERROR && code <= CR_MAX_ERROR) throw ConnectorError("mysql.connection", text);
   throw ConnectorError("mysql.server", text);
 }
@@ -160,4 +135,4 @@ std::string Connection::literal(std::string_view text) const {
   return out;
 }
 
-}  // namespace sluice::mysql_sink
+}  // namespace sluice::mysql

@@ -4,11 +4,9 @@
 #include <cstdint>
 #include <string>
 
-#include <sluice/change_event.hpp>
+#include "connectors/lib/sql/session.hpp"
 
-#include "connection.hpp"
-
-namespace sluice::mysql_sink {
+namespace sluice::sql {
 
 // How much of one partition the database contains.
 struct Progress {
@@ -20,19 +18,22 @@ struct Progress {
 class OffsetRow {
  public:
   // Creates the table and the row if they are missing. A new row starts at the daemon's committed offset.
-  OffsetRow(Connection& sql, std::string_view table, std::string_view connector, const Assignment& part);
+  OffsetRow(Session& sql, const Dialect& dialect, std::string_view table, std::string_view connector, const Assignment& part);
 
   // Locks the row until the transaction ends. That serializes this instance with a deposed one, and with a commit still in flight.
-  [[nodiscard]] Progress lock(Connection& sql) const;
+  // Throws FatalError if the database has lost a commit.
+  [[nodiscard]] Progress lock(Session& sql) const;
   // Stores the progress and commits the transaction.
-  void commit(Connection& sql, const Progress& progress);
+  void commit(Session& sql, const Progress& progress);
   [[nodiscard]] std::uint64_t committed() const { return committed_; }
 
  private:
+  const Dialect* dialect_;  // outlives the row
   std::string table_;
+  std::string stream_;
   std::string topic_;
   std::string where_;
   std::uint64_t committed_ = 0;
 };
 
-}  // namespace sluice::mysql_sink
+}  // namespace sluice::sql

@@ -11,7 +11,7 @@
 
 #include <sluice/source.hpp>
 
-namespace sluice::postgres {
+namespace sluice::cdc {
 
 // What the records of one table have in common.
 struct Destination {
@@ -106,4 +106,4 @@ class Outbox {
   std::vector<Header> headers_;
 };
 
-}  // namespace sluice::postgres
+}  // namespace sluice::cdc

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <mysql.h>
+
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/retry_call.hpp>
+#include <sluice/tls_settings.hpp>
+
+#include "connectors/lib/sql/text.hpp"
+
+namespace sluice::mysql {
+
+// The settings that all MySQL connectors share.
+struct ConnectionConfig {
+  std::string host;
+  std::uint16_t port = 0;
+  std::string database;
+  std::string user;
+  Secret password;
+  Duration connect_timeout{};
+  Duration timeout{};
+  TlsSettings tls;
+  RetryKeys connect;
+
+  template <typename C>
+  static void bind_login(Binding<C>& b, const char* database_description) {
+    b.template required<std::string>("host", &C::host, {.min = 1, .max = 255}, "Host name or IP address of the server.");
+    b.template optional<std::uint16_t>("port", &C::port, 3306, {1, 65'535}, "TCP port of the server.");
+    b.template required<std::string>("database", &C::database, {.min = 1, .max = 64}, database_description);
+    b.template required<std::string>("user", &C::user, {.min = 1, .max = 128}, "User name.");
+    b.template optional<Secret>("password", &C::password, Secret(), "Password.");
+  }
+  template <typename C>
+  static void bind_transport(Binding<C>& b) {
+    using namespace std::chrono_literals;
+    b.template optional<Duration>("connect_timeout", &C::connect_timeout, 10s, {1s, 10min}, "Timeout of one connection attempt.");
+    b.template optional<Duration>("timeout", &C::timeout, 10min, {1s, 24h}, "Timeout of one statement.");
+    b.template section<TlsSettings>("tls", &C::tls, "TLS settings.");
+    bind_connect<C>(b, &C::connect);
+  }
+  void validate_connection() const {
+    // The client library reads these as a host list or a connection plugin.
+    if (host.find_first_of("/,;") != std::string::npos) throw ConfigError("/host", "`host` takes one host name, not a URL, path or list");
+  }
+};
+
+// A session in utf8mb4, UTC and strict mode. Cancellation interrupts every wait except a DNS lookup and a login over TLS.
+class Connection {
+ public:
+  using Rows = std::vector<std::vector<std::string>>;  // NULL reads as ""
+  using ErrorFilter = bool (*)(unsigned code, std::string_view sqlstate);
+
+  Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault = nullptr);
+
+  // Throws RecordError if the statement is too large or `is_record_fault` accepts the error, and ConnectorError otherwise.
+  Rows query(std::string_view sql);
+  [[nodiscard]] std::uint64_t matched_rows() const { return mysql_affected_rows(handle_.get()); }
+  [[nodiscard]] std::size_t max_statement_bytes() const { return max_statement_bytes_; }
+
+  // Escapes any bytes as a string literal.
+  void append_literal(std::string_view text, std::string& sql) const;
+  [[nodiscard]] std::string literal(std::string_view text) const;
+
+ private:
+  struct Close {
+    void operator()(MYSQL* handle) const { mysql_close(handle); }
+  };
+
+  // With TLS the library blocks without calling its wait callback, and it mishandles writes to a non-blocking socket.
+  class Interrupt {
+   public:
+    explicit Interrupt(int socket);
+    Interrupt(const Interrupt&) = delete;
+    Interrupt& operator=(const Interrupt&) = delete;
+    ~Interrupt();
+    void operator()() const;
+
+   private:
+    int socket_;  // a duplicate, because the library closes its own after an error
+  };
+
+  void set_options(const ConnectionConfig& settings);
+  [[noreturn]] void throw_error() const;
+
+  const Context& context_;
+  const ErrorFilter is_record_fault_;
+  std::unique_ptr<MYSQL, Close> handle_;
+  std::optional<std::stop_callback<Interrupt>> interrupt_;
+  std::size_t max_statement_bytes_ = SIZE_MAX;
+};
+
+[[nodiscard]] inline std::string quote_name(std::string_view name) {
+  return sql::quote(name, '`');
+}
+[[noreturn]] inline void reject_record(std::string reason) {
+  throw RecordError("mysql.record", std::move(reason));
+}
+
+}  // namespace sluice::mysql

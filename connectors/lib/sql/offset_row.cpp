@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/offset_row.hpp"
+
+#include <fmt/format.h>
+
+#include "connectors/lib/sql/text.hpp"
+
+namespace sluice::sql {
+
+OffsetRow::OffsetRow(Session& sql, const Dialect& dialect, std::string_view table, std::string_view connector, const Assignment& part)
+    : dialect_(&dialect), table_(quote(table, dialect.name_quote)), stream_(part.stream()), topic_(part.topic()) {
+  sql.create_offsets_table_if_missing();
+  const std::string topic = sql.literal(stream_ + '/' + topic_);
+  const std::string partition = fmt::format("connector = {} AND topic = {} AND {} = {} AND incarnation = {}", sql.literal(connector), topic,
+                                            dialect.partition_column, part.partition(), part.incarnation());
+  where_ = fmt::format("{} AND cluster_id = '{}'", partition, part.cluster_id());
+  // A restored log shares the first half of its id with the original. It has other offsets, but the same source positions.
+  const auto original =
+      sql.query(fmt::format("SELECT applied FROM {} WHERE {} AND cluster_id LIKE '{:.16}%' ORDER BY updated_at DESC LIMIT 1", table_,
+                            partition, part.cluster_id()));
+  const std::string applied =
+      original.empty() || original[0][0].empty() ? std::string(dialect.nothing_applied) : sql.literal(original[0][0]);
+  sql.query(fmt::format("INSERT INTO {} VALUES ({}, {}, {}, {}, '{}', {}, {}, {}) {}", table_, sql.literal(connector), topic,
+                        part.partition(), part.incarnation(), part.cluster_id(), part.committed_next(), applied, dialect.now,
+                        dialect.keep_existing));
+  committed_ = lock(sql).next_offset;
+}
+
+Progress OffsetRow::lock(Session& sql) const {
+  const auto rows = sql.query(fmt::format("SELECT next_offset, applied FROM {} WHERE {} FOR UPDATE", table_, where_));
+  if (rows.empty() || std::stoull(rows[0][0]) < committed_) {
+    const std::string text = fmt::format(fmt::runtime(rows.empty() ? dialect_->offset_missing : dialect_->offset_went_back),
+                                         fmt::arg("stream", stream_), fmt::arg("topic", topic_), fmt::arg("table", table_),
+                                         fmt::arg("committed", committed_), fmt::arg("stored", rows.empty() ? "" : rows[0][0]));
+    throw FatalError(std::string(dialect_->offset_error), text,
+                     {.hint = std::string(rows.empty() ? dialect_->offset_missing_hint : kSeekHint)});
+  }
+  return {.next_offset = std::stoull(rows[0][0]), .applied = rows[0][1].empty() ? AppliedChanges() : AppliedChanges::from_json(rows[0][1])};
+}
+
+void OffsetRow::commit(Session& sql, const Progress& progress) {
+  sql.query(fmt::format("UPDATE {} SET next_offset = {}, applied = {}, updated_at = {} WHERE {}", table_, progress.next_offset,
+                        sql.literal(progress.applied.to_json()), dialect_->now, where_));
+  sql.query("COMMIT");
+  committed_ = progress.next_offset;
+}
+
+}  // namespace sluice::sql

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/change_event.hpp>
+#include <sluice/outcome.hpp>
+
+namespace sluice::sql {
+
+inline constexpr std::string_view kSeekHint = "Use `sluice connector seek` to go back to the lower offset, then restart the connector.";
+
+// The constants in which databases differ.
+struct Dialect {
+  std::string_view record_error;  // the error code of a rejected record
+  char name_quote = '"';
+  bool names_ignore_case = false;
+  bool rejects_null_keys = false;
+  // A statement without effect. If it is set, a connection that the server closed while idle is replaced without an error.
+  std::string_view ping = {};
+
+  // SQL for the offsets table.
+  std::string_view partition_column;
+  std::string_view now;
+  std::string_view nothing_applied;  // the initial value of `applied`
+  std::string_view keep_existing;    // the clause that makes an INSERT ignore a duplicate key
+
+  // The error for a stored offset that went back or is missing. The texts may use {stream}, {topic}, {table}, {committed} and {stored}.
+  std::string_view offset_error;
+  std::string_view offset_went_back;
+  std::string_view offset_missing;
+  std::string_view offset_missing_hint = kSeekHint;
+};
+
+// One connection to the target database, with the table definitions and statements cached for it. SqlSink destroys a session that throws
+// anything but a record fault.
+class Session {
+ public:
+  using Rows = std::vector<std::vector<std::string>>;  // NULL reads as ""
+
+  virtual ~Session() = default;
+
+  virtual Rows query(const std::string& statement) = 0;
+  [[nodiscard]] virtual std::string literal(std::string_view text) const = 0;
+  // Throws unless the server and the configured table are usable.
+  virtual void check() = 0;
+  virtual void create_offsets_table_if_missing() = 0;
+
+  // Runs after BEGIN.
+  virtual void start_transaction() {}
+  // Writes or buffers one record, and advances `applied`. `first_attempt` is false once a transaction of the batch has failed.
+  virtual void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) = 0;
+  // Writes the buffered records and waits for the results.
+  virtual void flush() = 0;
+  // Discards the buffered records and rolls the transaction back.
+  virtual void rollback(bool first_attempt) = 0;
+  // Whether a record of the transaction caused this error. A RecordError is always a record fault.
+  [[nodiscard]] virtual bool is_record_fault(const ConnectorError& /*error*/) const { return false; }
+};
+
+}  // namespace sluice::sql

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "row_writer.hpp"
+#include "settings.hpp"
+
+namespace sluice::mysql_sink {
+
+inline constexpr sql::Dialect kDialect{
+    .record_error = "mysql.record",
+    .name_quote = '`',
+    .names_ignore_case = true,
+    .rejects_null_keys = true,
+    .ping = "DO 0",
+    .partition_column = "partition_id",
+    .now = "NOW(6)",
+    .nothing_applied = "'{}'",
+    .keep_existing = "ON DUPLICATE KEY UPDATE topic = topic",
+    .offset_error = "mysql.offsets",
+    .offset_went_back = "the database lost committed records: its offset for {stream}/{topic} was {committed} and is now {stored}",
+    .offset_missing = "the database lost committed records: its offset for {stream}/{topic} was {committed} and is now missing"};
+
+class SinkSession final : public sql::Session {
+ public:
+  SinkSession(const Settings& settings, const Context& context);
+
+  Rows query(const std::string& statement) override { return sql_.query(statement); }
+  [[nodiscard]] std::string literal(std::string_view text) const override { return sql_.literal(text); }
+  void check() override;
+  void create_offsets_table_if_missing() override;
+  void start_transaction() override;
+  void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;
+  void flush() override { writer_.flush(); }
+  void rollback(bool first_attempt) override;
+
+ private:
+  // Returns true if it had to read the table's definition.
+  bool select_table(std::string_view name);
+  void select_event_table(const RowChange& change);
+  // Looks up the column of each field, and drops the fields that are not written.
+  void find_columns(std::vector<Field>& fields) const;
+  void add_upsert_key(const Record& record);
+
+  const Settings& settings_;
+  const Context& context_;
+  Connection sql_;
+  sql::RecordDecoder decoder_{kDialect, settings_};
+  RowWriter writer_{sql_};
+  std::map<std::string, Table, std::less<>> tables_;  // read again from time to time, to see added columns
+  std::uint64_t tables_expire_ns_ = 0;
+  const Table* table_ = nullptr;  // of the current record
+};
+
+}  // namespace sluice::mysql_sink
