@@ -5,7 +5,7 @@ import shutil
 import sys
 import unittest
 
-import sample
+from tests.compat import sample
 
 
 class ReleasedBackups(sample.SampleTest):

@@ -10,9 +10,8 @@ import types
 import unittest
 from pathlib import Path
 
-sys.path += [str(Path(__file__).resolve().parents[1] / "integration" / folder) for folder in ("control", "access")]
-from access_fixture import make_certificate
-from daemon_fixture import BUILD, PROGRAM, main
+from tests.support.access import make_certificate
+from tests.support.demo import BUILD, PROGRAM, main
 
 HERE = Path(__file__).parent
 

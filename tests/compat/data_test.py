@@ -6,9 +6,8 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration/control"))
-import sample
-from daemon_fixture import Daemon, main, wait_for
+from tests.compat import sample
+from tests.support.demo import Daemon, main, wait_for
 
 RELEASE = Path(__file__).parent / "c36166b"
 RECORDS = 1400

@@ -8,8 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-import sample
-from cluster_fixture import Cluster
+from tests.compat import sample
+from tests.support.cluster import Cluster
 
 
 def pack(archive: Path, folder: Path, *names: str) -> None:

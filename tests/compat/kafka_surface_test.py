@@ -3,8 +3,8 @@
 import unittest
 from pathlib import Path
 
-import surface
-from daemon_fixture import main
+from tests.compat import surface
+from tests.support.demo import main
 
 PINS = Path(__file__).parent / "aeaeaf7/kafka-surface.txt"
 

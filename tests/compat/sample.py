@@ -7,8 +7,7 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration/cluster"))
-from cluster_fixture import Cluster, Node, wait_for
+from tests.support.cluster import Cluster, Node, wait_for
 
 RELEASE = Path(__file__).parent / "aeaeaf7"
 STATES = {"generate": "running", "drain": "running", "idle": "paused", "stored": "running", "strict": "running"}

@@ -2,8 +2,8 @@
 """Prints the public names of a build as a pin file. Usage: surface.py BUILD SOURCE [--kafka]"""
 import sys
 
-from observe import access, cluster, commands, declarations, kafka, management, pipeline
-from observe.facts import Facts
+from tests.compat.observe import access, cluster, commands, declarations, kafka, management, pipeline
+from tests.compat.observe.facts import Facts
 
 
 def observe() -> Facts:

@@ -4,10 +4,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
-import surface
-from daemon_fixture import PROGRAM, main
-from observe import commands
-from observe.facts import Facts
+from tests.compat import surface
+from tests.support.demo import PROGRAM, main
+from tests.compat.observe import commands
+from tests.compat.observe.facts import Facts
 
 RELEASES = ("c36166b", "aeaeaf7")
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Lets system calls of the daemon on its log files fail, one after the other, under load, and then counts every line.
 
@@ -13,7 +12,7 @@ import os
 import re
 import time
 
-from kill_loop import Loop, checkpoint_paths, run_loop
+from tests.crash.kill_loop import Loop, checkpoint_paths, run_loop
 
 EXIT_NOT_STARTED = 1
 EXIT_NOT_DURABLE = 6

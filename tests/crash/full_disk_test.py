@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A file system of 64 MiB, mounted from a file, fills up under the daemon: admission stops in time, nothing is lost, a SIGKILL and a start on
 the full disk change nothing, a stop waits for no room, and with room again everything goes on by itself. Needs root, for mount.
@@ -19,7 +18,7 @@ import time
 import urllib.error
 import urllib.request
 
-from world import Daemon, wait_for
+from tests.crash.world import Daemon, wait_for
 
 FILE_SYSTEM_BYTES = 64 << 20
 BALLAST_BYTES = 26 << 20

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Kills the daemon with SIGKILL, again and again, under load, at random instants and at chosen system calls, and then counts every line.
 
@@ -21,7 +20,7 @@ import sys
 import tempfile
 import time
 
-from world import Daemon, LineWriter, Receiver, wait_for
+from tests.crash.world import Daemon, LineWriter, Receiver, wait_for
 
 CONNECTORS = ("lines_in", "file_out", "http_out")
 BATCH_RECORDS = 25

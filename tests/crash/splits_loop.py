@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """The kill loop with a source that several workers share, another number of them after each kill.
 
@@ -6,7 +5,7 @@ The files lie in folders of their own, and file_source reads them with `split_by
 """
 import os
 
-from kill_loop import Loop, run_loop
+from tests.crash.kill_loop import Loop, run_loop
 
 WORKERS_MAX = 6
 

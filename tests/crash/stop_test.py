@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """How the daemon leaves: drained under load, with a hung back end, and with a sink that ignores cancel."""
 import os
@@ -8,11 +7,9 @@ import tempfile
 import time
 import unittest
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration", "faults"))
-from faulty_server import FaultyServer  # noqa: E402
-from kill_loop import CONNECTORS, check_file, configure, delivered_lines  # noqa: E402
-from world import Daemon, LineWriter, Receiver, wait_for  # noqa: E402
+from tests.integration.faults.faulty_server import FaultyServer
+from tests.crash.kill_loop import CONNECTORS, check_file, configure, delivered_lines
+from tests.crash.world import Daemon, LineWriter, Receiver, wait_for
 
 BUILD = os.environ.get("SLUICE_BUILD", "build/dev")
 DEADLINE_S = 8

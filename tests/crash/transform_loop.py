@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """The kill loop with a filter and a split on the source and on each sink.
 
@@ -9,8 +8,8 @@ import collections
 import json
 from pathlib import Path
 
-from kill_loop import CONNECTORS, IN_FLIGHT_LINES_MAX, Loop, run_loop
-from world import LineWriter, wait_for
+from tests.crash.kill_loop import CONNECTORS, IN_FLIGHT_LINES_MAX, Loop, run_loop
+from tests.crash.world import LineWriter, wait_for
 
 STEPS = """
 [[transforms]]

@@ -12,7 +12,7 @@ import time
 import urllib.error
 import urllib.request
 
-from quiet_server import QuietHandler, QuietServer
+from tests.support.quiet_server import QuietHandler, QuietServer
 
 
 def wait_for(condition, seconds, what):

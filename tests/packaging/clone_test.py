@@ -4,7 +4,7 @@ import os
 import subprocess
 import tempfile
 
-from private_root import BUILD, SOURCE, PrivateRootTest, main
+from tests.packaging.private_root import BUILD, SOURCE, PrivateRootTest, main
 
 
 class Clone(PrivateRootTest):

@@ -9,7 +9,7 @@ import time
 import unittest
 
 import yaml
-from private_root import BUILD, SOURCE, PrivateRootTest, connector, main
+from tests.packaging.private_root import BUILD, SOURCE, PrivateRootTest, connector, main
 
 ALERTS = yaml.safe_load((SOURCE / "deploy/prometheus/alerts.yml").read_text())["groups"][0]["rules"]
 DASHBOARD = json.loads((SOURCE / "deploy/grafana/dashboard.json").read_text())

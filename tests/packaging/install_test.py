@@ -6,7 +6,7 @@ import re
 import shutil
 import subprocess
 
-from private_root import BUILD, SOURCE, PrivateRootTest, main
+from tests.packaging.private_root import BUILD, SOURCE, PrivateRootTest, main
 
 CONFIG = "--config /etc/sluice/sluice.toml"
 UNIT = "usr/lib/systemd/system/sluice.service"

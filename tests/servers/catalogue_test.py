@@ -4,8 +4,7 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "scripts/lib"))
-import catalogue
+from tests.support import catalogue
 
 # Keeps records in flight for long enough to be interrupted.
 SLOW = "rate_limit.records_per_second = 1000\nbatching.max_records = 20"

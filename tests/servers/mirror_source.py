@@ -2,8 +2,8 @@
 """A PostgreSQL database whose changes a sink's adapter mirrors."""
 import json
 
-from catalogue import ndjson
-from postgres_server import Postgres
+from tests.support.catalogue import ndjson
+from tests.support.postgres_server import Postgres
 
 TABLES = ("items", "notes")
 # `big` is stored out of line, so an update leaves it out. `notes` has no key.

@@ -4,4 +4,3 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-sys.path += [str(ROOT / folder) for folder in ("tests/integration/control", "tests/integration/cluster", "tests/integration/access", "scripts/lib")]

@@ -5,9 +5,9 @@ import os
 import re
 import subprocess
 
-from access_fixture import ADMIN, VIEWER, https, plain, port, secure, send, start
-from cluster_fixture import Cluster
-from daemon_fixture import BUILD, PROGRAM
+from tests.support.access import ADMIN, VIEWER, https, plain, port, secure, send, start
+from tests.support.cluster import Cluster
+from tests.support.demo import BUILD, PROGRAM
 
 
 def note_reply(facts, subject, reply):

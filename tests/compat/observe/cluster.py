@@ -3,8 +3,8 @@
 import json
 import subprocess
 
-from cluster_fixture import Cluster, connector, wait_for
-from daemon_fixture import BUILD, PROGRAM
+from tests.support.cluster import Cluster, connector, wait_for
+from tests.support.demo import BUILD, PROGRAM
 
 from .schemas import note_openapi
 

@@ -3,7 +3,7 @@
 import re
 import subprocess
 
-from daemon_fixture import PROGRAM
+from tests.support.demo import PROGRAM
 
 
 def flag_facts(options):

@@ -4,9 +4,9 @@ import json
 import tempfile
 from pathlib import Path
 
-from cluster_fixture import connector, wait_for
-from daemon_fixture import Daemon
-from kafka_broker import Broker
+from tests.support.cluster import connector, wait_for
+from tests.support.demo import Daemon
+from tests.support.kafka_broker import Broker
 
 from .cluster import running, settled
 from .observer import Observer

@@ -3,9 +3,9 @@
 import json
 from pathlib import Path
 
-from cluster_fixture import connector
-from daemon_fixture import Daemon, wait_for
-from ports import reserve_port
+from tests.support.cluster import connector
+from tests.support.demo import Daemon, wait_for
+from tests.support.ports import reserve_port
 
 from .observer import SECONDS, Observer
 from .schemas import note_openapi

@@ -3,7 +3,7 @@
 import json
 import subprocess
 
-from daemon_fixture import PROGRAM, wait_for
+from tests.support.demo import PROGRAM, wait_for
 
 SECONDS = 120
 

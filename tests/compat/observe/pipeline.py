@@ -5,7 +5,7 @@ import json
 import threading
 from pathlib import Path
 
-from daemon_fixture import Daemon, wait_for
+from tests.support.demo import Daemon, wait_for
 
 from .observer import SECONDS, Observer
 

@@ -2,9 +2,9 @@
 """Records the log that all sinks read: plain rows in test/data, and change events of postgres_cdc_source in test/public.*."""
 import json
 
-from catalogue import Daemon, ndjson, run
-from postgres_server import Postgres, wait_until
-from sample import SinkSample
+from tests.support.catalogue import Daemon, ndjson, run
+from tests.support.postgres_server import Postgres, wait_until
+from tests.compat.states.sample import SinkSample
 
 TABLES = ("items", "notes")
 # `big` is stored out of line, so an update leaves it out. `notes` has no key, so an event that is applied twice changes it.

@@ -3,7 +3,7 @@
 import re
 import unittest
 
-import sample
+from tests.compat.states import sample
 
 
 class Inventory(unittest.TestCase):

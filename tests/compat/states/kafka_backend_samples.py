@@ -4,12 +4,12 @@ import json
 import tempfile
 from pathlib import Path
 
-from catalogue import Daemon, ndjson
-from kafka_broker import Broker
-from kafka_dump import KafkaDump
-from kafka_worker import Worker
-from postgres_mirror import connector_file
-from sample import Sample
+from tests.support.catalogue import Daemon, ndjson
+from tests.support.kafka_broker import Broker
+from tests.compat.states.kafka_dump import KafkaDump
+from tests.support.kafka_worker import Worker
+from tests.support.postgres_mirror import connector_file
+from tests.compat.states.sample import Sample
 
 TOPICS = ("db/data", "db/migrated", "db/numbers", "dlq/dlq.masked")
 SINKS = ("masked", "printed")

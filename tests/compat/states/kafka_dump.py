@@ -8,7 +8,7 @@ import struct
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource, NewTopic
-from postgres_server import wait_until
+from tests.support.postgres_server import wait_until
 
 TIMEOUT = 120
 OFFSET_COMMIT_V2, OFFSET_FETCH_V1 = (8, 2), (9, 1)

@@ -7,8 +7,8 @@ import os
 import shutil
 from pathlib import Path
 
-from catalogue import ndjson
-from sample import SinkSample, SourceSample, rows
+from tests.support.catalogue import ndjson
+from tests.compat.states.sample import SinkSample, SourceSample, rows
 
 # The state of file_source holds a hash of each file's path, so every run uses this directory.
 INPUT = Path("/tmp/sluice-frozen-input")

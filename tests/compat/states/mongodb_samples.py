@@ -3,8 +3,8 @@
 import json
 
 from bson import json_util
-from catalogue import PASSWORD
-from sample import SinkSample
+from tests.support.catalogue import PASSWORD
+from tests.compat.states.sample import SinkSample
 
 USES_ADAPTER = True
 

@@ -2,8 +2,8 @@
 """The offsets table of mysql_sink."""
 import json
 
-import sql_sink
-from catalogue import PASSWORD
+from tests.compat.states import sql_sink
+from tests.support.catalogue import PASSWORD
 
 USES_ADAPTER = True
 

@@ -4,10 +4,10 @@ import base64
 import json
 import socket
 
-from catalogue import PASSWORD
-from catalogue_brokers import BrokerCase
-from postgres_server import wait_until
-from sample import SinkSample, SourceSample, rows
+from tests.support.catalogue import PASSWORD
+from tests.support.catalogue_brokers import BrokerCase
+from tests.support.postgres_server import wait_until
+from tests.compat.states.sample import SinkSample, SourceSample, rows
 
 USES_ADAPTER = True
 

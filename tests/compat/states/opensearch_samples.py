@@ -3,8 +3,8 @@
 import json
 from urllib.parse import quote
 
-from catalogue_http import request
-from sample import SinkSample
+from tests.support.catalogue_http import request
+from tests.compat.states.sample import SinkSample
 
 USES_ADAPTER = True
 

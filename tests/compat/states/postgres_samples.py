@@ -3,9 +3,9 @@
 import json
 import re
 
-import sql_sink
-from postgres_server import Postgres
-from sample import SourceSample, rows
+from tests.compat.states import sql_sink
+from tests.support.postgres_server import Postgres
+from tests.compat.states.sample import SourceSample, rows
 
 
 class Database:

@@ -3,8 +3,8 @@
 import sys
 from pathlib import Path
 
-import sample
-from frozen_log import record_log
+from tests.compat.states import sample
+from tests.compat.states.frozen_log import record_log
 
 if __name__ == "__main__":
     build, release = Path(sys.argv[1]), sample.HERE / sys.argv[2]

@@ -10,8 +10,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-sys.path.extend(str(ROOT / folder) for folder in ("scripts/lib", "tests/crash", "tests/integration/control", "tests/servers/s3"))
-import catalogue
+from tests.support import catalogue
 
 # Keeps a source slow enough to be paused in the middle of its input.
 SLOW = "rate_limit.records_per_second = 2\nbatching.max_records = 1"

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the samples of the SQL sinks share. A sample is a dump of the target database, including its offsets table."""
-from sample import SinkSample
+from tests.compat.states.sample import SinkSample
 
 
 class SqlSink(SinkSample):

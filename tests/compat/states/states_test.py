@@ -3,7 +3,7 @@
 import sys
 from pathlib import Path
 
-import sample
+from tests.compat.states import sample
 
 if __name__ == "__main__":
     passed = [sample.run(sys.argv[2], Path(sys.argv[1]), log.parent, "test") for log in sorted(sample.HERE.glob("*/log.json"))]

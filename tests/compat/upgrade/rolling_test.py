@@ -10,9 +10,8 @@ import sys
 import threading
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "integration/cluster"))
-from cluster_fixture import ClusterTest, connector, main, wait_for
-from fault_loop import PARTITIONS, Writer, await_progress, check_history
+from tests.support.cluster import ClusterTest, connector, main, wait_for
+from tests.integration.cluster.fault_loop import PARTITIONS, Writer, await_progress, check_history
 
 NEW = Path(sys.argv[1]).resolve()
 OLD = Path(subprocess.run([Path(__file__).parent / "install.sh"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip())

@@ -9,7 +9,7 @@ import socket
 import subprocess
 from unittest import mock
 
-from access_fixture import (ADMIN, METRICS, SOURCE, TLS, VIEWER, WRONG, ClusterTest, add_http, edit_config, https, main, make_certificate, make_keys,
+from tests.support.access import (ADMIN, METRICS, SOURCE, TLS, VIEWER, WRONG, ClusterTest, add_http, edit_config, https, main, make_certificate, make_keys,
                             plain, port, secure, send, start, wait_for)
 
 TOPICS, WHOAMI = "GET /api/v1/topics", "GET /api/v1/whoami"

@@ -5,7 +5,7 @@ import http.client
 import json
 import subprocess
 
-from access_fixture import VIEWER, WRONG, ClusterTest, connector, edit_config, main, port, secure, send, set_up_private_network, start, wait_for
+from tests.support.access import VIEWER, WRONG, ClusterTest, connector, edit_config, main, port, secure, send, set_up_private_network, start, wait_for
 
 DAEMON = "192.0.2.1"
 

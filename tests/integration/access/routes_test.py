@@ -3,7 +3,7 @@
 import collections
 import json
 
-from access_fixture import ADMIN, SOURCE, VIEWER, WRONG, ClusterTest, connector, https, main, operations, plain, secure, send, wait_for
+from tests.support.access import ADMIN, SOURCE, VIEWER, WRONG, ClusterTest, connector, https, main, operations, plain, secure, send, wait_for
 
 PUBLIC = {"GET /", "GET /console/{file}", "GET /console/{folder}/{file}", "GET /health", "GET /api/v1/whoami", "GET /api/v1/openapi.json"}
 MONITORING = {"GET /health", "GET /ready", "GET /ready/{key}", "GET /metrics"}

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 import signal
 
-from cluster_fixture import ClusterTest, connector, main, wait_for
+from tests.support.cluster import ClusterTest, connector, main, wait_for
 
 
 class Connectors(ClusterTest):

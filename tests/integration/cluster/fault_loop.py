@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Injects faults into a loaded cluster in network namespaces, then checks the recorded history. Needs root."""
 import argparse
@@ -12,7 +11,7 @@ import subprocess
 import threading
 import time
 
-from cluster_fixture import UNAVAILABLE, ApiError, Cluster, connector, wait_for
+from tests.support.cluster import UNAVAILABLE, ApiError, Cluster, connector, wait_for
 
 PARTITIONS = 3
 

@@ -4,7 +4,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from cluster_fixture import ClusterTest, connector, main, wait_for
+from tests.support.cluster import ClusterTest, connector, main, wait_for
 
 RELEASED = Path(__file__).resolve().parents[2] / "compat/c36166b"
 

@@ -2,7 +2,7 @@
 import re
 import socket
 
-from cluster_fixture import ClusterTest, main, wait_for
+from tests.support.cluster import ClusterTest, main, wait_for
 
 
 class Replication(ClusterTest):

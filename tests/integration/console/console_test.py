@@ -6,11 +6,10 @@ import sys
 import unittest
 from urllib.parse import quote
 
-sys.path += [f"{sys.argv[2]}/scripts/lib", f"{sys.argv[2]}/tests/integration/cluster"]
-import chromium
-from back_end import BackEnd
-from cluster_fixture import Cluster, connector, wait_for
-from page import Page
+from tests.support import chromium
+from tests.integration.console.back_end import BackEnd
+from tests.support.cluster import Cluster, connector, wait_for
+from tests.integration.console.page import Page
 from selenium.webdriver.common.keys import Keys
 
 KEYS = {"admin": "admin-key-of-the-console-test", "read_only": "reader-key-of-the-console-test"}

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from daemon_fixture import Daemon, main, wait_for
+from tests.support.demo import Daemon, main, wait_for
 
 SINK = """key = "out"
 type = "sink"

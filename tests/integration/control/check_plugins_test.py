@@ -2,7 +2,7 @@
 """`sluice run --check-plugins`: a plugin that keeps what it was lent is named, and everybody else goes on."""
 import unittest
 
-from daemon_fixture import BUILD, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
+from tests.support.demo import BUILD, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
 
 BORROWER = SINK_TOML.replace('"drain"', '"borrower"').replace('"null_sink"', f'"{BUILD}/broken_plugins/borrows.so"') + '[plugin_config]\ndo = "payload"\n'
 

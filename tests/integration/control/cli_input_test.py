@@ -6,7 +6,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from daemon_fixture import PROGRAM, SINK_TOML, Daemon, DaemonTest, main, wait_for
+from tests.support.demo import PROGRAM, SINK_TOML, Daemon, DaemonTest, main, wait_for
 
 ENCODINGS = ("utf-8", "utf-8-sig", "utf-16", "utf-32")
 

@@ -2,7 +2,7 @@
 """Every online command against a running daemon, as tables and as JSON."""
 import json
 
-from daemon_fixture import DaemonTest, main, wait_for
+from tests.support.demo import DaemonTest, main, wait_for
 
 
 class OnlineTest(DaemonTest):
@@ -119,7 +119,7 @@ class OnlineTest(DaemonTest):
 
     def test_explicit_server(self):
         import subprocess
-        from daemon_fixture import PROGRAM
+        from tests.support.demo import PROGRAM
         for server in (f"http://127.0.0.1:{self.daemon.port()}", f"unix:{self.daemon.data}/sluice.sock"):
             done = subprocess.run([PROGRAM, "topic", "list", "--server", server, "--json"], capture_output=True, timeout=30, check=False)
             self.assertEqual(done.returncode, 0, done.stderr)
@@ -129,7 +129,7 @@ class OnlineTest(DaemonTest):
         code, _, err = self.daemon.run("doctor")
         self.assertEqual(code, 0, err)
         import subprocess
-        from daemon_fixture import PROGRAM
+        from tests.support.demo import PROGRAM
         done = subprocess.run([PROGRAM, "log", "dump", self.daemon.data], capture_output=True, timeout=30, check=False)
         self.assertEqual(done.returncode, 7)
         self.assertIn(b"storage.locked", done.stderr)

@@ -7,7 +7,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from daemon_fixture import PROGRAM, Daemon, main, wait_for
+from tests.support.demo import PROGRAM, Daemon, main, wait_for
 
 LINES = [f"GET /orders/{number} HTTP/1.1 200" for number in range(300)]
 

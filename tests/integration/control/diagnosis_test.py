@@ -8,7 +8,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from daemon_fixture import PROGRAM, Daemon, main, wait_for
+from tests.support.demo import PROGRAM, Daemon, main, wait_for
 
 # Without capabilities, root obeys file modes like any other user.
 UNPRIVILEGED = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] if os.geteuid() == 0 else []

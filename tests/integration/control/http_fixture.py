@@ -7,7 +7,7 @@ import re
 import socket
 import unittest
 
-from daemon_fixture import Daemon, wait_for
+from tests.support.demo import Daemon, wait_for
 
 
 def exchange(port, request):

@@ -10,8 +10,8 @@ import time
 import urllib.error
 import urllib.request
 
-from daemon_fixture import PROGRAM, main
-from http_fixture import HttpConnectorTest, exchange
+from tests.support.demo import PROGRAM, main
+from tests.integration.control.http_fixture import HttpConnectorTest, exchange
 
 PRODUCE = "/api/v1/topics/test/hook/records"
 HOST = "Host: localhost\r\n"

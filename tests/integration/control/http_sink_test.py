@@ -13,12 +13,11 @@ import sys
 import threading
 from unittest import mock
 
-from daemon_fixture import PROGRAM, main, wait_for
-from http_fixture import HttpConnectorTest
+from tests.support.demo import PROGRAM, main, wait_for
+from tests.integration.control.http_fixture import HttpConnectorTest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "scripts/lib"))
-from certificates import make_certificate
-from ports import reserve_port
+from tests.support.certificates import make_certificate
+from tests.support.ports import reserve_port
 
 OK = b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 TRUNCATED = b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n[{}]"

@@ -7,7 +7,7 @@ import os
 import socket
 import stat
 
-from daemon_fixture import DaemonTest, main, parse_metrics, wait_for
+from tests.support.demo import DaemonTest, main, parse_metrics, wait_for
 
 PAUSE = "/api/v1/connectors/drain/pause"
 JSON = {"Content-Type": "application/json", "X-Sluice-Request": "1"}

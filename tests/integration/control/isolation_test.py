@@ -4,7 +4,7 @@ import os
 import signal
 import unittest
 
-from daemon_fixture import BUILD, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
+from tests.support.demo import BUILD, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
 
 ISOLATED = 'isolation = "process"\nrestart = { base_delay = "50ms", max_delay = "1s" }\n'
 

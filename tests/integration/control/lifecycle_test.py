@@ -7,7 +7,7 @@ import socket
 import subprocess
 import unittest
 
-from daemon_fixture import BUILD, PROGRAM, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
+from tests.support.demo import BUILD, PROGRAM, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
 
 
 class LifecycleTest(unittest.TestCase):

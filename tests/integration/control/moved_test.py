@@ -3,7 +3,7 @@
 import json
 import os
 
-from daemon_fixture import DaemonTest, main, wait_for
+from tests.support.demo import DaemonTest, main, wait_for
 
 
 class MovedTest(DaemonTest):

@@ -5,7 +5,7 @@ import socket
 import subprocess
 import unittest
 
-from daemon_fixture import PROGRAM, SINK_TOML, SOURCE_TOML, Daemon, main
+from tests.support.demo import PROGRAM, SINK_TOML, SOURCE_TOML, Daemon, main
 
 
 class NotifySocketTest(unittest.TestCase):

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from daemon_fixture import BUILD, PROGRAM, SOURCE, Daemon, main, wait_for
+from tests.support.demo import BUILD, PROGRAM, SOURCE, Daemon, main, wait_for
 
 
 def run(*arguments):

@@ -8,7 +8,7 @@ import subprocess
 import threading
 import unittest
 
-from daemon_fixture import PROGRAM, Daemon, main
+from tests.support.demo import PROGRAM, Daemon, main
 
 
 class LossyProxy(http.server.ThreadingHTTPServer):

@@ -3,7 +3,7 @@
 import os
 import unittest
 
-from daemon_fixture import BUILD, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
+from tests.support.demo import BUILD, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
 
 
 def bad_sink(config):

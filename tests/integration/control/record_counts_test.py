@@ -6,7 +6,7 @@ import shutil
 import signal
 import unittest
 
-from daemon_fixture import SINK_TOML, Daemon, main, wait_for
+from tests.support.demo import SINK_TOML, Daemon, main, wait_for
 
 TOPIC = "/api/v1/topics/demo/random"
 SINK = "/api/v1/connectors/drain"

@@ -8,7 +8,7 @@ import threading
 import unittest
 from pathlib import Path
 
-from daemon_fixture import Daemon, main, wait_for
+from tests.support.demo import Daemon, main, wait_for
 
 CONFIG_INVALID = 5
 

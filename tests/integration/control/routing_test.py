@@ -3,7 +3,7 @@
 import unittest
 from pathlib import Path
 
-from daemon_fixture import BUILD, Daemon, main, wait_for
+from tests.support.demo import BUILD, Daemon, main, wait_for
 
 SINK = 'key = "out"\ntype = "sink"\nplugin = "null_sink"\nworkers = 2\n[[streams]]\nstream = "db"\ntopic_pattern = "t.*"\n'
 

@@ -5,7 +5,7 @@ import os
 import subprocess
 import unittest
 
-from daemon_fixture import PROGRAM, Daemon, main, parse_metrics, wait_for
+from tests.support.demo import PROGRAM, Daemon, main, parse_metrics, wait_for
 
 RECORDS = 40
 RECORD_BYTES = 100_000

@@ -6,7 +6,7 @@ import os
 import signal
 import unittest
 
-from daemon_fixture import Daemon, main, wait_for
+from tests.support.demo import Daemon, main, wait_for
 
 KEY = "logs"
 

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import unittest
 
-from daemon_fixture import BUILD, PROGRAM, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
+from tests.support.demo import BUILD, PROGRAM, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
 
 HANGING_TOML = SINK_TOML.replace('"drain"', '"hanging"').replace('"null_sink"', f'"{BUILD}/broken_plugins/hangs_while_loading.so"')
 

@@ -6,7 +6,7 @@ import subprocess
 import termios
 import unittest
 
-from daemon_fixture import PROGRAM, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
+from tests.support.demo import PROGRAM, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
 
 
 class Top(unittest.TestCase):

@@ -5,7 +5,7 @@ import shutil
 import unittest
 from pathlib import Path
 
-from daemon_fixture import Daemon, main, wait_for
+from tests.support.demo import Daemon, main, wait_for
 
 FILTER = '{type = "filter", drop = {field = "drop", equals = true}}'
 SPLIT = '{type = "split", field = "items"}'

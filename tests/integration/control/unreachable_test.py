@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Back ends that cannot be reached, each in its own way, beside connectors that work: state, cause and fix in the daemon, and the same cause
 and fix from `sluice doctor` before the daemon starts."""
@@ -10,10 +9,9 @@ import subprocess
 import sys
 import unittest
 
-from daemon_fixture import Daemon, main, wait_for
+from tests.support.demo import Daemon, main, wait_for
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "crash"))
-from quiet_server import QuietHandler, QuietServer  # noqa: E402
+from tests.support.quiet_server import QuietHandler, QuietServer
 
 # Only the cases that wait for a timeout shorten it. A TLS handshake on a busy machine can take longer than this.
 SHORT_TIMEOUTS = {"hanging_port": 'connect_timeout = "1s"', "silent_server": 'timeout = "2s"'}

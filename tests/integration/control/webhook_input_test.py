@@ -12,11 +12,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-from daemon_fixture import main
-from http_fixture import HttpConnectorTest
+from tests.support.demo import main
+from tests.integration.control.http_fixture import HttpConnectorTest
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts/lib"))
-from certificates import make_certificate
+from tests.support.certificates import make_certificate
 
 GZIP = {"Content-Encoding": "gzip"}
 TEXT = '{"name":"Zoë"}\n{"id":18446744073709551617}'

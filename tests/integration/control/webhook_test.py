@@ -6,7 +6,7 @@ import re
 import signal
 import unittest
 
-from daemon_fixture import Daemon, main, wait_for
+from tests.support.demo import Daemon, main, wait_for
 
 HOOKS_TOML = """key = "hooks"
 type = "source"

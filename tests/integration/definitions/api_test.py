@@ -4,8 +4,8 @@ import hmac
 import json
 import tomllib
 
-from cluster_fixture import connector, main, wait_for
-from definitions_fixture import StandaloneTest, definition, put
+from tests.support.cluster import connector, main, wait_for
+from tests.integration.definitions.definitions_fixture import StandaloneTest, definition, put
 
 
 class Lifecycle(StandaloneTest):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Stored connectors on three nodes."""
-from cluster_fixture import ApiError, ClusterTest, connector, main, wait_for
-from definitions_fixture import definition, put
+from tests.support.cluster import ApiError, ClusterTest, connector, main, wait_for
+from tests.integration.definitions.definitions_fixture import definition, put
 
 
 class StoredConnectors(ClusterTest):

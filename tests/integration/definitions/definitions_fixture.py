@@ -7,7 +7,7 @@ import sys
 import threading
 import unittest
 
-from cluster_fixture import ApiError, Cluster, connector, wait_for
+from tests.support.cluster import ApiError, Cluster, connector, wait_for
 
 
 def definition(key, plugin="null_sink", topic=None, top=None, **settings):

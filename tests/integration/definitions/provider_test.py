@@ -2,8 +2,8 @@
 """Connectors from the HTTP provider."""
 import json
 
-from cluster_fixture import connector, main, wait_for
-from definitions_fixture import StandaloneTest, definition, put
+from tests.support.cluster import connector, main, wait_for
+from tests.integration.definitions.definitions_fixture import StandaloneTest, definition, put
 
 
 class Provider(StandaloneTest):

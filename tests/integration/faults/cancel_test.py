@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A cancel while a name server hangs, and while a server hangs. Usage: cancel_test.py PROBE"""
 import os
@@ -8,7 +7,7 @@ import sys
 import tempfile
 import unittest
 
-from silent_name_server import SilentNameServer
+from tests.integration.faults.silent_name_server import SilentNameServer
 
 PROBE = os.path.abspath(sys.argv[1])
 AT_ONCE_MS = 500

@@ -7,8 +7,7 @@ import struct
 import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "crash"))
-from quiet_server import QuietHandler, QuietServer  # noqa: E402
+from tests.support.quiet_server import QuietHandler, QuietServer
 
 
 class FaultyServer:

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """http_sink in the daemon, against a back end with every fault that the failure policy knows, in all three modes.
 
@@ -13,10 +12,9 @@ import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "crash"))
-from faulty_server import FaultyServer  # noqa: E402
-from silent_name_server import SilentNameServer  # noqa: E402
-from world import Daemon, wait_for  # noqa: E402
+from tests.integration.faults.faulty_server import FaultyServer
+from tests.integration.faults.silent_name_server import SilentNameServer
+from tests.crash.world import Daemon, wait_for
 
 BUILD = os.environ.get("SLUICE_BUILD", "build/dev")
 RECORDS = 120

@@ -8,8 +8,7 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "control"))
-from daemon_fixture import PROGRAM, Daemon, main, wait_for
+from tests.support.demo import PROGRAM, Daemon, main, wait_for
 
 __all__ = ["PROGRAM", "FilesTest", "main", "wait_for"]
 

@@ -4,7 +4,7 @@
 import gzip
 import os
 
-from files_fixture import FilesTest, main, wait_for
+from tests.integration.files.files_fixture import FilesTest, main, wait_for
 
 
 class Input(FilesTest):

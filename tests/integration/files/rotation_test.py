@@ -6,7 +6,7 @@ import itertools
 import signal
 import time
 
-from files_fixture import FilesTest, main, wait_for
+from tests.integration.files.files_fixture import FilesTest, main, wait_for
 
 MODES = {
     "create": ["create"],

@@ -3,7 +3,7 @@
 
 import subprocess
 
-from files_fixture import PROGRAM, FilesTest, main, wait_for
+from tests.integration.files.files_fixture import PROGRAM, FilesTest, main, wait_for
 
 
 class Status(FilesTest):

@@ -26,8 +26,7 @@ import avro.io
 import avro.schema
 import flatbuffers
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts/lib"))
-from certificates import make_certificate
+from tests.support.certificates import make_certificate
 
 CONVERT = os.path.abspath(sys.argv.pop(1))
 SEED = int(os.environ.get("SEED", random.randrange(2**32)))

@@ -3,10 +3,9 @@
 import sys
 from pathlib import Path
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[3] / folder) for folder in ("scripts/lib", "tests/integration/cluster")]
-from cluster_fixture import ClusterTest, main, wait_for
-from postgres_mirror import TABLES, create_pgbench, load, mirror_files, wait_until_equal
-from postgres_server import Postgres
+from tests.support.cluster import ClusterTest, main, wait_for
+from tests.support.postgres_mirror import TABLES, create_pgbench, load, mirror_files, wait_until_equal
+from tests.support.postgres_server import Postgres
 
 
 def await_new_history(server):

@@ -4,9 +4,8 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts/lib"))
-from postgres_mirror import Sluice, connector_file, mirror_files, wait_until_equal
-from postgres_server import Postgres, wait_until
+from tests.support.postgres_mirror import Sluice, connector_file, mirror_files, wait_until_equal
+from tests.support.postgres_server import Postgres, wait_until
 
 BUILD = Path(sys.argv.pop(1))
 ODD = '"Odd ""name""; ü"'

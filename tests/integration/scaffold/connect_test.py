@@ -11,11 +11,10 @@ import threading
 import unittest
 from pathlib import Path
 
-import scaffold_test
+from tests.integration.scaffold import scaffold_test
 
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "control"))
-from daemon_fixture import BUILD, Daemon, wait_for  # noqa: E402
+from tests.support.demo import BUILD, Daemon, wait_for
 
 BACK_ENDS = {"sink": HERE / "http_filling/src/back_end.cpp", "source": HERE / "http_source_back_end.cpp"}
 ROWS = ["one", "two", "three"]

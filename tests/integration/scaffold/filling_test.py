@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """How many lines a back end costs: fills a new sink with http_filling/, builds and tests it, and counts what was added or changed in src/.
 
@@ -11,7 +10,7 @@ import re
 import sys
 import tempfile
 
-import scaffold_test
+from tests.integration.scaffold import scaffold_test
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LINES_MAX = 59

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """A connector from `sluice new` to a running daemon, by the commands that it prints, against an installation alone.
 
@@ -18,8 +17,7 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "scripts", "lib"))
-import installation  # noqa: E402
+from tests.support import installation
 
 TESTS_MIN = 8
 COMMAND_TIMEOUT_S = 600

@@ -17,7 +17,7 @@ if not PROGRAM.exists():
     sys.exit("Schemathesis is not installed; run tests/servers/api/install.sh")
 sys.path += map(str, [HERE.parents[1] / "integration/access", *VENV.glob("lib/*/site-packages")])
 import jsonschema_rs
-from access_fixture import (ADMIN, ClusterTest, add_http, connector, main, make_keys, operations, plain, port, send, set_up_private_network, start,
+from tests.support.access import (ADMIN, ClusterTest, add_http, connector, main, make_keys, operations, plain, port, send, set_up_private_network, start,
                             wait_for)
 
 SEED = os.environ.get("SLUICE_SEED") or str(random.getrandbits(31))

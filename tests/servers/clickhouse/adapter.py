@@ -2,10 +2,10 @@
 """clickhouse_sink against Debian's ClickHouse."""
 import json
 
-import catalogue
-from catalogue import PASSWORD, ndjson, run, timed
-from catalogue_http import installed, login
-from ports import reserve_port
+from tests.support import catalogue
+from tests.support.catalogue import PASSWORD, ndjson, run, timed
+from tests.support.catalogue_http import installed, login
+from tests.support.ports import reserve_port
 
 
 class Server(catalogue.Server):

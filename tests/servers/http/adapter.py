@@ -2,9 +2,9 @@
 """http_source against nginx, which serves a growing feed from static files."""
 import json
 
-import catalogue
-from catalogue import PASSWORD, run, timed
-from catalogue_http import Nginx, login
+from tests.support import catalogue
+from tests.support.catalogue import PASSWORD, run, timed
+from tests.support.catalogue_http import Nginx, login
 
 PAGE_ROWS = 1000
 

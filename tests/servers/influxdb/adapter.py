@@ -2,10 +2,10 @@
 """influxdb_sink against Debian's InfluxDB. The server has a single HTTP listener, so every test uses TLS."""
 import json
 
-import catalogue
-from catalogue import PASSWORD, run, timed
-from catalogue_http import installed, login
-from ports import reserve_port
+from tests.support import catalogue
+from tests.support.catalogue import PASSWORD, run, timed
+from tests.support.catalogue_http import installed, login
+from tests.support.ports import reserve_port
 
 
 class Server(catalogue.Server):

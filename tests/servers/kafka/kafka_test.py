@@ -10,10 +10,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "integration/control"))
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts/lib"))
-from daemon_fixture import BUILD, Daemon, wait_for
-from kafka_broker import PARTITIONS, PASSWORD, USER, Broker
+from tests.support.demo import BUILD, Daemon, wait_for
+from tests.support.kafka_broker import PARTITIONS, PASSWORD, USER, Broker
 
 
 class KafkaTest(unittest.TestCase):

@@ -10,11 +10,10 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts/lib"))
-from kafka_broker import PASSWORD, USER, Broker
-from kafka_worker import Worker
-from postgres_mirror import TABLES, connector_file, create_pgbench, load, mirror_files, wait_until_equal
-from postgres_server import Postgres, wait_until
+from tests.support.kafka_broker import PASSWORD, USER, Broker
+from tests.support.kafka_worker import Worker
+from tests.support.postgres_mirror import TABLES, connector_file, create_pgbench, load, mirror_files, wait_until_equal
+from tests.support.postgres_server import Postgres, wait_until
 
 BUILD = Path(sys.argv.pop(1)).resolve()
 BROKER_SETTINGS = """log.cleaner.backoff.ms=500

@@ -2,11 +2,11 @@
 """mongodb_sink against MongoDB, checked with PyMongo."""
 import json
 
-import catalogue
+from tests.support import catalogue
 import pymongo
 from bson import Decimal128, Int64
-from catalogue import CACHE, PASSWORD, ndjson, run, timed
-from mirror_source import check_mirror
+from tests.support.catalogue import CACHE, PASSWORD, ndjson, run, timed
+from tests.servers.mirror_source import check_mirror
 
 PROGRAMS = CACHE / "mongodb-8.0.23/bin"
 

@@ -5,10 +5,10 @@ import os
 import signal
 import subprocess
 
-import catalogue
-from catalogue import PASSWORD, ndjson, run, timed
-from catalogue_brokers import Broker, BrokerCase
-from ports import reserve_port
+from tests.support import catalogue
+from tests.support.catalogue import PASSWORD, ndjson, run, timed
+from tests.support.catalogue_brokers import Broker, BrokerCase
+from tests.support.ports import reserve_port
 
 PACKET_BYTES_MAX = 100_000
 LINES_MAX = 50_000  # mosquitto_pub -l exits early once its 16-bit packet IDs wrap

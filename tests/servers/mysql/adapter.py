@@ -3,9 +3,9 @@
 import getpass
 import json
 
-import catalogue
-from catalogue import PASSWORD, run, timed
-from mirror_source import check_mirror
+from tests.support import catalogue
+from tests.support.catalogue import PASSWORD, run, timed
+from tests.servers.mirror_source import check_mirror
 
 
 class Server(catalogue.Server):

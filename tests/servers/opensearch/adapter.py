@@ -5,10 +5,10 @@ import os
 import shutil
 import sys
 
-import catalogue
-from catalogue import WRONG_PASSWORD, ndjson, run, timed
-from catalogue_http import Nginx, installed, login, request
-from ports import reserve_port
+from tests.support import catalogue
+from tests.support.catalogue import WRONG_PASSWORD, ndjson, run, timed
+from tests.support.catalogue_http import Nginx, installed, login, request
+from tests.support.ports import reserve_port
 
 
 class Server(catalogue.Server):

@@ -2,10 +2,10 @@
 """redis_source and redis_sink against Debian's Redis, checked with redis-cli."""
 import json
 
-import catalogue
-from catalogue import PASSWORD, run, timed
-from catalogue_brokers import Broker, BrokerCase
-from ports import reserve_port
+from tests.support import catalogue
+from tests.support.catalogue import PASSWORD, run, timed
+from tests.support.catalogue_brokers import Broker, BrokerCase
+from tests.support.ports import reserve_port
 
 
 def encode(commands):

@@ -13,10 +13,8 @@ from contextlib import closing
 from pathlib import Path
 from unittest import mock
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "integration/control"))
-sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "scripts/lib"))
-from daemon_fixture import BUILD, Daemon, wait_for
-from minio_server import SECRET, USER, Minio, isolate_from_aws
+from tests.support.demo import BUILD, Daemon, wait_for
+from tests.support.minio_server import SECRET, USER, Minio, isolate_from_aws
 
 KEYS = f'access_key_id = "{USER}", secret_access_key = "{SECRET}"'
 

@@ -7,9 +7,9 @@ import ssl
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 
-import catalogue
-from catalogue import ndjson, run, timed
-from ports import reserve_port
+from tests.support import catalogue
+from tests.support.catalogue import ndjson, run, timed
+from tests.support.ports import reserve_port
 
 
 class Server(catalogue.Server):

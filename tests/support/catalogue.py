@@ -17,9 +17,9 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from ports import reserve_port
-from postgres_mirror import Sluice
-from postgres_server import wait_until
+from tests.support.ports import reserve_port
+from tests.support.postgres_mirror import Sluice
+from tests.support.postgres_server import wait_until
 
 SYSTEMS = Path(__file__).resolve().parents[2] / "tests/servers"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice"

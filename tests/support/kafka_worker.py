@@ -5,7 +5,7 @@ import http.client
 import json
 from typing import Any
 
-from postgres_mirror import Sluice
+from tests.support.postgres_mirror import Sluice
 
 
 class Worker(Sluice):

@@ -11,8 +11,7 @@ import sys
 from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(SOURCE / "tests/integration/cluster"))
-from cluster_fixture import ClusterTest, connector, main, wait_for
+from tests.support.cluster import ClusterTest, connector, main, wait_for
 
 __all__ = ["ClusterTest", "connector", "main", "wait_for"]
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import boto3
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
-from daemon_fixture import wait_for
-from ports import reserve_port
+from tests.support.demo import wait_for
+from tests.support.ports import reserve_port
 
 PROGRAM = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/minio-2025.01.20/bin/minio"
 USER, SECRET = "sluice-test", "test/only+secret"  # also in test_bucket.hpp

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures the PostgreSQL connectors against pg_recvlogical, Debezium's embedded engine and psql's \\copy.
 
@@ -16,9 +15,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / "scripts/lib"))
-from postgres_mirror import Sluice, connector_file  # noqa: E402
-from postgres_server import Postgres  # noqa: E402
+from tests.support.postgres_mirror import Sluice, connector_file
+from tests.support.postgres_server import Postgres
 
 COLUMNS = "(id bigint PRIMARY KEY, account int, amount numeric(12, 2), at timestamptz, note text)"
 TIMEOUT_S = 1800

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the Redis, MQTT and NATS adapters share."""
-from catalogue import PASSWORD, Case, Json, Server
+from tests.support.catalogue import PASSWORD, Case, Json, Server
 
 
 class Broker(Server):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Compares a worker on the Kafka back end with standalone Kafka Connect, on one throw-away broker.
 
@@ -17,10 +16,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
-from kafka_broker import JARS, Broker
-from kafka_worker import Worker
-from postgres_mirror import connector_file
+from tests.support.kafka_broker import JARS, Broker
+from tests.support.kafka_worker import Worker
+from tests.support.postgres_mirror import connector_file
 
 THROUGHPUT_AIM = 3.0
 MEMORY_AIM = 0.2

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Runs every ```sh block of README.md, CONTRIBUTING.md and docs/**/*.md, except those whose preceding line is `<!-- not run: why -->`.
 
@@ -13,8 +12,7 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-import tutorial  # noqa: E402
+from tests.docs import tutorial
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 TIMEOUT_S = 600

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures each connector that has a tests/servers/SYSTEM/adapter.py against its system's own bulk client.
 
@@ -12,8 +11,7 @@ import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(ROOT / "scripts/lib"))
-from catalogue import SYSTEMS, Case, Json, SinkCase, serve, timed
+from tests.support.catalogue import SYSTEMS, Case, Json, SinkCase, serve, timed
 
 
 def time_bulk_client(case: Case, rows: list[Json], suffix: str) -> float:

@@ -7,7 +7,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from ports import reserve_port
+from tests.support.ports import reserve_port
 
 JARS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/kafka-4.1.1"
 USER = "sluice"

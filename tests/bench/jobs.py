@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Runs everyday jobs on the daemon with default settings, checks their output and prints ratios to the peers that are installed:
 dd, fluent-bit and redis-server. The webhook job needs wrk. Figures are medians of interleaved rounds."""
@@ -19,9 +18,8 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
-from job_runs import Copier, fluent_bit_copy, run, sluice, sluice_copy
-from ports import reserve_port
+from tests.bench.job_runs import Copier, fluent_bit_copy, run, sluice, sluice_copy
+from tests.support.ports import reserve_port
 
 Figures = dict[str, float]
 TAIL_RATE = 1000

@@ -15,7 +15,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from postgres_server import Postgres, program, wait_until
+from tests.support.postgres_server import Postgres, program, wait_until
 
 TABLES = ["pgbench_accounts", "pgbench_branches", "pgbench_history", "pgbench_tellers"]
 ALL_TABLES = 'topic_pattern = "public.*"'

@@ -8,7 +8,7 @@ import tempfile
 import threading
 import time
 
-import installation
+from tests.support import installation
 
 COMMAND_TIMEOUT_S = 300
 SETTLE_TIMEOUT_S = 90

@@ -5,8 +5,8 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from catalogue import CACHE, PASSWORD, Json, Server
-from ports import reserve_port
+from tests.support.catalogue import CACHE, PASSWORD, Json, Server
+from tests.support.ports import reserve_port
 
 
 def installed(path: str, system: str) -> Path:

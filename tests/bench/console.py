@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures what an open console costs an unthrottled random_source → null_sink job.
 
@@ -17,9 +16,8 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
-import chromium
-from postgres_server import wait_until
+from tests.support import chromium
+from tests.support.postgres_server import wait_until
 
 # The URL fragment of each page, and an element that shows it has loaded.
 PAGES = {"overview": ("", ".node"), "connector": ("connectors/sink", "canvas"), "live tail": ("topics/bench/records", "td")}

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Durable small writes by eight clients, on this machine, one after the other: `sluice bench log`, redis-server streams with
 `appendfsync always`, and single-row commits of PostgreSQL. Both servers run on loopback in a temporary directory and are stopped again.
@@ -20,8 +19,7 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-from ports import reserve_port
+from tests.support.ports import reserve_port
 
 CLIENTS = 8
 RECORD_BYTES = 100

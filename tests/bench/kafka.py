@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Compares kafka_source and kafka_sink with kcat on a throw-away broker. Needs a release build and tests/servers/kafka/install.sh.
 
@@ -16,8 +15,7 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parent / "lib"))
-from kafka_broker import PARTITIONS, Broker
+from tests.support.kafka_broker import PARTITIONS, Broker
 
 AIM = 0.6
 VALUE_BYTES = 100
