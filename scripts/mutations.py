@@ -20,8 +20,7 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-import mutation_rules  # noqa: E402
+from lib import mutation_rules
 
 BINARIES = ["unit_core_*", "simulation_*"]  # in DIR/bin: what the target `mutations` builds
 BASELINE_SECONDS_MAX = 600

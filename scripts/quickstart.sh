@@ -41,7 +41,7 @@ build_with() {  # connector folders
 if [ "${1:-}" = --postgres ]; then
   scripts/setup.sh --build tests/integration/postgres
   build_with connectors/sources/postgres_cdc_source connectors/sinks/postgres_sink
-  exec python3 scripts/lib/postgres_mirror.py build/release
+  exec python3 -m tests.support.postgres_mirror build/release
 fi
 
 if [ "${1:-}" = --cluster ]; then

@@ -16,9 +16,7 @@ import statistics
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib"))
-import kept  # noqa: E402
-import mutation_rules  # noqa: E402
+from lib import kept, mutation_rules
 
 TABLE = os.path.join(mutation_rules.ROOT, "docs/internals/replication-mutations.md")
 FIRST_SEEDS = [1 + 100_000 * i for i in range(9)]

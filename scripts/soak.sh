@@ -6,15 +6,15 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 if [ "${1:-}" = --cluster ]; then
-  exec python3 tests/integration/cluster/fault_loop.py --build build/release --faults "${2:-500}"
+  exec python3 -m tests.integration.cluster.fault_loop --build build/release --faults "${2:-500}"
 fi
 kills=${1:-2000}
 per_loop=200
 done_kills=0
 while [ "$done_kills" -lt "$kills" ]; do
-  python3 tests/crash/kill_loop.py --build build/release --kills "$per_loop" --seed "$RANDOM$RANDOM"
-  python3 tests/crash/splits_loop.py --build build/release --kills 50 --seed "$RANDOM$RANDOM"
-  python3 tests/crash/fault_loop.py --build build/release --rounds 2 --seed "$RANDOM$RANDOM"
+  python3 -m tests.crash.kill_loop --build build/release --kills "$per_loop" --seed "$RANDOM$RANDOM"
+  python3 -m tests.crash.splits_loop --build build/release --kills 50 --seed "$RANDOM$RANDOM"
+  python3 -m tests.crash.fault_loop --build build/release --rounds 2 --seed "$RANDOM$RANDOM"
   done_kills=$((done_kills + per_loop))
   echo "soak: $done_kills of $kills random kills"
 done

@@ -9,16 +9,16 @@ import filecmp
 import os
 import random
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
+from tests.support.connector_files import connector_file
 from tests.support.kafka_broker import JARS, Broker
 from tests.support.kafka_worker import Worker
-from tests.support.postgres_mirror import connector_file
+from tests.support.waiting import wait_for
 
 THROUGHPUT_AIM = 3.0
 MEMORY_AIM = 0.2
@@ -36,13 +36,11 @@ def cpu_seconds(pid: int) -> float:
 
 
 def measure(process: "subprocess.Popen[bytes]", progress: Callable[[], int], records: int) -> Cost:
-    deadline = time.monotonic() + 180
     samples = []
     for target in (records // 5, records):
-        while (done := progress()) < target:
-            if process.poll() is not None or time.monotonic() > deadline:
-                raise SystemExit(f"stopped after {done} records")
-            time.sleep(0.01)
+        wait_for(lambda: progress() >= target or process.poll() is not None, f"{target} records", 180, interval=0.01)
+        if (done := progress()) < target:
+            raise SystemExit(f"stopped after {done} records")
         samples.append((done, time.monotonic(), cpu_seconds(process.pid)))
     moved, seconds, cpu = (end - start for start, end in zip(*samples, strict=True))
     if not moved:
@@ -85,9 +83,7 @@ class Job:
         worker = Worker(self.options.build, {kind: text})
         with worker:
             worker.use_kafka(self.broker.address(), self.name)
-            worker.start()
-            assert worker.process
-            cost = measure(worker.process, self.progress[kind], self.options.records)
+            cost = measure(worker.spawn(), self.progress[kind], self.options.records)
             worker.stop()
         return cost
 

@@ -6,12 +6,12 @@ its last commit. The server is then stopped, a sink gets the same input again as
 """
 import argparse
 import hashlib
-import sys
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
 from tests.support.catalogue import SYSTEMS, Case, Json, SinkCase, serve, timed
+
+ROOT = Path(__file__).resolve().parents[2]
 
 
 def time_bulk_client(case: Case, rows: list[Json], suffix: str) -> float:

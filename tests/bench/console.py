@@ -4,20 +4,19 @@
 Each round measures every page and a blank tab, in random order. Chromium runs on this machine, so its rendering counts too.
 """
 import argparse
-import http.client
-import json
 import random
 import statistics
-import subprocess
 import sys
 import tempfile
 import time
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
 from tests.support import chromium
-from tests.support.postgres_server import wait_until
+from tests.support.connector_files import connector
+from tests.support.daemon import Daemon
+from tests.support.waiting import wait_for
 
 # The URL fragment of each page, and an element that shows it has loaded.
 PAGES = {"overview": ("", ".node"), "connector": ("connectors/sink", "canvas"), "live tail": ("topics/bench/records", "td")}
@@ -25,33 +24,28 @@ AIM_PERCENT = 5
 SETTLE_SECONDS = 2
 
 
-def write_job(root: Path, build: Path) -> None:
-    (root / "sluice.toml").write_text(
-        f'data_dir = "data"\nlog.level = "error"\nhttp.address = "127.0.0.1:0"\nplugins.path = [{json.dumps(str(build / "plugins"))}]\n'
-        '[defaults.topic]\nenforce_fsync = false\nsegment_bytes = "64MiB"\nretention.bytes = "512MiB"\n')
-    (root / "connectors.d").mkdir()
-    for kind, plugin, settings in (("source", "random_source", "rate = 0"), ("sink", "null_sink", "")):
-        (root / f"connectors.d/{kind}.toml").write_text(
-            f'key = "{kind}"\ntype = "{kind}"\nplugin = "{plugin}"\n[[streams]]\nstream = "bench"\ntopic = "records"\n[plugin_config]\n{settings}\n')
+def job(build: Path, root: Path) -> Daemon:
+    connectors = {"source": connector("source", "random_source", "bench/records", config="rate = 0"),
+                  "sink": connector("sink", "null_sink", "bench/records")}
+    settings = 'log.level = "error"\n[defaults.topic]\nenforce_fsync = false\nsegment_bytes = "64MiB"\nretention.bytes = "512MiB"'
+    return Daemon(build, connectors, settings, root=root, runtime_dir=None)
 
 
-def delivered(port: int) -> int:
-    with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=60)) as connection:
-        connection.request("GET", "/api/v1/connectors")
-        return sum(row["out"] for row in json.load(connection.getresponse()).get("connectors", []) if row["key"] == "sink")
+def delivered(daemon: Daemon) -> int:
+    return sum(row["out"] for row in daemon.get("connectors")["connectors"] if row["key"] == "sink")
 
 
-def measure(browser: Any, port: int, case: str, seconds: float) -> float:
+def measure(browser: Any, daemon: Daemon, case: str, seconds: float) -> float:
     def has(selector: str) -> bool:
         return bool(browser.execute_script("return !document.hidden && !!document.querySelector(arguments[0])", selector))
 
-    browser.get(f"http://127.0.0.1:{port}/#/{PAGES[case][0]}" if case in PAGES else "about:blank")
+    browser.get(f"http://127.0.0.1:{daemon.port()}/#/{PAGES[case][0]}" if case in PAGES else "about:blank")
     if case in PAGES:
-        wait_until(lambda: has(PAGES[case][1]), f"the {case} page")
+        wait_for(lambda: has(PAGES[case][1]), f"the {case} page")
     time.sleep(SETTLE_SECONDS)
-    before, start = delivered(port), time.monotonic()
+    before, start = delivered(daemon), time.monotonic()
     time.sleep(seconds)
-    rate = (delivered(port) - before) / (time.monotonic() - start)
+    rate = (delivered(daemon) - before) / (time.monotonic() - start)
     if rate <= 0 or has(".stale"):
         sys.exit(f"the job or the console stopped while measuring: {case}")
     return rate
@@ -80,17 +74,13 @@ def main() -> None:
     rates: dict[str, list[float]] = {case: [] for case in ("closed", *PAGES)}
     with ExitStack() as stack:
         browser = stack.enter_context(chromium.start())
-        root = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="sluice-bench-", dir=arguments.scratch)))
-        write_job(root, arguments.build.resolve())
-        daemon = stack.enter_context(subprocess.Popen([arguments.build.resolve() / "bin/sluice", "run"], cwd=root))
-        stack.callback(daemon.terminate)
-        wait_until((root / "data/http.port").exists, "the daemon")
-        port = int((root / "data/http.port").read_text())
-        wait_until(lambda: delivered(port), "the job")
-        measure(browser, port, "connector", arguments.seconds)  # warm-up
+        daemon = stack.enter_context(job(arguments.build, Path(tempfile.mkdtemp(prefix="sluice-bench-", dir=arguments.scratch)))).start()
+        stack.callback(daemon.stop)
+        wait_for(lambda: delivered(daemon), "the job")
+        measure(browser, daemon, "connector", arguments.seconds)  # warm-up
         for _ in range(arguments.rounds):
             for case in order.sample(list(rates), len(rates)):
-                rates[case].append(measure(browser, port, case, arguments.seconds))
+                rates[case].append(measure(browser, daemon, case, arguments.seconds))
     report(rates)
 
 

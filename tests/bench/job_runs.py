@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Starts Sluice and Fluent Bit on the jobs of bench_jobs.py and measures the processes."""
+"""Starts Sluice and Fluent Bit on the jobs of jobs.py and measures the processes."""
 import contextlib
-import json
 import re
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
+
+from tests.support.connector_files import connector, toml
+from tests.support.daemon import Daemon
+from tests.support.waiting import wait_for
 
 TIMEOUT_SECONDS = 600
 Table = dict[str, str | int | list[str]]
@@ -20,10 +24,9 @@ class Running:
     started: float
 
     def wait_until(self, done: Callable[[], bool]) -> None:
-        while not done():
-            if self.process.poll() is not None or time.monotonic() - self.started > TIMEOUT_SECONDS:
-                raise SystemExit(f"{self.process.args!r} did not finish its job")
-            time.sleep(0.005)
+        wait_for(lambda: done() or self.process.poll() is not None, f"the job of {self.process.args!r}", TIMEOUT_SECONDS, interval=0.005)
+        if self.process.poll() is not None:
+            raise SystemExit(f"{self.process.args!r} did not finish its job")
 
     def cpu_seconds(self) -> float:
         return time.clock_gettime((~self.process.pid << 3) | 2)  # the id that clock_getcpuclockid() returns
@@ -46,17 +49,19 @@ def run(command: list[str], directory: Path) -> Iterator[Running]:
             process.terminate()
 
 
-def sluice(build: Path, directory: Path, **plugins: Table) -> AbstractContextManager[Running]:
+@contextlib.contextmanager
+def sluice(build: Path, directory: Path, **plugins: Table) -> Iterator[Running]:
     """Runs one connector per plugin on the topic bench/records, with default settings."""
-    (directory / "connectors.d").mkdir()
-    (directory / "sluice.toml").write_text(
-        f'data_dir = "data"\nlog.level = "warn"\nhttp.address = "127.0.0.1:0"\nplugins.path = [{json.dumps(str(build / "plugins"))}]\n')
+    daemon = Daemon(build, settings='log.level = "warn"', root=directory, runtime_dir=None)
     for plugin, settings in plugins.items():
-        (directory / f"connectors.d/{plugin}.toml").write_text(
-            f'key = "{plugin}"\ntype = "{plugin.split("_")[-1]}"\nplugin = "{plugin}"\n'
-            'streams = [{ stream = "bench", topic = "records" }]\n[plugin_config]\n'
-            + "".join(f"{key} = {json.dumps(value)}\n" for key, value in settings.items()))
-    return run([str(build / "bin/sluice"), "run"], directory)
+        config = "".join(f"{key} = {toml(value)}\n" for key, value in settings.items())
+        daemon.deploy(plugin, connector(plugin, plugin, "bench/records", config=config))
+    started = time.monotonic()
+    try:
+        yield Running(daemon.spawn(), started)
+    finally:
+        daemon.stop()
+        print(daemon.log(), end="", file=sys.stderr)
 
 
 def sluice_copy(build: Path, pattern: Path, directory: Path) -> AbstractContextManager[Running]:

@@ -9,17 +9,15 @@ import json
 import os
 import re
 import shutil
-import socket
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from tests.bench.job_runs import Copier, fluent_bit_copy, run, sluice, sluice_copy
-from tests.support.ports import reserve_port
+from tests.support.ports import listens, reserve_port
 
 Figures = dict[str, float]
 TAIL_RATE = 1000
@@ -147,11 +145,6 @@ def tail_job(options: argparse.Namespace) -> None:
     print_ratio(results, "% of a core", ("Sluice", "Fluent Bit"), "<= 1")
 
 
-def listens(port: int) -> bool:
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
-
-
 def webhook(options: argparse.Namespace, directory: Path) -> Figures:
     port = reserve_port()
     (directory / "post.lua").write_text(f'wrk.method = "POST"\nwrk.body = [[{BODY}]]\n')
@@ -191,7 +184,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, epilog="Files are written below $TMPDIR, which should be on a real disk.")
     parser.add_argument("build", type=lambda path: Path(path).resolve(), help="release build directory")
     parser.add_argument("--jobs", nargs="+", choices=jobs, default=list(jobs))
-    parser.add_argument("--logs", nargs="+", type=Path, default=[Path(__file__).parent / "sample/access.log"],
+    parser.add_argument("--logs", nargs="+", type=Path, default=[Path(__file__).parents[2] / "scripts/sample/access.log"],
                         help="UTF-8 log files, repeated to make the input; the default is a generated sample")
     parser.add_argument("--lines", type=int, default=4_000_000)
     parser.add_argument("--seconds", type=int, default=4, help="length of a tail or webhook round")

@@ -4,18 +4,16 @@
 Both producers are idempotent, and both consumers verify checksums. kcat discards what it reads; Sluice writes it to its log with fsync.
 Each time includes the start of the process. The result is the median of the rounds."""
 import argparse
-import contextlib
-import http.client
-import json
 import shutil
 import statistics
 import subprocess
-import sys
 import tempfile
 import time
 from pathlib import Path
 
+from tests.support.daemon import UNAVAILABLE, Daemon
 from tests.support.kafka_broker import PARTITIONS, Broker
+from tests.support.waiting import wait_for
 
 AIM = 0.6
 VALUE_BYTES = 100
@@ -27,24 +25,16 @@ def time_kcat(broker: Broker, *arguments: str) -> float:
     return time.monotonic() - start
 
 
-def records_moved(root: Path, kind: str) -> int:
-    try:
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", int((root / "data/http.port").read_text()))) as connection:
-            connection.request("GET", "/api/v1/topics/bench/records" if kind == "source" else "/api/v1/connectors/sink")
-            partitions = json.load(connection.getresponse()).get("partitions", [])
-    except (OSError, ValueError):  # the daemon is still starting
-        return 0
-    return sum(p["next_offset"] if kind == "source" else p["accounting"]["delivered"] for p in partitions)
+def records_moved(daemon: Daemon, kind: str) -> int:
+    if not daemon.running():
+        raise SystemExit(f"kafka_{kind} did not finish:\n{daemon.log_tail()}")
+    return daemon.delivered(kind) if kind == "sink" else sum(p["next_offset"] for p in daemon.get("topics/bench/records")["partitions"])
 
 
 def time_sluice(broker: Broker, options: argparse.Namespace, kind: str, settings: str) -> float:
-    root = broker.root / "sluice"
-    (root / "connectors.d").mkdir(parents=True, exist_ok=True)
-    (root / "data/http.port").unlink(missing_ok=True)
-    (root / "sluice.toml").write_text(
-        f'data_dir = "data"\nlog.level = "warn"\nhttp.address = "127.0.0.1:0"\nplugins.path = ["{options.build.resolve()}/plugins"]\n')
+    daemon = Daemon(options.build, settings='log.level = "warn"', root=broker.root / "sluice", runtime_dir=None)
     batching = "" if options.batch is None else f"batching.max_records = {options.batch}"
-    (root / "connectors.d/bench.toml").write_text(f"""key = "{kind}"
+    daemon.deploy("bench", f"""key = "{kind}"
 type = "{kind}"
 plugin = "kafka_{kind}"
 {batching}
@@ -52,15 +42,12 @@ streams = [{{ stream = "bench", topic = "records", partitions = {PARTITIONS} }}]
 plugin_config = {{ brokers = ["{broker.address()}"], {settings} }}
 """)
     start = time.monotonic()
-    with subprocess.Popen([options.build / "bin/sluice", "run", "--config", root / "sluice.toml"]) as daemon:
-        try:
-            while records_moved(root, kind) < options.records:
-                if daemon.poll() is not None or time.monotonic() - start > 120:
-                    raise SystemExit(f"kafka_{kind} did not finish")
-                time.sleep(0.02)
-            return time.monotonic() - start
-        finally:
-            daemon.terminate()
+    daemon.spawn()
+    try:
+        wait_for(lambda: records_moved(daemon, kind) >= options.records, f"kafka_{kind} to finish", tolerate=UNAVAILABLE)
+        return time.monotonic() - start
+    finally:
+        daemon.stop()
 
 
 def run_round(broker: Broker, options: argparse.Namespace, number: int) -> dict[str, float]:

@@ -2,7 +2,7 @@
 """Durable small writes by eight clients, on this machine, one after the other: `sluice bench log`, redis-server streams with
 `appendfsync always`, and single-row commits of PostgreSQL. Both servers run on loopback in a temporary directory and are stopped again.
 
-    scripts/bench_peers.py [--sluice build/release/bin/sluice] [--scratch DIR] [--seconds 10] [--json]
+    python3 -m tests.bench.peers [--sluice build/release/bin/sluice] [--scratch DIR] [--seconds 10] [--json]
 
 Needs redis-server and PostgreSQL: apt-get install redis-server postgresql
 """
@@ -13,13 +13,12 @@ import os
 import pwd
 import re
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
-import time
 
-from tests.support.ports import reserve_port
+from tests.support.ports import listens, reserve_port
+from tests.support.waiting import wait_for
 
 CLIENTS = 8
 RECORD_BYTES = 100
@@ -35,15 +34,9 @@ def need(program, places=()):
 
 
 def wait_for_port(port, process, what):
-    deadline = time.monotonic() + 20
-    while time.monotonic() < deadline:
-        if process.poll() is not None:
-            sys.exit(f"bench_peers: {what} ended with {process.returncode}")
-        with socket.socket() as probe:
-            if probe.connect_ex(("127.0.0.1", port)) == 0:
-                return
-        time.sleep(0.05)
-    sys.exit(f"bench_peers: {what} does not listen after 20 s")
+    wait_for(lambda: process.poll() is not None or listens(port), f"{what} to listen", 20)
+    if process.poll() is not None:
+        sys.exit(f"bench_peers: {what} ended with {process.returncode}")
 
 
 def row(name, records_per_s, p50_ms, how):
@@ -99,11 +92,8 @@ def measure_postgres(scratch, seconds):
                                 "-c", f"unix_socket_directories={data}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
         wait_for_port(port, process, "postgres")
-        for _ in range(100):
-            if subprocess.run([psql, "-qc", "create table if not exists t (id bigserial primary key, payload text)"], env=environment,
-                              stderr=subprocess.DEVNULL, check=False).returncode == 0:
-                break
-            time.sleep(0.1)
+        create = [psql, "-qc", "create table if not exists t (id bigserial primary key, payload text)"]
+        wait_for(lambda: subprocess.run(create, env=environment, stderr=subprocess.DEVNULL, check=False).returncode == 0, "the table", interval=0.1)
         script = os.path.join(scratch, "insert.sql")
         with open(script, "w", encoding="utf-8") as file:
             file.write(f"insert into t (payload) values ('{'x' * RECORD_BYTES}');\n")

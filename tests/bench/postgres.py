@@ -5,19 +5,19 @@ Every reader decodes the same WAL from its own slot. Sluice writes JSON to its l
 file, and Debezium builds JSON and discards it. Debezium is timed from its first event; the others include start-up.
 
 To include Debezium:
-  mvn -f scripts/debezium/pom.xml dependency:copy-dependencies -DoutputDirectory="$PWD/build/debezium"
+  mvn -f tests/bench/debezium/pom.xml dependency:copy-dependencies -DoutputDirectory="$PWD/build/debezium"
 """
 import argparse
 import subprocess
-import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
-from tests.support.postgres_mirror import Sluice, connector_file
+from tests.support.connector_files import connector_file
+from tests.support.daemon import Daemon
 from tests.support.postgres_server import Postgres
 
+ROOT = Path(__file__).resolve().parents[2]
 COLUMNS = "(id bigint PRIMARY KEY, account int, amount numeric(12, 2), at timestamptz, note text)"
 TIMEOUT_S = 1800
 
@@ -48,9 +48,9 @@ class Benchmark:
         self.sql("CHECKPOINT")
         return end
 
-    def run_until(self, sluice: Sluice, condition: str) -> None:
+    def run_until(self, sluice: Daemon, condition: str) -> None:
         """Waits inside the server, because repeated psql calls would take CPU from the measurement."""
-        sluice.start()
+        sluice.spawn()
         self.sql(f"SET statement_timeout = '{TIMEOUT_S}s';"
                  f"DO $$ BEGIN WHILE ({condition}) IS NOT TRUE LOOP PERFORM pg_sleep(0.01); COMMIT; END LOOP; END $$")
 
@@ -58,7 +58,7 @@ class Benchmark:
         """Seconds until the slot is confirmed up to `end`, and the daemon's peak RSS in MiB."""
         source = connector_file("capture", "postgres_cdc_source", 'topic = "capture"', self.batching, slot=slot, publication="p",
                                 connection=self.server.uri("postgres"), snapshot=False, idle_interval="200ms")
-        with Sluice(self.build, {"capture": source}) as sluice:
+        with Daemon(self.build, {"capture": source}) as sluice:
             confirmed = f"SELECT confirmed_flush_lsn > '{end}' FROM pg_replication_slots WHERE slot_name = '{slot}'"
             seconds = timed(lambda: self.run_until(sluice, confirmed))
             assert sluice.process
@@ -75,7 +75,7 @@ class Benchmark:
             database.port={self.server.env["PGPORT"]} database.dbname=postgres plugin.name=pgoutput slot.name=debezium publication.name=p
             snapshot.mode=no_data converter.schemas.enable=false poll.interval.ms=10 max.batch.size=5000
             max.queue.size=20000""".split()
-        command = ["java", "-cp", f"{jars}/*", str(ROOT / "scripts/debezium/CountChanges.java"), str(rows), *properties]
+        command = ["java", "-cp", f"{jars}/*", str(ROOT / "tests/bench/debezium/CountChanges.java"), str(rows), *properties]
         return float(subprocess.check_output(command, env=self.server.env, timeout=TIMEOUT_S).split()[-1])
 
     def copy(self) -> float:
@@ -91,12 +91,10 @@ class Benchmark:
             return {"sink": connector_file(table, "postgres_sink", 'topic = "rows"', self.batching, connection=uri, table=table)}
 
         source = connector_file("poll", "postgres_source", 'topic = "rows"', connection=uri, table="events", cursor_columns=["id"])
-        with Sluice(self.build, {"poll": source} | loader("warm_up")) as sluice:
+        with Daemon(self.build, {"poll": source} | loader("warm_up")) as sluice:
             self.run_until(sluice, f"SELECT true FROM warm_up WHERE id = {rows}")  # fills the topic
-            assert sluice.process
-            sluice.process.terminate()
-            sluice.process.wait()
-            sluice.configure(loader("loaded"))
+            sluice.stop()
+            sluice.deploy_all(loader("loaded"))
             seconds = timed(lambda: self.run_until(sluice, f"SELECT true FROM loaded WHERE id = {rows}"))
         if self.server.digest("postgres", "loaded") != self.server.digest("postgres", "events"):
             raise RuntimeError("the sink's table differs from the source table")

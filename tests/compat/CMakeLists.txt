@@ -2,10 +2,10 @@
 add_subdirectory(states)
 
 foreach(name backup_test config_test data_test surface_test)
-  add_test(NAME Compat.${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+  sluice_python_test(Compat.${name} ${name}.py)
   set_tests_properties(Compat.${name} PROPERTIES LABELS "integration;compat" TIMEOUT 1200)
 endforeach()
-add_test(NAME Compat.kafka_surface COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/kafka_surface_test.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+sluice_python_test(Compat.kafka_surface kafka_surface_test.py)
 set_tests_properties(Compat.kafka_surface PROPERTIES LABELS servers TIMEOUT 600)
 
 # Connectors scaffolded by the releases build against today's SDK with their own CMakeLists.txt, and pass their own tests.

@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Verifies and restores backups written by release aeaeaf7. Usage: backup_test.py BUILD SOURCE"""
+"""Verifies and restores backups written by release aeaeaf7. Usage: backup_test.py BUILD"""
 import json
 import shutil
-import sys
-import unittest
 
 from tests.compat import sample
+from tests.support.command_line import main
 
 
 class ReleasedBackups(sample.SampleTest):
@@ -51,4 +50,4 @@ class ReleasedBackups(sample.SampleTest):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1], verbosity=2)
+    main()

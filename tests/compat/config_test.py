@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks the frozen configuration files of each released version. Usage: config_test.py BUILD SOURCE"""
+"""Checks the frozen configuration files of each released version. Usage: config_test.py BUILD"""
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import tomllib
 import types
@@ -11,7 +10,7 @@ import unittest
 from pathlib import Path
 
 from tests.support.access import make_certificate
-from tests.support.demo import BUILD, PROGRAM, main
+from tests.support.command_line import BUILD, PROGRAM, main
 
 HERE = Path(__file__).parent
 

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Opens data directories written by a released version. Usage: data_test.py BUILD SOURCE"""
+"""Opens data directories written by a released version. Usage: data_test.py BUILD"""
 import json
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
 from tests.compat import sample
-from tests.support.demo import Daemon, main, wait_for
+from tests.support.command_line import main
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 RELEASE = Path(__file__).parent / "c36166b"
 RECORDS = 1400
@@ -21,7 +22,7 @@ class ReleasedData(unittest.TestCase):
         self.check("data-killed.tar.xz")
 
     def check(self, archive):
-        daemon = Daemon({})
+        daemon = DemoDaemon({})
         self.addCleanup(daemon.remove)
         subprocess.run(["tar", "--extract", "--no-same-owner", "--file", RELEASE / archive, "--directory", daemon.root], check=True)
         expected = [json.loads(line) for line in daemon.read("expected.ndjson").splitlines()]
@@ -45,9 +46,9 @@ class ReleasedData(unittest.TestCase):
         def status(key):
             return daemon.get(f"/api/v1/connectors/{key}")
 
-        wait_for(lambda: status("generate")["state"] == "running", 60, "running source")
-        wait_for(lambda: status("idle")["state"] == "paused", 60, "paused sink")
-        wait_for(lambda: sum(p["accounting"]["delivered"] for p in status("drain")["partitions"]) == len(expected), 60, "drained sink")
+        wait_for(lambda: status("generate")["state"] == "running", "running source", 60)
+        wait_for(lambda: status("idle")["state"] == "paused", "paused sink", 60)
+        wait_for(lambda: sum(p["accounting"]["delivered"] for p in status("drain")["partitions"]) == len(expected), "drained sink", 60)
         self.assertTrue(daemon.run_json("connector", "audit", "drain")["consistent"])
         self.assertEqual(daemon.run_json("state", "show", "generate")["state"]["in"], 500)
 

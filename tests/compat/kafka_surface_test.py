@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks the released names of the Kafka back end against a real broker. Usage: kafka_surface_test.py BUILD SOURCE"""
+"""Checks the released names of the Kafka back end against a real broker. Usage: kafka_surface_test.py BUILD"""
 import unittest
 from pathlib import Path
 
 from tests.compat import surface
-from tests.support.demo import main
+from tests.support.command_line import main
 
 PINS = Path(__file__).parent / "aeaeaf7/kafka-surface.txt"
 

@@ -7,7 +7,7 @@ import sys
 import unittest
 from pathlib import Path
 
-from tests.support.cluster import Cluster, Node, wait_for
+from tests.support.cluster import Cluster, Node, eventually
 
 RELEASE = Path(__file__).parent / "aeaeaf7"
 STATES = {"generate": "running", "drain": "running", "idle": "paused", "stored": "running", "strict": "running"}
@@ -18,12 +18,12 @@ def extract(archive, folder):
 
 
 def await_connectors(node):
-    wait_for(lambda: {row["key"]: row["state"] for row in node.get("connectors")["connectors"]} == STATES, f"the states {STATES}")
+    eventually(lambda: {row["key"]: row["state"] for row in node.get("connectors")["connectors"]} == STATES, f"the states {STATES}")
 
 
 def read(node, path):
     """A cluster answers with 503 during an election."""
-    return wait_for(lambda: node.get(path), path)
+    return eventually(lambda: node.get(path), path)
 
 
 class SampleTest(unittest.TestCase):
@@ -63,7 +63,7 @@ class SampleTest(unittest.TestCase):
         if len(cluster.nodes) > 1:
             cluster.await_health()
         for node in cluster.nodes:
-            wait_for(lambda: cluster.check_alive() and node.request("GET", "/ready"), "a ready daemon")
+            eventually(lambda: cluster.check_alive() and node.request("GET", "/ready"), "a ready daemon")
             await_connectors(node)
 
     def check(self, cluster):
@@ -91,16 +91,16 @@ class SampleTest(unittest.TestCase):
         self.assert_dead_letter(node)
 
     def assert_records(self, node):
-        records = wait_for(lambda: node.records("s/t", 0) + node.records("s/t", 1), "the records of s/t")
+        records = eventually(lambda: node.records("s/t", 0) + node.records("s/t", 1), "the records of s/t")
         for record, wanted in zip(records, self.expected, strict=True):
             self.assertEqual({field: record[field] for field in wanted}, wanted)
-        self.assertEqual(wait_for(lambda: node.payloads("s/z"), "the records of s/z"), [f"line {number}" for number in range(1000)])
+        self.assertEqual(eventually(lambda: node.payloads("s/z"), "the records of s/z"), [f"line {number}" for number in range(1000)])
         for topic, compression in ("s/t", "lz4"), ("s/z", "zstd"):
             self.assertEqual(read(node, f"topics/{topic}")["options"]["compression"], compression)
 
     def assert_positions(self, node):
         for key, count in ("drain", len(self.expected)), ("stored", 1000), ("strict", 1):
-            wait_for(lambda: node.delivered(key) == count, f"{count} records delivered by {key}")
+            eventually(lambda: node.delivered(key) == count, f"{count} records delivered by {key}")
             self.assertTrue(read(node, f"connectors/{key}/audit")["consistent"], key)
         idle = read(node, "connectors/idle")
         self.assertEqual((idle["state"], [partition["committed_next"] for partition in idle["partitions"]]), ("paused", [500, 0]))

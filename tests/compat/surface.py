@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Prints the public names of a build as a pin file. Usage: surface.py BUILD SOURCE [--kafka]"""
+"""Prints the public names of a build as a pin file. Usage: surface.py BUILD [--kafka]"""
 import sys
 
 from tests.compat.observe import access, cluster, commands, declarations, kafka, management, pipeline
@@ -23,4 +23,4 @@ def observe_kafka() -> Facts:
 
 
 if __name__ == "__main__":
-    print("\n".join((observe_kafka() if sys.argv[3:] == ["--kafka"] else observe()).lines()))
+    print("\n".join((observe_kafka() if sys.argv[2:] == ["--kafka"] else observe()).lines()))

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that every public name of each released version still exists. Usage: surface_test.py BUILD SOURCE"""
+"""Checks that every public name of each released version still exists. Usage: surface_test.py BUILD"""
 import tempfile
 import unittest
 from pathlib import Path
 
 from tests.compat import surface
-from tests.support.demo import PROGRAM, main
 from tests.compat.observe import commands
 from tests.compat.observe.facts import Facts
+from tests.support.command_line import PROGRAM, main
 
 RELEASES = ("c36166b", "aeaeaf7")
 

@@ -10,9 +10,9 @@ import collections
 import glob
 import os
 import re
-import time
 
 from tests.crash.kill_loop import Loop, checkpoint_paths, run_loop
+from tests.support.waiting import happens_within
 
 EXIT_NOT_STARTED = 1
 EXIT_NOT_DURABLE = 6
@@ -43,19 +43,12 @@ class FaultLoop(Loop):
     def inject(self, name, paths, calls, error, number):
         trace = os.path.join(self.daemon.root, "strace.log")
         arguments = [a for path in paths for a in ("-P", path)]
-        log_before = os.path.getsize(self.daemon.log_path)
-        self.daemon.start(wrapper=["strace", "-f", "-qq", "-o", trace, "-e", f"trace={calls}", *arguments,
-                                   "-e", f"inject={calls}:error={error}:when={number}"], wait=False)
-        deadline = time.monotonic() + FAULT_SECONDS
-        met = False
-        while self.daemon.process.poll() is None and time.monotonic() < deadline:
-            met = met or self.was_injected(trace)
-            time.sleep(0.02)
+        self.daemon.spawn(wrapper=["strace", "-f", "-qq", "-o", trace, "-e", f"trace={calls}", *arguments,
+                                   "-e", f"inject={calls}:error={error}:when={number}"])
+        happens_within(lambda: not self.daemon.running(), FAULT_SECONDS)
         code = self.daemon.process.poll()
-        met = met or self.was_injected(trace)
-        with open(self.daemon.log_path, "rb") as file:
-            file.seek(log_before)
-            text = file.read().decode("utf-8", "replace")
+        met = self.was_injected(trace)
+        text = self.daemon.latest_log()
         if code is None:
             end = "went on" if met else "not met"
         elif code == EXIT_NOT_STARTED and f"errno: {error}" in text and "partition: catalog" in text:

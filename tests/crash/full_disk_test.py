@@ -18,7 +18,8 @@ import time
 import urllib.error
 import urllib.request
 
-from tests.crash.world import Daemon, wait_for
+from tests.crash.world import CrashDaemon
+from tests.support.waiting import wait_for
 
 FILE_SYSTEM_BYTES = 64 << 20
 BALLAST_BYTES = 26 << 20
@@ -116,18 +117,18 @@ class Producer(threading.Thread):
 
 def stop_on_a_disk_that_others_fill(daemon, disk):
     """An append that is under way meets it and waits; who comes behind it is refused soon, and a stop waits for no room."""
-    daemon.call("topics", "POST", {"name": "full/waiting", "enforce_fsync": False})
+    daemon.post("topics", name="full/waiting", enforce_fsync=False)
     producers = [Producer(daemon, "full/waiting") for _ in range(2)]
     for producer in producers:
         producer.start()
-    wait_for(lambda: all(producer.statuses.count(200) > 5 for producer in producers), 20, "answers to the producers")
+    wait_for(lambda: all(producer.statuses.count(200) > 5 for producer in producers), "answers to the producers", 20)
     ballast = os.path.join(disk, "others")
     fill(ballast)
     # Both appends may be in the write that waits, so only a later one is sure to be refused.
-    wait_for(lambda: metric(daemon, "sluice_storage_low") > 0, 10, "sluice_storage_low")
+    wait_for(lambda: metric(daemon, "sluice_storage_low") > 0, "sluice_storage_low", 10)
     producers.append(Producer(daemon, "full/waiting"))
     producers[-1].start()
-    wait_for(lambda: any(503 in producer.statuses for producer in producers), 10, "refused record")
+    wait_for(lambda: any(503 in producer.statuses for producer in producers), "refused record", 10)
     waits = told(daemon, "log.storage_full", "full/waiting/0")
     began = time.monotonic()
     status = daemon.stop()
@@ -145,7 +146,7 @@ def stop_on_a_disk_that_others_fill(daemon, disk):
 def run(build, root):
     image, disk = os.path.join(root, "disk.img"), os.path.join(root, "disk")
     mount(image, disk)
-    daemon = Daemon(build, root)
+    daemon = CrashDaemon(build, root)
     try:
         ballast = os.path.join(disk, "ballast")
         with open(ballast, "wb") as file:
@@ -164,32 +165,32 @@ path = ["{os.path.abspath(build)}/plugins"]
         os.symlink(os.path.join(disk, "data"), os.path.join(root, "data"))
         configure(daemon, root)
         daemon.start()
-        wait_for(lambda: told(daemon, "log.storage_full"), 120, "log.storage_full in the daemon's log")
+        wait_for(lambda: told(daemon, "log.storage_full"), "log.storage_full in the daemon's log", 120)
         before = len(delivered(root))
         print(f"full disk: admission stopped after {before} delivered lines; {shutil.disk_usage(disk).free} bytes are free", flush=True)
         # A write can run out of space before the next sample of the free space sets the gauge.
-        wait_for(lambda: metric(daemon, "sluice_storage_low") > 0, 10, "sluice_storage_low")
+        wait_for(lambda: metric(daemon, "sluice_storage_low") > 0, "sluice_storage_low", 10)
         if not 0 < before < LINES:
             raise AssertionError(f"{before} of {LINES} lines before the disk was full")
 
         daemon.kill()
         daemon.start()
         # The log of the partition has no room for the sink's claim of it either: until there is some, the sink may be at its next attempt.
-        wait_for(lambda: daemon.serving(["lines_in", "file_out"], also=("retrying",)), 60, "connectors at work after a start on the full disk")
+        wait_for(lambda: daemon.serving(["lines_in", "file_out"], also=("retrying",)), "connectors at work after a start on the full disk", 60)
         if len(delivered(root)) < before:
             raise AssertionError("lines are gone after SIGKILL and start on the full disk")
 
         os.unlink(ballast)
-        wait_for(lambda: len(delivered(root)) >= LINES, 120, "the remaining lines once there is room")
+        wait_for(lambda: len(delivered(root)) >= LINES, "the remaining lines once there is room", 120)
         if delivered(root) != [line(number) for number in range(LINES)]:
             raise AssertionError("the lines that came out are not those that went in, each once and in order")
-        audit = daemon.call("connectors/file_out/audit")["partitions"]
+        audit = daemon.get("connectors/file_out/audit")["partitions"]
         if not all(partition["consistent"] for partition in audit):
             raise AssertionError(f"audit: {audit}")
-        wait_for(lambda: os.path.exists(os.path.join(disk, "data/reserve")), 20, "reserve")
+        wait_for(lambda: os.path.exists(os.path.join(disk, "data/reserve")), "reserve", 20)
         stop_on_a_disk_that_others_fill(daemon, disk)
         daemon.start()
-        wait_for(lambda: daemon.serving(["lines_in", "file_out"]), 60, "connectors at work after the stop on the full disk")
+        wait_for(lambda: daemon.serving(["lines_in", "file_out"]), "connectors at work after the stop on the full disk", 60)
         status = daemon.stop()
         if status != 0:
             raise AssertionError(f"SIGTERM: exit {status}\n{daemon.log_tail()}")
@@ -203,7 +204,7 @@ path = ["{os.path.abspath(build)}/plugins"]
                 sys.stderr.write(file.read()[-6000:].decode("utf-8", "replace"))
         raise
     finally:
-        if daemon.process and daemon.process.poll() is None:
+        if daemon.running():
             daemon.kill()
         subprocess.run(["umount", disk], check=True)
 

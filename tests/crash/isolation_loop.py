@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a bad sink in a process of its own costs the others.
 
-    tests/crash/isolation_loop.py --build build/release [--rounds 5] [--records 30000000]
+    python3 -m tests.crash.isolation_loop --build build/release [--rounds 5] [--records 30000000]
 
 Moves records through random_source → log → null_sink, in turn alone and beside a sink on the same topic that segfaults, leaks or spins in
 every write, under isolation = "process". Each time all records must arrive, the good connectors must be `running` without a restart whenever they are looked at, and the bad
@@ -11,10 +11,11 @@ one must say why. Prints the median rate of each over the rounds, and its ratio 
 import argparse
 import os
 import statistics
-import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
+from tests.support.daemon import Daemon
+from tests.support.waiting import wait_for
+
 WHY = {
     "segfault": ("plugin.process_ended", "was killed by SIGSEGV"),
     "leak": ("plugin.process_ended", "it exceeded process.memory_max"),
@@ -43,16 +44,17 @@ def delivered(status):
     return sum(p["accounting"]["delivered"] for p in status["partitions"])
 
 
-def run(fixture, bad, records):
+def run(build, bad, records):
     """Records per second of the good pipeline, from the first tenth on."""
-    daemon = fixture.Daemon(connectors(fixture.BUILD, bad, records))
+    daemon = Daemon(build, connectors(build, bad, records), runtime_dir=None)
     try:
         daemon.start()
         for key in ("numbers", "drain"):
-            fixture.wait_for(lambda key=key: daemon.get(f"/api/v1/connectors/{key}")["state"] == "running", 60, f"running {key}")
+            wait_for(lambda key=key: daemon.get(f"/api/v1/connectors/{key}")["state"] == "running", f"running {key}", 60)
         first = None
-        deadline = time.monotonic() + 300
-        while True:
+
+        def finished():
+            nonlocal first
             status = {key: daemon.get(f"/api/v1/connectors/{key}") for key in ("numbers", "drain")}
             now = time.monotonic()
             for key in status:
@@ -61,15 +63,13 @@ def run(fixture, bad, records):
             count = delivered(status["drain"])
             if first is None and count >= records / 10:
                 first = (now, count)
-            if count == records:
-                break
-            if now > deadline:
-                raise AssertionError(f"beside '{bad}' {count} of {records} records arrived in 300 s")
-            time.sleep(0.02)
+            return count == records and (now, count)
+
+        now, count = wait_for(finished, f"{records} records beside '{bad}'", 300)
         rate = (count - first[1]) / (now - first[0])
         if bad:
             code, text = WHY[bad]
-            error = fixture.wait_for(lambda: daemon.get("/api/v1/connectors/bad")["last_error"], 60, "error of the bad sink")
+            error = wait_for(lambda: daemon.get("/api/v1/connectors/bad")["last_error"], "error of the bad sink", 60)
             if error["code"] != code or text not in error["text"]:
                 raise AssertionError(f"the sink that should {bad} says {error['code']}: {error['text']}")
         if daemon.stop() != 0:
@@ -85,13 +85,10 @@ def main():
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--records", type=int, default=30_000_000)
     options = parser.parse_args()
-    sys.argv = [sys.argv[0], options.build, os.path.join(HERE, "../..")]
-    sys.path.insert(0, os.path.join(HERE, "../integration/control"))
-    import daemon_fixture  # it takes the build from the command line  # pylint: disable=import-outside-toplevel
     rates = {bad: [] for bad in (None, *WHY)}
     for _ in range(options.rounds):
         for bad, found in rates.items():
-            found.append(run(daemon_fixture, bad, options.records))
+            found.append(run(os.path.abspath(options.build), bad, options.records))
     alone = statistics.median(rates[None])
     for bad, found in rates.items():
         median = statistics.median(found)

@@ -9,6 +9,7 @@ The kills come from outside: a signal, or strace that delivers it at the n-th ca
 """
 import argparse
 import collections
+import contextlib
 import glob
 import json
 import os
@@ -20,7 +21,8 @@ import sys
 import tempfile
 import time
 
-from tests.crash.world import Daemon, LineWriter, Receiver, wait_for
+from tests.crash.world import CrashDaemon, LineWriter, Receiver
+from tests.support.waiting import happens_within, wait_for
 
 CONNECTORS = ("lines_in", "file_out", "http_out")
 BATCH_RECORDS = 25
@@ -116,7 +118,7 @@ def check_http(receiver, written):
 
 def audit(daemon):
     for key in ("lines_in", "file_out", "http_out"):
-        rows = daemon.call(f"connectors/{key}/audit")["partitions"]
+        rows = daemon.get(f"connectors/{key}/audit")["partitions"]
         wrong = [row for row in rows if not row["consistent"]]
         if wrong:
             raise AssertionError(f"audit of {key}: {wrong}")
@@ -166,7 +168,7 @@ class Loop:
         self.arguments = arguments
         self.random = random.Random(arguments.seed)
         self.receiver = Receiver()
-        self.daemon = Daemon(arguments.build, root)
+        self.daemon = CrashDaemon(arguments.build, root)
         os.makedirs(os.path.join(root, "out"), exist_ok=True)
         configure(self.daemon, self.receiver)
         self.writer = LineWriter(os.path.join(root, "in"), self.names, arguments.seed, arguments.rate, rotate_after=1000)
@@ -194,7 +196,7 @@ class Loop:
                 print(f"kill {number + 1}: {self.writer.total()} lines written, {pending} in flight", flush=True)
 
     def wait_and_audit(self):
-        wait_for(lambda: self.daemon.serving(CONNECTORS), 30, "running connectors")
+        wait_for(lambda: self.daemon.serving(CONNECTORS), "running connectors", 30)
         audit(self.daemon)
         self.audited += 1
 
@@ -208,15 +210,14 @@ class Loop:
         for name, strace, numbers in crash_points(self.daemon.root):
             for n in numbers:
                 arguments = [a.format(n=n) for a in strace]
-                self.daemon.start(wrapper=["strace", "-f", "-qq", "-o", "/dev/null", *arguments], wait=False)
+                self.daemon.spawn(wrapper=["strace", "-f", "-qq", "-o", "/dev/null", *arguments])
                 if name == STOP_POINT:
                     # A segment that is full as soon as the connectors run brings a checkpoint earlier.
-                    wait_for(lambda: self.daemon.process.poll() is not None or self.daemon.serving(CONNECTORS), 60, "running connectors")
+                    wait_for(lambda: self.daemon.process.poll() is not None or self.daemon.serving(CONNECTORS), "running connectors", 60)
                     if self.daemon.process.poll() is None:
-                        self.daemon.terminate_traced()
-                deadline = time.monotonic() + 8
-                while self.daemon.process.poll() is None and time.monotonic() < deadline:
-                    time.sleep(0.01)
+                        with contextlib.suppress(ProcessLookupError):  # the kill may come first
+                            self.daemon.signal_wrapped(signal.SIGTERM)
+                happens_within(lambda: not self.daemon.running(), 8)
                 # strace ends by the signal that ended what it traced; any other end is not a hit.
                 self.hit[name] += self.daemon.process.poll() == -signal.SIGKILL
                 self.daemon.kill()
@@ -229,8 +230,8 @@ class Loop:
         self.daemon.start()
         self.wait_and_audit()
         total = self.writer.total()
-        wait_for(lambda: len(delivered_lines(self.daemon.root)) >= total and len(self.receiver.seen) >= total, 120,
-                 f"delivery of all {total} lines (file {len(delivered_lines(self.daemon.root))}, http {len(self.receiver.seen)})")
+        wait_for(lambda: len(delivered_lines(self.daemon.root)) >= total and len(self.receiver.seen) >= total, f"delivery of all {total} lines (file {len(delivered_lines(self.daemon.root))}, http {len(self.receiver.seen)})",
+                 120)
         audit(self.daemon)
         status = self.daemon.stop()
         if status != 0:
@@ -251,7 +252,7 @@ class Loop:
         finally:
             if self.writer.is_alive():
                 self.writer.stop()
-            if self.daemon.process and self.daemon.process.poll() is None:
+            if self.daemon.running():
                 self.daemon.kill()
             self.receiver.stop()
         self.report()

@@ -2,26 +2,26 @@
 """How the daemon leaves: drained under load, with a hung back end, and with a sink that ignores cancel."""
 import os
 import shutil
-import sys
 import tempfile
 import time
 import unittest
 
-from tests.integration.faults.faulty_server import FaultyServer
 from tests.crash.kill_loop import CONNECTORS, check_file, configure, delivered_lines
-from tests.crash.world import Daemon, LineWriter, Receiver, wait_for
+from tests.crash.world import CrashDaemon, LineWriter, Receiver
+from tests.integration.faults.faulty_server import FaultyServer
+from tests.support.command_line import BUILD, main
+from tests.support.waiting import wait_for
 
-BUILD = os.environ.get("SLUICE_BUILD", "build/dev")
 DEADLINE_S = 8
 
 
 class Stop(unittest.TestCase):
     def setUp(self):
         self.root = tempfile.mkdtemp(prefix="sluice-stop-")
-        self.daemon = Daemon(BUILD, self.root, settings=f'shutdown_deadline = "{DEADLINE_S}s"')
+        self.daemon = CrashDaemon(BUILD, self.root, settings=f'shutdown_deadline = "{DEADLINE_S}s"')
 
     def tearDown(self):
-        if self.daemon.process and self.daemon.process.poll() is None:
+        if self.daemon.running():
             self.daemon.kill()
         shutil.rmtree(self.root)
 
@@ -61,14 +61,14 @@ topic = "numbers"
             writer.start()
             for _ in range(3):
                 self.daemon.start()
-                wait_for(lambda: self.daemon.serving(CONNECTORS), 30, "running connectors")
+                wait_for(lambda: self.daemon.serving(CONNECTORS), "running connectors", 30)
                 seen = len(receiver.seen)
-                wait_for(lambda: len(receiver.seen) > seen + 200, 30, "records at the receiver")
+                wait_for(lambda: len(receiver.seen) > seen + 200, "records at the receiver", 30)
                 self.assertEqual(self.stop_within_deadline(), 0, self.daemon.log_tail())
                 receiver.next_era()
             writer.stop()
             self.daemon.start()
-            wait_for(lambda: len(delivered_lines(self.root)) >= writer.total() and len(receiver.seen) >= writer.total(), 60, "delivery of everything")
+            wait_for(lambda: len(delivered_lines(self.root)) >= writer.total() and len(receiver.seen) >= writer.total(), "delivery of everything", 60)
             self.assertEqual(self.stop_within_deadline(), 0, self.daemon.log_tail())
             check_file(self.root, writer.written)
             self.assertEqual(sum(receiver.duplicates.values()), 0, "an orderly stop repeats nothing")
@@ -83,13 +83,13 @@ topic = "numbers"
             server.set_phase("hang")
             self.random_into("http_sink", f'url = "{server.url}"\nmode = "ndjson"\ntimeout = "60s"\nidempotent = true')
             self.daemon.start()
-            wait_for(lambda: server.requests > 0, 30, "a request that hangs")
+            wait_for(lambda: server.requests > 0, "a request that hangs", 30)
             self.assertEqual(self.stop_within_deadline(), 0, self.daemon.log_tail())
             self.assertEqual(len(server.taken), 0)
             server.set_phase("ok")
             server.records = lambda handler, body: [(line, {}) for line in body.decode().splitlines()]
             self.daemon.start()
-            wait_for(lambda: len(server.taken) == 500, 30, "all 500 records after the restart")
+            wait_for(lambda: len(server.taken) == 500, "all 500 records after the restart", 30)
             self.assertEqual(self.stop_within_deadline(), 0, self.daemon.log_tail())
         finally:
             server.stop()
@@ -97,12 +97,12 @@ topic = "numbers"
     def test_sink_that_ignores_cancel_is_abandoned_by_name(self):
         self.random_into(os.path.join(self.daemon.build, "broken_plugins/ignores_cancel.so"), "")
         self.daemon.start()
-        wait_for(lambda: self.daemon.serving(["numbers"]), 30, "the source")
-        wait_for(lambda: self.daemon.status("numbers")["source"]["appended"] >= 500, 30, "the source's records")
-        wait_for(lambda: self.daemon.status("out")["queue_records"] > 0 or self.daemon.status("out")["state"] == "stalled", 60, "a write that hangs")
+        wait_for(lambda: self.daemon.serving(["numbers"]), "the source", 30)
+        wait_for(lambda: self.daemon.status("numbers")["source"]["appended"] >= 500, "the source's records", 30)
+        wait_for(lambda: self.daemon.status("out")["queue_records"] > 0 or self.daemon.status("out")["state"] == "stalled", "a write that hangs", 60)
         self.assertEqual(self.stop_within_deadline(), 3, self.daemon.log_tail())
         self.assertRegex(self.daemon.log_tail(1000), r"abandoned.*\bout\b")
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    main()

@@ -9,7 +9,8 @@ import json
 from pathlib import Path
 
 from tests.crash.kill_loop import CONNECTORS, IN_FLIGHT_LINES_MAX, Loop, run_loop
-from tests.crash.world import LineWriter, wait_for
+from tests.crash.world import LineWriter
+from tests.support.waiting import wait_for
 
 STEPS = """
 [[transforms]]
@@ -56,7 +57,7 @@ class TransformLoop(Loop):
         self.writer.hold = lambda: self.writer.total() - len(self.receiver.seen) > IN_FLIGHT_LINES_MAX
 
     def is_counted_exactly(self, key):
-        rows = self.daemon.call(f"connectors/{key}/audit")["partitions"]
+        rows = self.daemon.get(f"connectors/{key}/audit")["partitions"]
         side = "source" if key == "lines_in" else "sink"
         return all(sum(row["committed"][name] for row in rows) == self.writer.counts[side, name] for name in ("delivered", "filtered"))
 
@@ -64,7 +65,7 @@ class TransformLoop(Loop):
         super().finish()
         self.daemon.start()
         self.wait_and_audit()
-        wait_for(lambda: all(map(self.is_counted_exactly, CONNECTORS)), 60, f"counts of {dict(self.writer.counts)}")
+        wait_for(lambda: all(map(self.is_counted_exactly, CONNECTORS)), f"counts of {dict(self.writer.counts)}", 60)
 
 
 if __name__ == "__main__":

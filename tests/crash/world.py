@@ -1,140 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 """A daemon in a directory of its own, with what surrounds it in the crash tests: a writer of lines and an HTTP receiver."""
 import collections
-import fcntl
-import json
 import os
 import random
-import signal
-import subprocess
 import threading
-import time
-import urllib.error
-import urllib.request
 
+from tests.support.daemon import UNAVAILABLE, ApiError, Daemon
 from tests.support.quiet_server import QuietHandler, QuietServer
 
 
-def wait_for(condition, seconds, what):
-    """Polls until condition() is true; a named failure after the deadline."""
-    deadline = time.monotonic() + seconds
-    while True:
-        value = condition()
-        if value:
-            return value
-        if time.monotonic() > deadline:
-            raise AssertionError(f"no {what} within {seconds} s")
-        time.sleep(0.01)
-
-
-class Daemon:
-    """One data directory and its configuration; start() and kill() any number of times."""
+class CrashDaemon(Daemon):
+    """Has the default runtime directory. start() waits only for the log's recovery, because a full disk keeps the daemon unready."""
 
     def __init__(self, build, root, settings=""):
-        self.build = os.path.abspath(build)
-        self.root = os.path.abspath(root)
-        self.program = os.path.join(self.build, "bin/sluice")
-        self.config = os.path.join(self.root, "sluice.toml")
-        self.log_path = os.path.join(self.root, "daemon.log")
-        self.process = None
-        os.makedirs(os.path.join(self.root, "connectors.d"), exist_ok=True)
-        self.write("sluice.toml", f"""data_dir = "data"
-connectors_dir = "connectors.d"
-{settings}
-[http]
-address = "127.0.0.1:0"
-[plugins]
-path = ["{self.build}/plugins"]
-""")
+        super().__init__(build, settings=settings, root=root, runtime_dir=None)
 
-    def write(self, name, text):
-        with open(os.path.join(self.root, name), "w", encoding="utf-8") as file:
-            file.write(text)
-
-    def start(self, wrapper=(), wait=True):
-        port_file = os.path.join(self.root, "data/http.port")
-        if os.path.exists(port_file):
-            os.unlink(port_file)
-        log = open(self.log_path, "ab")
-        self.process = subprocess.Popen([*wrapper, self.program, "run", "--config", self.config], stdin=subprocess.DEVNULL, stdout=log,
-                                        stderr=log, start_new_session=True)
-        log.close()
-        if wait:
-            wait_for(lambda: self.log_is_open() or self.process.poll() is not None, 30, "daemon with an open log")
-            if self.process.poll() is not None:
-                raise AssertionError(f"the daemon left with {self.process.returncode}:\n{self.log_tail()}")
-
-    def port(self):
+    def is_ready(self):
         try:
-            with open(os.path.join(self.root, "data/http.port"), encoding="utf-8") as file:
-                return int(file.read().strip() or 0)
-        except (FileNotFoundError, ValueError):
-            return 0
-
-    def log_is_open(self):
-        try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.port()}/ready", timeout=20) as answer:
-                return answer.status == 200
-        except urllib.error.HTTPError as refusal:
-            return "recovery" not in json.loads(refusal.read())
-        except (urllib.error.URLError, ConnectionError):
-            return False
-
-    def log_tail(self, size=4000):
-        with open(self.log_path, "rb") as file:
-            file.seek(0, os.SEEK_END)
-            file.seek(max(0, file.tell() - size))
-            return file.read().decode("utf-8", "replace")
-
-    def kill(self):
-        """SIGKILL to the whole session, as an out-of-memory kill would be; waits for the end."""
-        try:
-            os.killpg(self.process.pid, signal.SIGKILL)
-        except ProcessLookupError:
-            pass
-        status = self.process.wait()
-        wait_for(self.unlocked, 20, "end of the killed daemon")
-        return status
-
-    def terminate_traced(self):
-        """SIGTERM to the daemon itself when it runs under strace: its lock file names it."""
-        with open(os.path.join(self.root, "data/LOCK"), encoding="utf-8") as file:
-            try:
-                os.kill(int(file.read().split()[0]), signal.SIGTERM)
-            except ProcessLookupError:
-                pass  # it has met its fate just now
-
-    def unlocked(self):
-        """True if no process holds the data directory."""
-        try:
-            with open(os.path.join(self.root, "data/LOCK"), "rb") as file:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except FileNotFoundError:
-            return True
-        except BlockingIOError:
-            return False
-        return True
-
-    def stop(self, seconds=40):
-        self.process.send_signal(signal.SIGTERM)
-        return self.process.wait(timeout=seconds)
-
-    def call(self, path, method="GET", body=None, seconds=20):
-        request = urllib.request.Request(f"http://127.0.0.1:{self.port()}/api/v1/{path}", method=method,
-                                         data=None if body is None else json.dumps(body).encode(),
-                                         headers={"Content-Type": "application/json", "X-Sluice-Request": "1"})
-        with urllib.request.urlopen(request, timeout=seconds) as answer:
-            text = answer.read().decode()
-        return json.loads(text) if text else None
-
-    def status(self, key):
-        return self.call(f"connectors/{key}")
-
-    def serving(self, keys, also=()):
-        """True once all these connectors are up and running, or in one of the states `also`."""
-        try:
-            return all(self.status(key)["state"] in ("running", "stalled", *also) for key in keys)
-        except (urllib.error.URLError, ConnectionError):
+            return bool(self.get("/ready"))
+        except ApiError as refusal:
+            return "recovery" not in refusal.problem
+        except UNAVAILABLE:
             return False
 
 

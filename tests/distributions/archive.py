@@ -3,24 +3,19 @@
 import re
 import shlex
 import shutil
-import socket
 import struct
 import subprocess
 import tarfile
-import time
 from pathlib import Path
 
-from certificates import make_certificate
-from installation import CONNECTORS, JQ_OUTPUT, InstallationTest
-from system import System, output_of
+from tests.distributions.installation import CONNECTORS, JQ_OUTPUT, InstallationTest
+from tests.distributions.system import System, output_of
+from tests.support.certificates import make_certificate
+from tests.support.ports import listens, reserve_port
+from tests.support.waiting import happens_within
 
 PROGRAM = "/opt/sluice/bin/sluice"
 DT_SYMBOLIC = 16
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return int(listener.getsockname()[1])
 
 
 class Archive(InstallationTest):
@@ -46,14 +41,9 @@ class Archive(InstallationTest):
         process = system.start(f"exec {command} >/tmp/server.log 2>&1")
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
-        deadline = time.monotonic() + 120
-        while True:
-            with socket.socket() as probe:
-                if probe.connect_ex(("127.0.0.1", port)) == 0:
-                    return
-            if process.poll() is not None or time.monotonic() > deadline:
-                self.fail(system.path("/tmp/server.log").read_text())
-            time.sleep(0.1)
+        happens_within(lambda: process.poll() is not None or listens(port), 120, interval=0.1)
+        if process.poll() is not None or not listens(port):
+            self.fail(system.path("/tmp/server.log").read_text())
 
     def test_it_unpacks_into_one_folder_that_root_owns(self) -> None:
         with tarfile.open(self.archive) as archive:
@@ -117,18 +107,18 @@ class Archive(InstallationTest):
 
     def test_the_kafka_back_end_finds_librdkafka_and_its_sasl_module(self) -> None:
         self.system.write("/tmp/kafka.toml", f'data_dir = "/tmp/data"\n[http]\ntcp = false\n'
-                          f'[backend]\ntype = "kafka"\nbrokers = ["127.0.0.1:{free_port()}"]\n')
+                          f'[backend]\ntype = "kafka"\nbrokers = ["127.0.0.1:{reserve_port()}"]\n')
         daemon = self.system.start(f"exec {PROGRAM} run --config /tmp/kafka.toml", "nobody", subprocess.DEVNULL)
         self.addCleanup(daemon.wait)
         self.addCleanup(daemon.kill)
-        deadline = time.monotonic() + 60
-        while "/opt/sluice/lib/sluice/lib/sasl/libgssapiv2.so" not in (mapped := Path(f"/proc/{daemon.pid}/maps").read_text()):
-            self.assertTrue(daemon.poll() is None and time.monotonic() < deadline, mapped)
-            time.sleep(0.1)
+        maps, module = Path(f"/proc/{daemon.pid}/maps"), "/opt/sluice/lib/sluice/lib/sasl/libgssapiv2.so"
+        happens_within(lambda: module in maps.read_text() or daemon.poll() is not None, 60, interval=0.1)
+        self.assertIsNone(daemon.poll())
+        self.assertIn(module, mapped := maps.read_text())
         self.assertIn("/opt/sluice/lib/sluice/lib/librdkafka.so.1", mapped)
 
     def test_mysql_sink_finds_its_authentication_module(self) -> None:
-        server, port = self.server_system("mariadb-server"), free_port()
+        server, port = self.server_system("mariadb-server"), reserve_port()
         server.write("/tmp/init.sql", "CREATE DATABASE shop;\nCREATE TABLE shop.t (body TEXT);\n"
                      "GRANT ALL ON *.* TO sluice@'127.0.0.1' IDENTIFIED VIA ed25519 USING PASSWORD('secret');\n")
         self.serve(server, f"mariadbd --user=mysql --bind-address=127.0.0.1 --port={port} --socket=/tmp/socket --pid-file=/tmp/pid "
@@ -138,7 +128,7 @@ class Archive(InstallationTest):
         self.assertEqual(server.run("mariadb --socket=/tmp/socket --raw -NBe 'SELECT body FROM shop.t'"), JQ_OUTPUT)
 
     def test_tls_trusts_the_system_without_debians_openssl_folder(self) -> None:
-        server, port = self.server_system("mosquitto"), free_port()
+        server, port = self.server_system("mosquitto"), reserve_port()
         certificate, _ = make_certificate(str(server.path("/tmp")), "broker")
         server.write("/tmp/broker.conf", f"user root\nallow_anonymous true\nlog_type all\nlistener {port} 127.0.0.1\n"
                      "certfile /tmp/broker.pem\nkeyfile /tmp/broker.key\n")

@@ -2,8 +2,8 @@
 """Follows the README on a fresh Debian, in a clone of the current commit."""
 import re
 
-from installation import SOURCE, InstallationTest
-from system import System, output_of
+from tests.distributions.installation import SOURCE, InstallationTest
+from tests.distributions.system import System, output_of
 
 CLONE = "/home/sluice"
 

@@ -5,7 +5,7 @@ import shlex
 import unittest
 from pathlib import Path
 
-from system import System
+from tests.distributions.system import System
 
 SOURCE = Path(__file__).resolve().parents[2]
 CONNECTORS = sorted(path.parent.name for kind in ("sources", "sinks") for path in SOURCE.glob(f"connectors/{kind}/*/CMakeLists.txt"))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Installs Sluice on a fresh Debian. Needs root."""
 import argparse
@@ -8,10 +7,9 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "scripts/lib"))
-from archive import Archive
-from from_source import Debian12, Debian13
-from installation import SOURCE
+from tests.distributions.archive import Archive
+from tests.distributions.from_source import Debian12, Debian13
+from tests.distributions.installation import SOURCE
 
 
 def make_archive(build: Path) -> Path:
@@ -31,7 +29,7 @@ def main() -> None:
     if "SLUICE_TEST_UNSHARED" not in os.environ:
         subprocess.run([SOURCE / "scripts/setup.sh", "--build", "tests/distributions", "packaging"], check=True)
         os.environ["SLUICE_TEST_UNSHARED"] = "1"
-        os.execvp("unshare", ["unshare", "--mount", "--pid", "--mount-proc", "--kill-child", sys.executable, *sys.argv])
+        os.execvp("unshare", ["unshare", "--mount", "--pid", "--mount-proc", "--kill-child", sys.executable, *sys.orig_argv[1:]])
     os.umask(0o022)
     if arguments.suite == "archive":
         Archive.archive = make_archive(arguments.build)

@@ -14,7 +14,7 @@ import time
 
 from tests.docs import tutorial
 
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../.."))
 TIMEOUT_S = 600
 
 

@@ -6,9 +6,9 @@ import re
 import subprocess
 import tempfile
 import threading
-import time
 
 from tests.support import installation
+from tests.support.waiting import happens_within
 
 COMMAND_TIMEOUT_S = 300
 SETTLE_TIMEOUT_S = 90
@@ -125,15 +125,16 @@ def run_commands(shell, step):
     for number, (command, expected) in enumerate(commands):
         is_last = number + 1 == len(commands)
         wanted = int(step.marks["exit"]) if is_last and "exit" in step.marks else 0
-        until = time.monotonic() + (SETTLE_TIMEOUT_S if is_last and "settles" in step.marks else 0)
-        while True:
+        status, got = None, []
+
+        def prints_what_is_shown():
+            nonlocal status, got
             status, got = shell.run(command)
-            if status == wanted and matches(expected, got):
-                break
-            if time.monotonic() >= until:
-                raise Failed(f"line {step.line}: $ {command}\nexit status {status}, {wanted} expected\n--- shown\n" + "\n".join(expected) +
-                             "\n--- printed\n" + "\n".join(got))
-            time.sleep(0.2)
+            return status == wanted and matches(expected, got)
+
+        if not happens_within(prints_what_is_shown, SETTLE_TIMEOUT_S if is_last and "settles" in step.marks else 0, interval=0.2):
+            raise Failed(f"line {step.line}: $ {command}\nexit status {status}, {wanted} expected\n--- shown\n" + "\n".join(expected) +
+                         "\n--- printed\n" + "\n".join(got))
     return len(commands)
 
 

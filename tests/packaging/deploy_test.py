@@ -9,6 +9,7 @@ import time
 import unittest
 
 import yaml
+
 from tests.packaging.private_root import BUILD, SOURCE, PrivateRootTest, connector, main
 
 ALERTS = yaml.safe_load((SOURCE / "deploy/prometheus/alerts.yml").read_text())["groups"][0]["rules"]

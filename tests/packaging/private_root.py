@@ -5,9 +5,10 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 from pathlib import Path
+
+from tests.support.waiting import happens_within
 
 SOURCE = Path(__file__).resolve().parents[2]
 BUILD = Path(sys.argv[1]).resolve()
@@ -33,7 +34,7 @@ class PrivateRootTest(unittest.TestCase):
     """The checkout and the build directory are hidden inside the root."""
 
     def setUp(self):
-        self.assertEqual(os.getpid(), 1, "run this file as a script, so that it gets its own namespaces")
+        self.assertEqual(os.getpid(), 1, "run this module as a program, so that it gets its own namespaces")
         self.scratch = Path(tempfile.mkdtemp(prefix="sluice-root-"))
         self.addCleanup(self.scratch.rmdir)
         self.addCleanup(subprocess.run, ["umount", "--lazy", self.scratch], check=True)
@@ -70,10 +71,7 @@ class PrivateRootTest(unittest.TestCase):
         self.assertEqual(process.wait(timeout=90), 0, self.log.read_text())
 
     def wait_for(self, condition):
-        deadline = time.monotonic() + 60
-        while not condition():
-            self.assertLess(time.monotonic(), deadline, self.log.read_text()[-4000:])
-            time.sleep(0.1)
+        self.assertTrue(happens_within(condition, 60, interval=0.1), self.log.read_text()[-4000:])
 
     def configure_job(self, connectors, user):
         self.shell(f"install -d -o {user} /srv/job")
@@ -94,7 +92,7 @@ class PrivateRootTest(unittest.TestCase):
 def main():
     if "SLUICE_TEST_UNSHARED" not in os.environ:
         os.environ["SLUICE_TEST_UNSHARED"] = "1"
-        os.execvp("unshare", ["unshare", "--mount", "--net", "--pid", "--mount-proc", "--kill-child", sys.executable, *sys.argv])
+        os.execvp("unshare", ["unshare", "--mount", "--net", "--pid", "--mount-proc", "--kill-child", sys.executable, *sys.orig_argv[1:]])
     os.umask(0o022)
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     unittest.main(argv=sys.argv[:1] + sys.argv[2:], verbosity=2)

@@ -16,7 +16,7 @@ function(sluice_catalogue_test)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/install.sh)
     set(label servers)
   endif()
-  add_test(NAME Catalogue.${system} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/catalogue_test.py ${CMAKE_BINARY_DIR} ${system})
+  sluice_python_test(Catalogue.${system} ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/catalogue_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${system})
   set_tests_properties(Catalogue.${system} PROPERTIES LABELS ${label} TIMEOUT 900)
 endfunction()
 

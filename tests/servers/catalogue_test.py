@@ -83,9 +83,9 @@ class SharedTests:
         self.send(rows(10, 10))
         self.expect(early + rows(10, 10))
         for secret in (catalogue.PASSWORD, catalogue.WRONG_PASSWORD):
-            self.assertNotIn(secret, shown + self.daemon.log())
+            self.assertNotIn(secret, shown + self.daemon.latest_log())
         self.daemon.process.terminate()
-        self.assertEqual(self.daemon.process.wait(60), 0, self.daemon.log()[-3000:])
+        self.assertEqual(self.daemon.process.wait(60), 0, self.daemon.latest_log()[-3000:])
 
 
 def main(build, system, *parts):

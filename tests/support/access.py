@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# mypy: allow-untyped-defs, no-check-untyped-defs
 """Daemons with TLS, an admin key, a read-only key and a metrics listener."""
 import collections
 import contextlib
@@ -7,13 +8,9 @@ import json
 import secrets
 import ssl
 import subprocess
-import sys
-from pathlib import Path
 
-SOURCE = Path(__file__).resolve().parents[3]
-from tests.support.cluster import ClusterTest, connector, main, wait_for
-
-__all__ = ["ClusterTest", "connector", "main", "wait_for"]
+from tests.support.certificates import write_certificate
+from tests.support.cluster import eventually
 
 ADMIN, VIEWER, WRONG = (secrets.token_hex(32) for _ in range(3))
 TLS = 'tls = { cert_file = "tls.crt", key_file = "tls.key" }\n'
@@ -32,8 +29,7 @@ def add_http(node, lines):
 
 
 def make_certificate(node, name="tls", hosts="IP:127.0.0.1,IP:192.0.2.1,DNS:*.sluice.test"):
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-days", "2", "-nodes", "-subj", f"/CN={name}",
-                    "-addext", f"subjectAltName={hosts}", "-out", f"{name}.crt", "-keyout", f"{name}.key"], cwd=node.root, check=True, capture_output=True)
+    write_certificate(node.root / f"{name}.crt", node.root / f"{name}.key", name, hosts=hosts)
 
 
 def make_keys(node):
@@ -51,21 +47,17 @@ def secure(node):
 
 def start(node):
     node.start()
-    wait_for(lambda: not node.running() or node.request("GET", "/ready"), "the daemon")
+    eventually(lambda: not node.running() or node.request("GET", "/ready"), "the daemon")
     assert node.running(), node.log()
-
-
-def port(node, listener="http"):
-    return int((node.data / f"{listener}.port").read_text())
 
 
 def https(node, ca_file="tls.crt"):
     context = ssl.create_default_context(cafile=node.root / ca_file)
-    return contextlib.closing(http.client.HTTPSConnection("127.0.0.1", port(node), context=context, timeout=60))
+    return contextlib.closing(http.client.HTTPSConnection("127.0.0.1", node.port(), context=context, timeout=60))
 
 
 def plain(node, listener="http"):
-    return contextlib.closing(http.client.HTTPConnection("127.0.0.1", port(node, listener), timeout=60))
+    return contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.port(listener), timeout=60))
 
 
 def send(connection, route, key=None, body=None, **headers):

@@ -1,25 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the shared connector test and benchmark need to know about a system. Each tests/servers/SYSTEM/adapter.py subclasses these classes."""
-import importlib.util
+import importlib
 import json
 import os
 import signal
-import socket
 import subprocess
-import sys
 import tempfile
 import time
 import unittest
-import urllib.request
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
-from tests.support.ports import reserve_port
-from tests.support.postgres_mirror import Sluice
-from tests.support.postgres_server import wait_until
+from tests.support.connector_files import toml
+from tests.support.daemon import Daemon
+from tests.support.server import Server
+from tests.support.waiting import Timeout, wait_for
 
 SYSTEMS = Path(__file__).resolve().parents[2] / "tests/servers"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice"
@@ -46,113 +43,14 @@ def ndjson(values: Iterable[object]) -> str:
     return "".join(json.dumps(value, ensure_ascii=False) + "\n" for value in values)
 
 
-def toml(value: object) -> str:
-    if isinstance(value, dict):
-        return "{" + ", ".join(f"{toml(key)} = {toml(item)}" for key, item in value.items() if item is not None) + "}"
-    if isinstance(value, list):
-        return "[" + ", ".join(map(toml, value)) + "]"
-    return json.dumps(value, ensure_ascii=False, default=str)
-
-
-class Certificates:
-    """Paths of PEM files. `ca` signed the server's (127.0.0.1, localhost) and the client's (CN=sluice) certificates; `other_ca` signed none."""
-
-    def __init__(self, directory: Path) -> None:
-        self.directory = directory
-        self.ca, ca_key, _ = self.issue("ca")
-        self.other_ca, _, _ = self.issue("other-ca")
-        leaf = ("-CA", self.ca, "-CAkey", ca_key, "-addext", "basicConstraints=CA:FALSE")
-        self.cert, self.key, self.cert_and_key = self.issue("localhost", *leaf, "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost")
-        self.client_cert, self.client_key, self.client_cert_and_key = self.issue("sluice", *leaf)
-
-    def issue(self, name: str, *options: str) -> tuple[str, str, str]:
-        cert, key, both = (self.directory / f"{name}.{suffix}" for suffix in ("crt", "key", "pem"))
-        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}",
-            "-out", cert, "-keyout", key, *options)
-        both.write_text(cert.read_text() + key.read_text())
-        return str(cert), str(key), str(both)
-
-
-class Server:
-    """A throw-away server on loopback. It keeps its directory and ports across restarts."""
-
-    stop_signal = signal.SIGKILL
-
-    def __init__(self, directory: Path) -> None:
-        self.directory = directory
-        self.tls = Certificates(directory)
-        self.port = reserve_port()
-        self.process: subprocess.Popen[bytes] | None = None
-
-    def prepare(self) -> None:
-        """Runs before the first start, to write configuration files."""
-
-    def command(self) -> Sequence[object]:
-        """The command that runs the server in the foreground, in `directory`."""
-        raise NotImplementedError
-
-    def probe(self) -> None:
-        """Raises OSError or RuntimeError until the server is ready."""
-        socket.create_connection(("127.0.0.1", self.port), 5).close()
-
-    def provision(self) -> None:
-        """Runs after the first start, to create users."""
-
-    def start(self) -> None:
-        """Starts the server unless it is running."""
-        if self.process and self.process.poll() is None:
-            return
-        with (self.directory / "server.log").open("ab") as log:
-            process = self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", *map(str, self.command())], cwd=self.directory,
-                                                      stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0)
-
-        def ready() -> bool:
-            if process.poll() is not None:
-                raise RuntimeError("the server exited:\n" + (self.directory / "server.log").read_text(errors="replace")[-4000:])
-            try:
-                self.probe()
-            except (OSError, RuntimeError):
-                return False
-            return True
-
-        wait_until(ready, "the server to start", timeout=300, interval=0.1)
-
-    def stop(self, how: signal.Signals | None = None) -> None:
-        if self.process and self.process.poll() is None:
-            os.killpg(self.process.pid, how or self.stop_signal)
-            self.process.wait(120)
-
-
-class Daemon(Sluice):
+class CaseDaemon(Daemon):
     """A daemon whose topics are in the stream `test`."""
-
-    def start(self) -> None:
-        (self.directory / "data/http.port").unlink(missing_ok=True)
-        super().start()
-
-        def ready() -> bool:
-            if self.process and self.process.poll() is not None:
-                raise RuntimeError("the daemon exited:\n" + self.log())
-            try:
-                return bool(self.get("ready"))
-            except (OSError, ValueError):
-                return False
-
-        wait_until(ready, "the daemon to start")
-
-    def get(self, path: str) -> Json:
-        port = int((self.directory / "data/http.port").read_text())
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/{path}", timeout=60) as response:
-            return dict(json.load(response))
-
-    def command(self, *words: str, stdin: str = "") -> str:
-        return run(self.binary, *words, "--config", self.config, stdin=stdin)
 
     def define(self, key: str, plugin: str, settings: Json, options: str = "", topics: str = 'topic = "data"') -> None:
         """Adds or replaces a connector of the running daemon. A setting of None is left out."""
-        self.configure({key: f'key = "{key}"\ntype = "{plugin.rsplit("_", 1)[1]}"\nplugin = "{plugin}"\n{options}\n'
-                             'restart = { base_delay = "100ms", max_delay = "500ms" }\n'
-                             f'plugin_config = {toml(settings)}\n[[streams]]\nstream = "test"\n{topics}\n'})
+        self.deploy(key, f'key = "{key}"\ntype = "{plugin.rsplit("_", 1)[1]}"\nplugin = "{plugin}"\n{options}\n'
+                         'restart = { base_delay = "100ms", max_delay = "500ms" }\n'
+                         f'plugin_config = {toml(settings)}\n[[streams]]\nstream = "test"\n{topics}\n')
         self.command("reload")
 
     def produce(self, records: Iterable[Json]) -> None:
@@ -175,7 +73,7 @@ class Case(unittest.TestCase):
     def setUp(self) -> None:
         self.name = "t" + os.urandom(6).hex()
         self.server.start()
-        self.daemon = Daemon(self.build, {})
+        self.daemon = CaseDaemon(self.build)
         self.enterContext(self.daemon)
         self.daemon.start()
         self.addCleanup(self.check_no_crash)
@@ -186,7 +84,7 @@ class Case(unittest.TestCase):
         assert self.daemon.process
         if self.daemon.process.poll() in (None, 0, -signal.SIGKILL):
             return
-        log = self.daemon.log().partition("Shadow bytes")[0]  # omits ASan's memory dump
+        log = self.daemon.latest_log().partition("Shadow bytes")[0]  # omits ASan's memory dump
         self.fail(f"the daemon exited with status {self.daemon.process.returncode}:\n{log[-8000:]}")
 
     def create(self) -> Json:
@@ -221,7 +119,7 @@ class Case(unittest.TestCase):
         self.daemon.define(self.name, self.plugin, settings, options)
 
     def status(self) -> Json:
-        return self.daemon.get(f"api/v1/connectors/{self.name}")
+        return dict(self.daemon.status(self.name))
 
     def progress(self) -> int:
         """The records that a source has appended, or a sink has committed."""
@@ -235,9 +133,9 @@ class Case(unittest.TestCase):
 
     def wait(self, condition: Callable[[], object], what: str) -> None:
         try:
-            wait_until(condition, what, timeout=float(os.environ.get("SLUICE_TEST_TIMEOUT", 120)), interval=0.03)
-        except TimeoutError as error:
-            error.add_note(f"{self.status()}\n{self.daemon.log()[-3000:]}")
+            wait_for(condition, what, seconds=float(os.environ.get("SLUICE_TEST_TIMEOUT", 120)), interval=0.03)
+        except Timeout as error:
+            error.add_note(f"{self.status()}\n{self.daemon.latest_log()[-3000:]}")
             raise
 
     def wait_until_running(self) -> None:
@@ -262,7 +160,7 @@ class Case(unittest.TestCase):
 
         try:
             self.wait(lambda: self.progress() >= len(rows) and complete(), f"{len(rows)} rows")
-        except TimeoutError as error:
+        except Timeout as error:
             error.add_note(f"the first missing ids: {sorted(key for key, _ in set(expected) - set(found))[:50]}")
             raise
         self.assertEqual(sorted(set(found) ^ set(expected))[:4], [], "missing or unexpected rows")
@@ -314,19 +212,10 @@ class SourceCase(Case):
         self.send([{"id": -1, "text": "x" * 6000}])  # the test sets max_record_bytes to 4 KiB
 
 
-def load_adapter(system: str) -> ModuleType:
-    sys.path.extend([str(SYSTEMS / system), str(SYSTEMS)])
-    spec = importlib.util.spec_from_file_location(f"{system}_adapter", SYSTEMS / system / "adapter.py")
-    assert spec and spec.loader
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
-
-
 @contextmanager
 def serve(system: str, build: Path) -> Iterator[list[type[Case]]]:
     """Starts the system's server and yields the cases of its adapter."""
-    adapter = load_adapter(system)
+    adapter = importlib.import_module(f"tests.servers.{system}.adapter")
     with tempfile.TemporaryDirectory(prefix=f"sluice-{system}-") as directory:
         server = Case.server = adapter.Server(Path(directory))
         Case.build = build.resolve()

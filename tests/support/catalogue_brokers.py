@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the Redis, MQTT and NATS adapters share."""
-from tests.support.catalogue import PASSWORD, Case, Json, Server
+from tests.support.catalogue import PASSWORD, Case, Json
+from tests.support.server import Server
 
 
 class Broker(Server):

@@ -5,8 +5,9 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from tests.support.catalogue import CACHE, PASSWORD, Json, Server
+from tests.support.catalogue import CACHE, PASSWORD, Json
 from tests.support.ports import reserve_port
+from tests.support.server import Server
 
 
 def installed(path: str, system: str) -> Path:

@@ -1,84 +1,45 @@
 # SPDX-License-Identifier: Apache-2.0
+# mypy: allow-untyped-defs, no-check-untyped-defs
 """Real daemons that form a cluster. The API is reached through Unix sockets, so the nodes may be in network namespaces."""
 import contextlib
-import http.client
 import json
 import os
 import shutil
 import signal
-import socket
-import subprocess
 import sys
 import tempfile
-import time
 import unittest
 from pathlib import Path
 
-
-class ApiError(Exception):
-    def __init__(self, status, text):
-        super().__init__(f"{status} {text}")
-        self.status = status
-        self.code = json.loads(text).get("code")
+from tests.support.connector_files import connector
+from tests.support.daemon import UNAVAILABLE, ApiError, Daemon
+from tests.support.waiting import wait_for
 
 
-UNAVAILABLE = (OSError, http.client.HTTPException, ApiError)
+def eventually(condition, what, seconds=90):
+    """wait_for() for conditions that query a node. A node that is unavailable counts as false."""
+    return wait_for(condition, what, seconds, interval=0.1, tolerate=UNAVAILABLE)
 
 
-def wait_for(condition, what, seconds=90):
-    """Returns the first true result. A node that is unavailable counts as false."""
-    deadline = time.monotonic() + seconds
-    while True:
-        try:
-            if last := condition():
-                return last
-        except UNAVAILABLE as error:
-            last = error
-        if time.monotonic() > deadline:
-            raise AssertionError(f"timed out waiting for {what}; last result: {last!r}")
-        time.sleep(0.1)
+class Node(Daemon):
+    """`process` is None while the node is down on purpose."""
 
-
-def connector(key, plugin, topic, top="", config=""):
-    stream, name = topic.split("/")
-    return (f'key = "{key}"\ntype = "{plugin.split("_")[-1]}"\nplugin = "{plugin}"\n{top}\n'
-            f'[[streams]]\nstream = "{stream}"\ntopic = "{name}"\n[plugin_config]\n{config}\n')
-
-
-class Node:
     def __init__(self, build, root, address):
-        self.build, self.root, self.address, self.name = Path(build).resolve(), root, address, root.name
-        self.data = root / "data"
-        self.prefix = []
-        self.process = None
-        (root / "connectors.d").mkdir(parents=True)
+        super().__init__(build, root=root)
+        self.address, self.name = address, root.name
+        self.cwd, self.api_socket = root, root / "api.sock"
         self.configure([])
 
     def configure(self, members, cluster="test", secret="a secret for the tests"):
-        text = (f'data_dir = "data"\nruntime_dir = "/dev/shm/{self.root.parent.name}"\nshards = 2\n'
-                f'[http]\naddress = "127.0.0.1:0"\nsocket = "api.sock"\n'
-                f'[plugins]\npath = ["{self.build}/plugins"]\n')
+        self.write_config("shards = 2", 'socket = "api.sock"', f"/dev/shm/{self.root.parent.name}")
         if members:
             listed = ", ".join(f'{{ name = "{node.name}", address = "{node.address}" }}' for node in members)
-            text += f'[cluster]\nname = "{cluster}"\nnode = "{self.name}"\nsecret = "{secret}"\nmembers = [{listed}]\n'
-        (self.root / "sluice.toml").write_text(text)
-
-    def deploy(self, key, text):
-        (self.root / "connectors.d" / f"{key}.toml").write_text(text)
-
-    def cli(self, *arguments, code=0, stdin=""):
-        done = subprocess.run([self.build / "bin/sluice", *arguments], cwd=self.root, input=stdin, capture_output=True, text=True,
-                              timeout=120, check=False)
-        assert done.returncode == code, f"{self.name}: {arguments} exited with {done.returncode}\n{done.stdout}{done.stderr}"
-        return done.stdout + done.stderr
+            self.write("sluice.toml", self.read("sluice.toml") +
+                       f'[cluster]\nname = "{cluster}"\nnode = "{self.name}"\nsecret = "{secret}"\nmembers = [{listed}]\n')
 
     def start(self):
-        with (self.root / "daemon.log").open("ab") as log:
-            self.process = subprocess.Popen([*self.prefix, self.build / "bin/sluice", "run"], cwd=self.root, stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log)
-
-    def running(self):
-        return self.process is not None and self.process.poll() is None
+        """Does not wait, because a node is ready only when a quorum runs."""
+        self.spawn()
 
     def kill(self):
         self.end(signal.SIGKILL, -signal.SIGKILL)
@@ -88,7 +49,7 @@ class Node:
 
     def end(self, number, expected):
         self.process.send_signal(number)
-        assert self.wait() == expected, f"{self.name} did not exit with {expected}:\n{self.log()[-4000:]}"
+        assert self.wait() == expected, f"{self.name} did not exit with {expected}:\n{self.log_tail()}"
 
     def wait(self):
         code = self.process.wait(90)
@@ -99,28 +60,6 @@ class Node:
         for path in self.data.iterdir():
             shutil.rmtree(path) if path.is_dir() else path.unlink()
 
-    def log(self):
-        path = self.root / "daemon.log"
-        return path.read_text(errors="replace") if path.exists() else ""
-
-    def request(self, method, path, body=None):
-        with contextlib.closing(http.client.HTTPConnection("localhost")) as connection:
-            connection.sock = socket.socket(socket.AF_UNIX)
-            connection.sock.settimeout(45)
-            connection.sock.connect(str(self.root / "api.sock"))
-            connection.request(method, path, body, {"Content-Type": "application/json", "X-Sluice-Request": "test"})
-            response = connection.getresponse()
-            text = response.read().decode()
-        if response.status >= 300:
-            raise ApiError(response.status, text)
-        return text
-
-    def get(self, path):
-        return json.loads(self.request("GET", "/api/v1/" + path))
-
-    def post(self, path, **fields):
-        return json.loads(self.request("POST", "/api/v1/" + path, json.dumps(fields)))
-
     def create_topic(self, name, **options):
         """An election leaves the outcome of a catalog change unknown, so this asks until the topic exists."""
         def created():
@@ -129,7 +68,7 @@ class Node:
             except ApiError as error:
                 assert error.status in (409, 503), error
                 return self.get("topics/" + name)
-        wait_for(created, "topic " + name)
+        eventually(created, "topic " + name)
 
     def produce(self, topic, payloads, partition=0):
         body = "".join(json.dumps({"payload": payload}) + "\n" for payload in payloads)
@@ -144,9 +83,6 @@ class Node:
 
     def payloads(self, topic, partition=0):
         return [record["payload"] for record in self.records(topic, partition)]
-
-    def delivered(self, key):
-        return sum(partition["accounting"]["delivered"] for partition in self.get("connectors/" + key)["partitions"])
 
 
 class Cluster:
@@ -181,11 +117,11 @@ class Cluster:
 
     def await_health(self):
         for node in self.nodes:
-            wait_for(lambda node=node: self.check_alive() and node.get("cluster")["healthy"], "a healthy cluster")
+            eventually(lambda node=node: self.check_alive() and node.get("cluster")["healthy"], "a healthy cluster")
 
     def check_alive(self):
         for node in self.nodes:
-            assert node.process is None or node.running(), f"{node.name} exited with {node.process.returncode}:\n{node.log()[-4000:]}"
+            assert node.process is None or node.running(), f"{node.name} exited with {node.process.returncode}:\n{node.log_tail()}"
         return True
 
     def stop(self):
@@ -208,10 +144,10 @@ class Cluster:
         return {member["name"]: member["replicas"][group] for member in members if group in member["replicas"]}
 
     def primary(self, group):
-        return self.named(wait_for(lambda: [name for name, it in self.replicas(group).items() if it["state"] == "primary"], "a primary")[0])
+        return self.named(eventually(lambda: [name for name, it in self.replicas(group).items() if it["state"] == "primary"], "a primary")[0])
 
     def owner(self, key):
-        return self.named(wait_for(lambda: self.others(None)[0].get("connectors/" + key)["node"], "an owner of " + key))
+        return self.named(eventually(lambda: self.others(None)[0].get("connectors/" + key)["node"], "an owner of " + key))
 
     def generated(self, count):
         """The payloads that random_source produces when nothing goes wrong."""
@@ -219,7 +155,7 @@ class Cluster:
         node.deploy("gen", connector("gen", "random_source", "s/gen", config=f"count = {count}\nrate = 0"))
         node.start()
         try:
-            wait_for(lambda: node.get("topics/s/gen")["partitions"][0]["next_offset"] == count, "the reference records")
+            eventually(lambda: node.get("topics/s/gen")["partitions"][0]["next_offset"] == count, "the reference records")
             return node.payloads("s/gen")
         finally:
             node.kill()
@@ -262,9 +198,5 @@ class ClusterTest(unittest.TestCase):
 
     def assert_everywhere(self, topic, expected):
         for node in self.cluster.others(None):
-            wait_for(lambda node=node: len(node.payloads(topic)) >= len(expected), f"the records on {node.name}")
+            eventually(lambda node=node: len(node.payloads(topic)) >= len(expected), f"the records on {node.name}")
             self.assertEqual(node.payloads(topic), expected)
-
-
-def main():
-    unittest.main(argv=sys.argv[:1] + sys.argv[2:], verbosity=2)

@@ -2,12 +2,12 @@
 """A throw-away Apache Kafka broker in KRaft mode, on loopback. tests/servers/kafka/install.sh provides its jars."""
 import contextlib
 import os
-import socket
 import subprocess
-import time
 from pathlib import Path
 
-from tests.support.ports import reserve_port
+from tests.support.certificates import write_certificate
+from tests.support.ports import listens, reserve_port
+from tests.support.waiting import happens_within
 
 JARS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/kafka-4.1.1"
 USER = "sluice"
@@ -26,8 +26,7 @@ class Broker:
         self.certificate, self.key, self.config = root / "cert.pem", root / "key.pem", root / "server.properties"
         self.java = ["java", *jvm_options, "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{JARS}/*"]
         self.ports = {name: reserve_port() for name in ("PLAINTEXT", "SSL", "SASL_SSL", "CONTROLLER")}
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=127.0.0.1",
-                        "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", self.key, "-out", self.certificate], check=True, capture_output=True)
+        write_certificate(self.certificate, self.key, "127.0.0.1")
         (root / "keystore.pem").write_bytes(self.key.read_bytes() + self.certificate.read_bytes())
         self.config.write_text(self.properties() + settings)
         subprocess.run([*self.java, "kafka.tools.StorageTool", "format", "-t", "c2x1aWNlLXRlc3QtMDAwMQ", "-c", self.config,
@@ -73,15 +72,14 @@ listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config={security}.scram.ScramLogi
         log = self.root / "broker.log"
         with log.open("ab") as output:
             self.process = subprocess.Popen([*self.java, "kafka.Kafka", self.config], stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-        deadline = time.monotonic() + 180
-        while self.process.poll() is None and time.monotonic() < deadline:
-            with contextlib.suppress(OSError, subprocess.CalledProcessError):
-                socket.create_connection(("127.0.0.1", self.ports["PLAINTEXT"])).close()
-                self.kcat("-L")
-                return
-            time.sleep(0.1)
-        self.kill()
-        raise RuntimeError(f"Kafka did not start:\n{log.read_text()}")
+        if not happens_within(lambda: self.process.poll() is not None or self.is_ready(), 180, interval=0.1) or self.process.poll() is not None:
+            self.kill()
+            raise RuntimeError(f"Kafka did not start:\n{log.read_text()}")
+
+    def is_ready(self) -> bool:
+        with contextlib.suppress(subprocess.CalledProcessError):
+            return listens(self.ports["PLAINTEXT"]) and bool(self.kcat("-L"))
+        return False
 
     def kill(self) -> None:
         self.process.kill()

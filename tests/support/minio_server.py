@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# mypy: allow-untyped-defs, no-check-untyped-defs, disable-error-code="import-not-found"
 """A throw-away MinIO on loopback, and boto3 clients for it."""
 import os
 import subprocess
@@ -7,8 +8,10 @@ from pathlib import Path
 import boto3
 from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
-from tests.support.demo import wait_for
+
+from tests.support.certificates import write_certificate
 from tests.support.ports import reserve_port
+from tests.support.waiting import wait_for
 
 PROGRAM = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/minio-2025.01.20/bin/minio"
 USER, SECRET = "sluice-test", "test/only+secret"  # also in test_bucket.hpp
@@ -29,8 +32,7 @@ class Minio:
         self.certificate = str(self.root / "certs/public.crt") if tls else None
         (self.root / "certs").mkdir()
         if tls:
-            subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1",
-                            "-out", self.certificate, "-keyout", self.root / "certs/private.key"], check=True, capture_output=True)
+            write_certificate(self.certificate, self.root / "certs/private.key", "test")
         self.port = reserve_port()
         self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{self.port}"
         self.s3 = self.client("s3")
@@ -46,7 +48,7 @@ class Minio:
         with open(self.root / "log", "ab") as log:
             self.process = subprocess.Popen([PROGRAM, "server", "--quiet", "--address", f"127.0.0.1:{self.port}", "--certs-dir", self.root / "certs",
                                              self.root / "data"], env=environment, stdout=log, stderr=log)
-        wait_for(self.is_ready, 90, "ready MinIO")
+        wait_for(self.is_ready, "ready MinIO", 90)
 
     def is_ready(self):
         if self.process.poll() is not None:

@@ -5,26 +5,19 @@ This is `scripts/quickstart.sh --postgres`. The PostgreSQL tests and benchmark u
 """
 import argparse
 import contextlib
-import json
 import random
-import shutil
 import subprocess
-import sys
-import tempfile
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.support.postgres_server import Postgres, program, wait_until
+from tests.support.connector_files import connector_file
+from tests.support.daemon import Daemon
+from tests.support.postgres_server import Postgres, program
+from tests.support.waiting import wait_for
 
 TABLES = ["pgbench_accounts", "pgbench_branches", "pgbench_history", "pgbench_tellers"]
 ALL_TABLES = 'topic_pattern = "public.*"'
-
-
-def connector_file(key: str, plugin: str, topics: str, options: str = "", **settings: object) -> str:
-    lines = "".join(f"{name} = {json.dumps(value, ensure_ascii=False)}\n" for name, value in settings.items())
-    return (f'key = "{key}"\ntype = "{plugin.rsplit("_", 1)[1]}"\nplugin = "{plugin}"\n{options}\n'
-            f'[[streams]]\nstream = "db"\n{topics}\n\n[plugin_config]\n{lines}')
 
 
 def mirror_files(server: Postgres, tables: list[str], source_options: str = "") -> dict[str, str]:
@@ -32,56 +25,6 @@ def mirror_files(server: Postgres, tables: list[str], source_options: str = "") 
                                       connection=server.uri("shop"), tables=tables),
             "mirror": connector_file("mirror", "postgres_sink", ALL_TABLES, connection=server.uri("mirror"), mode="cdc",
                                      create_tables=True)}
-
-
-class Sluice:
-    """A daemon in a temporary directory. Use in a `with` statement."""
-
-    def __init__(self, build: Path, connectors: dict[str, str]) -> None:
-        self.binary = build.resolve() / "bin/sluice"
-        self.directory = Path(tempfile.mkdtemp(prefix="sluice-mirror-"))
-        self.config = self.directory / "sluice.toml"
-        self.config.write_text('data_dir = "data"\nruntime_dir = "run"\n[http]\naddress = "127.0.0.1:0"\n'
-                               f'[plugins]\npath = [{json.dumps(str(build.resolve() / "plugins"))}]\n')
-        (self.directory / "connectors.d").mkdir()
-        self.configure(connectors)
-        self.process: subprocess.Popen[bytes] | None = None
-
-    def __enter__(self) -> "Sluice":
-        return self
-
-    def __exit__(self, failure: object, *_: object) -> None:
-        self.kill()
-        if failure and self.process:
-            print(f"end of the daemon's log:\n{self.log()[-4000:]}", file=sys.stderr)
-        shutil.rmtree(self.directory)
-
-    def configure(self, connectors: dict[str, str]) -> None:
-        for key, text in connectors.items():
-            path = self.directory / f"connectors.d/{key}.toml"
-            path.touch(0o600)
-            path.write_text(text, encoding="utf-8")
-
-    def start(self) -> None:
-        with (self.directory / "log").open("wb") as log:
-            self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", self.binary, "run", "--config", self.config], stdout=log,
-                                            stderr=log)
-
-    def kill(self) -> None:
-        if self.process:
-            self.process.kill()
-            self.process.wait()
-
-    def log(self) -> str:
-        """The log of the latest start."""
-        return (self.directory / "log").read_text(errors="replace")
-
-    def wait_for_log(self, text: str) -> None:
-        wait_until(lambda: text in self.log(), f"the daemon to log {text!r}", interval=0.01)
-
-    def cli(self, *words: str) -> str:
-        return subprocess.run([self.binary, *words, "--config", self.config], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              encoding="utf-8", check=False).stdout
 
 
 def create_pgbench(server: Postgres, accounts: int) -> None:
@@ -106,7 +49,7 @@ def wait_until_equal(server: Postgres, tables: list[str]) -> None:
         return all(server.digest("shop", table) == server.digest("mirror", table) != "missing" for table in tables)
 
     try:
-        wait_until(equal, "the mirror to equal the source", interval=0.3)
+        wait_for(equal, "the mirror to equal the source", interval=0.3)
     finally:
         for table in tables:
             print(f"  {table:18} rows|checksum  source {server.digest('shop', table)}  mirror {server.digest('mirror', table)}")
@@ -116,18 +59,18 @@ def wait_for_confirmation(server: Postgres) -> None:
     """Waits until the source confirms new changes, so that a kill hits a stream that is flowing."""
     query = "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'sluice_capture'"
     before = server.sql("shop", query)
-    wait_until(lambda: server.sql("shop", query) != before, "the slot to advance")
+    wait_for(lambda: server.sql("shop", query) != before, "the slot to advance")
 
 
-def kill_repeatedly(server: Postgres, sluice: Sluice, phase: str, kills: range, chance: random.Random) -> None:
+def kill_repeatedly(server: Postgres, sluice: Daemon, phase: str, kills: range, chance: random.Random) -> None:
     for number in kills:
         sluice.wait_for_log(phase)
         if phase == "streaming":
             wait_for_confirmation(server)
         time.sleep(chance.uniform(0.05, 0.5))
         sluice.kill()
-        print(f"kill -9 number {number}, {'while streaming' if 'streaming' in sluice.log() else 'during the snapshot'}", flush=True)
-        sluice.start()
+        print(f"kill -9 number {number}, {'while streaming' if 'streaming' in sluice.latest_log() else 'during the snapshot'}", flush=True)
+        sluice.spawn()
 
 
 def demonstrate(build: Path, seed: int, accounts: int, rate: int) -> None:
@@ -135,20 +78,20 @@ def demonstrate(build: Path, seed: int, accounts: int, rate: int) -> None:
     chance = random.Random(seed)
     # The rate limit makes the snapshot last long enough to be interrupted.
     slow = f"rate_limit.records_per_second = {accounts // 5}"
-    with Postgres() as server, Sluice(build, mirror_files(server, TABLES, slow)) as sluice:
+    with Postgres() as server, Daemon(build, mirror_files(server, TABLES, slow)) as sluice:
         create_pgbench(server, accounts)
-        sluice.start()
+        sluice.spawn()
         with load(server, rate):
             kill_repeatedly(server, sluice, "reading the snapshot", range(1, 5), chance)
             sluice.wait_for_log("reading the snapshot")
-            sluice.configure(mirror_files(server, TABLES))
+            sluice.deploy_all(mirror_files(server, TABLES))
             kill_repeatedly(server, sluice, "reading the snapshot", range(5, 6), chance)
             kill_repeatedly(server, sluice, "streaming", range(6, 14), chance)
             sluice.wait_for_log("streaming")
             print("crashing and restarting PostgreSQL", flush=True)
             server.restart(crash=True)
         with load(server, rate):
-            wait_until(lambda: sluice.log().count("streaming") > 1, "the source to reconnect")
+            wait_for(lambda: sluice.latest_log().count("streaming") > 1, "the source to reconnect")
             kill_repeatedly(server, sluice, "streaming", range(14, 21), chance)
         wait_until_equal(server, TABLES)
         print("all four tables are equal, including pgbench_history, which has no primary key")

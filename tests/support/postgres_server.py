@@ -10,19 +10,10 @@ import signal
 import subprocess
 import sys
 import tempfile
-import time
-from collections.abc import Callable
 from pathlib import Path
 
 from tests.support.ports import reserve_port
-
-
-def wait_until(condition: Callable[[], object], what: str, timeout: float = 120, interval: float = 0.05) -> None:
-    deadline = time.monotonic() + timeout
-    while not condition():
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"timed out after {timeout} s waiting for {what}")
-        time.sleep(interval)
+from tests.support.waiting import wait_for
 
 
 def program(name: str) -> str:
@@ -82,7 +73,7 @@ class Postgres:
                 raise RuntimeError(f"PostgreSQL did not start:\n{self.log()}")
             return subprocess.run([program("pg_isready"), "-q"], env=self.env, check=False).returncode == 0
 
-        wait_until(ready, "PostgreSQL to start")
+        wait_for(ready, "PostgreSQL to start", interval=0.05)
 
     def stop(self, crash: bool = False) -> None:
         if self.process:

@@ -1,5 +1,5 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
-<!-- Debezium's embedded engine, a peer in scripts/bench_postgres.py. -->
+<!-- Debezium's embedded engine, a peer in tests/bench/postgres.py. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>sluice</groupId>

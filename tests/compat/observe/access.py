@@ -5,9 +5,9 @@ import os
 import re
 import subprocess
 
-from tests.support.access import ADMIN, VIEWER, https, plain, port, secure, send, start
+from tests.support.access import ADMIN, VIEWER, https, plain, secure, send, start
 from tests.support.cluster import Cluster
-from tests.support.demo import BUILD, PROGRAM
+from tests.support.command_line import BUILD, PROGRAM
 
 
 def note_reply(facts, subject, reply):
@@ -40,7 +40,7 @@ def requests(facts, node):
 
 
 def remote_commands(facts, node):
-    server = f"https://127.0.0.1:{port(node)}"
+    server = f"https://127.0.0.1:{node.port()}"
     variables = {"SLUICE_SERVER": server, "SLUICE_CA_FILE": str(node.root / "tls.crt")}
     for situation, flags, environment in [
         ("key in --api-key-file", ["--server", server, "--ca-file", node.root / "tls.crt", "--api-key-file", node.root / "admin.key"], {}),

@@ -3,8 +3,9 @@
 import json
 import subprocess
 
-from tests.support.cluster import Cluster, connector, wait_for
-from tests.support.demo import BUILD, PROGRAM
+from tests.support.cluster import Cluster, eventually
+from tests.support.command_line import BUILD, PROGRAM
+from tests.support.connector_files import connector
 
 from .schemas import note_openapi
 
@@ -28,15 +29,15 @@ def running(status):
 
 
 def reads(facts, node):
-    facts.note_field_names("cluster: GET /api/v1/cluster", wait_for(lambda: settled(node.get("cluster")), "a settled cluster"))
+    facts.note_field_names("cluster: GET /api/v1/cluster", eventually(lambda: settled(node.get("cluster")), "a settled cluster"))
     facts.note_field_names("cluster: sluice cluster status --json",
-                           wait_for(lambda: settled(json.loads(run(node, "cluster status").stdout or "{}")), "a settled cluster"))
+                           eventually(lambda: settled(json.loads(run(node, "cluster status").stdout or "{}")), "a settled cluster"))
     for path in "/api/v1/connectors/drain", "/api/v1/connectors/drain/why", "/ready/drain":
-        facts.note_field_names(f"cluster: GET {path}", wait_for(lambda: running(json.loads(node.request("GET", path))), "a running sink"))
+        facts.note_field_names(f"cluster: GET {path}", eventually(lambda: running(json.loads(node.request("GET", path))), "a running sink"))
     facts.note_field_names("cluster: GET /api/v1/connectors, item",
-                           wait_for(lambda: next(filter(running, node.get("connectors")["connectors"]), None), "a running sink"))
+                           eventually(lambda: next(filter(running, node.get("connectors")["connectors"]), None), "a running sink"))
     note_openapi(facts, node.get("openapi.json"), "cluster")
-    facts.note_metrics(wait_for(lambda: node.request("GET", "/metrics"), "metrics"), ("sluice_cluster_", "sluice_replica_"))
+    facts.note_metrics(eventually(lambda: node.request("GET", "/metrics"), "metrics"), ("sluice_cluster_", "sluice_replica_"))
 
 
 def member_commands(facts, cluster):

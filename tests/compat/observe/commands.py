@@ -3,7 +3,7 @@
 import re
 import subprocess
 
-from tests.support.demo import PROGRAM
+from tests.support.command_line import PROGRAM
 
 
 def flag_facts(options):

@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from tests.support.demo import BUILD, PROGRAM, SOURCE
+from tests.support.command_line import BUILD, PROGRAM, SOURCE
 
 from .facts import json_fields
 from .schemas import schema_facts

@@ -4,8 +4,9 @@ import json
 import tempfile
 from pathlib import Path
 
-from tests.support.cluster import connector, wait_for
-from tests.support.demo import Daemon
+from tests.support.cluster import eventually
+from tests.support.connector_files import connector
+from tests.support.demo import DemoDaemon
 from tests.support.kafka_broker import Broker
 
 from .cluster import running, settled
@@ -29,21 +30,21 @@ class KafkaWorker(Observer):
     def reads(self):
         self.daemon.start()
         note = self.facts.note_field_names
-        note("kafka: GET /api/v1/cluster", wait_for(lambda: settled(self.read("/api/v1/cluster")), "a settled worker"))
+        note("kafka: GET /api/v1/cluster", eventually(lambda: settled(self.read("/api/v1/cluster")), "a settled worker"))
         note("kafka: sluice cluster status --json",
-             wait_for(lambda: settled(json.loads(self.run("cluster", "status", "--json").stdout or "{}")), "a settled worker"))
+             eventually(lambda: settled(json.loads(self.run("cluster", "status", "--json").stdout or "{}")), "a settled worker"))
         for key in "numbers", "drain":
             for path in f"/api/v1/connectors/{key}", f"/api/v1/connectors/{key}/why", f"/ready/{key}":
-                note(f"kafka: GET {path}", wait_for(lambda: running(self.read(path)), f"{key} to run"))
+                note(f"kafka: GET {path}", eventually(lambda: running(self.read(path)), f"{key} to run"))
             note(f"kafka: GET /api/v1/connectors, item {key}",
-                 wait_for(lambda: next((row for row in self.read("/api/v1/connectors").get("connectors", []) if row["key"] == key and running(row)), None),
+                 eventually(lambda: next((row for row in self.read("/api/v1/connectors").get("connectors", []) if row["key"] == key and running(row)), None),
                           f"{key} to run"))
         note_openapi(self.facts, self.daemon.get("/api/v1/openapi.json"), "kafka")
         self.facts.note_metrics(self.metrics(), ("sluice_backend_",))
 
 
 def observe(facts):
-    daemon = Daemon({"numbers": connector("numbers", "random_source", "s/numbers", config="count = 5"),
+    daemon = DemoDaemon({"numbers": connector("numbers", "random_source", "s/numbers", config="count = 5"),
                      "drain": connector("drain", "null_sink", "s/numbers")}, 'runtime_dir = "run"')
     with tempfile.TemporaryDirectory(prefix="sluice-kafka-") as root:
         broker = Broker(Path(root))

@@ -3,9 +3,10 @@
 import json
 from pathlib import Path
 
-from tests.support.cluster import connector
-from tests.support.demo import Daemon, wait_for
+from tests.support.connector_files import connector
+from tests.support.demo import DemoDaemon
 from tests.support.ports import reserve_port
+from tests.support.waiting import wait_for
 
 from .observer import SECONDS, Observer
 from .schemas import note_openapi
@@ -43,9 +44,9 @@ class Management(Observer):
 
     def plugin_metrics(self):
         for key, names in PLUGIN_METRICS.items():
-            wait_for(lambda: names <= set(self.status(key)["plugin_metrics"]), SECONDS, f"plugin metrics {sorted(names)} of {key}")
+            wait_for(lambda: names <= set(self.status(key)["plugin_metrics"]), f"plugin metrics {sorted(names)} of {key}", SECONDS)
             self.facts[f"plugin metrics: {self.status(key)['plugin']}"].update(self.status(key)["plugin_metrics"])
-        wait_for(lambda: 'worker="1"' in self.metrics(), SECONDS, "gauge of the second worker")
+        wait_for(lambda: 'worker="1"' in self.metrics(), "gauge of the second worker", SECONDS)
         self.facts.note_metrics(self.metrics(), ("sluice_plugin_",))
 
     def event_formats(self):
@@ -98,7 +99,7 @@ class Management(Observer):
         self.http("POST", f"{path}/0/edit", {"key": "k", "payload": "{}", "headers": [{"name": "n", "value": "v"}]})
         self.cli("dlq edit strict 1 --payload {}")
         self.cli("dlq retry strict")
-        wait_for(lambda: self.daemon.get(f"{path}/2")["retried"], SECONDS, "retried dead letter")
+        wait_for(lambda: self.daemon.get(f"{path}/2")["retried"], "retried dead letter", SECONDS)
         self.cli("dlq purge strict")
         self.cli("dlq purge strict --yes")
         self.http("POST", f"{path}/purge", {})
@@ -129,7 +130,7 @@ class Management(Observer):
 
 
 def observe(facts):
-    scenario = Management(facts, Daemon({}, 'runtime_dir = "run"\nlog.format = "json"'))
+    scenario = Management(facts, DemoDaemon({}, 'runtime_dir = "run"\nlog.format = "json"'))
     try:
         scenario.start_jobs()
         scenario.plugin_metrics()

@@ -3,7 +3,8 @@
 import json
 import subprocess
 
-from tests.support.demo import PROGRAM, wait_for
+from tests.support.command_line import PROGRAM
+from tests.support.waiting import wait_for
 
 SECONDS = 120
 
@@ -40,7 +41,7 @@ class Observer:
         return self.daemon.get(f"/api/v1/connectors/{key}")
 
     def await_state(self, key, state):
-        wait_for(lambda: self.status(key)["state"] == state, SECONDS, f"{state} connector {key}")
+        wait_for(lambda: self.status(key)["state"] == state, f"{state} connector {key}", SECONDS)
 
     def await_count(self, key, outcome, count):
-        wait_for(lambda: sum(p["accounting"][outcome] for p in self.status(key)["partitions"]) == count, SECONDS, f"{count} {outcome} by {key}")
+        wait_for(lambda: sum(p["accounting"][outcome] for p in self.status(key)["partitions"]) == count, f"{count} {outcome} by {key}", SECONDS)

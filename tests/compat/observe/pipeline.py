@@ -5,7 +5,8 @@ import json
 import threading
 from pathlib import Path
 
-from tests.support.demo import Daemon, wait_for
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 from .observer import SECONDS, Observer
 
@@ -47,8 +48,8 @@ class Pipeline(Observer):
         self.daemon.start()
         for key, count in ("drain", 5), ("picky", 4):
             self.await_count(key, "delivered", count)
-        wait_for(lambda: any(p["problem"] for p in self.status("stuck")["partitions"]), SECONDS, "failed delivery")
-        wait_for(lambda: "open_files" in self.status("files")["plugin_metrics"], SECONDS, "plugin metrics")
+        wait_for(lambda: any(p["problem"] for p in self.status("stuck")["partitions"]), "failed delivery", SECONDS)
+        wait_for(lambda: "open_files" in self.status("files")["plugin_metrics"], "plugin metrics", SECONDS)
 
     def reads(self):
         for path in "/health", "/ready", "/ready/drain", "/api/v1/version", "/api/v1/topics", "/api/v1/topics/s/absent", "/api/v1/connectors":
@@ -103,7 +104,7 @@ class Pipeline(Observer):
 
 
 def observe(facts):
-    scenario = Pipeline(facts, Daemon({}))
+    scenario = Pipeline(facts, DemoDaemon({}))
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), FailingBackEnd) as back_end:
         threading.Thread(target=back_end.serve_forever).start()
         try:

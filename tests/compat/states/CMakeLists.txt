@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-add_test(NAME States.inventory COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/inventory_test.py)
+sluice_python_test(States.inventory inventory_test.py)
 set_tests_properties(States.inventory PROPERTIES LABELS "integration;compat")
 
 # sluice_states_test(SYSTEM LABELS PLUGIN): runs SYSTEM_samples.py if PLUGIN is built. Only Debian's interpreter finds Debian's modules.
 function(sluice_states_test system labels plugin)
   if(TARGET ${plugin})
-    add_test(NAME States.${system} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/states_test.py ${CMAKE_BINARY_DIR} ${system})
+    sluice_python_test(States.${system} states_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${system})
     set_tests_properties(States.${system} PROPERTIES LABELS "${labels}" TIMEOUT 900)
   endif()
 endfunction()

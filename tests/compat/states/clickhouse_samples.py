@@ -2,9 +2,9 @@
 """The values that clickhouse_sink writes to `id_column`."""
 import json
 
+from tests.compat.states.sample import SinkSample
 from tests.support.catalogue import ndjson
 from tests.support.catalogue_http import login
-from tests.compat.states.sample import SinkSample
 
 USES_ADAPTER = True
 

@@ -2,9 +2,10 @@
 """Records the log that all sinks read: plain rows in test/data, and change events of postgres_cdc_source in test/public.*."""
 import json
 
-from tests.support.catalogue import Daemon, ndjson, run
-from tests.support.postgres_server import Postgres, wait_until
 from tests.compat.states.sample import SinkSample
+from tests.support.catalogue import CaseDaemon, ndjson, run
+from tests.support.postgres_server import Postgres
+from tests.support.waiting import wait_for
 
 TABLES = ("items", "notes")
 # `big` is stored out of line, so an update leaves it out. `notes` has no key, so an event that is applied twice changes it.
@@ -33,14 +34,14 @@ COMPARED = {"items": "id, name, big, price::text, encode(raw, 'hex') raw", "note
 
 
 def record_log(build, release):
-    with Postgres() as postgres, Daemon(build, {}) as daemon:
+    with Postgres() as postgres, CaseDaemon(build, {}) as daemon:
         def events(table):
             return [json.loads(line) for line in daemon.command("consume", f"test/public.{table}").splitlines()]
 
         def capture(tables, count):
             daemon.define("capture", "postgres_cdc_source", {"connection": postgres.uri("postgres"), "tables": list(tables)},
                           topics='topic = "capture"')
-            wait_until(lambda: (daemon.get("api/v1/connectors/capture")["source"] or {}).get("appended", -1) >= count, f"{count} events")
+            wait_for(lambda: (daemon.get("connectors/capture")["source"] or {}).get("appended", -1) >= count, f"{count} events")
 
         def repeat_last_events():
             """The source does this after a crash."""
@@ -54,10 +55,10 @@ def record_log(build, release):
         def archive(name, tables):
             counts = {"data": len(daemon.consume()), "changes": sum(len(events(table)) for table in tables)}
             daemon.process.terminate()
-            assert daemon.process.wait(60) == 0, daemon.log()
+            assert daemon.process.wait(60) == 0, daemon.latest_log()
             run("tar", "--create", "--xz", "--sparse", "--owner=0", "--group=0", "--numeric-owner", "--sort=name",
                 *(f"--exclude=data/{skipped}" for skipped in ("plugins", "reserve", "LOCK")),
-                "--file", release / f"{name}.tar.xz", "--directory", daemon.directory, "data")
+                "--file", release / f"{name}.tar.xz", "--directory", daemon.root, "data")
             return counts
 
         postgres.sql("postgres", SNAPSHOT)
@@ -73,9 +74,9 @@ def record_log(build, release):
         produce(SinkSample.ALL[len(SinkSample.EARLY):])
         repeat_last_events()
         postgres.sql("postgres", LATE_CHANGES)
-        wait_until(lambda: '"late"' in events("notes")[-1]["payload"], "the late changes")
+        wait_for(lambda: '"late"' in events("notes")[-1]["payload"], "the late changes")
         capture(COMPARED, 0)
-        wait_until(lambda: "public.later" in daemon.command("topic", "list") and len(events("later")) == 2, "the snapshot of the added table")
+        wait_for(lambda: "public.later" in daemon.command("topic", "list") and len(events("later")) == 2, "the snapshot of the added table")
         repeat_last_events()
         facts["log"] = archive("log", COMPARED)
         facts["tables"] = {table: json.loads(postgres.sql("postgres", f"SELECT json_agg(t) FROM (SELECT {columns} FROM {table}) t"))

@@ -2,8 +2,8 @@
 """The times and tags that influxdb_sink derives from a record's position."""
 import json
 
-from tests.support.catalogue_http import login
 from tests.compat.states.sample import SinkSample
+from tests.support.catalogue_http import login
 
 USES_ADAPTER = True
 

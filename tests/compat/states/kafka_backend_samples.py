@@ -4,12 +4,12 @@ import json
 import tempfile
 from pathlib import Path
 
-from tests.support.catalogue import Daemon, ndjson
-from tests.support.kafka_broker import Broker
 from tests.compat.states.kafka_dump import KafkaDump
-from tests.support.kafka_worker import Worker
-from tests.support.postgres_mirror import connector_file
 from tests.compat.states.sample import Sample
+from tests.support.catalogue import ndjson
+from tests.support.connector_files import connector_file
+from tests.support.kafka_broker import Broker
+from tests.support.kafka_worker import Worker
 
 TOPICS = ("db/data", "db/migrated", "db/numbers", "dlq/dlq.masked")
 SINKS = ("masked", "printed")
@@ -20,10 +20,6 @@ RECORDS = [{"partition": 0, "key": "a", "payload": '{"secret": 1}', "headers": [
            {"partition": 1, "key_base64": "AP8=", "payload": None},
            {"partition": 1, "key": "e", "payload": "{}"}]
 NUMBERED_REQUEST = ("topics/db/data/records?partition=1&request=1&producer=" + "ab" * 16, {"key": "once", "payload": "{}"})
-
-
-class KafkaWorker(Worker, Daemon):
-    pass
 
 
 def without_additions(found, frozen):
@@ -43,7 +39,7 @@ class Backend(Sample):
         # The frozen records keep their timestamps. Their age must not close a segment, which would let compaction change what is loaded.
         self.broker = Broker(Path(self.enterContext(tempfile.TemporaryDirectory(prefix="sluice-kafka-"))), settings="log.roll.hours=876000\n")
         self.addCleanup(self.broker.kill)
-        self.daemon = self.enterContext(KafkaWorker(self.build, {}))
+        self.daemon = self.enterContext(Worker(self.build, {}))
 
     def use_kafka(self):
         self.daemon.use_kafka(self.broker.address(), "frozen", settings='session_timeout = "4s"')
@@ -56,7 +52,7 @@ class Backend(Sample):
         return sorted(records, key=lambda record: (record["partition"], record["offset"]))
 
     def apply(self, key, plugin, topics, options="", **settings):
-        path = self.daemon.directory / "definition.toml"
+        path = self.daemon.root / "definition.toml"
         path.write_text(connector_file(key, plugin, topics, options, **settings))
         self.daemon.command("connector", "apply", str(path))
 
@@ -75,7 +71,7 @@ class Backend(Sample):
         self.wait(lambda: (self.connector("numbers").get("source") or {}).get("in", 0) >= count, f"{count} numbers")
 
     def printed_ids(self):
-        return sorted(json.loads(line)["id"] for line in self.daemon.log().splitlines() if line.startswith('{"id"'))
+        return sorted(json.loads(line)["id"] for line in self.daemon.latest_log().splitlines() if line.startswith('{"id"'))
 
     def view(self):
         """What the worker serves, without the values that belong to one run."""

@@ -8,7 +8,8 @@ import struct
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource, NewTopic
-from tests.support.postgres_server import wait_until
+
+from tests.support.waiting import wait_for
 
 TIMEOUT = 120
 OFFSET_COMMIT_V2, OFFSET_FETCH_V1 = (8, 2), (9, 1)
@@ -122,4 +123,4 @@ class KafkaDump:
                 self.write_partition(producer, name, number, content)
         for commit in dump["commits"]:
             self.write_commit(commit)
-        wait_until(lambda: self.read() == dump, "the broker to serve the dump")
+        wait_for(lambda: self.read() == dump, "the broker to serve the dump")

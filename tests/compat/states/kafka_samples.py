@@ -4,9 +4,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from tests.compat.states.sample import SinkSample, SourceSample, rows
 from tests.support.catalogue import ndjson
 from tests.support.kafka_broker import PARTITIONS, Broker
-from tests.compat.states.sample import SinkSample, SourceSample, rows
 
 brokers = []
 

@@ -7,8 +7,8 @@ import os
 import shutil
 from pathlib import Path
 
-from tests.support.catalogue import ndjson
 from tests.compat.states.sample import SinkSample, SourceSample, rows
+from tests.support.catalogue import ndjson
 
 # The state of file_source holds a hash of each file's path, so every run uses this directory.
 INPUT = Path("/tmp/sluice-frozen-input")
@@ -122,8 +122,8 @@ class Output(SinkSample):
 
     def setUp(self):
         super().setUp()
-        self.path = self.daemon.directory / "out"
-        self.position = self.daemon.directory / "out.position"
+        self.path = self.daemon.root / "out"
+        self.position = self.daemon.root / "out.position"
 
     def record(self):
         self.deliver({"path": str(self.path)}, early=True)
@@ -144,7 +144,7 @@ class Printed(SinkSample):
     plugin, file = "stdout_sink", "stdout_sink.json"
 
     def ids(self):
-        records = [json.loads(line) for line in self.daemon.log().splitlines() if line.startswith('{"id"')]
+        records = [json.loads(line) for line in self.daemon.latest_log().splitlines() if line.startswith('{"id"')]
         return {record["key"]: [record["id"], record["record_id"]] for record in records}
 
     def record(self):

@@ -3,8 +3,9 @@
 import json
 
 from bson import json_util
-from tests.support.catalogue import PASSWORD
+
 from tests.compat.states.sample import SinkSample
+from tests.support.catalogue import PASSWORD
 
 USES_ADAPTER = True
 

@@ -2,9 +2,9 @@
 """The session and the stored filters of mqtt_source."""
 import re
 
+from tests.compat.states.sample import SourceSample, rows
 from tests.support.catalogue import run
 from tests.support.catalogue_brokers import BrokerCase
-from tests.compat.states.sample import SourceSample, rows
 
 USES_ADAPTER = True
 

@@ -4,10 +4,10 @@ import base64
 import json
 import socket
 
+from tests.compat.states.sample import SinkSample, SourceSample, rows
 from tests.support.catalogue import PASSWORD
 from tests.support.catalogue_brokers import BrokerCase
-from tests.support.postgres_server import wait_until
-from tests.compat.states.sample import SinkSample, SourceSample, rows
+from tests.support.waiting import wait_for
 
 USES_ADAPTER = True
 
@@ -58,7 +58,7 @@ class Messages(SinkSample):
             for message in messages:
                 headers, data = message["hdrs"].encode(), message["data"].encode()
                 connection.sendall(f"HPUB {message['subject']} {len(headers)} {len(headers + data)}\r\n".encode() + headers + data + b"\r\n")
-            wait_until(lambda: self.server.count(self.target) == len(messages), "the frozen messages")
+            wait_for(lambda: self.server.count(self.target) == len(messages), "the frozen messages")
 
     def record(self):
         self.deliver(self.create(), early=True)

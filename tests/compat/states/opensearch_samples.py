@@ -3,8 +3,8 @@
 import json
 from urllib.parse import quote
 
-from tests.support.catalogue_http import request
 from tests.compat.states.sample import SinkSample
+from tests.support.catalogue_http import request
 
 USES_ADAPTER = True
 

@@ -4,8 +4,8 @@ import json
 import re
 
 from tests.compat.states import sql_sink
-from tests.support.postgres_server import Postgres
 from tests.compat.states.sample import SourceSample, rows
+from tests.support.postgres_server import Postgres
 
 
 class Database:

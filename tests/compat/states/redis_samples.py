@@ -2,8 +2,8 @@
 """The consumer group of redis_source, and the ids in the entries of redis_sink."""
 import json
 
-from tests.support.catalogue_brokers import BrokerCase
 from tests.compat.states.sample import SinkSample, SourceSample, rows
+from tests.support.catalogue_brokers import BrokerCase
 
 USES_ADAPTER = True
 

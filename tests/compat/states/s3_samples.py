@@ -3,9 +3,9 @@
 import json
 import tempfile
 
+from tests.compat.states.sample import SLOW, SinkSample, SourceSample, rows
 from tests.support.catalogue import ndjson
 from tests.support.minio_server import SECRET, USER, Minio, isolate_from_aws
-from tests.compat.states.sample import SLOW, SinkSample, SourceSample, rows
 
 
 class Bucket:

@@ -4,13 +4,13 @@ import contextlib
 import importlib
 import json
 import os
-import sys
 import unittest
 from pathlib import Path
 
+from tests.support import catalogue
+
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-from tests.support import catalogue
 
 # Keeps a source slow enough to be paused in the middle of its input.
 SLOW = "rate_limit.records_per_second = 2\nbatching.max_records = 1"
@@ -30,7 +30,7 @@ def cases_of(module):
 
 def run(system, build, release, prefix):
     """Starts the system's server and runs the methods of its samples whose names start with `prefix`. Returns whether all passed."""
-    module = importlib.import_module(f"{system}_samples")
+    module = importlib.import_module(f"tests.compat.states.{system}_samples")
     loader = unittest.TestLoader()
     loader.testMethodPrefix = prefix
     catalogue.Case.build, Sample.release = build.resolve(), release
@@ -49,7 +49,7 @@ class Sample(catalogue.Case):
     def setUp(self):
         self.maxDiff = None
         self.target = "t" + os.urandom(6).hex()
-        self.daemon = self.enterContext(catalogue.Daemon(self.build, {}))
+        self.daemon = self.enterContext(catalogue.CaseDaemon(self.build, {}))
 
     def start_daemon(self):
         self.daemon.start()
@@ -57,7 +57,7 @@ class Sample(catalogue.Case):
 
     def stop_daemon(self):
         self.daemon.process.terminate()
-        self.assertEqual(self.daemon.process.wait(60), 0, self.daemon.log())
+        self.assertEqual(self.daemon.process.wait(60), 0, self.daemon.latest_log())
 
     def freeze(self, **parts):
         (self.release / self.file).write_text(json.dumps(parts, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
@@ -91,7 +91,7 @@ class SourceSample(Sample):
 
     def resume_from(self, state, settings):
         # A connector cannot be created paused. This one holds the key, and reads and stores nothing.
-        self.daemon.define(self.name, "file_source", {"paths": [f"{self.daemon.directory}/none/*/none"], "split_by_folder": True})
+        self.daemon.define(self.name, "file_source", {"paths": [f"{self.daemon.root}/none/*/none"], "split_by_folder": True})
         self.wait_until_running()
         self.pause()
         self.connect(settings)
@@ -118,7 +118,7 @@ class SinkSample(Sample):
     DATA, CHANGES = 'topic = "data"', 'topic_pattern = "public.*"'
 
     def unpack(self, archive):
-        catalogue.run("tar", "--extract", "--no-same-owner", "--file", self.release / archive, "--directory", self.daemon.directory)
+        catalogue.run("tar", "--extract", "--no-same-owner", "--file", self.release / archive, "--directory", self.daemon.root)
 
     def deliver(self, settings, topics=DATA, early=False, restore=False):
         """Runs the sink until it has committed the whole log."""

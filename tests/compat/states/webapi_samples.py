@@ -3,8 +3,8 @@
 import json
 from urllib.parse import parse_qs, urlsplit
 
-from tests.support.quiet_server import QuietHandler, QuietServer
 from tests.compat.states.sample import SLOW, SinkSample, SourceSample, rows
+from tests.support.quiet_server import QuietHandler, QuietServer
 
 PAGE_ROWS = 8
 

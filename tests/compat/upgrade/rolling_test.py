@@ -10,8 +10,10 @@ import sys
 import threading
 from pathlib import Path
 
-from tests.support.cluster import ClusterTest, connector, main, wait_for
-from tests.integration.cluster.fault_loop import PARTITIONS, Writer, await_progress, check_history
+from tests.support.cluster import ClusterTest, eventually
+from tests.support.command_line import main
+from tests.support.connector_files import connector
+from tests.support.history import PARTITIONS, Writer, await_progress, check_history
 
 NEW = Path(sys.argv[1]).resolve()
 OLD = Path(subprocess.run([Path(__file__).parent / "install.sh"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip())
@@ -24,7 +26,7 @@ def stored_bytes(node):
 
 
 def status_text(node):
-    return subprocess.run([node.build / "bin/sluice", "cluster", "status"], cwd=node.root, capture_output=True, text=True, timeout=120).stdout
+    return node.run("cluster", "status")[1]
 
 
 class RollingUpgrade(ClusterTest):
@@ -71,12 +73,12 @@ class RollingUpgrade(ClusterTest):
     def raise_level(self, node):
         def raised():  # an election leaves the outcome unknown
             return node.post("cluster/upgrade")["feature_level"] == 2
-        wait_for(raised, "the new feature level")
+        eventually(raised, "the new feature level")
         self.await_level(2)
 
     def await_level(self, level):
         for node in self.cluster.others(None):
-            wait_for(lambda node=node: node.get("cluster")["feature_level"] == level, f"level {level} on {node.name}")
+            eventually(lambda node=node: node.get("cluster")["feature_level"] == level, f"level {level} on {node.name}")
 
     def test_upgrade_under_load(self):
         n1, n2, n3 = self.nodes
@@ -85,7 +87,7 @@ class RollingUpgrade(ClusterTest):
         stored = n1.root / "stored.toml"
         stored.write_text(connector("stored", "null_sink", "s/t"))
         n1.cli("connector", "create", stored)
-        wait_for(lambda: n1.post("connectors/stored/pause"), "the pause")
+        eventually(lambda: n1.post("connectors/stored/pause"), "the pause")
 
         self.roll(n1, NEW)
         refusal = n1.cli("cluster", "upgrade", "--yes", code=1)
@@ -97,11 +99,11 @@ class RollingUpgrade(ClusterTest):
             node.create_topic(f"s/by_{node.name}")
         for node in self.nodes:
             for key in "gen", "drain":
-                wait_for(lambda node=node, key=key: node.get(f"connectors/{key}")["state"] == "running", f"{key} through {node.name}")
+                eventually(lambda node=node, key=key: node.get(f"connectors/{key}")["state"] == "running", f"{key} through {node.name}")
 
         self.roll(n2, NEW)
         n3.stop()
-        wait_for(lambda: n1.get("cluster")["members"][2]["state"] == "unreachable", "the loss of n3")
+        eventually(lambda: n1.get("cluster")["members"][2]["state"] == "unreachable", "the loss of n3")
         self.assertIn("node 'n3' is unreachable", n1.cli("cluster", "upgrade", "--yes", code=1))
         self.install(n3, NEW)
         self.cluster.start()
@@ -153,8 +155,8 @@ class RollingUpgrade(ClusterTest):
         (n3.root / "daemon.log").unlink()
         n3.cli("cluster", "join")
         n3.start()
-        wait_for(lambda: "node.newer_format" in n3.log(), "the refusal")
-        wait_for(lambda: n1.produce("s/t", ["unseen"], partition=1) >= 0, "a write without n3")
+        eventually(lambda: "node.newer_format" in n3.log(), "the refusal")
+        eventually(lambda: n1.produce("s/t", ["unseen"], partition=1) >= 0, "a write without n3")
         self.assertEqual(n1.get("cluster")["members"][2]["state"], "unreachable")
         self.assertEqual([path.name for path in n3.data.glob("groups/*")], ["0-0"])
         n3.kill()

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(name routes credentials)
-  add_test(NAME Access.${name} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py ${CMAKE_BINARY_DIR})
+  sluice_python_test(Access.${name} ${name}_test.py)
 endforeach()
-add_test(NAME Access.remote
-         COMMAND unshare --map-root-user --net ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/remote_test.py ${CMAKE_BINARY_DIR})
+sluice_python_test(Access.remote remote_test.py WRAPPER unshare --map-root-user --net)
 set_tests_properties(Access.routes Access.credentials Access.remote PROPERTIES LABELS integration TIMEOUT 300)

@@ -9,8 +9,9 @@ import socket
 import subprocess
 from unittest import mock
 
-from tests.support.access import (ADMIN, METRICS, SOURCE, TLS, VIEWER, WRONG, ClusterTest, add_http, edit_config, https, main, make_certificate, make_keys,
-                            plain, port, secure, send, start, wait_for)
+from tests.support.access import ADMIN, METRICS, TLS, VIEWER, WRONG, add_http, edit_config, https, make_certificate, make_keys, plain, secure, send, start
+from tests.support.cluster import ClusterTest, eventually
+from tests.support.command_line import SOURCE, main
 
 TOPICS, WHOAMI = "GET /api/v1/topics", "GET /api/v1/whoami"
 
@@ -31,7 +32,7 @@ class Credentials(ClusterTest):
             self.assertEqual(send(api, TOPICS, ADMIN, authorization=f"Bearer {VIEWER}").status, 401)
             for host, status in {"a.sluice.test:443": 200, "192.0.2.7": 200, "[2001:db8::1]:1": 200, "other.test": 421, "192.0.2.7.test": 421}.items():
                 self.assertEqual(send(api, TOPICS, ADMIN, Host=host).status, status, host)
-            reply = send(api, "POST /api/v1/topics", ADMIN, '{"name": "s/t"}', Origin=f"https://127.0.0.1:{port(self.node)}")
+            reply = send(api, "POST /api/v1/topics", ADMIN, '{"name": "s/t"}', Origin=f"https://127.0.0.1:{self.node.port()}")
             self.assertEqual((reply.status, reply.headers["Access-Control-Allow-Origin"]), (201, None))
             self.assertEqual(send(api, "POST /api/v1/topics/s/t/records", WRONG, "x" * 8_000_000).status, 401)
             self.assertIn("\ufffd", send(api, "GET /api/v1/topics?%ff=1&%ff=2", ADMIN).body["detail"])
@@ -47,14 +48,14 @@ class Credentials(ClusterTest):
         start(self.node)
         for variables in ({"SLUICE_API_KEY_FILE": "admin.key"}, {"SLUICE_API_KEY": ADMIN + " \n"}):
             with mock.patch.dict(os.environ, variables):
-                self.node.cli("topic", "list", "--server", f"http://127.0.0.1:{port(self.node)}")
+                self.node.cli("topic", "list", "--server", f"http://127.0.0.1:{self.node.port()}")
 
     def test_the_curl_example_of_the_security_guide(self):
         secure(self.node)
         start(self.node)
         (self.root / "ops.key").write_text(ADMIN + "\n")
         example = re.search(r"^curl [^`]+", (SOURCE / "docs/guides/security.md").read_text(), re.MULTILINE)[0]
-        variables = {"PATH": os.environ["PATH"], "SLUICE_SERVER": f"https://127.0.0.1:{port(self.node)}"}
+        variables = {"PATH": os.environ["PATH"], "SLUICE_SERVER": f"https://127.0.0.1:{self.node.port()}"}
         subprocess.run(["sh", "-c", example], cwd=self.root, env=variables, check=True, capture_output=True, timeout=60)
         self.assertIn("shop/orders", self.node.cli("topic", "list"))
 
@@ -63,7 +64,7 @@ class Credentials(ClusterTest):
         start(self.node)
         with contextlib.ExitStack() as stack, plain(self.node) as api:
             for _ in range(130):
-                client = stack.enter_context(socket.create_connection(("127.0.0.1", port(self.node)), timeout=60))
+                client = stack.enter_context(socket.create_connection(("127.0.0.1", self.node.port()), timeout=60))
                 client.sendall(b"GET /health HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n")
                 self.assertIn(b"100 Continue", client.recv(100))
             self.assertEqual(send(api, TOPICS, VIEWER).status, 200)
@@ -85,7 +86,7 @@ class Credentials(ClusterTest):
             self.node.cli("reload", "--dry-run")
             self.assertEqual(accepted(), [ADMIN])
             self.node.process.send_signal(signal.SIGHUP)
-            wait_for(lambda: accepted() == [WRONG], "the new key")
+            eventually(lambda: accepted() == [WRONG], "the new key")
             (self.root / "admin.key").unlink()
             self.assertRegex(self.node.cli("reload", code=5), "previous API keys .* stay in use.*admin.key")
             self.assertEqual(accepted(), [WRONG])
@@ -99,7 +100,7 @@ class Credentials(ClusterTest):
         start(self.node)
         make_certificate(self.node, "next")
         (self.root / "next.key").rename(self.root / "tls.key")
-        wait_for(lambda: "the previous certificate stays in use" in self.node.log(), "the warning about the mismatch")
+        eventually(lambda: "the previous certificate stays in use" in self.node.log(), "the warning about the mismatch")
         (self.root / "admin.key").write_text(WRONG)
         self.assertIn("http.tls.key_file", self.node.cli("reload", code=5))
         with https(self.node) as old:
@@ -109,13 +110,13 @@ class Credentials(ClusterTest):
             def renewed():
                 with https(self.node) as new:
                     return send(new, TOPICS, VIEWER).status == 200
-            wait_for(renewed, "the new certificate")
+            eventually(renewed, "the new certificate")
             self.assertEqual(send(old, TOPICS, VIEWER).status, 200)
 
     def test_cli_over_https(self):
         secure(self.node)
         start(self.node)
-        cli, url = self.node.cli, f"https://127.0.0.1:{port(self.node)}"
+        cli, url = self.node.cli, f"https://127.0.0.1:{self.node.port()}"
         remote = ["--server", url, "--ca-file", "tls.crt", "--api-key-file", "client.key"]
         (self.root / "client.key").write_text(ADMIN + "\r\n", encoding="utf-16")
         cli("topic", "create", "s/t", *remote)
@@ -137,7 +138,7 @@ class Credentials(ClusterTest):
         start(self.node)
         self.node.cli("topic", "create", "s/t")
         listening = subprocess.check_output(["ss", "-Hltnp"], text=True).splitlines()
-        self.assertEqual([line.split()[3] for line in listening if f"pid={self.node.process.pid}," in line], [f"127.0.0.1:{port(self.node, 'metrics')}"])
+        self.assertEqual([line.split()[3] for line in listening if f"pid={self.node.process.pid}," in line], [f"127.0.0.1:{self.node.port('metrics')}"])
         self.assertFalse((self.node.data / "http.port").exists())
 
     def test_check_explains_unsafe_settings(self):

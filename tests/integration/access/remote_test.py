@@ -5,7 +5,10 @@ import http.client
 import json
 import subprocess
 
-from tests.support.access import VIEWER, WRONG, ClusterTest, connector, edit_config, main, port, secure, send, set_up_private_network, start, wait_for
+from tests.support.access import VIEWER, WRONG, edit_config, secure, send, set_up_private_network, start
+from tests.support.cluster import ClusterTest, eventually
+from tests.support.command_line import main
+from tests.support.connector_files import connector
 
 DAEMON = "192.0.2.1"
 
@@ -36,8 +39,8 @@ class Remote(ClusterTest):
 
     def start_prometheus(self, node):
         jobs = [{"job_name": name, "scheme": "https", "tls_config": {"ca_file": "tls.crt"}, "authorization": {"credentials": key},
-                 "static_configs": [{"targets": [f"{DAEMON}:{port(node)}"]}]} for name, key in (("api", VIEWER), ("wrong_key", WRONG))]
-        jobs.append({"job_name": "metrics", "static_configs": [{"targets": [f"{DAEMON}:{port(node, 'metrics')}"]}]})
+                 "static_configs": [{"targets": [f"{DAEMON}:{node.port()}"]}]} for name, key in (("api", VIEWER), ("wrong_key", WRONG))]
+        jobs.append({"job_name": "metrics", "static_configs": [{"targets": [f"{DAEMON}:{node.port('metrics')}"]}]})
         (node.root / "prometheus.yml").write_text(json.dumps({"global": {"scrape_interval": "1s"}, "scrape_configs": jobs}))
         prometheus = subprocess.Popen(["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", "--log.level=warn",
                                        "--web.listen-address=127.0.0.1:9090"], cwd=node.root)
@@ -48,14 +51,14 @@ class Remote(ClusterTest):
         node = self.nodes[0]
         self.start_daemon(node)
         self.start_prometheus(node)
-        wait_for(lambda: node.get("topics/s/t"), "the topic")
+        eventually(lambda: node.get("topics/s/t"), "the topic")
         options = ["--ca-file", "tls.crt", "--api-key-file", "admin.key", "--server"]
-        node.cli("produce", "s/t", *options, f"https://{DAEMON}:{port(node)}", stdin='{"payload": "x"}\n' * 7)
-        self.assertIn("refusing to send the API key unencrypted", node.cli("topic", "list", *options, f"http://{DAEMON}:{port(node)}", code=1))
+        node.cli("produce", "s/t", *options, f"https://{DAEMON}:{node.port()}", stdin='{"payload": "x"}\n' * 7)
+        self.assertIn("refusing to send the API key unencrypted", node.cli("topic", "list", *options, f"http://{DAEMON}:{node.port()}", code=1))
 
-        wait_for(lambda: by_job('sluice_sink_records_total{outcome="delivered"}') == {"api": 7, "metrics": 7}, "the scraped record count")
-        wait_for(lambda: by_job("up") == {"api": 1, "metrics": 1, "wrong_key": 0}, "all three targets")
-        wait_for(lambda: any("401 Unauthorized" in target["lastError"] for target in query("targets")["activeTargets"]), "the rejected scrape")
+        eventually(lambda: by_job('sluice_sink_records_total{outcome="delivered"}') == {"api": 7, "metrics": 7}, "the scraped record count")
+        eventually(lambda: by_job("up") == {"api": 1, "metrics": 1, "wrong_key": 0}, "all three targets")
+        eventually(lambda: any("401 Unauthorized" in target["lastError"] for target in query("targets")["activeTargets"]), "the rejected scrape")
 
 
 if __name__ == "__main__":

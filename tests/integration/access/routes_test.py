@@ -3,7 +3,10 @@
 import collections
 import json
 
-from tests.support.access import ADMIN, SOURCE, VIEWER, WRONG, ClusterTest, connector, https, main, operations, plain, secure, send, wait_for
+from tests.support.access import ADMIN, VIEWER, WRONG, https, operations, plain, secure, send
+from tests.support.cluster import ClusterTest, eventually
+from tests.support.command_line import SOURCE, main
+from tests.support.connector_files import connector
 
 PUBLIC = {"GET /", "GET /console/{file}", "GET /console/{folder}/{file}", "GET /health", "GET /api/v1/whoami", "GET /api/v1/openapi.json"}
 MONITORING = {"GET /health", "GET /ready", "GET /ready/{key}", "GET /metrics"}
@@ -22,7 +25,7 @@ class Routes(ClusterTest):
             secure(node)
         self.cluster.start()
         node = self.nodes[0]
-        wait_for(lambda: node.get("connectors/drain")["state"] == "running", "the sink")
+        eventually(lambda: node.get("connectors/drain")["state"] == "running", "the sink")
         node.create_topic("s/unused")
         routes = operations(node.get("openapi.json"))  # lists the router's routes, documented or not
         described = [route for file in SOURCE.glob("runtime/api/http/openapi/*.json") for route in operations(json.loads(file.read_text()))]

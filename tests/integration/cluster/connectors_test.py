@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 import signal
 
-from tests.support.cluster import ClusterTest, connector, main, wait_for
+from tests.support.cluster import ClusterTest, eventually
+from tests.support.command_line import main
+from tests.support.connector_files import connector
 
 
 class Connectors(ClusterTest):
     def await_progress(self, node):
-        delivered = wait_for(lambda: node.delivered("drain"), "deliveries")
-        wait_for(lambda: node.delivered("drain") > delivered + 50, "more deliveries")
+        delivered = eventually(lambda: node.delivered("drain"), "deliveries")
+        eventually(lambda: node.delivered("drain") > delivered + 50, "more deliveries")
 
     def test_a_job_moves_without_loss_or_duplicates(self):
         self.cluster.deploy("gen", connector("gen", "random_source", "s/gen", config="rate = 50"))
@@ -21,15 +23,15 @@ class Connectors(ClusterTest):
                 owner.process.send_signal(signal.SIGSTOP)
             else:
                 getattr(owner, fault)()
-            wait_for(lambda survivor=survivor, owner=owner: survivor.get("connectors/gen")["node"] != owner.name, "the failover")
+            eventually(lambda survivor=survivor, owner=owner: survivor.get("connectors/gen")["node"] != owner.name, "the failover")
             self.await_progress(survivor)
             if fault == "freeze":
                 owner.process.send_signal(signal.SIGCONT)
             self.cluster.start()
         other = self.cluster.others(self.cluster.owner("gen"))[0]
         self.assertIn("gen", other.cli("topic", "delete", "s/gen", "--yes", code=1))
-        wait_for(lambda: other.get("connectors/gen")["state"] == "paused" or not other.post("connectors/gen/pause"), "the pause")
-        wait_for(lambda: other.delivered("drain") == len(other.payloads("s/gen")), "the last deliveries")
+        eventually(lambda: other.get("connectors/gen")["state"] == "paused" or not other.post("connectors/gen/pause"), "the pause")
+        eventually(lambda: other.delivered("drain") == len(other.payloads("s/gen")), "the last deliveries")
         self.assert_everywhere("s/gen", self.cluster.generated(len(other.payloads("s/gen"))))
         self.assertTrue(other.get("connectors/drain/audit")["consistent"])
 
@@ -44,15 +46,15 @@ class Connectors(ClusterTest):
         for node in self.nodes:
             (node.root / "in.log").write_text(node.name + "\n")
         self.cluster.form()
-        wait_for(lambda: n1.delivered("out") == 3, "a line of each node")
+        eventually(lambda: n1.delivered("out") == 3, "a line of each node")
         n2.kill()
         n1.produce("s/t", ["meanwhile"])
-        wait_for(lambda: n1.delivered("drain") == 4, "the movable sink")
+        eventually(lambda: n1.delivered("drain") == 4, "the movable sink")
         self.assertIn("pinned to node 'n2', which is unreachable", n1.cli("connector", "status", "out", code=1))
         owners = {row["key"]: row["node"] for row in n1.get("connectors")["connectors"] if row["key"] != "drain"}
         self.assertEqual(owners, {"logs_n1": "n1", "logs_n2": "n2", "logs_n3": "n3", "out": "n2"})
         self.cluster.start()
-        wait_for(lambda: n1.delivered("out") == 4, "the pinned sink")
+        eventually(lambda: n1.delivered("out") == 4, "the pinned sink")
         self.assertEqual(sorted(n1.payloads("s/t")), ["meanwhile", "n1", "n2", "n3"])
         self.assertEqual([(path.parent.name, len(path.read_text().splitlines())) for path in self.cluster.root.glob("*/out.ndjson")], [("n2", 4)])
 
@@ -63,11 +65,11 @@ class Connectors(ClusterTest):
         other = self.cluster.others(owner)[0]
         other.deploy("drain", connector("drain", "null_sink", "s/other"))
         self.assertIn("changed", other.cli("reload"))
-        self.assertIn(f"'{other.name}'", wait_for(lambda: owner.get("cluster")["problems"], "the conflict")[0])
+        self.assertIn(f"'{other.name}'", eventually(lambda: owner.get("cluster")["problems"], "the conflict")[0])
         for node in self.nodes:
             (node.root / "connectors.d/drain.toml").unlink()
             node.cli("reload")
-        wait_for(lambda: other.get("connectors")["connectors"] == [], "the removal")
+        eventually(lambda: other.get("connectors")["connectors"] == [], "the removal")
 
 
 if __name__ == "__main__":

@@ -4,7 +4,9 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from tests.support.cluster import ClusterTest, connector, main, wait_for
+from tests.support.cluster import ClusterTest, eventually
+from tests.support.command_line import main
+from tests.support.connector_files import connector
 
 RELEASED = Path(__file__).resolve().parents[2] / "compat/c36166b"
 
@@ -30,7 +32,7 @@ class Membership(ClusterTest):
         n1, _, n3 = self.nodes
         self.cluster.form()
         n3.kill()
-        wait_for(lambda: n1.get("cluster")["members"][2]["supported_feature_level"] is None, "the loss of n3")
+        eventually(lambda: n1.get("cluster")["members"][2]["supported_feature_level"] is None, "the loss of n3")
         self.assertIn("node 'n3' is unreachable", n1.cli("cluster", "upgrade", "--yes", code=1))
         self.assertEqual((n1.data / "member").read_bytes()[:2], bytes([1, 0]))
 
@@ -42,10 +44,10 @@ class Membership(ClusterTest):
         refusal = n1.cli("cluster", "upgrade", "--yes", code=1)
         self.assertIn("node 'n3' has not stored the level", refusal)
         self.assertIn("the upgrade is unfinished", refusal)
-        wait_for(lambda: "level 2 is unfinished" in str(n1.get("cluster")["problems"]), "the problem")
+        eventually(lambda: "level 2 is unfinished" in str(n1.get("cluster")["problems"]), "the problem")
         self.assertEqual(n1.get("cluster")["feature_level"], 1)
         obstacle.rmdir()
-        wait_for(lambda: n1.post("cluster/upgrade"), "the upgrade")
+        eventually(lambda: n1.post("cluster/upgrade"), "the upgrade")
         self.cluster.await_health()
         self.assertEqual(n3.get("cluster")["feature_level"], 2)
 
@@ -105,20 +107,20 @@ class Membership(ClusterTest):
         self.cluster.form()
         owner = self.cluster.owner("drain")
         survivor = self.cluster.others(owner)[0]
-        wait_for(lambda: owner.get("connectors/drain")["state"] == "running" and survivor.get("topics"), "the sink")
+        eventually(lambda: owner.get("connectors/drain")["state"] == "running" and survivor.get("topics"), "the sink")
         survivor.stop()
         shutil.copytree(survivor.data / "groups/0-0", survivor.root / "catalog")
         self.cluster.start()
         owner.stop()
         survivor.produce("s/t", ["before"])
-        wait_for(lambda: survivor.delivered("drain") == 1 and survivor.payloads("s/t"), "the new owner")
+        eventually(lambda: survivor.delivered("drain") == 1 and survivor.payloads("s/t"), "the new owner")
         self.cluster.stop()
         shutil.rmtree(survivor.data / "groups/0-0")
         shutil.copytree(survivor.root / "catalog", survivor.data / "groups/0-0")
         self.assertNotIn("incomplete", survivor.cli("cluster", "recover", "--accept-loss"))
         self.grow_from(survivor)
         survivor.produce("s/t", ["after"])
-        wait_for(lambda: survivor.delivered("drain") == 2, "the delivery after recovery")
+        eventually(lambda: survivor.delivered("drain") == 2, "the delivery after recovery")
 
     def test_a_released_data_directory_grows_to_three_and_five_nodes(self):
         n1 = self.nodes[0]
@@ -126,11 +128,11 @@ class Membership(ClusterTest):
         expected = [json.loads(line) for line in (n1.root / "expected.ndjson").read_text().splitlines()]
 
         def check(node):
-            wait_for(lambda: node.delivered("drain") == len(expected), "the sink's offsets")
-            wait_for(lambda: node.get("connectors/idle")["state"] == "paused", "the paused sink")
-            wait_for(lambda: node.get("connectors/generate")["state"] == "running", "the source")
+            eventually(lambda: node.delivered("drain") == len(expected), "the sink's offsets")
+            eventually(lambda: node.get("connectors/idle")["state"] == "paused", "the paused sink")
+            eventually(lambda: node.get("connectors/generate")["state"] == "running", "the source")
             self.assertEqual([json.loads(line) for line in node.cli("consume", "s/t").splitlines()], expected)
-            self.assertTrue(wait_for(lambda: node.get("connectors/drain/audit"), "the audit")["consistent"])
+            self.assertTrue(eventually(lambda: node.get("connectors/drain/audit"), "the audit")["consistent"])
         self.grow_from(n1)
         check(self.nodes[2])
         self.cluster.stop()
@@ -147,13 +149,13 @@ class Membership(ClusterTest):
         n1, n2, n3 = self.nodes
         n1.deploy("drain", connector("drain", "null_sink", "s/t"))
         n1.start()
-        wait_for(lambda: n1.get("connectors/drain")["state"] == "running", "the sink")
+        eventually(lambda: n1.get("connectors/drain")["state"] == "running", "the sink")
         n1.produce("s/t", ["trimmed"])
-        wait_for(lambda: n1.delivered("drain") == 1, "the first delivery")
+        eventually(lambda: n1.delivered("drain") == 1, "the first delivery")
         segments = set(n1.data.glob("groups/*/*.log"))
         n1.post("topics/s/t/purge")
         n1.produce("s/t", ["kept"])
-        wait_for(lambda: n1.delivered("drain") == 2 and segments - set(n1.data.glob("groups/*/*.log")), "the removal of a segment")
+        eventually(lambda: n1.delivered("drain") == 2 and segments - set(n1.data.glob("groups/*/*.log")), "the removal of a segment")
         n1.stop()
         self.grow_from(n1)
         n3.kill()
@@ -169,7 +171,7 @@ class Membership(ClusterTest):
         n3.cli("cluster", "recover", "--accept-loss")
         self.grow_from(n3)
         self.assertEqual(n2.produce("s/t", ["recovered"]), 2)
-        wait_for(lambda: n2.delivered("drain") == 3, "the delivery after recovery")
+        eventually(lambda: n2.delivered("drain") == 3, "the delivery after recovery")
         self.assert_everywhere("s/t", ["kept", "recovered"])
 
 

@@ -2,7 +2,8 @@
 import re
 import socket
 
-from tests.support.cluster import ClusterTest, main, wait_for
+from tests.support.cluster import ClusterTest, eventually
+from tests.support.command_line import main
 
 
 class Replication(ClusterTest):
@@ -19,7 +20,7 @@ class Replication(ClusterTest):
             self.cluster.start()
         self.cluster.kill_all()
         self.nodes[0].start()
-        wait_for(lambda: self.nodes[0].get("cluster"), "the first node")
+        eventually(lambda: self.nodes[0].get("cluster"), "the first node")
         self.assertEqual(len(list(self.cluster.runtime_dir.iterdir())), 3, "a node removed the watermark of another")
         self.cluster.start()
         self.assert_everywhere("s/t", expected)
@@ -32,7 +33,7 @@ class Replication(ClusterTest):
         self.assert_everywhere("s/t", ["kept"])
         n2.kill()
         n3.kill()
-        wait_for(lambda: not n1.get("cluster")["quorum"], "the loss of quorum")
+        eventually(lambda: not n1.get("cluster")["quorum"], "the loss of quorum")
         self.assertIn("cannot reach n2, n3", n1.cli("produce", "s/t", "--lines", stdin="refused\n", code=1))
         self.assertIn("no quorum", n1.cli("cluster", "status", code=1))
         self.assertEqual(n1.payloads("s/t"), ["kept"])
@@ -52,10 +53,10 @@ class Replication(ClusterTest):
             view = self.cluster.replicas("catalog")[primary.name]["view"]
             primary.kill()
             primary.start()
-            wait_for(lambda view=view: any(it["state"] == "primary" and it["view"] > view for it in self.cluster.replicas("catalog").values()),
+            eventually(lambda view=view: any(it["state"] == "primary" and it["view"] > view for it in self.cluster.replicas("catalog").values()),
                      "a catalog election")
         self.cluster.start()
-        wait_for(lambda: self.cluster.replicas("s/t/0")[late.name]["state"] == "backup", "the late backup")
+        eventually(lambda: self.cluster.replicas("s/t/0")[late.name]["state"] == "backup", "the late backup")
         # Partition 1 began in a view whose primary is the late node. Its empty log must not win.
         for node in (n1, n2, late):
             self.assertEqual([node.payloads("s/t", partition) for partition in range(3)], [["p0"], ["p1"], ["p2"]])
@@ -69,13 +70,13 @@ class Replication(ClusterTest):
         self.assert_everywhere("s/t", ["old"])
         n3.kill()
         n1.produce("s/t", ["missed"])
-        wait_for(lambda: n1.post("topics/s/t/purge"), "the purge")
+        eventually(lambda: n1.post("topics/s/t/purge"), "the purge")
         n2.cli("topic", "delete", "s/deleted", "--yes")
         n2.produce("s/t", ["new"])
-        wait_for(lambda: all(list(node.data.glob("groups/*/*.offered")) for node in (n1, n2)), "the removal of the first segment")
+        eventually(lambda: all(list(node.data.glob("groups/*/*.offered")) for node in (n1, n2)), "the removal of the first segment")
         self.cluster.start()
         self.assert_everywhere("s/t", ["new"])
-        wait_for(lambda: len(list(n3.data.glob("groups/*"))) == 2, "the removal of the deleted topic")
+        eventually(lambda: len(list(n3.data.glob("groups/*"))) == 2, "the removal of the deleted topic")
         n1.kill()
         self.assertEqual(n3.produce("s/t", ["last"]), 3)
 
@@ -87,11 +88,11 @@ class Replication(ClusterTest):
         def settled():
             return all(member["primaries"] == 3 and all(it["idle"] for it in member["replicas"].values())
                        for member in n1.get("cluster")["members"])
-        wait_for(settled, "three idle primaries on each node")
+        eventually(settled, "three idle primaries on each node")
         n2.stop()
-        wait_for(lambda: sum(member["primaries"] for member in n1.get("cluster")["members"]) == 9, "the handover")
+        eventually(lambda: sum(member["primaries"] for member in n1.get("cluster")["members"]) == 9, "the handover")
         self.cluster.start()
-        wait_for(settled, "the return of the primaries")
+        eventually(settled, "the return of the primaries")
         for name in ("socket_reads", "inbound_frames"):
             self.assertRegex(n1.request("GET", "/metrics"), rf'sluice_replica_{name}_total{{peer="n2"}} [1-9]')
 
@@ -105,13 +106,13 @@ class Replication(ClusterTest):
             n3.configure(self.nodes, **settings)
             n3.cli("cluster", "init")
             n3.start()
-            wait_for(lambda code=code: code in n1.log() and code in n3.log(), code)
+            eventually(lambda code=code: code in n1.log() and code in n3.log(), code)
             n3.kill()
         host, port = n1.address.split(":")
         seen = len(n1.log())
         with socket.create_connection((host, int(port))) as connection:
             connection.sendall(b"GET / HTTP/1.1\r\n" + b"\xff" * 4096)
-            wait_for(lambda: re.search(r"bus\.(handshake_failed|bad_frame)", n1.log()[seen:]), "the refusal of garbage")
+            eventually(lambda: re.search(r"bus\.(handshake_failed|bad_frame)", n1.log()[seen:]), "the refusal of garbage")
         n1.produce("s/t", ["only"])
         self.assert_everywhere("s/t", ["only"])
 

@@ -1,16 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The web console in headless Chromium, against real daemons. Usage: console_test.py BUILD SOURCE [TEST...]"""
+"""The web console in headless Chromium, against real daemons. Usage: console_test.py BUILD [TEST...]"""
 import json
 import re
 import sys
 import unittest
 from urllib.parse import quote
 
-from tests.support import chromium
-from tests.integration.console.back_end import BackEnd
-from tests.support.cluster import Cluster, connector, wait_for
-from tests.integration.console.page import Page
 from selenium.webdriver.common.keys import Keys
+
+from tests.integration.console.back_end import BackEnd
+from tests.integration.console.page import Page
+from tests.support import chromium
+from tests.support.cluster import Cluster, eventually
+from tests.support.command_line import main
+from tests.support.connector_files import connector
 
 KEYS = {"admin": "admin-key-of-the-console-test", "read_only": "reader-key-of-the-console-test"}
 BEYOND_DOUBLE = 2**53 + 1
@@ -45,7 +48,7 @@ class Standalone(BrowserTest):
             config.writelines(f'[[http.api_keys]]\nname = "{role}"\nrole = "{role}"\nkey = "{key}"\n' for role, key in KEYS.items())
         cls.node.start()
         cls.addClassCleanup(cls.node.stop)
-        wait_for(lambda: cls.node.request("GET", "/ready"), "the daemon")
+        eventually(lambda: cls.node.request("GET", "/ready"), "the daemon")
         page.load(port_of(cls.node))
         cls.sign_in(KEYS["admin"])
         page.see("No connectors yet")
@@ -66,7 +69,7 @@ class Standalone(BrowserTest):
     def define(self, key, plugin, topic, config=""):
         self.node.post("definitions", definition=connector(key, plugin, topic, config=config))
         self.addCleanup(self.node.request, "DELETE", f"/api/v1/definitions/{key}", "{}")
-        wait_for(lambda: self.node.get(f"connectors/{key}")["state"] == "running", key)
+        eventually(lambda: self.node.get(f"connectors/{key}")["state"] == "running", key)
 
     def produce(self, topic, *records):
         self.node.request("POST", f"/api/v1/topics/{topic}/records", "\n".join(map(json.dumps, records)))
@@ -132,7 +135,7 @@ class Standalone(BrowserTest):
         page.fill("payload", repaired)
         page.click("Retry")
         page.see("replaced", "td")
-        wait_for(lambda: repaired.encode() in back_end.received, "the repaired record")
+        eventually(lambda: repaired.encode() in back_end.received, "the repaired record")
         self.assertEqual(back_end.authorization, "Bearer s3cret-token")
 
         for key in ("orders", "billing"):
@@ -168,7 +171,7 @@ class Standalone(BrowserTest):
         page.click("1")
         page.fill("payload", page.find("[name=payload]").get_property("value").replace("invalid", "good"))
         page.click("Retry")
-        wait_for(lambda: back_end.received == [b"good\r\nline"], "an edit that keeps the carriage return")
+        eventually(lambda: back_end.received == [b"good\r\nline"], "an edit that keeps the carriage return")
 
         page.go("connectors/strict/logs")
         page.see("dead letter", "td")
@@ -262,13 +265,13 @@ class Standalone(BrowserTest):
         page.find(".badge", "paused")
         self.produce("web/replay", {"payload": "a"}, {"payload": "b"})
         page.click("Resume")
-        wait_for(lambda: back_end.received == [b"a", b"b"], "delivery")
+        eventually(lambda: back_end.received == [b"a", b"b"], "delivery")
         page.click("Seek…")
         page.fill("target", "offset")
         page.fill("position", "1")
         page.click("Reset offsets")
         page.see("Reset the offsets of replay")
-        wait_for(lambda: back_end.received == [b"a", b"b", b"b"], "the replay")
+        eventually(lambda: back_end.received == [b"a", b"b", b"b"], "the replay")
         page.click("Restart")
         page.see("Restarted replay")
 
@@ -322,4 +325,4 @@ class ThreeNodes(BrowserTest):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[3:], verbosity=2)
+    main()

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Operates the console as a user does: by visible labels, and waiting for what should appear."""
-from selenium.common.exceptions import StaleElementReferenceException, TimeoutException
+from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException
 from selenium.webdriver.common.by import By
-from selenium.webdriver.support.ui import Select, WebDriverWait
+from selenium.webdriver.support.ui import Select
+
+from tests.support.waiting import Timeout, wait_for
 
 FIND = """
 const [selector, label] = arguments;
@@ -17,8 +19,8 @@ class Page:
 
     def until(self, condition, what):
         try:
-            return WebDriverWait(self.driver, 90, 0.1, [StaleElementReferenceException]).until(lambda _: condition())
-        except TimeoutException:
+            return wait_for(condition, what, 90, interval=0.1, tolerate=(NoSuchElementException, StaleElementReferenceException))
+        except Timeout:
             raise AssertionError(f"timed out waiting for {what}; the page shows:\n{self.texts('body')[0]}\n{self.script_errors()}") from None
 
     def load(self, port):

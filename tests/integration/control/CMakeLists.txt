@@ -3,6 +3,6 @@
 file(GLOB control_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.py)
 foreach(file IN LISTS control_tests)
   get_filename_component(name ${file} NAME_WE)
-  add_test(NAME Control.${name} COMMAND Python3::Interpreter ${file} ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+  sluice_python_test(Control.${name} ${file})
   set_tests_properties(Control.${name} PROPERTIES LABELS "integration" TIMEOUT 180)
 endforeach()

@@ -9,7 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from tests.support.demo import Daemon, main, wait_for
+from tests.support.command_line import main
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 SINK = """key = "out"
 type = "sink"
@@ -27,7 +29,7 @@ plugin_config = {{url = "http://127.0.0.1:{port}/"}}
 
 class BackupCase(unittest.TestCase):
     def setUp(self):
-        self.daemon = Daemon({})
+        self.daemon = DemoDaemon({})
         self.addCleanup(self.daemon.remove)
         self.root = Path(self.daemon.root)
         self.backup = self.root / "backup"
@@ -57,7 +59,7 @@ class DedupKeys(BackupCase):
         super().setUp()
         self.daemon.write("connectors.d/out.toml", SINK.format(path=self.root / "out.json"))
         self.daemon.start()
-        wait_for(lambda: self.status()["state"] == "running", 60, "running sink")
+        wait_for(lambda: self.status()["state"] == "running", "running sink", 60)
         self.deliver("A0", "A1", "A2")
 
     def status(self):
@@ -66,7 +68,7 @@ class DedupKeys(BackupCase):
     def deliver(self, *payloads):
         self.produce(*payloads)
         end = len(self.consume())
-        wait_for(lambda: [p["committed_next"] for p in self.status()["partitions"]] == [end], 30, "commit")
+        wait_for(lambda: [p["committed_next"] for p in self.status()["partitions"]] == [end], "commit", 30)
 
     def expect_output(self, payloads):
         records = [json.loads(line) for line in self.daemon.read("out.json").splitlines()]
@@ -93,7 +95,7 @@ class DedupKeys(BackupCase):
         self.backup.rename(self.daemon.data)
         for payloads in (["C0", "C1", "C2", "C3"], ["C4"]):
             self.daemon.start()
-            wait_for(lambda: self.status()["state"] == "error", 30, "refusal")
+            wait_for(lambda: self.status()["state"] == "error", "refusal", 30)
             self.assertEqual(self.status()["last_error"]["code"], "pipeline.position_beyond_log")
             self.produce(*payloads)
             self.daemon.stop()
@@ -124,9 +126,9 @@ class IdempotencyKeys(BackupCase):
         self.daemon.write("connectors.d/out.toml", HTTP_SINK.format(port=server.server_port))
 
         def deliver(*payloads):
-            wait_for(lambda: self.daemon.get("/api/v1/connectors/out")["state"] == "running", 60, "running sink")
+            wait_for(lambda: self.daemon.get("/api/v1/connectors/out")["state"] == "running", "running sink", 60)
             self.produce(*payloads)
-            wait_for(lambda: set(payloads) <= {payload for _, payload in server.requests}, 60, "delivery")
+            wait_for(lambda: set(payloads) <= {payload for _, payload in server.requests}, "delivery", 60)
 
         self.daemon.start()
         deliver("A0", "A1", "A2")
@@ -152,7 +154,7 @@ class Copies(BackupCase):
         done, acknowledged = threading.Event(), []
 
         def append(topic, record):
-            status, _, text = self.daemon.post(f"/api/v1/topics/s/{topic}/records", json.dumps(record), "application/x-ndjson")
+            status, _, text = self.daemon.http_post(f"/api/v1/topics/s/{topic}/records", json.dumps(record), "application/x-ndjson")
             self.assertEqual(status, 200, text)
 
         def write():
@@ -167,7 +169,7 @@ class Copies(BackupCase):
         with ThreadPoolExecutor() as pool:
             writer = pool.submit(write)
             try:
-                wait_for(lambda: len(acknowledged) > 100 or writer.done(), 60, "load")
+                wait_for(lambda: len(acknowledged) > 100 or writer.done(), "load", 60)
                 for name in "abc":
                     at_least[name] = len(acknowledged)
                     self.daemon.run_json("backup", str(self.backup / name))

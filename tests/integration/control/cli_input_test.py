@@ -6,7 +6,9 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from tests.support.demo import PROGRAM, SINK_TOML, Daemon, DaemonTest, main, wait_for
+from tests.support.command_line import PROGRAM, main
+from tests.support.demo import SINK_TOML, DaemonTest, DemoDaemon
+from tests.support.waiting import wait_for
 
 ENCODINGS = ("utf-8", "utf-8-sig", "utf-16", "utf-32")
 
@@ -30,9 +32,9 @@ class Produce(DaemonTest):
         command = [PROGRAM, "produce", self.topic, "--lines", "--config", self.daemon.config]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, bufsize=0) as producer:
             producer.stdin.write(b"a\nb")
-            wait_for(lambda: self.payloads() == ["a"], 30, "first line")
+            wait_for(lambda: self.payloads() == ["a"], "first line", 30)
             producer.stdin.write(b"c\n")
-            wait_for(lambda: self.payloads() == ["a", "bc"], 30, "second line")
+            wait_for(lambda: self.payloads() == ["a", "bc"], "second line", 30)
         self.assertEqual(producer.returncode, 0)
 
     def test_bad_input_names_its_cause(self):
@@ -55,7 +57,7 @@ class Produce(DaemonTest):
 
 class Offline(unittest.TestCase):
     def setUp(self):
-        self.daemon = Daemon({})
+        self.daemon = DemoDaemon({})
         self.addCleanup(self.daemon.remove)
 
     def check(self, contents, name="drain"):

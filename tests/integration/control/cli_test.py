@@ -2,7 +2,9 @@
 """Every online command against a running daemon, as tables and as JSON."""
 import json
 
-from tests.support.demo import DaemonTest, main, wait_for
+from tests.support.command_line import main
+from tests.support.demo import DaemonTest
+from tests.support.waiting import wait_for
 
 
 class OnlineTest(DaemonTest):
@@ -32,19 +34,19 @@ class OnlineTest(DaemonTest):
 
     def test_pause_and_resume(self):
         self.ok("connector", "pause", "drain")
-        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["state"] == "paused", 20, "paused sink")
+        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["state"] == "paused", "paused sink", 20)
         code, _, err = self.daemon.run("connector", "pause", "drain")
         self.assertEqual(code, 1)
         self.assertIn("pipeline.already_paused", err)
         self.assertIn("paused", self.ok("why", "drain"))
         self.ok("connector", "resume", "drain")
-        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["state"] == "running", 20, "running sink")
+        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["state"] == "running", "running sink", 20)
 
     def test_restart_keeps_the_accounting(self):
         before = self.daemon.get("/api/v1/connectors/drain")["restarts"]
         self.ok("connector", "restart", "drain")
-        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["restarts"] == before + 1, 20, "a restart that is counted")
-        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["state"] == "running", 20, "running sink")
+        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["restarts"] == before + 1, "a restart that is counted", 20)
+        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["state"] == "running", "running sink", 20)
         self.assertEqual(self.daemon.run_json("connector", "audit", "drain")["consistent"], True)
 
     def test_topics(self):
@@ -119,7 +121,8 @@ class OnlineTest(DaemonTest):
 
     def test_explicit_server(self):
         import subprocess
-        from tests.support.demo import PROGRAM
+
+        from tests.support.command_line import PROGRAM
         for server in (f"http://127.0.0.1:{self.daemon.port()}", f"unix:{self.daemon.data}/sluice.sock"):
             done = subprocess.run([PROGRAM, "topic", "list", "--server", server, "--json"], capture_output=True, timeout=30, check=False)
             self.assertEqual(done.returncode, 0, done.stderr)
@@ -129,7 +132,8 @@ class OnlineTest(DaemonTest):
         code, _, err = self.daemon.run("doctor")
         self.assertEqual(code, 0, err)
         import subprocess
-        from tests.support.demo import PROGRAM
+
+        from tests.support.command_line import PROGRAM
         done = subprocess.run([PROGRAM, "log", "dump", self.daemon.data], capture_output=True, timeout=30, check=False)
         self.assertEqual(done.returncode, 7)
         self.assertIn(b"storage.locked", done.stderr)

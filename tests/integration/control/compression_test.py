@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The topic option `compression`, and the offline tools on compressed logs. Usage: compression_test.py BUILD SOURCE"""
+"""The topic option `compression`, and the offline tools on compressed logs. Usage: compression_test.py BUILD"""
 import json
 import shutil
 import signal
@@ -7,7 +7,9 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from tests.support.demo import PROGRAM, Daemon, main, wait_for
+from tests.support.command_line import PROGRAM, main
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 LINES = [f"GET /orders/{number} HTTP/1.1 200" for number in range(300)]
 
@@ -22,17 +24,17 @@ def values(field, ndjson):
 
 class Compression(unittest.TestCase):
     def test_the_default_can_be_configured(self):
-        daemon = Daemon(extra='[defaults.topic]\ncompression = "zstd"')
+        daemon = DemoDaemon(extra='[defaults.topic]\ncompression = "zstd"')
         self.addCleanup(daemon.remove)
         daemon.start()
-        wait_for(lambda: daemon.run("topic", "describe", "demo/random")[0] == 0, 60, "topic")
+        wait_for(lambda: daemon.run("topic", "describe", "demo/random")[0] == 0, "topic", 60)
         self.assertRegex(daemon.run("topic", "describe", "demo/random")[1], "compression +zstd")
-        status, _, body = daemon.post("/api/v1/topics", '{"name": "s/t", "compression": "gzip"}')
+        status, _, body = daemon.http_post("/api/v1/topics", '{"name": "s/t", "compression": "gzip"}')
         self.assertEqual(status, 400)
         self.assertIn("use lz4, zstd or none", body)
 
     def test_records_survive_a_kill_and_a_restore(self):
-        daemon = Daemon({})
+        daemon = DemoDaemon({})
         self.addCleanup(daemon.remove)
         daemon.start()
         codecs = ["lz4", "zstd", "none"]

@@ -6,9 +6,10 @@ import re
 import socket
 import subprocess
 import unittest
-from pathlib import Path
 
-from tests.support.demo import PROGRAM, Daemon, main, wait_for
+from tests.support.command_line import PROGRAM, main
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 # Without capabilities, root obeys file modes like any other user.
 UNPRIVILEGED = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] if os.geteuid() == 0 else []
@@ -16,9 +17,10 @@ UNPRIVILEGED = ["setpriv", "--bounding-set=-all", "--inh-caps=-all"] if os.geteu
 
 class Diagnosis(unittest.TestCase):
     def setUp(self):
-        self.daemon = Daemon({})
+        self.daemon = DemoDaemon({})
         self.addCleanup(self.daemon.remove)
-        self.root = Path(self.daemon.root)
+        self.root = self.daemon.root
+        self.daemon.log_path = self.root / "daemon.out"  # the cases read *.log
 
     def connector(self, plugin, config, extra=""):
         head = f'key = "c"\ntype = "{plugin.split("_")[1]}"\nplugin = "{plugin}"\nstreams = [{{stream = "s", topic = "t"}}]\n'
@@ -31,11 +33,10 @@ class Diagnosis(unittest.TestCase):
         return done.stdout + done.stderr
 
     def start(self):
-        self.daemon.process = subprocess.Popen([*UNPRIVILEGED, PROGRAM, "run", "--config", self.daemon.config], stderr=subprocess.DEVNULL)
-        wait_for(self.daemon.is_ready, 60, "ready daemon")
+        self.daemon.start(wrapper=UNPRIVILEGED)
 
     def eventually(self, pattern, *arguments):
-        wait_for(lambda: re.search(pattern, self.says(*arguments)), 30, pattern)
+        wait_for(lambda: re.search(pattern, self.says(*arguments)), pattern, 30)
 
     def test_check_runs_the_plugins_own_validation(self):
         self.connector("http_sink", 'url = "localhost/events"')

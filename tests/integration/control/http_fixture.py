@@ -7,7 +7,8 @@ import re
 import socket
 import unittest
 
-from tests.support.demo import Daemon, wait_for
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 
 def exchange(port, request):
@@ -21,7 +22,7 @@ class HttpConnectorTest(unittest.TestCase):
     """One daemon per test. Each connector has the topic test/KEY."""
 
     def setUp(self):
-        self.daemon = Daemon({})
+        self.daemon = DemoDaemon({})
         self.addCleanup(self.daemon.remove)
 
     def connector(self, key, plugin, settings):
@@ -33,12 +34,12 @@ class HttpConnectorTest(unittest.TestCase):
         return self.daemon.get(f"/api/v1/connectors/{key}")
 
     def error(self, key):
-        return wait_for(lambda: self.status(key)["last_error"], 60, f"error of {key}")
+        return wait_for(lambda: self.status(key)["last_error"], f"error of {key}", 60)
 
     def start_webhook(self, settings=""):
         self.connector("hook", "webhook_source", f'port = 0\npath = "/in"\n{settings}')
         self.daemon.start()
-        found = wait_for(lambda: re.search(r"listening on (\S+:(\d+)/in)", self.daemon.read("daemon.log")), 60, "listening webhook")
+        found = wait_for(lambda: re.search(r"listening on (\S+:(\d+)/in)", self.daemon.read("daemon.log")), "listening webhook", 60)
         self.url, self.port = found.group(1), int(found.group(2))
 
     def payloads(self):

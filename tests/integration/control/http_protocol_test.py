@@ -10,8 +10,8 @@ import time
 import urllib.error
 import urllib.request
 
-from tests.support.demo import PROGRAM, main
 from tests.integration.control.http_fixture import HttpConnectorTest, exchange
+from tests.support.command_line import PROGRAM, main
 
 PRODUCE = "/api/v1/topics/test/hook/records"
 HOST = "Host: localhost\r\n"
@@ -59,7 +59,7 @@ class ProtocolTest(HttpConnectorTest):
             date = re.search(r"\nDate: (\w{3}, \d\d \w{3} \d{4} [\d:]{8} GMT)", head).group(1)
             self.assertAlmostEqual(email.utils.parsedate_to_datetime(date).timestamp(), time.time(), delta=120)
         self.assertEqual(int(self.daemon.http("HEAD", "/health")[1]["Content-Length"]), len(self.daemon.http("GET", "/health")[2]))
-        self.assertEqual(self.daemon.post("/health")[1]["Allow"], "GET, HEAD")
+        self.assertEqual(self.daemon.http_post("/health")[1]["Allow"], "GET, HEAD")
 
     def test_an_absolute_target_overrides_the_host_header(self):
         for port, path in self.posts:

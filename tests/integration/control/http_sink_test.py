@@ -9,15 +9,14 @@ import shutil
 import socket
 import ssl
 import subprocess
-import sys
 import threading
 from unittest import mock
 
-from tests.support.demo import PROGRAM, main, wait_for
 from tests.integration.control.http_fixture import HttpConnectorTest
-
 from tests.support.certificates import make_certificate
+from tests.support.command_line import PROGRAM, main
 from tests.support.ports import reserve_port
+from tests.support.waiting import wait_for
 
 OK = b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 TRUNCATED = b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n[{}]"
@@ -53,19 +52,19 @@ class HttpSinkTest(HttpConnectorTest):
         self.connector(key, "http_sink", f'url = "{url}"\nconnect.max_attempts = 1\n{settings}')
 
     def produce(self, key):
-        wait_for(lambda: self.status(key)["state"] == "running", 60, f"running {key}")
-        self.assertEqual(self.daemon.post(f"/api/v1/topics/test/{key}/records", '{"payload":"hello"}')[0], 200)
+        wait_for(lambda: self.status(key)["state"] == "running", f"running {key}", 60)
+        self.assertEqual(self.daemon.http_post(f"/api/v1/topics/test/{key}/records", '{"payload":"hello"}')[0], 200)
 
     def deliver(self, key):
         self.produce(key)
-        wait_for(lambda: self.status(key)["partitions"][0]["accounting"]["delivered"] == 1, 60, f"delivery by {key}")
+        wait_for(lambda: self.status(key)["partitions"][0]["accounting"]["delivered"] == 1, f"delivery by {key}", 60)
 
     def start_proxy(self):
         port = reserve_port()
         self.daemon.write("proxy.conf", f"Listen 127.0.0.1\nPort {port}\nBasicAuth user password\n")
         proxy = self.enterContext(subprocess.Popen(["tinyproxy", "-d", "-c", f"{self.daemon.root}/proxy.conf"], stdout=subprocess.DEVNULL))
         self.addCleanup(proxy.kill)
-        wait_for(lambda: f":{port:04X} 00000000:0000 0A" in pathlib.Path("/proc/net/tcp").read_text(), 30, "listening proxy")
+        wait_for(lambda: f":{port:04X} 00000000:0000 0A" in pathlib.Path("/proc/net/tcp").read_text(), "listening proxy", 30)
         return port
 
     def test_only_an_unknown_result_is_sent_again(self):
@@ -135,7 +134,7 @@ class HttpSinkTest(HttpConnectorTest):
         url = f"http://127.0.0.1:{closed.getsockname()[1]}/"
         self.connector("out", "http_sink", f'url = "{url}"\nconnect = {{ base_delay = "1m", max_delay = "1m" }}')
         self.daemon.start()
-        wait_for(lambda: self.status("out")["connect_attempts"] == 1, 30, "failed attempt")
+        wait_for(lambda: self.status("out")["connect_attempts"] == 1, "failed attempt", 30)
         why = self.daemon.run("connector", "why", "out")[1]
         for part in ("Connection refused", "attempt", "next retry"):
             self.assertIn(part, why)

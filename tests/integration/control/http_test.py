@@ -7,7 +7,10 @@ import os
 import socket
 import stat
 
-from tests.support.demo import DaemonTest, main, parse_metrics, wait_for
+from tests.support.command_line import main
+from tests.support.demo import DaemonTest
+from tests.support.metrics import parse_metrics
+from tests.support.waiting import wait_for
 
 PAUSE = "/api/v1/connectors/drain/pause"
 JSON = {"Content-Type": "application/json", "X-Sluice-Request": "1"}
@@ -36,7 +39,7 @@ class RefusalTest(DaemonTest):
             self.problem(self.daemon.http("POST", PAUSE, "{}", {"Content-Type": kind, "X-Sluice-Request": "1"}), 415, "http.unsupported_media_type")
 
     def test_refused_mutations_change_nothing(self):
-        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["state"] == "running", 20, "running sink")
+        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["state"] == "running", "running sink", 20)
 
     def test_no_cross_origin_grant(self):
         status, headers, _ = self.daemon.http("OPTIONS", PAUSE, headers={"Origin": "http://evil.example", "Access-Control-Request-Method": "POST"})
@@ -49,21 +52,21 @@ class RefusalTest(DaemonTest):
                      "/api/v1/connectors/nobody/dead-letters"):
             self.assertEqual(self.daemon.http("GET", path)[0], 404, path)
         self.assertEqual(self.daemon.http("GET", "/api/v1/topics/no/topic")[0], 404)
-        self.assertEqual(self.daemon.post("/api/v1/connectors/nobody/pause")[0], 404)
+        self.assertEqual(self.daemon.http_post("/api/v1/connectors/nobody/pause")[0], 404)
 
     def test_wrong_method_is_405(self):
         self.problem(self.daemon.http("GET", PAUSE), 405, "http.method_not_allowed")
         self.problem(self.daemon.http("DELETE", "/api/v1/topics"), 405, "http.method_not_allowed")
 
     def test_conflicts_are_409(self):
-        self.assertEqual(self.daemon.post("/api/v1/topics", '{"name": "t/twice"}')[0], 201)
-        self.assertEqual(self.daemon.post("/api/v1/topics", '{"name": "t/twice"}')[0], 409)
-        self.assertEqual(self.daemon.post("/api/v1/connectors/drain/resume")[0], 409)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics", '{"name": "t/twice"}')[0], 201)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics", '{"name": "t/twice"}')[0], 409)
+        self.assertEqual(self.daemon.http_post("/api/v1/connectors/drain/resume")[0], 409)
 
     def test_bad_input_is_400(self):
         for body in ("", "[]", "{", '{"name": "no-slash"}', '{"name": "a/b", "partition": 2}', '{"name": "a/b", "partitions": 0}',
                      '{"name": "a/b", "partitions": 5000}', '{"name": "a/b", "enforce_fsync": 1}', '{"name": "../etc/passwd"}'):
-            self.assertEqual(self.daemon.post("/api/v1/topics", body)[0], 400, body)
+            self.assertEqual(self.daemon.http_post("/api/v1/topics", body)[0], 400, body)
         for query in ("offset=x", "offset=-1", "limit=1000000", "partition=9", "time=yesterday", "offset=1&time=2026-01-01T00:00:00Z", "offset=1&offset=2"):
             self.assertEqual(self.daemon.http("GET", f"/api/v1/topics/demo/random/records?partition=0&{query}")[0], 400, query)
         self.assertEqual(self.daemon.http("GET", "/api/v1/topics/demo/random/records")[0], 400)
@@ -112,12 +115,12 @@ class AnswerTest(DaemonTest):
             self.assertEqual(samples[f"sluice_sink_lag_records{{{labels}}}"], 0)
 
     def test_records_come_back_whole(self):
-        self.assertEqual(self.daemon.post("/api/v1/topics", '{"name": "t/whole"}')[0], 201)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics", '{"name": "t/whole"}')[0], 201)
         sent = [{"key": "k", "payload": "grün\n\u0000", "headers": [{"name": "h", "value": "1"}, {"name": "h", "value_base64": "/w=="}], "format": 2,
                  "schema_id": 9, "id": "0f" * 16, "origin_timestamp_us": 77},
                 {"key_base64": base64.b64encode(b"\xff\x00").decode(), "payload": None}, {"key": "", "payload": ""}, {"payload": "no key"}]
         body = "\n".join(json.dumps(record) for record in sent)
-        status, _, text = self.daemon.post("/api/v1/topics/t/whole/records", body, "application/x-ndjson")
+        status, _, text = self.daemon.http_post("/api/v1/topics/t/whole/records", body, "application/x-ndjson")
         self.assertEqual((status, json.loads(text)["appended"]), (200, 4), text)
         status, headers, text = self.daemon.http("GET", "/api/v1/topics/t/whole/records")
         got = [json.loads(line) for line in text.splitlines()]
@@ -131,16 +134,16 @@ class AnswerTest(DaemonTest):
         self.assertEqual(len({record["id"] for record in got}), 4)
 
     def test_a_bad_line_appends_nothing_and_is_named(self):
-        self.assertEqual(self.daemon.post("/api/v1/topics", '{"name": "t/none"}')[0], 201)
-        status, _, text = self.daemon.post("/api/v1/topics/t/none/records", '{"payload": "a"}\n{"payload": 7}\n')
+        self.assertEqual(self.daemon.http_post("/api/v1/topics", '{"name": "t/none"}')[0], 201)
+        status, _, text = self.daemon.http_post("/api/v1/topics/t/none/records", '{"payload": "a"}\n{"payload": 7}\n')
         self.assertEqual((status, json.loads(text)["context"]["line"]), (400, "2"))
         self.assertEqual(self.daemon.get("/api/v1/topics/t/none")["partitions"][0]["next_offset"], 0)
 
     def test_equal_keys_share_a_partition(self):
-        self.assertEqual(self.daemon.post("/api/v1/topics", '{"name": "t/keys", "partitions": 8}')[0], 201)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics", '{"name": "t/keys", "partitions": 8}')[0], 201)
         for _ in range(3):
             body = "\n".join(json.dumps({"key": f"k{n}", "payload": str(n)}) for n in range(40))
-            self.assertEqual(self.daemon.post("/api/v1/topics/t/keys/records", body, "application/x-ndjson")[0], 200)
+            self.assertEqual(self.daemon.http_post("/api/v1/topics/t/keys/records", body, "application/x-ndjson")[0], 200)
         places = {}
         for partition in range(8):
             for line in self.daemon.http("GET", f"/api/v1/topics/t/keys/records?partition={partition}&limit=1000")[2].splitlines():
@@ -150,9 +153,9 @@ class AnswerTest(DaemonTest):
         self.assertGreater(len(set.union(*places.values())), 1)
 
     def test_reading_by_time_and_from_the_end(self):
-        self.assertEqual(self.daemon.post("/api/v1/topics", '{"name": "t/time"}')[0], 201)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics", '{"name": "t/time"}')[0], 201)
         for n in range(3):
-            self.assertEqual(self.daemon.post("/api/v1/topics/t/time/records", json.dumps({"payload": str(n)}))[0], 200)
+            self.assertEqual(self.daemon.http_post("/api/v1/topics/t/time/records", json.dumps({"payload": str(n)}))[0], 200)
         records = [json.loads(line) for line in self.daemon.http("GET", "/api/v1/topics/t/time/records")[2].splitlines()]
         later = self.daemon.http("GET", f"/api/v1/topics/t/time/records?time={records[1]['timestamp']}")[2].splitlines()
         self.assertEqual([json.loads(line)["payload"] for line in later], ["1", "2"])
@@ -160,34 +163,34 @@ class AnswerTest(DaemonTest):
         self.assertEqual((status, text, headers["Sluice-Next-Offset"]), (200, "", "3"))
 
     def test_a_quiet_topic_gives_up_what_has_reached_its_age(self):
-        self.assertEqual(self.daemon.post("/api/v1/topics", '{"name": "t/aging", "retention_age_ms": 999}')[0], 400)
-        self.assertEqual(self.daemon.post("/api/v1/topics", '{"name": "t/aging", "retention_age_ms": 1000}')[0], 201)
-        self.assertEqual(self.daemon.post("/api/v1/topics/t/aging/records", '{"payload": "a"}')[0], 200)
-        wait_for(lambda: self.daemon.get("/api/v1/topics/t/aging")["partitions"][0]["first_offset"] == 1, 20, "expired record")
-        self.assertEqual(json.loads(self.daemon.post("/api/v1/topics/t/aging/records", '{"payload": "b"}')[2])["partitions"][0]["base_offset"], 1)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics", '{"name": "t/aging", "retention_age_ms": 999}')[0], 400)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics", '{"name": "t/aging", "retention_age_ms": 1000}')[0], 201)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics/t/aging/records", '{"payload": "a"}')[0], 200)
+        wait_for(lambda: self.daemon.get("/api/v1/topics/t/aging")["partitions"][0]["first_offset"] == 1, "expired record", 20)
+        self.assertEqual(json.loads(self.daemon.http_post("/api/v1/topics/t/aging/records", '{"payload": "b"}')[2])["partitions"][0]["base_offset"], 1)
 
     def test_a_purge_takes_every_record_and_offsets_go_on(self):
-        self.assertEqual(self.daemon.post("/api/v1/topics", '{"name": "t/purged"}')[0], 201)
-        self.assertEqual(self.daemon.post("/api/v1/topics/t/purged/records", '{"payload": "a"}\n{"payload": "b"}\n', "application/x-ndjson")[0], 200)
-        status, _, text = self.daemon.post("/api/v1/topics/t/purged/purge")
+        self.assertEqual(self.daemon.http_post("/api/v1/topics", '{"name": "t/purged"}')[0], 201)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics/t/purged/records", '{"payload": "a"}\n{"payload": "b"}\n', "application/x-ndjson")[0], 200)
+        status, _, text = self.daemon.http_post("/api/v1/topics/t/purged/purge")
         topic = json.loads(text)
         self.assertEqual((status, topic["purged"], topic["partitions"][0]["first_offset"], topic["partitions"][0]["next_offset"]), (200, 2, 2, 2))
         self.assertEqual(self.daemon.http("GET", "/api/v1/topics/t/purged/records?offset=0")[0], 409)
-        self.assertEqual(json.loads(self.daemon.post("/api/v1/topics/t/purged/records", '{"payload": "c"}')[2])["partitions"][0]["base_offset"], 2)
-        self.assertEqual(json.loads(self.daemon.post("/api/v1/topics/t/purged/purge")[2])["purged"], 1)
-        self.assertEqual(self.daemon.post("/api/v1/topics/t/purged/purge", '{"partition": 0}')[0], 400)
-        self.assertEqual(self.daemon.post("/api/v1/topics/t/nowhere/purge")[0], 404)
+        self.assertEqual(json.loads(self.daemon.http_post("/api/v1/topics/t/purged/records", '{"payload": "c"}')[2])["partitions"][0]["base_offset"], 2)
+        self.assertEqual(json.loads(self.daemon.http_post("/api/v1/topics/t/purged/purge")[2])["purged"], 1)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics/t/purged/purge", '{"partition": 0}')[0], 400)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics/t/nowhere/purge")[0], 404)
 
     def test_a_deleted_topic_is_gone_and_a_new_one_begins_anew(self):
-        self.assertEqual(self.daemon.post("/api/v1/topics", '{"name": "t/deleted", "partitions": 2}')[0], 201)
-        self.assertEqual(self.daemon.post("/api/v1/topics/t/deleted/records", '{"payload": "a", "partition": 1}')[0], 200)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics", '{"name": "t/deleted", "partitions": 2}')[0], 201)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics/t/deleted/records", '{"payload": "a", "partition": 1}')[0], 200)
         before = self.daemon.get("/api/v1/topics/t/deleted")
         self.assertEqual(self.daemon.http("DELETE", "/api/v1/topics/t/deleted")[0], 403)
         status, _, text = self.daemon.http("DELETE", "/api/v1/topics/t/deleted", headers=JSON)
         self.assertEqual((status, json.loads(text)["partitions"][1]["next_offset"]), (200, 1))
         self.assertEqual(self.daemon.http("GET", "/api/v1/topics/t/deleted")[0], 404)
         self.assertEqual(self.daemon.http("DELETE", "/api/v1/topics/t/deleted", headers=JSON)[0], 404)
-        self.assertEqual(self.daemon.post("/api/v1/topics", '{"name": "t/deleted"}')[0], 201)
+        self.assertEqual(self.daemon.http_post("/api/v1/topics", '{"name": "t/deleted"}')[0], 201)
         after = self.daemon.get("/api/v1/topics/t/deleted")
         self.assertEqual(after["partitions"][0]["next_offset"], 0)
         self.assertGreater(after["incarnation"], before["incarnation"])

@@ -10,7 +10,7 @@ import tomllib
 import unittest
 from pathlib import Path
 
-from tests.support.demo import BUILD, PROGRAM, main
+from tests.support.command_line import BUILD, PROGRAM, main
 
 
 class Init(unittest.TestCase):

@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """How the daemon starts and ends: exit codes, files it leaves, what a restart remembers."""
 import os
-import resource
 import signal
 import socket
 import subprocess
 import unittest
 
-from tests.support.demo import BUILD, PROGRAM, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
+from tests.support.command_line import BUILD, PROGRAM, main
+from tests.support.demo import SINK_TOML, SOURCE_TOML, DemoDaemon
+from tests.support.waiting import wait_for
 
 
 class LifecycleTest(unittest.TestCase):
     def make(self, *arguments, **options):
-        daemon = Daemon(*arguments, **options)
+        daemon = DemoDaemon(*arguments, **options)
         self.addCleanup(daemon.remove)
         return daemon
 
@@ -27,14 +28,14 @@ class LifecycleTest(unittest.TestCase):
     def test_sigint_does_the_same_and_sighup_nothing(self):
         daemon = self.make().start()
         daemon.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: "SIGHUP: reloading" in daemon.read("daemon.log"), 10, "log line about SIGHUP")
+        wait_for(lambda: "SIGHUP: reloading" in daemon.read("daemon.log"), "log line about SIGHUP", 10)
         self.assertTrue(daemon.is_ready())
         self.assertEqual(daemon.stop(signal.SIGINT), 0, daemon.read("daemon.log"))
 
     def test_sigterm_under_load_leaves_0_and_a_restart_goes_on_where_it_was(self):
         daemon = self.make({"numbers": SOURCE_TOML.replace("count = 500", "count = 0").replace("rate = 100000", "rate = 0"), "drain": SINK_TOML}).start()
         for _ in range(2):
-            wait_for(lambda: daemon.get("/api/v1/connectors/drain")["bytes_out"] > 1_000_000, 60, "a megabyte through the sink")
+            wait_for(lambda: daemon.get("/api/v1/connectors/drain")["bytes_out"] > 1_000_000, "a megabyte through the sink", 60)
             self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
             daemon.start()
             self.assertTrue(daemon.get("/api/v1/connectors/drain/audit")["consistent"])
@@ -44,9 +45,7 @@ class LifecycleTest(unittest.TestCase):
         daemon = self.make({"numbers": SOURCE_TOML.replace("count = 500", "count = 0").replace("rate = 100000", "rate = 0")})
         # Room for the daemon's own copy of the plugin, so that it is the log which meets the limit.
         limit = os.path.getsize(os.path.join(BUILD, "plugins/random_source.so")) + (1 << 20)
-        with open(os.path.join(daemon.root, "daemon.log"), "ab") as log:
-            daemon.process = subprocess.Popen([PROGRAM, "run", "--config", daemon.config], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                              preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (limit, limit)))
+        daemon.spawn(wrapper=["prlimit", f"--fsize={limit}"])
         self.assertEqual(daemon.process.wait(timeout=60), 6, daemon.read("daemon.log"))
         self.assertRegex(daemon.read("daemon.log"), r"sluice: acknowledged data cannot be kept durable: .*groups/.*File too large.*partition=demo/random")
 
@@ -103,7 +102,7 @@ class LifecycleTest(unittest.TestCase):
         daemon.start()
         states = {c["key"]: c["state"] for c in daemon.get("/ready")["connectors"]}
         self.assertEqual(states["bad"], "error")
-        wait_for(lambda: daemon.get("/api/v1/connectors/drain")["state"] == "running", 20, "running sink")
+        wait_for(lambda: daemon.get("/api/v1/connectors/drain")["state"] == "running", "running sink", 20)
         self.assertIn("bad.toml:", daemon.run("why", "bad")[1])
         self.assertEqual(daemon.http("GET", "/ready/bad")[0], 503)
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
@@ -113,18 +112,18 @@ class LifecycleTest(unittest.TestCase):
         self.assertEqual(daemon.run("connector", "pause", "drain")[0], 0)
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
         daemon.start()
-        wait_for(lambda: daemon.get("/api/v1/connectors/drain")["state"] == "paused", 20, "paused sink")
+        wait_for(lambda: daemon.get("/api/v1/connectors/drain")["state"] == "paused", "paused sink", 20)
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
 
     def test_log_dump_of_a_stopped_daemon(self):
         daemon = self.make().start()
-        wait_for(lambda: daemon.get("/api/v1/connectors/drain")["state"] == "running", 20, "running sink")
+        wait_for(lambda: daemon.get("/api/v1/connectors/drain")["state"] == "running", "running sink", 20)
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
         done = subprocess.run([PROGRAM, "log", "dump", daemon.data, "--json"], capture_output=True, timeout=60, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn(b'"kind"', done.stdout)
         self.assertIn(b'"segment"', done.stdout)
-        self.assertEqual(subprocess.run([PROGRAM, "log", "dump", daemon.root + "/nowhere"], capture_output=True, timeout=30, check=False).returncode, 1)
+        self.assertEqual(subprocess.run([PROGRAM, "log", "dump", daemon.root / "nowhere"], capture_output=True, timeout=30, check=False).returncode, 1)
 
 
 if __name__ == "__main__":

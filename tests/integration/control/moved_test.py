@@ -3,7 +3,9 @@
 import json
 import os
 
-from tests.support.demo import DaemonTest, main, wait_for
+from tests.support.command_line import main
+from tests.support.demo import DaemonTest
+from tests.support.waiting import wait_for
 
 
 class MovedTest(DaemonTest):
@@ -14,8 +16,8 @@ class MovedTest(DaemonTest):
 
     def test_seek_lets_a_sink_have_records_again(self):
         self.assertIn("offsets reset", self.ok("connector", "seek", "drain", "--offset", "earliest"))
-        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["state"] == "running", 20, "running sink")
-        wait_for(lambda: self.delivered() >= 500, 20, "500 records again")
+        wait_for(lambda: self.daemon.get("/api/v1/connectors/drain")["state"] == "running", "running sink", 20)
+        wait_for(lambda: self.delivered() >= 500, "500 records again", 20)
         self.assertTrue(self.daemon.run_json("connector", "audit", "drain")["consistent"])
         code, _, err = self.daemon.run("connector", "seek", "drain", "--offset", "501000")
         self.assertEqual(code, 1)
@@ -28,7 +30,7 @@ class MovedTest(DaemonTest):
         shown["state"]["bytes"] = "490"
         self.daemon.write("state.json", json.dumps(shown))
         self.assertIn("resumes from the imported state", self.ok("state", "import", "numbers", os.path.join(self.daemon.root, "state.json")))
-        wait_for(lambda: self.daemon.run_json("state", "show", "numbers")["state"]["in"] == 510, 20, "the last ten numbers again")
+        wait_for(lambda: self.daemon.run_json("state", "show", "numbers")["state"]["in"] == 510, "the last ten numbers again", 20)
         self.assertTrue(self.daemon.run_json("connector", "audit", "numbers")["consistent"])
         restarts = self.daemon.get("/api/v1/connectors/numbers")["restarts"]
         self.daemon.write("state.json", json.dumps({**shown, "state": {**shown["state"], "writer_version": "9" * 65}}))

@@ -2,10 +2,10 @@
 """What the daemon tells a service manager: a socket of the test in the place of systemd's."""
 import os
 import socket
-import subprocess
 import unittest
 
-from tests.support.demo import PROGRAM, SINK_TOML, SOURCE_TOML, Daemon, main
+from tests.support.command_line import main
+from tests.support.demo import SINK_TOML, SOURCE_TOML, DemoDaemon
 
 
 class NotifySocketTest(unittest.TestCase):
@@ -14,13 +14,11 @@ class NotifySocketTest(unittest.TestCase):
         manager = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.addCleanup(manager.close)
         manager.settimeout(60)
-        daemon = Daemon({"numbers": SOURCE_TOML, "drain": SINK_TOML})
+        daemon = DemoDaemon({"numbers": SOURCE_TOML, "drain": SINK_TOML})
         self.addCleanup(daemon.remove)
         address = address or os.path.join(daemon.root, "notify")
         manager.bind(address.replace("@", "\0", 1))
-        with open(os.path.join(daemon.root, "daemon.log"), "ab") as log:
-            daemon.process = subprocess.Popen([PROGRAM, "run", "--config", daemon.config], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                              env={**os.environ, "NOTIFY_SOCKET": address, **environment})
+        daemon.spawn(environment={"NOTIFY_SOCKET": address, **environment})
         return daemon, manager
 
     def test_it_is_told_of_the_beginning_each_heartbeat_and_the_end(self):
@@ -44,7 +42,7 @@ class NotifySocketTest(unittest.TestCase):
         self.assertEqual(daemon.process.wait(timeout=60), 0, daemon.read("daemon.log"))
 
     def test_a_message_that_does_not_arrive_is_a_warning(self):
-        daemon = Daemon({"numbers": SOURCE_TOML, "drain": SINK_TOML})
+        daemon = DemoDaemon({"numbers": SOURCE_TOML, "drain": SINK_TOML})
         self.addCleanup(daemon.remove)
         os.environ["NOTIFY_SOCKET"] = os.path.join(daemon.root, "nobody")
         try:

@@ -8,7 +8,9 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.support.demo import BUILD, PROGRAM, SOURCE, Daemon, main, wait_for
+from tests.support.command_line import BUILD, PROGRAM, SOURCE, main
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 
 def run(*arguments):
@@ -18,7 +20,7 @@ def run(*arguments):
 
 class OfflineTest(unittest.TestCase):
     def make(self, *arguments, **options):
-        daemon = Daemon(*arguments, **options)
+        daemon = DemoDaemon(*arguments, **options)
         self.addCleanup(daemon.remove)
         return daemon
 
@@ -121,7 +123,7 @@ class OfflineTest(unittest.TestCase):
 
     def test_log_verify_says_what_a_start_would_do(self):
         daemon = self.make().start()
-        wait_for(lambda: (daemon.get("/api/v1/connectors/numbers")["source"] or {}).get("appended") == 500, 60, "500 records")
+        wait_for(lambda: (daemon.get("/api/v1/connectors/numbers")["source"] or {}).get("appended") == 500, "500 records", 60)
         self.assertEqual(run("log", "verify", daemon.data)[0], 7)  # in use
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
         code, out, err = run("log", "verify", daemon.data, "--json")

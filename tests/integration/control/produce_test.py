@@ -8,7 +8,8 @@ import subprocess
 import threading
 import unittest
 
-from tests.support.demo import PROGRAM, Daemon, main
+from tests.support.command_line import PROGRAM, main
+from tests.support.demo import DemoDaemon
 
 
 class LossyProxy(http.server.ThreadingHTTPServer):
@@ -77,7 +78,7 @@ class LossyProxy(http.server.ThreadingHTTPServer):
 
 class ProduceTest(unittest.TestCase):
     def start(self):
-        daemon = Daemon({})
+        daemon = DemoDaemon({})
         self.addCleanup(daemon.remove)
         return daemon.start()
 
@@ -163,17 +164,17 @@ class ProduceTest(unittest.TestCase):
         path = "/api/v1/topics/demo/numbers/records?"
         for query in ("producer=" + "a" * 32, "request=1&partition=0", "producer=xyz&request=1&partition=0",
                       "producer=" + "0" * 32 + "&request=1&partition=0", "producer=" + "a" * 32 + "&request=1"):
-            self.assertEqual(daemon.post(path + query, '{"payload":"a"}')[0], 400, query)
+            self.assertEqual(daemon.http_post(path + query, '{"payload":"a"}')[0], 400, query)
         numbered = path + "producer=" + "a" * 32 + "&partition=0&origin_timestamp_us=5&request="
         for body in ('{"payload":"a"}\n{"payload":"b","partition":1}', '{"payload":"b","partition":1}', "\n"):
-            self.assertEqual(daemon.post(numbered + "1", body)[0], 400, body)
-        first = daemon.post(numbered + "1", '{"payload":"a"}')
+            self.assertEqual(daemon.http_post(numbered + "1", body)[0], 400, body)
+        first = daemon.http_post(numbered + "1", '{"payload":"a"}')
         self.assertEqual(first[0], 200, first[2])
-        self.assertEqual(daemon.post(numbered + "1", '{"payload":"a"}')[2], first[2])
+        self.assertEqual(daemon.http_post(numbered + "1", '{"payload":"a"}')[2], first[2])
         for request, payload, status, code in (("1", "b", 409, "partition.request_reuse"), ("3", "b", 409, "partition.out_of_sequence")):
-            answer = daemon.post(numbered + request, json.dumps({"payload": payload}))
+            answer = daemon.http_post(numbered + request, json.dumps({"payload": payload}))
             self.assertEqual((answer[0], json.loads(answer[2])["code"]), (status, code))
-        stranger = daemon.post(numbered.replace("a" * 32, "b" * 32) + "2", '{"payload":"b"}')
+        stranger = daemon.http_post(numbered.replace("a" * 32, "b" * 32) + "2", '{"payload":"b"}')
         self.assertEqual((stranger[0], json.loads(stranger[2])["code"]), (404, "partition.producer_unknown"))
         self.assertEqual(self.payloads(daemon, "demo/numbers"), ["a"])
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))

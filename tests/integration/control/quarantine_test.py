@@ -3,7 +3,9 @@
 import os
 import unittest
 
-from tests.support.demo import BUILD, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
+from tests.support.command_line import BUILD, main
+from tests.support.demo import SINK_TOML, SOURCE_TOML, DemoDaemon
+from tests.support.waiting import wait_for
 
 
 def bad_sink(config):
@@ -13,7 +15,7 @@ def bad_sink(config):
 
 class QuarantineTest(unittest.TestCase):
     def setUp(self):
-        self.daemon = Daemon({"numbers": SOURCE_TOML, "drain": SINK_TOML})
+        self.daemon = DemoDaemon({"numbers": SOURCE_TOML, "drain": SINK_TOML})
         self.addCleanup(self.daemon.remove)
 
     def crash(self, config):
@@ -29,7 +31,7 @@ class QuarantineTest(unittest.TestCase):
         return self.daemon.get(f"/api/v1/connectors/{key}")
 
     def outcome(self, key):
-        wait_for(lambda: self.connector(key)["state"] != "starting", 60, f"end of the start of {key}")
+        wait_for(lambda: self.connector(key)["state"] != "starting", f"end of the start of {key}", 60)
         return self.connector(key)
 
     def delivered(self, key):
@@ -44,7 +46,7 @@ class QuarantineTest(unittest.TestCase):
                          [["bad", "SIGSEGV", "write"], ["bad", "SIGSEGV", "write"], ["bad", "SIGABRT", "write"]])
 
         self.daemon.start()
-        wait_for(lambda: self.delivered("drain") == 500, 60, "500 delivered records")
+        wait_for(lambda: self.delivered("drain") == 500, "500 delivered records", 60)
         held = self.outcome("bad")
         self.assertEqual(held["state"], "error")
         self.assertEqual(held["last_error"]["code"], "pipeline.quarantined")
@@ -58,10 +60,10 @@ class QuarantineTest(unittest.TestCase):
         self.assertEqual(self.outcome("bad")["state"], "error", "a start is no release")
         code, _, err = self.daemon.run("connector", "restart", "bad")
         self.assertEqual(code, 0, err)
-        wait_for(lambda: self.delivered("bad") == 500, 60, "500 records from the one that was let go")
+        wait_for(lambda: self.delivered("bad") == 500, "500 records from the one that was let go", 60)
         self.assertEqual(self.daemon.stop(), 0, self.daemon.read("daemon.log"))
         self.daemon.start()
-        wait_for(lambda: self.connector("bad")["state"] == "running", 60, "released connector after the next start")
+        wait_for(lambda: self.connector("bad")["state"] == "running", "released connector after the next start", 60)
         self.assertEqual(self.daemon.stop(), 0, self.daemon.read("daemon.log"))
 
     def test_in_a_process_of_its_own_it_starts_again(self):
@@ -69,7 +71,7 @@ class QuarantineTest(unittest.TestCase):
             self.crash('do = "segfault"')
         self.daemon.write("connectors.d/bad.toml", bad_sink('do = "nothing"').replace("[[streams]]", 'isolation = "process"\n[[streams]]'))
         self.daemon.start()
-        wait_for(lambda: self.delivered("bad") == 500, 60, "500 delivered records")
+        wait_for(lambda: self.delivered("bad") == 500, "500 delivered records", 60)
         self.assertEqual(self.daemon.stop(), 0, self.daemon.read("daemon.log"))
 
 

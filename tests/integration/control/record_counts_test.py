@@ -6,7 +6,9 @@ import shutil
 import signal
 import unittest
 
-from tests.support.demo import SINK_TOML, Daemon, main, wait_for
+from tests.support.command_line import main
+from tests.support.demo import SINK_TOML, DemoDaemon
+from tests.support.waiting import wait_for
 
 TOPIC = "/api/v1/topics/demo/random"
 SINK = "/api/v1/connectors/drain"
@@ -14,22 +16,22 @@ SINK = "/api/v1/connectors/drain"
 
 class RecordCounts(unittest.TestCase):
     def setUp(self):
-        self.daemon = Daemon({"drain": SINK_TOML.replace("partitions = 2", "")}, 'runtime_dir = "run"')
+        self.daemon = DemoDaemon({"drain": SINK_TOML.replace("partitions = 2", "")}, 'runtime_dir = "run"')
         self.addCleanup(self.daemon.remove)
         self.daemon.start()
-        wait_for(lambda: self.sink()["state"] == "running", 60, "running sink")
+        wait_for(lambda: self.sink()["state"] == "running", "running sink", 60)
 
     def sink(self):
         return self.daemon.get("/api/v1/connectors")["connectors"][0]
 
     def produce(self, body):
-        status, _, text = self.daemon.post(f"{TOPIC}/records", body, "application/x-ndjson")
+        status, _, text = self.daemon.http_post(f"{TOPIC}/records", body, "application/x-ndjson")
         self.assertEqual(status, 200, text)
 
     def test_a_gap_is_neither_records_nor_lag(self):
         self.produce('{"payload":"a"}\n' * 8)
-        wait_for(lambda: self.sink()["out"] == 8, 60, "8 delivered records")
-        self.daemon.post(f"{SINK}/pause")
+        wait_for(lambda: self.sink()["out"] == 8, "8 delivered records", 60)
+        self.daemon.http_post(f"{SINK}/pause")
         self.daemon.stop(signal.SIGKILL)
         shutil.rmtree(f"{self.daemon.root}/run")
         self.daemon.start()
@@ -42,22 +44,22 @@ class RecordCounts(unittest.TestCase):
         self.assertEqual(partition["records"], 10)
         self.assertEqual(self.sink()["lag_records"], 2)
         self.assertGreater(self.sink()["lag_seconds"], 0)
-        self.daemon.post(f"{SINK}/resume")
-        wait_for(lambda: self.sink()["out"] == 10, 60, "10 delivered records")
+        self.daemon.http_post(f"{SINK}/resume")
+        wait_for(lambda: self.sink()["out"] == 10, "10 delivered records", 60)
         self.assertEqual(self.sink()["in"], 10)
-        self.assertEqual(json.loads(self.daemon.post(f"{TOPIC}/purge")[2])["purged"], 10)
+        self.assertEqual(json.loads(self.daemon.http_post(f"{TOPIC}/purge")[2])["purged"], 10)
 
     def test_bodies_give_the_same_records_in_every_encoding(self):
         body = '{"payload":"é"}\r\n{"payload":"z"}'
         encodings = ("utf-8", "utf-8-sig", "utf-16", "utf-16-be")
         for encoding in encodings:
             self.produce(body.encode(encoding))
-        status, _, text = self.daemon.post(f"{TOPIC}/records", gzip.compress(body.encode()), "application/x-ndjson")
+        status, _, text = self.daemon.http_post(f"{TOPIC}/records", gzip.compress(body.encode()), "application/x-ndjson")
         self.assertEqual(status, 400)
         self.assertIn("gzip", text)
         stored = self.daemon.http("GET", f"{TOPIC}/records")[2].splitlines()
         self.assertEqual([json.loads(line)["payload"] for line in stored], ["é", "z"] * len(encodings))
-        created = self.daemon.post("/api/v1/topics", '{"name":"a/b","index_sync":true}'.encode("utf-8-sig"))[2]
+        created = self.daemon.http_post("/api/v1/topics", '{"name":"a/b","index_sync":true}'.encode("utf-8-sig"))[2]
         self.assertTrue(json.loads(created)["options"]["index_sync"])
 
 

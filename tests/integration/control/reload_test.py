@@ -8,7 +8,9 @@ import threading
 import unittest
 from pathlib import Path
 
-from tests.support.demo import Daemon, main, wait_for
+from tests.support.command_line import main
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 CONFIG_INVALID = 5
 
@@ -29,7 +31,7 @@ topic = "lines"
 
 class Reload(unittest.TestCase):
     def prepare(self, extra=""):
-        self.daemon = Daemon({}, extra)
+        self.daemon = DemoDaemon({}, extra)
         self.addCleanup(self.daemon.remove)
         self.root = Path(self.daemon.root)
         self.directory = self.root / "connectors.d"
@@ -62,11 +64,11 @@ class Reload(unittest.TestCase):
 
     def expect_output(self, key, lines):
         output = self.root / f"{key}.out"
-        wait_for(lambda: output.exists() and output.read_text().count("\n") >= len(lines), 60, f"complete output of {key}")
+        wait_for(lambda: output.exists() and output.read_text().count("\n") >= len(lines), f"complete output of {key}", 60)
         self.assertTrue(output.read_text().splitlines() == lines, f"{key} lost, repeated or reordered lines")
 
     def reload(self):
-        status, _, text = self.daemon.post("/api/v1/reload")
+        status, _, text = self.daemon.http_post("/api/v1/reload")
         self.assertEqual(status, 200, text)
         return {row["key"]: row["action"] for row in json.loads(text)["connectors"] if row["action"] != "unchanged"}
 
@@ -111,7 +113,7 @@ class Reload(unittest.TestCase):
                 self.assertEqual(self.reload(), expected)
                 self.assertEqual(set(self.keys()), running)
                 if rng.random() < 0.7:  # otherwise the next reload may catch a connector that is still starting
-                    wait_for(lambda: all(self.status(key)["state"] == "running" for key in running), 60, "running connectors")
+                    wait_for(lambda: all(self.status(key)["state"] == "running" for key in running), "running connectors", 60)
         finally:
             done.set()
             writer.join()

@@ -3,14 +3,16 @@
 import unittest
 from pathlib import Path
 
-from tests.support.demo import BUILD, Daemon, main, wait_for
+from tests.support.command_line import BUILD, main
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 SINK = 'key = "out"\ntype = "sink"\nplugin = "null_sink"\nworkers = 2\n[[streams]]\nstream = "db"\ntopic_pattern = "t.*"\n'
 
 
 class Routing(unittest.TestCase):
     def setUp(self):
-        self.daemon = Daemon({"out": SINK})
+        self.daemon = DemoDaemon({"out": SINK})
         self.addCleanup(self.daemon.remove)
         self.root = Path(self.daemon.root)
         self.daemon.write("connectors.d/in.toml", f"""key = "in"
@@ -34,15 +36,15 @@ folder = "{self.root}"
 
     def test_routed_topics_reach_a_pattern_sink_once_across_a_restart(self):
         self.daemon.start()
-        self.assertEqual(wait_for(lambda: self.status("out")["conditions"], 60, "condition")[0]["code"], "pipeline.no_matching_topic")
+        self.assertEqual(wait_for(lambda: self.status("out")["conditions"], "condition", 60)[0]["code"], "pipeline.no_matching_topic")
         self.emit("state", "t.b", "other", "t.b")
-        wait_for(lambda: self.status("out")["out"] == 2, 60, "first topic")
+        wait_for(lambda: self.status("out")["out"] == 2, "first topic", 60)
         self.emit("t.a", "t.b")
-        wait_for(lambda: self.status("out")["out"] == 4, 60, "second topic")
+        wait_for(lambda: self.status("out")["out"] == 4, "second topic", 60)
         self.assertEqual(self.daemon.stop(), 0)
         self.emit("t.a")
         self.daemon.start()
-        wait_for(lambda: self.status("out")["out"] >= 5, 60, "record after the restart")
+        wait_for(lambda: self.status("out")["out"] >= 5, "record after the restart", 60)
         topics = [topic for topic in self.daemon.get("/api/v1/topics")["topics"] if topic["name"].startswith("db/")]
         self.assertEqual({topic["name"]: sum(p["records"] for p in topic["partitions"]) for topic in topics},
                          {"db/state": 1, "db/other": 1, "db/t.a": 2, "db/t.b": 3})
@@ -54,9 +56,9 @@ folder = "{self.root}"
         acks = self.root / "acks"
         self.emit("-")
         self.daemon.start()
-        wait_for(lambda: acks.exists() and len(acks.read_text()) >= 2, 60, "acks of a new and an unchanged checkpoint")
+        wait_for(lambda: acks.exists() and len(acks.read_text()) >= 2, "acks of a new and an unchanged checkpoint", 60)
         self.emit("t.a", "not valid")
-        wait_for(lambda: self.status("in")["state"] == "error", 60, "error")
+        wait_for(lambda: self.status("in")["state"] == "error", "error", 60)
         self.assertIn("not valid", self.status("in")["last_error"]["text"])
         self.assertEqual(self.daemon.get("/api/v1/connectors/in/state")["state"]["bytes"], "1")
 

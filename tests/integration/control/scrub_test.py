@@ -5,7 +5,10 @@ import os
 import subprocess
 import unittest
 
-from tests.support.demo import PROGRAM, Daemon, main, parse_metrics, wait_for
+from tests.support.command_line import PROGRAM, main
+from tests.support.demo import DemoDaemon
+from tests.support.metrics import parse_metrics
+from tests.support.waiting import wait_for
 
 RECORDS = 40
 RECORD_BYTES = 100_000
@@ -27,7 +30,7 @@ def flip_a_bit(path, position):
 
 class ScrubTest(unittest.TestCase):
     def test_damage_is_found_and_told_and_everything_else_is_served(self):
-        daemon = Daemon({})
+        daemon = DemoDaemon({})
         self.addCleanup(daemon.remove)
         daemon.start()
         self.assertEqual(daemon.run("topic", "create", TOPIC, "--partitions", "1", "--segment-bytes", str(1 << 20), "--compression", "none")[0], 0)
@@ -51,8 +54,8 @@ class ScrubTest(unittest.TestCase):
 
         daemon.start()
         name = f'{{topic="{TOPIC}",partition="0"}}'
-        wait_for(lambda: parse_metrics(daemon.http("GET", "/metrics")[2])[f"sluice_log_scrub_damaged_segments{name}"] == 1, 60, "damage")
-        wait_for(lambda: parse_metrics(daemon.http("GET", "/metrics")[2])[f"sluice_log_scrub_due_segments{name}"] == 0, 60, "whole scrub")
+        wait_for(lambda: parse_metrics(daemon.http("GET", "/metrics")[2])[f"sluice_log_scrub_damaged_segments{name}"] == 1, "damage", 60)
+        wait_for(lambda: parse_metrics(daemon.http("GET", "/metrics")[2])[f"sluice_log_scrub_due_segments{name}"] == 0, "whole scrub", 60)
         samples = parse_metrics(daemon.http("GET", "/metrics")[2])
         self.assertEqual(samples[f"sluice_partition_refused{name}"], 0)
         self.assertGreater(samples[f"sluice_log_scrub_bytes_total{name}"], 1 << 20)
@@ -78,7 +81,7 @@ class ScrubTest(unittest.TestCase):
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
 
     def test_a_start_that_checks_everything_refuses_it(self):
-        daemon = Daemon({}, extra='[recovery]\nverify = "full"')
+        daemon = DemoDaemon({}, extra='[recovery]\nverify = "full"')
         self.addCleanup(daemon.remove)
         daemon.start()
         self.assertEqual(daemon.run("topic", "create", TOPIC, "--partitions", "1", "--segment-bytes", str(1 << 20), "--compression", "none")[0], 0)

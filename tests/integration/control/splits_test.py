@@ -6,7 +6,9 @@ import os
 import signal
 import unittest
 
-from tests.support.demo import Daemon, main, wait_for
+from tests.support.command_line import main
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 KEY = "logs"
 
@@ -31,7 +33,7 @@ split_by_folder = {split}
 
 class SplitsTest(unittest.TestCase):
     def setUp(self):
-        self.daemon = Daemon({})
+        self.daemon = DemoDaemon({})
         self.addCleanup(self.daemon.remove)
         self.written = collections.Counter()
 
@@ -55,7 +57,7 @@ class SplitsTest(unittest.TestCase):
 
     def wait_for_all(self):
         total = sum(self.written.values())
-        wait_for(lambda: (self.status()["source"] or {}).get("appended") == total, 60, f"{total} appended lines")
+        wait_for(lambda: (self.status()["source"] or {}).get("appended") == total, f"{total} appended lines", 60)
 
     def check_log(self):
         """Every line once, and those of a folder in their order."""
@@ -77,7 +79,7 @@ class SplitsTest(unittest.TestCase):
             before = (self.status()["source"] or {}).get("appended", 0)
             for folder in "abcd":
                 self.write(folder, 2000)
-            wait_for(lambda before=before: (self.status()["source"] or {}).get("appended", 0) > before, 60, "lines under way")
+            wait_for(lambda before=before: (self.status()["source"] or {}).get("appended", 0) > before, "lines under way", 60)
             self.daemon.stop(signal.SIGKILL)
         self.configure(2)
         self.daemon.start()
@@ -107,7 +109,7 @@ class SplitsTest(unittest.TestCase):
         self.write("a", 10)
         self.configure(2, split="false")
         self.daemon.start()
-        status = wait_for(lambda: (c := self.status())["state"] == "error" and c, 30, "refusal")
+        status = wait_for(lambda: (c := self.status())["state"] == "error" and c, "refusal", 30)
         self.assertEqual(status["last_error"]["code"], "pipeline.one_worker_only")
         self.assertIn("Remove `workers`", self.daemon.run("connector", "why", KEY)[1])
         self.assertEqual(self.daemon.stop(), 0, self.daemon.read("daemon.log"))

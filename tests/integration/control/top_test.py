@@ -6,14 +6,16 @@ import subprocess
 import termios
 import unittest
 
-from tests.support.demo import PROGRAM, SINK_TOML, SOURCE_TOML, Daemon, main, wait_for
+from tests.support.command_line import PROGRAM, main
+from tests.support.demo import SINK_TOML, SOURCE_TOML, DemoDaemon
+from tests.support.waiting import wait_for
 
 
 class Top(unittest.TestCase):
     def setUp(self):
         steady = SOURCE_TOML.replace("count = 500\nrate = 100000", "rate = 200")
         broken = SINK_TOML.replace('"drain"', '"wrong"\n"\\u001b[5m" = 1')
-        self.daemon = Daemon({"numbers": steady, "drain": SINK_TOML, "wrong": broken})
+        self.daemon = DemoDaemon({"numbers": steady, "drain": SINK_TOML, "wrong": broken})
         self.addCleanup(self.daemon.remove)
         self.daemon.start()
 
@@ -36,7 +38,7 @@ class Top(unittest.TestCase):
             if select.select([self.keyboard], [], [], 0)[0]:
                 shown.extend(os.read(self.keyboard, 65536))
             return text in shown
-        wait_for(appeared, 60, repr(text))
+        wait_for(appeared, repr(text), 60)
 
     def expect_restored_terminal(self, after=b""):
         self.expect(b"\x1b[?1049l", after)
@@ -52,7 +54,7 @@ class Top(unittest.TestCase):
         def is_steady():
             rows = self.daemon.run_json("top", "--interval", "0.5", "--sort", "name")["connectors"]
             return [150 < (row["records_per_second"] or 0) < 250 for row in rows] == [True, True, False]
-        wait_for(is_steady, 60, "rate of about 200 records per second")
+        wait_for(is_steady, "rate of about 200 records per second", 60)
 
     def test_keys_signals_and_a_lost_daemon(self):
         self.start_in_terminal()

@@ -5,7 +5,9 @@ import shutil
 import unittest
 from pathlib import Path
 
-from tests.support.demo import Daemon, main, wait_for
+from tests.support.command_line import main
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 FILTER = '{type = "filter", drop = {field = "drop", equals = true}}'
 SPLIT = '{type = "split", field = "items"}'
@@ -15,7 +17,7 @@ STRICT = 'input_format = "json"\n'
 
 class Transforms(unittest.TestCase):
     def setUp(self):
-        self.daemon = Daemon({})
+        self.daemon = DemoDaemon({})
         self.addCleanup(self.daemon.remove)
         self.root = Path(self.daemon.root)
         (self.root / "out").mkdir()
@@ -68,9 +70,9 @@ plugin_config = {{path = "../out/out.ndjson", format = "ndjson"}}
         self.assertIn("output: 2\n", self.daemon.run("preview", "out", "--topic", "s/t")[1])
         self.configure(sink='transforms = [{type = "jq", program = ".items, .items + 1"}]')
         self.assertEqual(self.daemon.run("reload")[0], 0)
-        wait_for(lambda: self.daemon.get("/api/v1/connectors/out")["state"] == "running", 60, "restart")
+        wait_for(lambda: self.daemon.get("/api/v1/connectors/out")["state"] == "running", "restart", 60)
         self.assertEqual(self.daemon.run("dlq", "retry", "out")[0], 0)
-        wait_for(lambda: self.output()[3:] == ["7", "8"], 60, "retried dead letter")
+        wait_for(lambda: self.output()[3:] == ["7", "8"], "retried dead letter", 60)
 
     def test_stop_delivers_the_records_before_the_failure_and_skip_passes_it(self):
         self.configure(sink=STRICT + 'failure.record = "stop"')

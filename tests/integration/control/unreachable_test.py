@@ -5,13 +5,13 @@ import json
 import os
 import socket
 import ssl
-import subprocess
-import sys
 import unittest
 
-from tests.support.demo import Daemon, main, wait_for
-
+from tests.support.certificates import write_certificate
+from tests.support.command_line import main
+from tests.support.demo import DemoDaemon
 from tests.support.quiet_server import QuietHandler, QuietServer
+from tests.support.waiting import wait_for
 
 # Only the cases that wait for a timeout shorten it. A TLS handshake on a busy machine can take longer than this.
 SHORT_TIMEOUTS = {"hanging_port": 'connect_timeout = "1s"', "silent_server": 'timeout = "2s"'}
@@ -55,9 +55,7 @@ def listener(backlog):
 
 
 def self_signed(folder):
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=127.0.0.1", "-addext",
-                    "subjectAltName=IP:127.0.0.1", "-keyout", f"{folder}/key.pem", "-out", f"{folder}/cert.pem"], check=True,
-                   capture_output=True)
+    write_certificate(f"{folder}/cert.pem", f"{folder}/key.pem", "127.0.0.1")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(f"{folder}/cert.pem", f"{folder}/key.pem")
     return context
@@ -80,7 +78,7 @@ url = "{url}"
 
 class Unreachable(unittest.TestCase):
     def setUp(self):
-        self.daemon = Daemon()
+        self.daemon = DemoDaemon()
         self.addCleanup(self.daemon.remove)
         self.servers = {"unauthorized": Server(401), "not_found": Server(404), "self_signed": Server(200, self_signed(self.daemon.root))}
         for server in self.servers.values():
@@ -126,9 +124,9 @@ class Unreachable(unittest.TestCase):
             self.assert_told(key, row["detail"], row["hint"], "doctor --json")
 
         self.daemon.start()
-        wait_for(lambda: self.delivered("drain") == 500, 60, "500 records of the connectors that work")
+        wait_for(lambda: self.delivered("drain") == 500, "500 records of the connectors that work", 60)
         for key in CASES:
-            problem = wait_for(lambda key=key: self.problem(key), 60, f"problem of {key}")
+            problem = wait_for(lambda key=key: self.problem(key), f"problem of {key}", 60)
             self.assert_told(key, problem["text"], problem["hint"], "status")
             why = self.daemon.run("connector", "why", key)[1]
             self.assertRegex(why, r"demo/random +0 +0 +\d+", "the records that wait")
@@ -145,8 +143,8 @@ class Unreachable(unittest.TestCase):
         for key in ("unauthorized", "not_found"):
             self.servers[key].status = 200
             self.assertEqual(self.daemon.run("connector", "restart", key)[0], 0)
-            wait_for(lambda key=key: self.delivered(key) == 500, 60, f"500 records of {key}")
-            wait_for(lambda key=key: self.daemon.get(f"/api/v1/connectors/{key}")["state"] == "running", 30, f"state running of {key}")
+            wait_for(lambda key=key: self.delivered(key) == 500, f"500 records of {key}", 60)
+            wait_for(lambda key=key: self.daemon.get(f"/api/v1/connectors/{key}")["state"] == "running", f"state running of {key}", 30)
         self.assertEqual(self.daemon.stop(), 0, self.daemon.read("daemon.log"))
 
     def test_the_fix_of_a_self_signed_certificate_holds(self):

@@ -9,13 +9,10 @@ import http.client
 import socket
 import ssl
 import subprocess
-import sys
-from pathlib import Path
 
-from tests.support.demo import main
 from tests.integration.control.http_fixture import HttpConnectorTest
-
 from tests.support.certificates import make_certificate
+from tests.support.command_line import main
 
 GZIP = {"Content-Encoding": "gzip"}
 TEXT = '{"name":"Zoë"}\n{"id":18446744073709551617}'

@@ -6,7 +6,9 @@ import re
 import signal
 import unittest
 
-from tests.support.demo import Daemon, main, wait_for
+from tests.support.command_line import main
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 HOOKS_TOML = """key = "hooks"
 type = "source"
@@ -26,10 +28,10 @@ max_body = "64KiB"
 class WebhookTest(unittest.TestCase):
     def start(self, toml=None):
         if toml is not None:
-            self.daemon = Daemon({"hooks": toml})
+            self.daemon = DemoDaemon({"hooks": toml})
             self.addCleanup(self.daemon.remove)
         self.daemon.start()
-        wait_for(lambda: self.daemon.get("/api/v1/connectors/hooks")["state"] == "running", 30, "running source")
+        wait_for(lambda: self.daemon.get("/api/v1/connectors/hooks")["state"] == "running", "running source", 30)
         self.port = int(re.findall(r"listening on http://127\.0\.0\.1:(\d+)/in", self.daemon.read("daemon.log"))[-1])
 
     def post(self, body, chunked=False):
@@ -62,10 +64,10 @@ class WebhookTest(unittest.TestCase):
     def test_a_paused_source_sends_its_senders_away(self):
         self.start(HOOKS_TOML)
         self.assertEqual(self.daemon.run("connector", "pause", "hooks")[0], 0)
-        wait_for(lambda: self.daemon.get("/api/v1/connectors/hooks")["state"] == "paused", 30, "paused source")
+        wait_for(lambda: self.daemon.get("/api/v1/connectors/hooks")["state"] == "paused", "paused source", 30)
         self.assertEqual(self.post(b"too early"), (503, "5"))
         self.assertEqual(self.daemon.run("connector", "resume", "hooks")[0], 0)
-        wait_for(lambda: self.post(b"in time")[0] == 200, 30, "answer 200")
+        wait_for(lambda: self.post(b"in time")[0] == 200, "answer 200", 30)
         self.assertEqual(self.payloads(), ["in time"])
 
     def test_in_a_process_of_its_own_it_answers_the_same(self):

@@ -2,8 +2,8 @@
 """The allow-list, tried on files that the test creates. Validation opens no connection."""
 import json
 
-from tests.support.cluster import main
 from tests.integration.definitions.definitions_fixture import StandaloneTest, definition, put
+from tests.support.command_line import main
 
 
 def adding(value):

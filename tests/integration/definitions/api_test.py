@@ -4,8 +4,10 @@ import hmac
 import json
 import tomllib
 
-from tests.support.cluster import connector, main, wait_for
 from tests.integration.definitions.definitions_fixture import StandaloneTest, definition, put
+from tests.support.cluster import eventually
+from tests.support.command_line import main
+from tests.support.connector_files import connector
 
 
 class Lifecycle(StandaloneTest):
@@ -17,7 +19,7 @@ class Lifecycle(StandaloneTest):
         def deliver(number):
             self.await_running("life")
             node.produce("s/life", [f'{{"n":{number}}}'])
-            wait_for(lambda: node.delivered("life") == number, "delivery")
+            eventually(lambda: node.delivered("life") == number, "delivery")
 
         (node.root / "life.toml").write_bytes(first.replace("\n", "\r\n").encode("utf-16"))
         self.assertIn("life was created (version 1)", node.cli("connector", "create", "life.toml"))
@@ -99,7 +101,7 @@ class Lifecycle(StandaloneTest):
         shown["plugin_config"]["url"] = f"http://***@{self.host}/new?Api_Key=***"
         seen.append(self.run_connector(shown))
         node.produce("s/sec", ['{"a":"x","b":"x"}'])
-        path, headers, body = wait_for(lambda: self.server.received, "a request")[0]
+        path, headers, body = eventually(lambda: self.server.received, "a request")[0]
         self.assertEqual((path, headers["X-Key"], headers["X-Ref"]), ("/new?Api_Key=hunter2-q", "hunter2-second", "open-value"))
         self.assertEqual(headers["Authorization"], "Basic bWU6aHVudGVyMi11cmw=")
         hashes = {step["fields"][0]: hmac.digest(step["secret"].encode(), b"x", "sha256").hex() for step in steps}
@@ -123,7 +125,7 @@ class Lifecycle(StandaloneTest):
                          [(['{"n":3}'], False, False), ([], True, False), ([], False, True)])
         self.assertEqual(node.post("preview", definition="", records=[{"payload": "{ }"}])["results"][0]["outputs"][0]["payload"], "{ }")
         put(node, definition("gen", "random_source", top={"transforms": [{"type": "route", "topic": "routed"}]}, count=1))
-        wait_for(lambda: ["s/gen", "s/routed"] in [row["topics"] for row in node.get("connectors")["connectors"]], "the routed topic")
+        eventually(lambda: ["s/gen", "s/routed"] in [row["topics"] for row in node.get("connectors")["connectors"]], "the routed topic")
         self.assertIn("definition created (api, version 1)", node.cli("connector", "logs", "gen"))
         with self.refuses(400, "must be an object"):
             node.post("connectors/gen/state", state="text")
@@ -155,7 +157,7 @@ class Lifecycle(StandaloneTest):
         node = self.node
         self.run_connector(definition("pad", "file_sink", path=str(self.files / "pad.csv"), format="csv", csv={"columns": ["n"]}))
         node.produce("s/pad", ["broken"] * 11)
-        wait_for(lambda: node.get("connectors/pad")["partitions"][0]["committed_next"] == 11, "the dead letters")
+        eventually(lambda: node.get("connectors/pad")["partitions"][0]["committed_next"] == 11, "the dead letters")
         edit = ("dlq", "edit", "pad", "010", "--payload-file", "-")
         self.assertIn("exceeds the limit", node.cli(*edit, stdin="x" * (9 << 20), code=1))
         self.assertRegex(node.cli(*edit, "--key", "007", stdin="a\r\n"), r"11 replaces 10\.\n.*retry pad --offset 11\n.* all .*retry pad\n")
@@ -170,12 +172,12 @@ class Lifecycle(StandaloneTest):
         node, out, letters = self.node, self.files / "fix.csv", "connectors/fix/dead-letters"
 
         def retry(expected, **fields):
-            self.assertEqual(wait_for(lambda: node.post(letters + "/retry", **fields), "a retry", 30)["taken"], 1)
-            wait_for(lambda: [row["retried"] for row in node.get(letters)["dead_letters"]] == expected, "the end of the retry")
+            self.assertEqual(eventually(lambda: node.post(letters + "/retry", **fields), "a retry", 30)["taken"], 1)
+            eventually(lambda: [row["retried"] for row in node.get(letters)["dead_letters"]] == expected, "the end of the retry")
 
         self.run_connector(definition("fix", "file_sink", path=str(out), format="csv", csv={"columns": ["n"]}))
         node.produce("s/fix", ["broken"])
-        wait_for(lambda: node.get("connectors/fix")["partitions"][0]["committed_next"], "a dead letter")
+        eventually(lambda: node.get("connectors/fix")["partitions"][0]["committed_next"], "a dead letter")
         retry([True, False])
         with self.refuses(400, "already retried"):
             node.post(letters + "/0/edit", payload="{}")
@@ -198,7 +200,7 @@ class Lifecycle(StandaloneTest):
         self.start()
         self.await_running("fix")
         node.produce("s/fix", ["broken"])
-        wait_for(lambda: node.post(letters + "/4/edit", payload='{"n":3}'), "another dead letter")
+        eventually(lambda: node.post(letters + "/4/edit", payload='{"n":3}'), "another dead letter")
         retry([False, True])
         self.assertEqual(out.read_text().split(), ["n", "2", "3"])
         node.cli("dlq", "purge", "fix", "--yes")

@@ -7,7 +7,9 @@ import sys
 import threading
 import unittest
 
-from tests.support.cluster import ApiError, Cluster, connector, wait_for
+from tests.support.cluster import Cluster, eventually
+from tests.support.connector_files import connector
+from tests.support.daemon import ApiError
 
 
 def definition(key, plugin="null_sink", topic=None, top=None, **settings):
@@ -69,7 +71,7 @@ class StandaloneTest(unittest.TestCase):
     @classmethod
     def start(cls):
         cls.node.start()
-        wait_for(lambda: cls.node.get("connectors"), "the daemon")
+        eventually(lambda: cls.node.get("connectors"), "the daemon")
 
     def run_connector(self, document):
         applied = put(self.node, document)
@@ -77,7 +79,7 @@ class StandaloneTest(unittest.TestCase):
         return applied
 
     def await_running(self, key):
-        wait_for(lambda: self.node.get("connectors/" + key)["state"] == "running", key + " to run")
+        eventually(lambda: self.node.get("connectors/" + key)["state"] == "running", key + " to run")
 
     def refuses(self, status, text):
         return self.assertRaisesRegex(ApiError, f"^{status} .*{text}")

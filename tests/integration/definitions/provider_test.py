@@ -2,8 +2,10 @@
 """Connectors from the HTTP provider."""
 import json
 
-from tests.support.cluster import connector, main, wait_for
 from tests.integration.definitions.definitions_fixture import StandaloneTest, definition, put
+from tests.support.cluster import eventually
+from tests.support.command_line import main
+from tests.support.connector_files import connector
 
 
 class Provider(StandaloneTest):
@@ -17,7 +19,7 @@ class Provider(StandaloneTest):
         return {row["key"]: row["version"] for row in self.node.get("definitions")["definitions"] if row["managed_by"] == "provider"}
 
     def await_error(self, text):
-        wait_for(lambda: text in "".join(self.node.get("definitions")["provider"]["errors"]), text)
+        eventually(lambda: text in "".join(self.node.get("definitions")["provider"]["errors"]), text)
 
     def test_the_store_follows_the_provider_and_outlasts_its_failures(self):
         put(self.node, definition("mine"))
@@ -40,7 +42,7 @@ class Provider(StandaloneTest):
         self.assertEqual(self.versions(), {"a": 1, "b": 1})
 
         self.serve(definition("a", topic="new"))
-        wait_for(lambda: self.versions() == {"a": 2}, "the update and the deletion")
+        eventually(lambda: self.versions() == {"a": 2}, "the update and the deletion")
         self.assertEqual(self.node.get("definitions/mine")["version"], 1)
         self.node.stop()
         self.config.write_text(self.config.read_text().split("[definitions.provider]")[0])

@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """An HTTP back end that misbehaves as told: by phase (down, unauthorized, resetting, hanging) and by record (poison with a status of its own)."""
 import json
-import os
 import socket
 import struct
-import sys
 import threading
 
 from tests.support.quiet_server import QuietHandler, QuietServer

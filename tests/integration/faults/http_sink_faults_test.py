@@ -5,18 +5,17 @@ Held: the dead letters are exactly the poisoned records; nothing is lost; while 
 offset moves and nothing is skipped; the states and `connector why` say what is the matter.
 """
 import json
-import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 
+from tests.crash.world import CrashDaemon
 from tests.integration.faults.faulty_server import FaultyServer
 from tests.integration.faults.silent_name_server import SilentNameServer
-from tests.crash.world import Daemon, wait_for
+from tests.support.command_line import BUILD, main
+from tests.support.waiting import wait_for
 
-BUILD = os.environ.get("SLUICE_BUILD", "build/dev")
 RECORDS = 120
 POISON = {7: 400, 30: 413, 31: 422, 77: 400, 119: 422}
 
@@ -24,11 +23,11 @@ POISON = {7: 400, 30: 413, 31: 422, 77: 400, 119: 422}
 class HttpSinkFaults(unittest.TestCase):
     def setUp(self):
         self.root = tempfile.mkdtemp(prefix="sluice-faults-")
-        self.daemon = Daemon(BUILD, self.root)
+        self.daemon = CrashDaemon(BUILD, self.root)
         self.server = FaultyServer()
 
     def tearDown(self):
-        if self.daemon.process and self.daemon.process.poll() is None:
+        if self.daemon.running():
             self.daemon.kill()
         self.server.stop()
         shutil.rmtree(self.root)
@@ -81,7 +80,7 @@ connect_timeout = "{timeout}"
             problems = [p["problem"] for p in status["partitions"] if p["problem"]] + ([status["last_error"]] if status["last_error"] else [])
             found = [p for p in problems if check(p)]
             return found[0] if status["state"] in ("retrying", "connecting", "stalled") and found else None
-        return wait_for(look, 30, what)
+        return wait_for(look, what, 30)
 
     def assert_nothing_moves(self, phase, check, what):
         """Produces into a back end that refuses as a whole: the state and `why` say so and no offset moves. Then heals it."""
@@ -95,8 +94,8 @@ connect_timeout = "{timeout}"
         self.assertEqual(self.committed(), before)
         self.assertEqual(self.dead_letters(), sorted(self.poisoned))
         self.server.set_phase("ok")
-        wait_for(lambda: self.settled(self.next_number), 60, f"delivery after {what}")
-        wait_for(lambda: self.daemon.status("to_http")["state"] == "running", 30, f"state running after {what}")
+        wait_for(lambda: self.settled(self.next_number), f"delivery after {what}", 60)
+        wait_for(lambda: self.daemon.status("to_http")["state"] == "running", f"state running after {what}", 30)
         return problem
 
     def dead_letters(self):
@@ -115,10 +114,10 @@ connect_timeout = "{timeout}"
     def run_mode(self, mode):
         self.configure(mode)
         self.daemon.start()
-        wait_for(lambda: self.daemon.serving(["to_http"]), 30, "state running")
+        wait_for(lambda: self.daemon.serving(["to_http"]), "state running", 30)
         self.produce(0, RECORDS)
         self.next_number = RECORDS
-        wait_for(lambda: self.settled(RECORDS), 60, "all records delivered or dead-lettered")
+        wait_for(lambda: self.settled(RECORDS), "all records delivered or dead-lettered", 60)
         self.poisoned = self.find_poisoned()
         self.assertEqual(len(self.poisoned), len(POISON))
         self.assertEqual(self.dead_letters(), sorted(self.poisoned))
@@ -150,7 +149,7 @@ connect_timeout = "{timeout}"
         try:
             self.configure("individual", url="http://collector.hang.invalid:8080/records")
             self.daemon.start(wrapper=silent.wrapper)
-            wait_for(self.topic_exists, 30, "topic faults/events")
+            wait_for(self.topic_exists, "topic faults/events", 30)
             self.produce(0, 5)
             self.assertTrue(silent.is_asked_within(30), "the name server was asked")
             self.wait_for_problem(lambda p: p["scope"] == "connector", "a DNS time-out")
@@ -163,11 +162,11 @@ connect_timeout = "{timeout}"
             silent.close()
         self.configure("individual")
         self.daemon.start()
-        wait_for(lambda: self.daemon.serving(["to_http"]), 30, "state running")
-        wait_for(lambda: self.settled(5), 60, "delivery with a name that is found")
+        wait_for(lambda: self.daemon.serving(["to_http"]), "state running", 30)
+        wait_for(lambda: self.settled(5), "delivery with a name that is found", 60)
         self.assertEqual(len(set(self.server.taken)), 5)
         self.assertEqual(self.daemon.stop(), 0, self.daemon.log_tail())
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)
+    main()

@@ -3,6 +3,6 @@
 file(GLOB file_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.py)
 foreach(file IN LISTS file_tests)
   get_filename_component(name ${file} NAME_WE)
-  add_test(NAME Files.${name} COMMAND Python3::Interpreter ${file} ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+  sluice_python_test(Files.${name} ${file})
   set_tests_properties(Files.${name} PROPERTIES LABELS "integration" TIMEOUT 360)
 endforeach()

@@ -4,18 +4,16 @@
 import json
 import shutil
 import subprocess
-import sys
 import unittest
 from pathlib import Path
 
-from tests.support.demo import PROGRAM, Daemon, main, wait_for
-
-__all__ = ["PROGRAM", "FilesTest", "main", "wait_for"]
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 
 class FilesTest(unittest.TestCase):
     def setUp(self):
-        self.daemon = Daemon(connectors={})
+        self.daemon = DemoDaemon(connectors={})
         self.addCleanup(self.daemon.remove)
         self.root = Path(self.daemon.root).resolve()
 
@@ -45,7 +43,7 @@ class FilesTest(unittest.TestCase):
             payloads = [record.get("payload") for record in self.records(topic)]
             return last in payloads and payloads
 
-        return wait_for(complete, 60, f"record {last!r} in {topic}")
+        return wait_for(complete, f"record {last!r} in {topic}", 60)
 
     def logrotate(self, name, directives):
         config = self.root / "logrotate.conf"

@@ -4,7 +4,9 @@
 import gzip
 import os
 
-from tests.integration.files.files_fixture import FilesTest, main, wait_for
+from tests.integration.files.files_fixture import FilesTest
+from tests.support.command_line import main
+from tests.support.waiting import wait_for
 
 
 class Input(FilesTest):
@@ -16,7 +18,7 @@ class Input(FilesTest):
             os.utime(self.append(f"in/{name}.log", content), (1e9, 1e9))
         self.source("in", "in/*", gzip=True)
         self.daemon.start()
-        wait_for(lambda: len(self.records("in")) >= 3 * len(files), 60, "records")
+        wait_for(lambda: len(self.records("in")) >= 3 * len(files), "records", 60)
         got = {}
         for record in self.records("in"):
             got.setdefault(record["key"], []).append((record["payload"], [header["name"] for header in record["headers"][1:]]))
@@ -29,7 +31,7 @@ class Input(FilesTest):
         self.source("in", "in/*.log", partitions=3, max_files=16)
         self.sink("out", "in/out.txt", topic="in", partitions=3)
         self.daemon.start()
-        wait_for(lambda: self.daemon.read("in/out.txt").count("\n") >= len(wanted), 60, "output")
+        wait_for(lambda: self.daemon.read("in/out.txt").count("\n") >= len(wanted), "output", 60)
         self.daemon.stop()
         self.assertCountEqual(self.daemon.read("in/out.txt").splitlines(), wanted)
         used = sum(len(path.read_bytes().rstrip(b"\0")) for path in (self.root / "data/groups").rglob("*") if path.is_file())

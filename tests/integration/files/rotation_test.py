@@ -6,7 +6,9 @@ import itertools
 import signal
 import time
 
-from tests.integration.files.files_fixture import FilesTest, main, wait_for
+from tests.integration.files.files_fixture import FilesTest
+from tests.support.command_line import main
+from tests.support.waiting import wait_for
 
 MODES = {
     "create": ["create"],
@@ -109,7 +111,7 @@ class Rotation(FilesTest):
         for key in ("behind", "current"):
             self.assertEqual(self.payloads_until(key, "C"), ["A", "C"])
         warning = "behind/app.log.1.gz has 2 bytes"
-        wait_for(lambda: warning in self.daemon.run("connector", "why", "behind")[1], 60, "condition")
+        wait_for(lambda: warning in self.daemon.run("connector", "why", "behind")[1], "condition", 60)
         self.assertIn(warning, self.daemon.read("daemon.log"))
         self.assertNotIn("current/app.log.1.gz", self.daemon.read("daemon.log"))
         self.source("behind", "behind/*.log", gzip=True)
@@ -160,7 +162,7 @@ class Rotation(FilesTest):
         for round_number, stopped in enumerate([False, True, False]):
             self.append("in.log", text(round_number))
             wanted.extend(lines(round_number))
-            wait_for(lambda: all(self.delivered(mode) == len(wanted) for mode in MODES), 60, "delivery")
+            wait_for(lambda: all(self.delivered(mode) == len(wanted) for mode in MODES), "delivery", 60)
             if stopped:
                 self.daemon.stop()
             for mode in MODES:
@@ -181,7 +183,7 @@ class Rotation(FilesTest):
             self.append("in.log", text(round_number))
             wanted.update(lines(round_number))
             self.rotate(mode, round_number)
-        wait_for(lambda: all(self.delivered(mode) == len(wanted) for mode in modes), 60, "delivery")
+        wait_for(lambda: all(self.delivered(mode) == len(wanted) for mode in modes), "delivery", 60)
         for mode in modes:
             self.assertEqual(wanted - set(self.output(mode)), set(), mode)
 

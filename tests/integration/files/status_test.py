@@ -3,22 +3,23 @@
 
 import subprocess
 
-from tests.integration.files.files_fixture import PROGRAM, FilesTest, main, wait_for
+from tests.integration.files.files_fixture import FilesTest
+from tests.support.command_line import main
+from tests.support.waiting import wait_for
 
 
 class Status(FilesTest):
-    def confined(self, setup, command):
-        """The command line that runs `setup` and then sluice without capabilities."""
+    def confined(self, setup):
+        """The wrapper that runs `setup` and then its arguments without capabilities."""
         script = f'{setup} && exec setpriv --bounding-set=-all "$@"'
-        return ["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh", PROGRAM, command, "--config", self.daemon.config]
+        return ["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh"]
 
     def start_confined(self, setup="true"):
-        with (self.root / "daemon.log").open("ab") as log:
-            self.daemon.process = subprocess.Popen(self.confined(setup, "run"), stdout=log, stderr=log)
-        wait_for(self.daemon.is_ready, 60, "ready daemon")
+        self.daemon.start(wrapper=self.confined(setup))
 
     def failing_doctor(self, setup="true"):
-        done = subprocess.run(self.confined(setup, "doctor"), cwd=self.root, capture_output=True, text=True, timeout=60, check=False)
+        done = subprocess.run(self.confined(setup) + self.daemon.command_line("doctor"), cwd=self.root,
+                              capture_output=True, text=True, timeout=60, check=False)
         self.assertNotEqual(done.returncode, 0, done.stdout)
         return done.stdout + done.stderr
 
@@ -32,19 +33,19 @@ class Status(FilesTest):
         message = f"{path}: Permission denied"
         self.assertIn(message, self.failing_doctor())
         self.start_confined()
-        wait_for(lambda: message in self.why(), 30, "condition")
+        wait_for(lambda: message in self.why(), "condition", 30)
         self.assertIn(message, self.failing_doctor())
         path.chmod(0o600)
         self.assertEqual(self.payloads_until("in", "line"), ["line"])
-        wait_for(lambda: message not in self.why(), 30, "cleared condition")
+        wait_for(lambda: message not in self.why(), "cleared condition", 30)
 
     def test_missing_directory_and_partial_line_are_named(self):
         self.source("in", "misspelt/*.log")
         self.assertIn("misspelt does not exist", self.daemon.run("doctor")[1])
         self.daemon.start()
-        wait_for(lambda: "misspelt does not exist" in self.why(), 30, "condition")
+        wait_for(lambda: "misspelt does not exist" in self.why(), "condition", 30)
         self.append("misspelt/app.log", "half")
-        wait_for(lambda: "app.log (4 bytes) is waiting" in self.why(), 30, "partial line")
+        wait_for(lambda: "app.log (4 bytes) is waiting" in self.why(), "partial line", 30)
         self.assertNotIn("does not exist", self.why())
 
     def test_read_only_output_names_the_systemd_setting(self):
@@ -55,7 +56,7 @@ class Status(FilesTest):
         self.append("in/app.log", "one\n")
         self.source("in", "in/*.log")
         self.start_confined("echo 0 > /proc/sys/user/max_inotify_instances")
-        wait_for(lambda: "polling once a second" in self.why(), 30, "warning")
+        wait_for(lambda: "polling once a second" in self.why(), "warning", 30)
         self.append("in/app.log", "two\n")
         self.assertEqual(self.payloads_until("in", "two"), ["one", "two"])
 
@@ -65,7 +66,7 @@ class Status(FilesTest):
         self.connector("in", "file_source", paths=["../in/*.log"])
         self.connector("out", "file_sink", topic="in", path="../out.txt", format="raw")
         self.daemon.start()
-        self.assertEqual(wait_for(output.read_text, 30, "output"), "one\n")
+        self.assertEqual(wait_for(output.read_text, "output", 30), "one\n")
 
     def test_check_rejects_an_unknown_encoding(self):
         self.source("in", "in/*.log", encoding="klingon")

@@ -4,5 +4,5 @@ target_link_libraries(format_convert PRIVATE sluice::runtime_format sluice::sdk_
 sluice_use_pch(format_convert sluice_pch)
 
 # Debian's Python packages are visible only to Debian's interpreter.
-add_test(NAME Formats.interop COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/interop_test.py $<TARGET_FILE:format_convert>)
+sluice_python_test(Formats.interop interop_test.py PYTHON /usr/bin/python3 ARGS $<TARGET_FILE:format_convert>)
 set_tests_properties(Formats.interop PROPERTIES LABELS "integration" TIMEOUT 180)

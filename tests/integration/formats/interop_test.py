@@ -5,7 +5,8 @@ import base64
 import csv
 import datetime
 import http.server
-import importlib
+import importlib.machinery
+import importlib.util
 import io
 import json
 import os
@@ -342,14 +343,21 @@ class Registry(FormatTest):
             self.assertRegex(encode(config | {"subject": "s"}, 1), "^retry ")
 
 
+def load_generated(name, folder):
+    spec = importlib.machinery.PathFinder.find_spec(name, [folder])
+    sys.modules[name] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(sys.modules[name])
+
+
 if __name__ == "__main__":
     print(f"SEED={SEED}", flush=True)
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
-        sys.path.insert(0, folder)
         Path("order.proto").write_text(ORDER_PROTO)
         Path("money.proto").write_text(MONEY_PROTO)
         Path("item.fbs").write_text(ITEM_FBS)
         subprocess.run(["protoc", "--python_out=.", "--include_imports", "-oorder.desc", "money.proto", "order.proto"], check=True)
         subprocess.run(["flatc", "--python", "--gen-object-api", "item.fbs"], check=True)
+        for generated in "money_pb2", "order_pb2", "shop":
+            load_generated(generated, folder)
         unittest.main()

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The pgbench mirror on three nodes. Usage: cluster_test.py BUILD_DIR"""
-import sys
-from pathlib import Path
 
-from tests.support.cluster import ClusterTest, main, wait_for
+from tests.support.cluster import ClusterTest, eventually
+from tests.support.command_line import main
 from tests.support.postgres_mirror import TABLES, create_pgbench, load, mirror_files, wait_until_equal
 from tests.support.postgres_server import Postgres
 
@@ -13,7 +12,7 @@ def await_new_history(server):
     def rows(database):
         return int(server.digest(database, "pgbench_history").replace("missing", "0").split("|")[0])
     now = rows("shop")
-    wait_for(lambda: rows("mirror") > now, "new rows in the mirror")
+    eventually(lambda: rows("mirror") > now, "new rows in the mirror")
 
 
 class Mirror(ClusterTest):

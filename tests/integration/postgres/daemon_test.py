@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """The PostgreSQL connectors in the real daemon, checked with psql. Usage: daemon_test.py BUILD_DIR [TEST...]"""
-import sys
+import shutil
 import unittest
-from pathlib import Path
 
-from tests.support.postgres_mirror import Sluice, connector_file, mirror_files, wait_until_equal
-from tests.support.postgres_server import Postgres, wait_until
+from tests.support.certificates import write_certificate
+from tests.support.command_line import BUILD, main
+from tests.support.connector_files import connector_file
+from tests.support.daemon import Daemon
+from tests.support.postgres_mirror import mirror_files, wait_until_equal
+from tests.support.postgres_server import Postgres
+from tests.support.waiting import wait_for
 
-BUILD = Path(sys.argv.pop(1))
 ODD = '"Odd ""name""; ü"'
 MOOD = "CREATE TYPE mood AS ENUM ('ok', 'so, so');"
 COLUMNS = '''(id serial, "Big ""n""" bigint, wide numeric, f float8, r real, ts timestamp, tz timestamptz, d date, i interval, b bytea,
@@ -25,7 +28,7 @@ ROWS = r"""
 TOASTED = "(SELECT string_agg(md5(n::text), '') FROM generate_series(1, 500) n)"
 
 
-class Daemon(unittest.TestCase):
+class InTheDaemon(unittest.TestCase):
     def setUp(self):
         self.server = self.enterContext(Postgres())
         self.server.sql("postgres", "CREATE DATABASE shop; CREATE DATABASE mirror")
@@ -48,8 +51,8 @@ class Daemon(unittest.TestCase):
         self.shop(fill)
         lossy = "?options=-cDateStyle%3DSQL,DMY%20-cextra_float_digits%3D-3%20-cIntervalStyle%3Dsql_standard%20-cTimeZone%3DAsia/Kolkata"
         files = mirror_files(self.server, tables) | self.polling_files("polled")
-        with Sluice(BUILD, {key: text.replace("/shop", "/shop" + lossy) for key, text in files.items()}) as sluice:
-            sluice.start()
+        with Daemon(BUILD, {key: text.replace("/shop", "/shop" + lossy) for key, text in files.items()}) as sluice:
+            sluice.spawn()
             wait_until_equal(self.server, [*tables, "polled"])
             self.shop(fill + "".join(f"UPDATE {t} SET yes = NOT yes WHERE id <= 8; DELETE FROM {t} WHERE id <= 4;" for t in tables))
             wait_until_equal(self.server, [*tables, "polled"])
@@ -64,8 +67,8 @@ class Daemon(unittest.TestCase):
             CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id);
             CREATE TABLE low PARTITION OF parts FOR VALUES FROM (0) TO (10); CREATE TABLE high PARTITION OF parts DEFAULT;
             INSERT INTO parts VALUES (1), (11); CREATE TABLE emptied (id int PRIMARY KEY)""")
-        with Sluice(BUILD, mirror_files(self.server, tables, 'isolation = "process"')) as sluice:
-            sluice.start()
+        with Daemon(BUILD, mirror_files(self.server, tables, 'isolation = "process"')) as sluice:
+            sluice.spawn()
             wait_until_equal(self.server, tables)
             self.server.restart()
             self.shop("""
@@ -81,13 +84,13 @@ class Daemon(unittest.TestCase):
 
     def test_polling_into_inserts_is_exact_across_kills_and_a_server_crash(self):
         self.shop("CREATE TABLE polled (id serial PRIMARY KEY, n int)")
-        with Sluice(BUILD, self.polling_files("polled")) as sluice:
+        with Daemon(BUILD, self.polling_files("polled")) as sluice:
             for attempt in range(4):
                 sluice.kill()
                 before = self.server.digest("mirror", "polled")
                 self.shop("INSERT INTO polled (n) SELECT generate_series(1, 5000)")
-                sluice.start()
-                wait_until(lambda before=before: self.server.digest("mirror", "polled") != before, f"progress in run {attempt}")
+                sluice.spawn()
+                wait_for(lambda before=before: self.server.digest("mirror", "polled") != before, f"progress in run {attempt}")
             self.server.restart(crash=True)
             self.shop("INSERT INTO polled (n) VALUES (0)")
             wait_until_equal(self.server, ["polled"])
@@ -95,24 +98,25 @@ class Daemon(unittest.TestCase):
     def test_a_sink_never_overwrites_its_own_source(self):
         self.shop("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
         files = mirror_files(self.server, ["t"])
-        with Sluice(BUILD, {key: text.replace("/mirror", "/shop") for key, text in files.items()}) as sluice:
-            sluice.start()
+        with Daemon(BUILD, {key: text.replace("/mirror", "/shop") for key, text in files.items()}) as sluice:
+            sluice.spawn()
             sluice.wait_for_log("refusing to overwrite")
         self.assertEqual(self.shop("TABLE t"), "1")
 
     def test_doctor_reports_wal_level_and_passwords_over_verified_tls(self):
-        self.server.spawn("openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj",
-                          "/CN=127.0.0.1", "-keyout", "data/server.key", "-out", "data/server.crt").wait()
+        data = self.server.directory / "data"
+        write_certificate(data / "server.crt", data / "server.key", "127.0.0.1")
+        shutil.chown(data / "server.key", data.owner())
         self.server.settings.update(ssl="on", wal_level="replica")
         self.server.restart()
         uri = f"{self.server.uri('shop')}?sslmode=verify-full&sslrootcert={self.server.directory}/data/server.crt"
-        with Sluice(BUILD, {"a": connector_file("a", "postgres_cdc_source", 'topic = "a"', connection=uri, tables=["t"]),
+        with Daemon(BUILD, {"a": connector_file("a", "postgres_cdc_source", 'topic = "a"', connection=uri, tables=["t"]),
                             "b": connector_file("b", "postgres_sink", 'topic = "a"', connection=uri, password="revoked")}) as sluice:
-            report = sluice.cli("doctor")
+            report = sluice.output("doctor")
         self.assertIn("wal_level is replica", report)
         self.assertIn("password authentication failed", report)
         self.assertNotIn(self.server.env["PGPASSWORD"], report)
 
 
 if __name__ == "__main__":
-    unittest.main()
+    main()

@@ -21,13 +21,13 @@ namespace sluice::postgres {
 using Lines = std::vector<std::string>;
 using ::testing::HasSubstr;
 
-// A plain libpq session on the server that scripts/lib/postgres_server.py started.
+// A plain libpq session on the server that tests/support/postgres_server.py started.
 class Client {
  public:
   Client() {
     // The tests drop everything in the database, so they must never reach a developer's own server.
     if (std::getenv("SLUICE_THROWAWAY_POSTGRES") == nullptr) {  // NOLINT(concurrency-mt-unsafe): nothing sets variables
-      throw std::runtime_error("run this test through scripts/lib/postgres_server.py");
+      throw std::runtime_error("run this test through tests/support/postgres_server.py");
     }
     connection_.reset(PQconnectdb("dbname=postgres options=-cclient_min_messages=error"));
   }

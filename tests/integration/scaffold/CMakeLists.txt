@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # What an author sees: an installation, `sluice new`, and an HTTP back end filled in. `.ci/run` goes the whole way to a running daemon with
 # scaffold_test.py, once per compiler.
-add_test(NAME Scaffold.AnHttpBackEndIsFewLines COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/filling_test.py ${CMAKE_BINARY_DIR})
+sluice_python_test(Scaffold.AnHttpBackEndIsFewLines filling_test.py)
 set_tests_properties(Scaffold.AnHttpBackEndIsFewLines PROPERTIES LABELS "integration" TIMEOUT 900)
 
-add_test(NAME Scaffold.RetriesUntilTheBackEndStarts COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/connect_test.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+sluice_python_test(Scaffold.RetriesUntilTheBackEndStarts connect_test.py)
 set_tests_properties(Scaffold.RetriesUntilTheBackEndStarts PROPERTIES LABELS "integration" TIMEOUT 900)
 
 # A test compiles this file inside a scaffolded source. The target gives the linter its flags.

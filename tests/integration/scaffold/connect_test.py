@@ -1,21 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """A sink and a source from `sluice new`, started before their back end, retry by [plugin_config.connect] and then run.
 
-Usage: connect_test.py BUILD SOURCE
+Usage: connect_test.py BUILD
 """
 import http.server
 import json
-import sys
 import tempfile
 import threading
 import unittest
 from pathlib import Path
 
 from tests.integration.scaffold import scaffold_test
+from tests.support.command_line import BUILD, main
+from tests.support.demo import DemoDaemon
+from tests.support.waiting import wait_for
 
 HERE = Path(__file__).resolve().parent
-from tests.support.demo import BUILD, Daemon, wait_for
-
 BACK_ENDS = {"sink": HERE / "http_filling/src/back_end.cpp", "source": HERE / "http_source_back_end.cpp"}
 ROWS = ["one", "two", "three"]
 
@@ -60,7 +60,7 @@ class Connect(unittest.TestCase):
         self.server.server_bind()
 
     def start_daemon(self, max_attempts, delay, isolation):
-        self.daemon = Daemon({kind: f"""key = "{kind}"
+        self.daemon = DemoDaemon({kind: f"""key = "{kind}"
 type = "{kind}"
 plugin = "{self.folder}/late_{kind}/build/late_{kind}.so"
 isolation = "{isolation}"
@@ -80,13 +80,13 @@ max_delay = "{delay}"
 
     def wait_for_why(self, accepts, what):
         for key in BACK_ENDS:
-            wait_for(lambda key=key: accepts(self.daemon.run_json("connector", "why", key)), 60, f"{what} of the {key}")
+            wait_for(lambda key=key: accepts(self.daemon.run_json("connector", "why", key)), f"{what} of the {key}", 60)
 
     def start_back_end_and_expect_the_rows(self):
         self.server.server_activate()
         threading.Thread(target=self.server.serve_forever).start()
         self.addCleanup(self.server.shutdown)
-        wait_for(lambda: len(self.server.received) >= len(ROWS), 90, "delivered rows")
+        wait_for(lambda: len(self.server.received) >= len(ROWS), "delivered rows", 90)
         self.wait_for_why(lambda why: why["state"] == "running" and not why.get("connect_attempts"), "running state")
         self.assertEqual(self.daemon.stop(), 0)
         self.assertEqual(self.server.received, ROWS)
@@ -111,4 +111,4 @@ max_delay = "{delay}"
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    main()

@@ -18,6 +18,7 @@ import tempfile
 import time
 
 from tests.support import installation
+from tests.support.waiting import happens_within
 
 TESTS_MIN = 8
 COMMAND_TIMEOUT_S = 600
@@ -78,16 +79,20 @@ class World:
             daemon = subprocess.Popen(["bash", "-c", "exec " + command], cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL,
                                       stdout=log, stderr=subprocess.STDOUT)
         try:
-            port_file, status, until = os.path.join(self.folder, name, "example/data/http.port"), "", time.monotonic() + START_TIMEOUT_S
-            while f"{todo} is not written yet" not in status:
-                check(time.monotonic() < until and daemon.poll() is None,
-                      f"{name} does not say that {todo} is missing; status: {status}\ndaemon:\n{open(log_path, encoding='utf-8').read()}")
-                time.sleep(0.2)
+            port_file, status = os.path.join(self.folder, name, "example/data/http.port"), ""
+
+            def names_the_missing_call():
+                nonlocal status
                 if os.path.isfile(port_file):
                     port = open(port_file, encoding="utf-8").read().strip()
                     asked = subprocess.run([self.program, "connector", "status", name, "--json", "--server", f"http://127.0.0.1:{port}"],
                                            env=self.environment, capture_output=True, timeout=60, text=True)
                     status = asked.stdout
+                return f"{todo} is not written yet" in status
+
+            ended = happens_within(lambda: daemon.poll() is not None or names_the_missing_call(), START_TIMEOUT_S, interval=0.2)
+            check(ended and daemon.poll() is None,
+                  f"{name} does not say that {todo} is missing; status: {status}\ndaemon:\n{open(log_path, encoding='utf-8').read()}")
             check(json.loads(status)["state"] == "error", f"{name} must be in state error: {status}")
             daemon.send_signal(signal.SIGTERM)
             check(daemon.wait(60) == 0, f"the daemon left with {daemon.returncode}:\n{open(log_path, encoding='utf-8').read()}")

@@ -10,15 +10,19 @@ import subprocess
 import sys
 from pathlib import Path
 
+from tests.support.access import ADMIN, add_http, make_keys, operations, plain, send, set_up_private_network, start
+from tests.support.cluster import ClusterTest, eventually
+from tests.support.command_line import main
+from tests.support.connector_files import connector
+
 HERE = Path(__file__).resolve().parent
 VENV = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sluice/schemathesis")
 PROGRAM = VENV / "bin/schemathesis"
 if not PROGRAM.exists():
     sys.exit("Schemathesis is not installed; run tests/servers/api/install.sh")
-sys.path += map(str, [HERE.parents[1] / "integration/access", *VENV.glob("lib/*/site-packages")])
-import jsonschema_rs
-from tests.support.access import (ADMIN, ClusterTest, add_http, connector, main, make_keys, operations, plain, port, send, set_up_private_network, start,
-                            wait_for)
+if Path(sys.prefix) != VENV:  # only that environment has jsonschema_rs
+    os.execv(VENV / "bin/python", [VENV / "bin/python", *sys.orig_argv[1:]])
+import jsonschema_rs  # noqa: E402
 
 SEED = os.environ.get("SLUICE_SEED") or str(random.getrandbits(31))
 
@@ -71,9 +75,9 @@ class OpenApi(ClusterTest):
         node.deploy("picky", connector("picky", "null_sink", "s/t", top='input_format = "json"'))
         node.deploy("stuck", connector("stuck", "http_sink", "s/t", config='url = "http://127.0.0.1:1/"'))
         start(node)
-        wait_for(lambda: node.produce("s/t", ["not JSON"]) >= 0, "the topic")
-        wait_for(lambda: node.get("connectors/picky/dead-letters/0"), "a dead letter")
-        wait_for(lambda: node.get("connectors/stuck")["last_error"], "a sink error")
+        eventually(lambda: node.produce("s/t", ["not JSON"]) >= 0, "the topic")
+        eventually(lambda: node.get("connectors/picky/dead-letters/0"), "a dead letter")
+        eventually(lambda: node.get("connectors/stuck")["last_error"], "a sink error")
         return node
 
     def check_requests(self, node, rows):
@@ -99,7 +103,7 @@ class OpenApi(ClusterTest):
         node = self.nodes[0]
         node.deploy("retired", connector("retired", "null_sink", "s/t"))
         self.start_daemon()
-        wait_for(lambda: node.delivered("retired") and node.get("connectors/numbers/state")["state"], "stored positions")
+        eventually(lambda: node.delivered("retired") and node.get("connectors/numbers/state")["state"], "stored positions")
         (node.root / "connectors.d/retired.toml").unlink()
         others = {operation["operationId"] for operation in operations(node.get("openapi.json")).values()} - {row[0] for row in SCRIPT}
         self.check_requests(node, [(name, {}, None) for name in sorted(others)] + SCRIPT)
@@ -107,14 +111,14 @@ class OpenApi(ClusterTest):
     def test_cluster_fields(self):
         self.cluster.deploy("picky", connector("picky", "null_sink", "s/t"))
         self.cluster.form()
-        wait_for(lambda: self.nodes[0].request("GET", "/ready/picky"), "the sink")
+        eventually(lambda: self.nodes[0].request("GET", "/ready/picky"), "the sink")
         self.check_requests(self.nodes[0], [(name, {}, None) for name in ("getCluster", "listConnectors", "getConnector", "getConnectorReadiness")])
 
     def test_generated_requests(self):
         node = self.start_daemon()
         print(f"SLUICE_SEED={SEED}", flush=True)
         (node.root / "openapi.json").write_text(json.dumps(strict_document(node)))
-        done = subprocess.run([PROGRAM, "--config-file", HERE / "schemathesis.toml", "run", "openapi.json", "--url", f"http://127.0.0.1:{port(node)}",
+        done = subprocess.run([PROGRAM, "--config-file", HERE / "schemathesis.toml", "run", "openapi.json", "--url", f"http://127.0.0.1:{node.port()}",
                                "--seed", SEED, "--max-examples", os.environ.get("SLUICE_EXAMPLES", "5"), "--no-shrink",
                                "--phases", "coverage,fuzzing"], cwd=node.root, env={"API_KEY": ADMIN}, check=False)
         self.assertEqual(done.returncode, 0, f"repeat with SLUICE_SEED={SEED}")

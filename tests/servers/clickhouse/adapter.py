@@ -2,13 +2,13 @@
 """clickhouse_sink against Debian's ClickHouse."""
 import json
 
-from tests.support import catalogue
+from tests.support import catalogue, server
 from tests.support.catalogue import PASSWORD, ndjson, run, timed
 from tests.support.catalogue_http import installed, login
 from tests.support.ports import reserve_port
 
 
-class Server(catalogue.Server):
+class Server(server.Server):
     def prepare(self):
         self.tls_port, self.native_port = reserve_port(), reserve_port()
         user = f"<password>{PASSWORD}</password><networks><ip>127.0.0.1</ip></networks><profile>default</profile><quota>default</quota>"

@@ -2,13 +2,13 @@
 """influxdb_sink against Debian's InfluxDB. The server has a single HTTP listener, so every test uses TLS."""
 import json
 
-from tests.support import catalogue
+from tests.support import catalogue, server
 from tests.support.catalogue import PASSWORD, run, timed
 from tests.support.catalogue_http import installed, login
 from tests.support.ports import reserve_port
 
 
-class Server(catalogue.Server):
+class Server(server.Server):
     def prepare(self):
         (self.directory / "influxdb.conf").write_text(f"""
             reporting-disabled = true

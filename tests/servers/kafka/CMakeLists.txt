@@ -10,5 +10,5 @@ foreach(name sink source)
 endforeach()
 
 # One CTest test, so that all cases share one broker.
-add_test(NAME Kafka.broker COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/kafka_test.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+sluice_python_test(Kafka.broker kafka_test.py)
 set_tests_properties(Kafka.broker PROPERTIES LABELS servers TIMEOUT 900)

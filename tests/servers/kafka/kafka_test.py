@@ -1,17 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Kafka connectors against a real broker, checked with kcat. Usage: kafka_test.py BUILD_DIR SOURCE_DIR [unittest arguments]"""
+"""The Kafka connectors against a real broker, checked with kcat. Usage: kafka_test.py BUILD_DIR [unittest arguments]"""
 import ctypes
 import json
 import os
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
-from tests.support.demo import BUILD, Daemon, wait_for
+from tests.support.command_line import BUILD, main
+from tests.support.demo import DemoDaemon
 from tests.support.kafka_broker import PARTITIONS, PASSWORD, USER, Broker
+from tests.support.waiting import wait_for
 
 
 class KafkaTest(unittest.TestCase):
@@ -37,13 +38,13 @@ properties."reconnect.backoff.max.ms" = "500"
 """}
 
     def start(self, connectors):
-        self.daemon = Daemon(connectors)
+        self.daemon = DemoDaemon(connectors)
         self.addCleanup(self.daemon.remove)
         self.daemon.start()
 
     def wait(self, condition, what):
         try:
-            wait_for(condition, 90, what)
+            wait_for(condition, what, 90)
         except AssertionError as error:
             error.add_note(self.daemon.read("daemon.log")[-6000:])
             raise
@@ -173,4 +174,4 @@ properties."reconnect.backoff.max.ms" = "500"
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
+    main()

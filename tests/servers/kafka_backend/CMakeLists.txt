@@ -4,5 +4,5 @@ target_link_libraries(kafka_store_test PRIVATE sluice::runtime_store GTest::gmoc
 sluice_use_pch(kafka_store_test sluice_test_pch)
 
 # One CTest test, so that all cases share one broker.
-add_test(NAME Kafka.backend COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/backend_test.py ${CMAKE_BINARY_DIR})
+sluice_python_test(Kafka.backend backend_test.py)
 set_tests_properties(Kafka.backend PROPERTIES LABELS servers TIMEOUT 900)

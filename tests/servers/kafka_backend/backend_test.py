@@ -4,18 +4,19 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from tests.support.command_line import BUILD, main
+from tests.support.connector_files import connector_file
 from tests.support.kafka_broker import PASSWORD, USER, Broker
 from tests.support.kafka_worker import Worker
-from tests.support.postgres_mirror import TABLES, connector_file, create_pgbench, load, mirror_files, wait_until_equal
-from tests.support.postgres_server import Postgres, wait_until
+from tests.support.postgres_mirror import TABLES, create_pgbench, load, mirror_files, wait_until_equal
+from tests.support.postgres_server import Postgres
+from tests.support.waiting import wait_for
 
-BUILD = Path(sys.argv.pop(1)).resolve()
 BROKER_SETTINGS = """log.cleaner.backoff.ms=500
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 allow.everyone.if.no.acl.found=true
@@ -27,7 +28,7 @@ ONLY_JSON = 'transforms = [{ type = "mask", fields = ["secret"] }]'
 
 
 def wait(condition, what):
-    wait_until(condition, what, interval=0.25)
+    wait_for(condition, what, interval=0.25)
 
 
 def counted(worker, key, outcome="delivered"):
@@ -51,13 +52,13 @@ class Backend(unittest.TestCase):
 
     def daemon(self, files):
         worker = self.enterContext(Worker(BUILD, files))
-        self.addCleanup(lambda: worker.process and print(worker.log()[-6000:]))  # shown only after a failure
+        self.addCleanup(lambda: worker.process and print(worker.latest_log()[-6000:]))  # shown only after a failure
         return worker
 
     def worker(self, files, node="a", listener="PLAINTEXT", settings=""):
         worker = self.daemon(files)
         worker.use_kafka(self.broker.address(listener), self.name, node, f'session_timeout = "4s"\n{settings}')
-        worker.start()
+        worker.spawn()
         return worker
 
     def write(self, count, padding=0):
@@ -72,8 +73,8 @@ class Backend(unittest.TestCase):
         self.assertEqual(out.read_text().splitlines(), self.written)
 
     def await_error(self, worker, code, text):
-        wait(lambda: code in worker.cli("why", "tail", "--json"), code)
-        self.assertIn(text, worker.cli("why", "tail"))
+        wait(lambda: code in worker.output("why", "tail", "--json"), code)
+        self.assertIn(text, worker.output("why", "tail"))
 
     def test_store_contract(self):
         def run(shard):
@@ -89,7 +90,7 @@ class Backend(unittest.TestCase):
         self.assert_copied()
         self.assertEqual(self.broker.kcat("-Ce", "-t", self.topic).decode().splitlines(), self.written)
         wait(lambda: all(row["lag_records"] == 0 for row in worker.api("connectors")["connectors"]), "no lag")
-        worker.cli("connector", "pause", "copy")
+        worker.output("connector", "pause", "copy")
         wait(lambda: worker.api("connectors/copy")["state"] == "paused", "the pause")
         self.broker.kcat("-P", "-t", self.topic, stdin=b"from\nanother\nclient\n")
         self.written += ["from", "another", "client"]
@@ -97,22 +98,22 @@ class Backend(unittest.TestCase):
         row = dict(zip(*(line.split() for line in table.strip().splitlines()), strict=True))
         self.assertEqual((row["TOPIC"], row["LAG"], row["CLIENT-ID"]), (self.topic, "3", f"{self.name}-a"))
         self.assertEqual(worker.api("connectors/copy")["partitions"][0]["lag_records"], 3)
-        worker.cli("connector", "resume", "copy")
+        worker.output("connector", "resume", "copy")
         (self.root / "more").write_text('{"payload": "produced"}\n')
-        worker.cli("produce", "db/lines", str(self.root / "more"))
+        worker.output("produce", "db/lines", str(self.root / "more"))
         self.written.append("produced")
         self.assert_copied()
-        self.assertEqual([json.loads(line)["payload"] for line in worker.cli("consume", "db/lines").splitlines()], self.written)
+        self.assertEqual([json.loads(line)["payload"] for line in worker.output("consume", "db/lines").splitlines()], self.written)
         for key in self.files:
             self.assertTrue(worker.api(f"connectors/{key}/audit")["consistent"])
 
         # A node-local connector does not move, and a second process with a worker's name replaces it.
         other = self.worker(self.files, "b")
         self.assertEqual(worker.stop(), 0)
-        wait(lambda: "pinned to worker 'a'" in other.cli("why", "tail"), "the pin")
+        wait(lambda: "pinned to worker 'a'" in other.output("why", "tail"), "the pin")
         self.worker({}, "b")
         self.assertEqual(other.process.wait(timeout=60), 1)
-        self.assertIn("backend.node", other.log())
+        self.assertIn("backend.node", other.latest_log())
 
     def test_any_worker_controls_a_shared_sink(self):
         def produce(text):
@@ -122,20 +123,20 @@ class Backend(unittest.TestCase):
         first, second = self.worker({}), self.worker({}, "b")
         wait(lambda: len(first.api("cluster").get("members", [])) == 2, "both workers")
         (self.root / "drop.toml").write_text(connector_file("drop", "null_sink", 'topic = "existing"', ONLY_JSON).replace('"db"', '"kafka"'))
-        print(first.cli("connector", "apply", str(self.root / "drop.toml")))
-        wait(lambda: all(f"running, {n} partitions" in first.log() + second.log() for n in (1, 2)), "both shares")
+        print(first.output("connector", "apply", str(self.root / "drop.toml")))
+        wait(lambda: all(f"running, {n} partitions" in first.latest_log() + second.latest_log() for n in (1, 2)), "both shares")
         wait(lambda: (counted(second, "drop"), counted(second, "drop", "dead_lettered")) == (6, 3), "the records")
         self.assertEqual(sorted(second.api("connectors/drop")["nodes"]), ["a", "b"])
         self.assertEqual(len(second.api("connectors/drop/dead-letters")["dead_letters"]), 3)
         self.assertTrue(first.api("connectors/drop/audit")["consistent"])
         second.api("connectors/drop/dead-letters/retry", {})
         wait(lambda: len(first.api("connectors/drop/dead-letters")["dead_letters"]) == 6, "the retried records to fail again")
-        second.cli("connector", "pause", "drop")
+        second.output("connector", "pause", "drop")
         wait(lambda: first.api("connectors/drop")["state"] == "paused", "the pause")
         produce(b"{}\n")
-        first.cli("connector", "seek", "drop", "--offset", "2")
+        first.output("connector", "seek", "drop", "--offset", "2")
         wait(lambda: second.api("connectors")["connectors"][0]["lag_records"] == 6, "the seek")
-        first.cli("connector", "resume", "drop")
+        first.output("connector", "resume", "drop")
         wait(lambda: (counted(first, "drop"), counted(first, "drop", "dead_lettered")) == (6, 0), "the replay")
         self.assertEqual((first.stop(), second.stop()), (0, 0))
 
@@ -180,42 +181,42 @@ class Backend(unittest.TestCase):
     def test_migration(self):
         worker = self.daemon(self.files)
         self.write(100)
-        worker.start()
+        worker.spawn()
         wait(lambda: counted(worker, "copy") == 100, "the commit")
-        worker.cli("topic", "purge", "db/lines", "--yes")
+        worker.output("topic", "purge", "db/lines", "--yes")
         self.write(100)
         self.assert_copied()
-        worker.cli("connector", "pause", "copy")
+        worker.output("connector", "pause", "copy")
         wait(lambda: worker.api("connectors/copy")["state"] == "paused", "the pause")
         worker.kill()  # counts as a power failure here, and leaves an offset gap
         self.write(100)
-        worker.start()
+        worker.spawn()
         wait(lambda: (worker.api("connectors/tail").get("source") or {}).get("in") == 300, "the backlog")
         worker.kill()
         self.write(100)
         embedded = worker.config.read_text()
         worker.use_kafka(self.broker.address(), self.name)
-        self.assertIn("sluice migrate", worker.cli("run"))
-        self.assertIn("Copied 200 record", worker.cli("migrate"))
+        self.assertIn("sluice migrate", worker.output("run"))
+        self.assertIn("Copied 200 record", worker.output("migrate"))
         # As if the first run had been interrupted before its last step.
         self.broker.kcat("-P", "-t", f"_{self.name}.meta", "-K=", stdin=b"migration=running\n")
-        self.assertIn("Copied 0 record(s) of 3", worker.cli("migrate"))
-        worker.start()
+        self.assertIn("Copied 0 record(s) of 3", worker.output("migrate"))
+        worker.spawn()
         wait(lambda: worker.api("connectors/copy").get("state") == "paused", "the migrated pause")
-        worker.cli("connector", "resume", "copy")
+        worker.output("connector", "resume", "copy")
         self.assert_copied()
         self.assertTrue(worker.api("connectors/copy/audit")["consistent"])
         self.assertEqual(worker.stop(), 0)
-        self.assertIn("already migrated", worker.cli("migrate"))
+        self.assertIn("already migrated", worker.output("migrate"))
         worker.config.write_text(embedded)
-        self.assertIn("was migrated to Kafka", worker.cli("run"))
+        self.assertIn("was migrated to Kafka", worker.output("run"))
 
     def test_check_names_what_kafka_cannot_do(self):
         worker = self.daemon({"drop": connector_file("drop", "null_sink", LINES + """
 enforce_fsync = true
 retention = { age = "1h", bytes = "1GiB" }""").replace('"db"', '"a.b"')})
         worker.use_kafka(self.broker.address(), self.name, settings='properties = { "acks" = "1", "no.such" = "1" }\ntls.ca_file = "ca"')
-        report = worker.cli("check")
+        report = worker.output("check")
         for name in ("enforce_fsync", "retention.age", "retention.bytes", "stream", "acks", "no.such", "backend.tls.ca_file"):
             self.assertRegex(report, f"error: .*`{name}`")
 
@@ -250,9 +251,9 @@ retention = { age = "1h", bytes = "1GiB" }""").replace('"db"', '"a.b"')})
             self.broker.kill()
             try:
                 late = self.worker(files, "e")
-                wait(lambda: all("backend.unavailable" in worker.cli("why", "mirror", "--json") for worker in (frozen, late)),
+                wait(lambda: all("backend.unavailable" in worker.output("why", "mirror", "--json") for worker in (frozen, late)),
                      "the outage to show")
-                self.assertIn(self.broker.address(), late.cli("why", "mirror"))
+                self.assertIn(self.broker.address(), late.output("why", "mirror"))
             finally:
                 self.broker.start()
             await_progress("the broker's restart")
@@ -270,4 +271,4 @@ retention = { age = "1h", bytes = "1GiB" }""").replace('"db"', '"a.b"')})
 
 
 if __name__ == "__main__":
-    unittest.main(buffer=True, verbosity=2)
+    main(buffer=True)

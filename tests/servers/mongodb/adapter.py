@@ -2,16 +2,17 @@
 """mongodb_sink against MongoDB, checked with PyMongo."""
 import json
 
-from tests.support import catalogue
 import pymongo
 from bson import Decimal128, Int64
-from tests.support.catalogue import CACHE, PASSWORD, ndjson, run, timed
+
 from tests.servers.mirror_source import check_mirror
+from tests.support import catalogue, server
+from tests.support.catalogue import CACHE, PASSWORD, ndjson, run, timed
 
 PROGRAMS = CACHE / "mongodb-8.0.23/bin"
 
 
-class Server(catalogue.Server):
+class Server(server.Server):
     def prepare(self):
         if not PROGRAMS.exists():
             raise RuntimeError("MongoDB is not installed; run tests/servers/mongodb/install.sh")
@@ -136,6 +137,6 @@ class Sink(catalogue.SinkCase):
             self.fail_write_concern("delete", {"times": 1})
             postgres.sql("postgres", change)
             self.wait(lambda: self.progress() >= end, "the retry")
-        self.assertIn("injected", self.daemon.log())
+        self.assertIn("injected", self.daemon.latest_log())
         self.assertEqual(self.db["items"].find_one(50)["big"], "5" * 3000)
         self.assertEqual((self.db.notes.count_documents({"body": "twin"}), self.dead_lettered()), (1, 0))

@@ -3,12 +3,12 @@
 import getpass
 import json
 
-from tests.support import catalogue
-from tests.support.catalogue import PASSWORD, run, timed
 from tests.servers.mirror_source import check_mirror
+from tests.support import catalogue, server
+from tests.support.catalogue import PASSWORD, run, timed
 
 
-class Server(catalogue.Server):
+class Server(server.Server):
     def prepare(self):
         self.options = ["--no-defaults", f"--datadir={self.directory}/data", "--skip-name-resolve", "--innodb-log-file-size=48M"]
         run("mariadb-install-db", *self.options, "--skip-test-db", "--auth-root-authentication-method=socket",
@@ -85,7 +85,7 @@ class Sink(catalogue.SinkCase):
         self.write("x" * 2_000_000)
         self.sql("KILL USER certified")
         self.write("y")
-        self.assertEqual((self.select("LENGTH(body)"), self.status()["retries"]), ([[2_000_000], [1]], 0), self.daemon.log())
+        self.assertEqual((self.select("LENGTH(body)"), self.status()["retries"]), ([[2_000_000], [1]], 0), self.daemon.latest_log())
 
     def test_upsert(self):
         self.connect(self.create("id BIGINT AUTO_INCREMENT PRIMARY KEY, mail VARCHAR(9) UNIQUE, n INT") | {"mode": "upsert"})

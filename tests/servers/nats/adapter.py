@@ -4,10 +4,10 @@ import json
 import os
 from pathlib import Path
 
+from tests.servers.nats.nkeys import Key
 from tests.support import catalogue
 from tests.support.catalogue import PASSWORD, ndjson, run, timed
 from tests.support.catalogue_brokers import Broker, BrokerCase
-from tests.servers.nats.nkeys import Key
 
 
 class Server(Broker):

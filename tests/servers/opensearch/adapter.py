@@ -5,13 +5,13 @@ import os
 import shutil
 import sys
 
-from tests.support import catalogue
+from tests.support import catalogue, server
 from tests.support.catalogue import WRONG_PASSWORD, ndjson, run, timed
 from tests.support.catalogue_http import Nginx, installed, login, request
 from tests.support.ports import reserve_port
 
 
-class Server(catalogue.Server):
+class Server(server.Server):
     def prepare(self):
         self.url = f"http://127.0.0.1:{self.port}"
         for name in ("config", "nginx", "tmp"):

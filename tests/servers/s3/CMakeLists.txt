@@ -10,5 +10,5 @@ foreach(name sink source)
 endforeach()
 
 # One CTest test, so that all cases share one server. Only Debian's interpreter is sure to find python3-boto3.
-add_test(NAME S3.server COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/s3_test.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+sluice_python_test(S3.server s3_test.py PYTHON /usr/bin/python3)
 set_tests_properties(S3.server PROPERTIES LABELS servers TIMEOUT 900)

@@ -1,20 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The S3 connectors against MinIO, checked with boto3. Usage: s3_test.py BUILD_DIR SOURCE_DIR [unittest arguments]"""
+"""The S3 connectors against MinIO, checked with boto3. Usage: s3_test.py BUILD_DIR [unittest arguments]"""
 import gzip
 import json
 import os
 import signal
 import subprocess
-import sys
 import tempfile
-import time
 import unittest
 from contextlib import closing
 from pathlib import Path
 from unittest import mock
 
-from tests.support.demo import BUILD, Daemon, wait_for
+from tests.support.command_line import BUILD, main
+from tests.support.demo import DemoDaemon
 from tests.support.minio_server import SECRET, USER, Minio, isolate_from_aws
+from tests.support.waiting import wait_for
 
 KEYS = f'access_key_id = "{USER}", secret_access_key = "{SECRET}"'
 
@@ -40,7 +40,7 @@ class S3Test(unittest.TestCase):
     def setUp(self):
         self.bucket = self.id().split(".")[-1].replace("_", "")[:60]
         self.server.s3.create_bucket(Bucket=self.bucket)
-        self.daemon = Daemon({})
+        self.daemon = DemoDaemon({})
         self.addCleanup(self.daemon.remove)
 
     def connector(self, kind, key, settings, options="", credentials=KEYS, bucket=None):
@@ -81,7 +81,7 @@ credentials = {{ {credentials} }}
 
     def wait(self, condition, what):
         try:
-            wait_for(lambda: condition() or time.sleep(0.1), 60, what)  # boto3 is too costly to poll faster
+            wait_for(condition, what, 60, interval=0.12)  # boto3 is too costly to poll faster
         except AssertionError as error:
             error.add_note(self.daemon.read("daemon.log")[-4000:])
             raise
@@ -188,4 +188,4 @@ credentials = {{ {credentials} }}
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)
+    main()

@@ -7,12 +7,12 @@ import ssl
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
 
-from tests.support import catalogue
+from tests.support import catalogue, server
 from tests.support.catalogue import ndjson, run, timed
 from tests.support.ports import reserve_port
 
 
-class Server(catalogue.Server):
+class Server(server.Server):
     """Forwards a message to Sluice or writes it to a file, depending on its tag."""
 
     def prepare(self):
