@@ -97,7 +97,7 @@ const ChangeEvent* ChangeEventReader::read(const Record& record, AppliedChanges*
   }
   const auto& position = event_.position = read_position(record, source);
   // Redriven dead letters are in no particular order.
-  const bool ordered = applied != nullptr && position && record.abi().origin == nullptr;
+  const bool ordered = applied != nullptr && position && !record.is_redriven();
   if (ordered && !applied->advance(position->generation, position->commit, position->index)) return nullptr;
   event_.source_columns = header_or_empty(record, cdc::kColumnsHeader);
   // Only postgres_cdc_source keeps both halves of a key change in one partition.

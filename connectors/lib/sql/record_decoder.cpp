@@ -7,17 +7,12 @@
 
 namespace sluice::sql {
 
-std::string_view RecordDecoder::table_of(const Record& record, std::string_view topic) const {
-  if (!settings_.table.empty()) return settings_.table;
-  return record.abi().origin != nullptr ? view(record.abi().origin->topic) : topic;
-}
-
 RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, AppliedChanges& applied) {
   change_.values.clear();
   change_.match.clear();
   key_object_ = {};
   if (settings_.mode == Mode::kCdc) return decode_event(record, applied);
-  change_.table = table_of(record, topic);
+  change_.table = table_or(topic);
   change_.source_columns = header_or_empty(record, cdc::kColumnsHeader);
   change_.operation = settings_.mode == Mode::kInsert ? ChangeOperation::kInsert : ChangeOperation::kUpsert;
   if (record.is_tombstone()) {
@@ -38,7 +33,7 @@ RowChange* RecordDecoder::decode_event(const Record& record, AppliedChanges& app
   if (event == nullptr) return nullptr;
   change_.operation = event->operation;
   change_.schema = event->schema;
-  change_.table = settings_.table.empty() ? event->table : settings_.table;
+  change_.table = table_or(event->table);
   change_.match_whole_row = event->match_whole_row;
   change_.expect_new = event->expect_new;
   change_.changes_key = event->changes_key;

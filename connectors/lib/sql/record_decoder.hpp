@@ -50,8 +50,8 @@ class RecordDecoder {
   RecordDecoder(const Dialect& dialect, const SinkSettings& settings)
       : dialect_(dialect), settings_(settings), events_(std::string(dialect.record_error)) {}
 
-  // The target table outside cdc mode.
-  [[nodiscard]] std::string_view table_of(const Record& record, std::string_view topic) const;
+  // The configured table, or else `fallback`.
+  [[nodiscard]] std::string_view table_or(std::string_view fallback) const { return settings_.table.empty() ? fallback : settings_.table; }
   // Returns null if the record needs no change. Advances `applied`. The caller may edit the result, which is valid until the next call.
   [[nodiscard]] RowChange* decode(const Record& record, std::string_view topic, AppliedChanges& applied);
   // Adds a key column to `match` of the last result, from its values or else from the record's key. `name` must outlive the result.

@@ -50,7 +50,8 @@ class Session {
 
   // Runs after BEGIN.
   virtual void start_transaction() {}
-  // Writes or buffers one record, and advances `applied`. `first_attempt` is false once a transaction of the batch has failed.
+  // Writes or buffers one record, and advances `applied`. `topic` is the original one of a redriven record.
+  // `first_attempt` is false once a transaction of the batch has failed.
   virtual void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) = 0;
   // Writes the buffered records and waits for the results.
   virtual void flush() = 0;

@@ -52,7 +52,8 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
   std::optional<Outcome> fault;
   try {
     for (std::uint32_t i = begin; i < end; ++i) {
-      if (batch[i].offset() >= progress.next_offset) session->apply(batch[i], batch.topic(), progress.applied, first_attempt);
+      if (batch[i].offset() < progress.next_offset) continue;
+      session->apply(batch[i], batch.origin_of(batch[i]).topic, progress.applied, first_attempt);
     }
     session->flush();
     progress.next_offset = std::max(progress.next_offset, batch[end - 1].offset() + 1);

@@ -75,7 +75,7 @@ void SinkSession::rollback(bool first_attempt) {
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool /*first_attempt*/) {
   const bool mirrors = settings_.mode == Mode::kCdc;
   // The table comes first, so that no record is dead-lettered while the table is missing.
-  if (!mirrors) select_table(decoder_.table_of(record, topic));
+  if (!mirrors) select_table(decoder_.table_or(topic));
   RowChange* const change = decoder_.decode(record, topic, applied);
   if (change == nullptr || (change->operation == ChangeOperation::kTruncate && !settings_.apply_truncates)) return;
   if (mirrors) select_event_table(*change);
