@@ -54,7 +54,7 @@ Result<std::string> run_member_action(MemberAction action, const config::DaemonC
   const std::string data_dir = daemon.data_dir;
   const std::string runtime_dir = daemon.runtime_dir.empty() ? default_runtime_dir() : daemon.runtime_dir.string();
   if (action == MemberAction::kRecover) return recover_member(data_dir, runtime_dir, confirmed);
-  const auto options = cluster::options_of(daemon);
+  const auto options = placement::cluster::options_of(daemon);
   if (!options) return fail(config::Errc::kInvalid, fmt::format("{} needs a [cluster] table with 3 or 5 members", daemon.file.string()));
   SLUICE_CHECK(bus::validate(options->bus));
   const node::MemberSeat seat = options->seat();

@@ -22,38 +22,27 @@
 #include <fmt/format.h>
 
 #include <csignal>
-#include "core/client/client.hpp"
-#include "core/node/node.hpp"
 #include "runtime/api/http/access/whoami.hpp"
 #include "runtime/api/http/api.hpp"
 #include "runtime/api/http/openapi/openapi.hpp"
 #include "runtime/api/http/server.hpp"
 #include "runtime/api/http/starting.hpp"
 #include "runtime/app/commands/offline/check_connector.hpp"
+#include "runtime/app/daemon/backend.hpp"
 #include "runtime/app/daemon/credential_reloader.hpp"
 #include "runtime/app/daemon/departure.hpp"
 #include "runtime/app/daemon/drain_watch.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
-#include "runtime/app/daemon/progress_lines.hpp"
-#include "runtime/app/daemon/recovery_log.hpp"
 #include "runtime/app/daemon/reloader.hpp"
-#include "runtime/app/daemon/runtime_dir.hpp"
 #include "runtime/app/daemon/watchdog.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/app/version.hpp"
-#include "runtime/base/cpu_count.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/definitions/provider.hpp"
 #include "runtime/pipeline/supervisor/crash_journal.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
-#include "runtime/placement/cluster/cluster_api.hpp"
-#include "runtime/placement/cluster/options.hpp"
-#include "runtime/placement/cluster/upgrade_route.hpp"
-#include "runtime/placement/kafka/startup.hpp"
-#include "runtime/placement/kafka/workers_api.hpp"
-#include "runtime/store/native/native_store.hpp"
 
 namespace sluice::app {
 
@@ -117,15 +106,12 @@ class Daemon {
       : config_(std::move(config)), options_(std::move(options)), notify_socket_(std::move(notify_socket)), departure_(departure) {}
 
   Result<void> start() {
-    if (options_.until_drained && config_.cluster)
-      return fail(Errc::kInvalidArgument, "--until-drained cannot be used on a cluster member");
-    if (options_.until_drained && config_.kafka)
-      return fail(Errc::kInvalidArgument, "--until-drained cannot be used on the Kafka back end");
-    SLUICE_CHECK(workers::check_backend_choice(config_));
+    SLUICE_TRY(backend_, choose_backend(config_, options_, backend_hooks()));
     departure_.watch_start([this] { published_.remove(); });
-    const auto opened = config_.kafka ? open_kafka() : open_log();
+    const auto opened = backend_->open();
     departure_.end_watch();
-    if (!opened) return opened;
+    if (!opened) return fail(opened.error());
+    store_ = opened->store;
     auto crashes = pipeline::CrashJournal::open(config_.data_dir, system_clock());
     if (!crashes) daemon_log().warn("crash-loop quarantine is disabled: {}", crashes.error().to_string());
     plugins_ = make_plugin_catalog(config_, config_.data_dir / "plugins");
@@ -133,15 +119,14 @@ class Daemon {
     supervisor_ =
         std::make_unique<pipeline::Supervisor>(pipeline::Supervisor::Options{.store = store_.get(),
                                                                              .plugins = plugins_.get(),
-                                                                             .cluster_id = cluster_id_,
+                                                                             .cluster_id = opened->cluster_id,
                                                                              .shutdown_deadline = connector_deadline,
                                                                              .crashes = crashes ? *crashes : nullptr,
                                                                              .check_plugins = options_.check_plugins,
                                                                              .amend_status = [this](pipeline::ConnectorStatus& status) {
-                                                                               if (scheduler_) scheduler_->amend(status);
+                                                                               if (placer_) placer_->amend(status);
                                                                              }});
-    if (kafka_) scheduler_ = std::make_unique<workers::Scheduler>(*kafka_, *supervisor_, [this] { on_replaced(); });
-    if (node_ && node_->cluster() != nullptr) coordinator_ = std::make_unique<cluster::Coordinator>(*node_, *supervisor_);
+    placer_ = backend_->make_placer(*supervisor_);
     if (options_.until_drained) drain_watch_.emplace(*supervisor_, *store_, std::chrono::duration<double>(options_.idle_seconds));
     make_connector_inputs();
     api_.reset(new http::Api{.store = *store_,
@@ -154,9 +139,8 @@ class Daemon {
                              .random = system_random(),
                              .reload = [this](bool dry_run) { return reload(dry_run); }});
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
-    if (scheduler_) workers_api_ = std::make_unique<workers::WorkersApi>(kafka_->internal(), *scheduler_, router);
-    if (coordinator_) cluster_api_ = std::make_unique<cluster::ClusterApi>(*node_->cluster(), *coordinator_, router);
-    if (node_) cluster::add_upgrade_route(router, *node_);
+    forwarder_ = placer_->forward_api(router);
+    backend_->add_routes(router);
     http::add_whoami_route(router);
     http::add_openapi_route(router, std::string(version()));
     server_->replace_routes(std::move(router));
@@ -177,11 +161,9 @@ class Daemon {
     // First, so that a load of the connector files that is in progress starts nothing.
     departure_.set_step("drain");
     if (drain_watch_) drain_watch_->stop();
-    if (coordinator_) coordinator_->request_stop();
-    if (scheduler_) scheduler_->request_stop();
+    if (placer_) placer_->request_stop();
     if (supervisor_) report = supervisor_->stop();
-    if (scheduler_) scheduler_->leave();
-    if (coordinator_) node_->cluster()->drain(config_.shutdown_deadline / 20);
+    if (placer_) placer_->leave();
     departure_.set_step("start of the connectors");
     if (starter_.joinable()) starter_.join();
     watchdog_.reset();
@@ -192,12 +174,11 @@ class Daemon {
     if (server_) server_->stop();  // its handlers use credentials_, whose thread uses server_
     credentials_.reset();
     server_.reset();
-    cluster_api_.reset();
-    workers_api_.reset();
+    forwarder_.reset();
     departure_.set_step("log");
-    if (node_) {
+    if (backend_) {
       const auto left = std::max<std::chrono::nanoseconds>(deadline - std::chrono::steady_clock::now(), std::chrono::milliseconds(100));
-      if (const auto closed = node_->close(left); !closed) {
+      if (const auto closed = backend_->close(left); !closed) {
         daemon_log().error("closing the log: {}", closed.error().to_string());
         closed_cleanly_ = false;
       }
@@ -212,15 +193,13 @@ class Daemon {
     provider_.reset();
     definitions_.reset();
     reloader_.reset();
-    coordinator_.reset();
-    scheduler_.reset();
+    if (placer_) placer_->join();  // its thread reads placer_ through the supervisor
+    placer_.reset();
     supervisor_.reset();
     plugins_.reset();
     api_.reset();
     store_.reset();
-    kafka_.reset();
-    client_.reset();
-    node_.reset();
+    backend_.reset();
   }
 
   void request_reload() {
@@ -231,48 +210,24 @@ class Daemon {
 
   [[nodiscard]] bool stopped_early() const { return replaced_ || (drain_watch_ && !drain_watch_->drained()); }
   [[nodiscard]] bool closed_cleanly() const { return closed_cleanly_; }
-  [[nodiscard]] std::optional<Error> fatal() const { return node_ ? node_->fatal() : std::nullopt; }
+  [[nodiscard]] std::optional<Error> fatal() const { return backend_ ? backend_->fatal() : std::nullopt; }
 
  private:
-  Result<void> open_log() {
-    const ProgressLines lines(progress_, daemon_log());
-    SLUICE_TRY(node_, node::Node::open({.data_dir = config_.data_dir.string(),
-                                        .runtime_dir = config_.runtime_dir.empty() ? default_runtime_dir() : config_.runtime_dir.string(),
-                                        .verify_sealed = config_.recovery.verify_sealed,
-                                        .shards = config_.shards != 0 ? config_.shards : usable_cpus(),
-                                        .on_locked = [this] { return start_http(); },
-                                        .progress = progress_,
-                                        .on_fatal = [this](Error error) { departure_.fatal(std::move(error)); },
-                                        .on_warning = [](const Error& error) { daemon_log().warn("{}", error.to_string()); },
-                                        .on_damage = [](const Error& error) { log_damage(error, daemon_log()); },
-                                        .scrub_bytes_per_second = config_.recovery.scrub_bytes_per_second,
-                                        .scrub_interval = config_.recovery.scrub_interval,
-                                        .cluster = cluster::options_of(config_)}));
-    log_recovery(node_->recovery(), daemon_log());
-    cluster_id_ = node_->cluster_id();
-    client_ = std::make_unique<client::Client>(*node_);
-    store_ = store::make_native_store(*client_);
-    return {};
-  }
-
-  void on_replaced() {
-    daemon_log().error("another process has joined as worker '{}'; give each worker its own `backend.node`", config_.kafka->node);
-    replaced_ = true;
-    kill(getpid(), SIGTERM);
-  }
-
-  Result<void> open_kafka() {
-    SLUICE_TRY(data_dir_lock_, workers::lock_data_dir(config_.data_dir));
-    SLUICE_TRY(kafka_, store::kafka::Backend::create(*config_.kafka));
-    SLUICE_CHECK(start_http());
+  Backend::Hooks backend_hooks() {
     const auto show = [this](const Error& why) {
       http::Router router = starting_router();
       router.refuse_others(why);
       server_->replace_routes(std::move(router));
     };
-    SLUICE_TRY(cluster_id_, workers::wait_for_kafka(*kafka_, config_.data_dir, show));
-    store_ = {kafka_, &kafka_->store()};
-    return {};
+    const auto stop = [this] {
+      replaced_ = true;
+      kill(getpid(), SIGTERM);
+    };
+    return {.progress = progress_,
+            .on_locked = [this] { return start_http(); },
+            .on_waiting = show,
+            .on_fatal = [this](Error error) { departure_.fatal(std::move(error)); },
+            .on_replaced = stop};
   }
 
   [[nodiscard]] http::Router starting_router() const {
@@ -335,7 +290,7 @@ class Daemon {
   void make_connector_inputs() {
     reloader_ = std::make_unique<Reloader>(config_, Reloader::Options{.schemas = schemas_of(plugins_),
                                                                       .store = store_->definitions,
-                                                                      .shared_store = coordinator_ || scheduler_,
+                                                                      .shared_store = placer_->has_peers(),
                                                                       .apply = [this](const pipeline::DesiredState& desired, bool dry_run) {
                                                                         return apply(desired, dry_run);
                                                                       }});
@@ -344,21 +299,14 @@ class Daemon {
         .loader = *reloader_,
         .schemas = schemas_of(plugins_),
         .check = [this](const config::ConnectorConfig& connector) { return check_connector(connector, *plugins_); },
-        .node_with_file =
-            [this](const std::string& key) {
-              if (scheduler_) return scheduler_->node_with_file(key);
-              return coordinator_ ? coordinator_->node_with_file(key) : std::nullopt;
-            }});
+        .node_with_file = [this](const std::string& key) { return placer_->node_with_file(key); }});
     if (config_.definitions.provider && !options_.until_drained)
       provider_ = std::make_unique<definitions::Provider>(*config_.definitions.provider, *definitions_);
   }
 
   std::vector<pipeline::Change> apply(const pipeline::DesiredState& desired, bool dry_run) {
-    if (scheduler_) return scheduler_->apply(desired, dry_run);
-    if (coordinator_) return coordinator_->apply(desired, dry_run);
-    if (dry_run) return supervisor_->plan(desired);
-    auto changes = supervisor_->reconcile(desired);
-    if (drain_watch_) drain_watch_->watch(desired);
+    auto changes = placer_->apply(desired, dry_run);
+    if (drain_watch_ && !dry_run) drain_watch_->watch(desired);
     return changes;
   }
 
@@ -370,7 +318,7 @@ class Daemon {
     daemon_log().info("ready");
     tell_service("READY=1");
     if (const auto interval = notify_socket_.watchdog_interval()) {
-      watchdog_.emplace(*interval, Heartbeat([this](Heartbeat::Answer answer) { node_ ? node_->beat(std::move(answer)) : answer(); }),
+      watchdog_.emplace(*interval, Heartbeat([this](Heartbeat::Answer answer) { backend_->beat(std::move(answer)); }),
                         [this] { tell_service("WATCHDOG=1"); });
     }
   }
@@ -385,23 +333,17 @@ class Daemon {
   NotifySocket notify_socket_;
   Departure& departure_;
   std::shared_ptr<node::RecoveryProgress> progress_ = std::make_shared<node::RecoveryProgress>();
-  std::unique_ptr<node::Node> node_;
-  std::unique_ptr<client::Client> client_;
-  storage::LockPtr data_dir_lock_;
-  std::shared_ptr<store::kafka::Backend> kafka_;  // takes the place of node_ and client_
-  U128 cluster_id_;
+  std::unique_ptr<Backend> backend_;
   std::shared_ptr<const store::Store> store_;
   std::shared_ptr<plugin::PluginCatalog> plugins_;
   std::unique_ptr<pipeline::Supervisor> supervisor_;
-  std::unique_ptr<cluster::Coordinator> coordinator_;  // null on a standalone node
-  std::unique_ptr<workers::Scheduler> scheduler_;      // null with the embedded log
+  std::unique_ptr<placement::Placer> placer_;
   std::optional<DrainWatch> drain_watch_;
   std::unique_ptr<Reloader> reloader_;
   std::unique_ptr<definitions::Service> definitions_;
   std::unique_ptr<definitions::Provider> provider_;
   std::unique_ptr<http::Api> api_;
-  std::unique_ptr<workers::WorkersApi> workers_api_;
-  std::unique_ptr<cluster::ClusterApi> cluster_api_;
+  std::unique_ptr<placement::ApiForwarder> forwarder_;  // null on a standalone node
   std::unique_ptr<http::Server> server_;
   std::optional<CredentialReloader> credentials_;
   std::optional<Watchdog> watchdog_;  // the starter's, until that has ended

@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_library(runtime_cluster DEPS sluice::core_node sluice::runtime_pipeline sluice::runtime_http sluice::runtime_metrics
+sluice_library(runtime_cluster DEPS sluice::core_node sluice::runtime_placement sluice::runtime_metrics
   PRIVATE_DEPS Boost::json prometheus-cpp::core)

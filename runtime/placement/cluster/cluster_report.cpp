@@ -6,7 +6,7 @@
 
 #include "runtime/api/metrics/families.hpp"
 
-namespace sluice::cluster {
+namespace sluice::placement::cluster {
 namespace json = boost::json;
 namespace {
 
@@ -33,28 +33,23 @@ json::object member_json(const node::MemberStatus& member, const json::object& r
           {"replicas", replicas}, {"supported_feature_level", supported}};
 }
 
-json::object assignment_json(const std::string& key, const Assignment& assignment, const std::vector<NodeState>& nodes,
-                             const node::ClusterStatus& status, json::array& problems) {
-  json::array standby;
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    if (!assignment.owner || assignment.owner == i || !nodes[i].inventory || !nodes[i].inventory->contains(key)) continue;
-    if (!assignment.definition.pinned) standby.emplace_back(status.members[i].name);
-    if (nodes[i].inventory->at(key).digest == assignment.definition.digest && !assignment.definition.pinned) continue;
+json::object connector_json(const Overview& overview, const std::string& key, json::array& problems) {
+  const Assignment& assignment = overview.assignments.at(key);
+  if (!assignment.owner) return assignment_json(overview, key, {});
+  const std::vector<std::size_t> others = overview.others_with(key);
+  for (const std::size_t i : others) {
+    if (overview.nodes[i].inventory->at(key).digest == assignment.definition.digest && !assignment.definition.pinned) continue;
     if (assignment.definition.is_stored()) {
       problems.emplace_back(fmt::format(
           "connector '{}' has different versions on nodes '{}' and '{}'. If this persists, run `sluice reload` on both to see why", key,
-          status.members[*assignment.owner].name, status.members[i].name));
+          overview.names[*assignment.owner], overview.names[i]));
       continue;
     }
     problems.emplace_back(fmt::format(
         "connector '{}' has conflicting files on node '{}', which runs it, and node '{}'. Make them equal and reload both nodes", key,
-        status.members[*assignment.owner].name, status.members[i].name));
+        overview.names[*assignment.owner], overview.names[i]));
   }
-  return {{"key", key},
-          {"node", assignment.owner ? json::value(status.members[*assignment.owner].name) : json::value()},
-          {"epoch", assignment.epoch.value()},
-          {"pinned", assignment.definition.pinned},
-          {"standby", std::move(standby)}};
+  return assignment_json(overview, key, others);
 }
 
 }  // namespace
@@ -72,16 +67,14 @@ json::object replicas_json(const node::Cluster& cluster) {
   return out;
 }
 
-json::object cluster_json(const node::ClusterStatus& status, const std::vector<json::object>& replicas,
-                          const Coordinator::Overview& overview) {
+json::object cluster_json(const node::ClusterStatus& status, std::map<std::string, json::object> replicas, const Overview& overview) {
   std::size_t groups = 0;
-  for (const json::object& of_member : replicas) groups = std::max(groups, of_member.size());
+  for (const auto& [name, of_member] : replicas) groups = std::max(groups, of_member.size());
   json::array problems;
   json::array members;
   json::array connectors;
-  for (std::size_t i = 0; i < status.members.size(); ++i) members.push_back(member_json(status.members[i], replicas[i], groups, problems));
-  for (const auto& [key, assignment] : overview.assignments)
-    connectors.push_back(assignment_json(key, assignment, overview.nodes, status, problems));
+  for (const node::MemberStatus& member : status.members) members.push_back(member_json(member, replicas[member.name], groups, problems));
+  for (const auto& [key, assignment] : overview.assignments) connectors.push_back(connector_json(overview, key, problems));
   if (const node::MemberStatus& self = status.members[status.self]; self.caught_up && self.levels.required > status.feature_level) {
     problems.emplace_back(
         fmt::format("the upgrade to feature level {} is unfinished, and this node cannot return to the previous release. "
@@ -137,4 +130,4 @@ std::string replication_metrics(const node::Cluster& cluster) {
   return out.text();
 }
 
-}  // namespace sluice::cluster
+}  // namespace sluice::placement::cluster

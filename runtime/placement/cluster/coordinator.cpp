@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/placement/cluster/coordinator.hpp"
 
-#include <pthread.h>
 #include <algorithm>
-#include <condition_variable>
 
 #include "core/client/answer.hpp"
 #include "core/client/types.hpp"
 #include "runtime/base/logging.hpp"
+#include "runtime/placement/cluster/cluster_api.hpp"
 
-namespace sluice::cluster {
+namespace sluice::placement::cluster {
 namespace {
-
-using pipeline::Change;
 
 constexpr std::chrono::milliseconds kRoundInterval{200};
 constexpr std::chrono::seconds kCatalogTimeout{15};
@@ -51,29 +48,27 @@ std::vector<metadata::Command> commands_for(std::size_t self, const Assignments&
 
 }  // namespace
 
-Coordinator::Coordinator(node::Node& node, pipeline::Supervisor& supervisor)
-    : node_(node), supervisor_(supervisor), survey_(*node.cluster()), thread_([this](const std::stop_token& stop) { run(stop); }) {}
+Coordinator::Coordinator(node::Node& node, pipeline::Supervisor& supervisor, std::chrono::milliseconds leave_timeout)
+    : SharedPlacer(supervisor, node.cluster()->status().members[node.cluster()->status().self].name, "node"),
+      node_(node),
+      leave_timeout_(leave_timeout),
+      survey_(*node.cluster()) {
+  start_rounds(kRoundInterval, [this](const std::stop_token& stop) {
+    // Elections and competing claims are expected. The next round starts from the catalog again.
+    const auto round = run_round(stop);
+    const bool expected = round || round.error().kind() == ErrorKind::kRetry || round.error().kind() == ErrorKind::kConflict ||
+                          round.error().kind() == ErrorKind::kNotFound;
+    if (!expected && !stop.stop_requested()) logging::Logger().warn("cannot place connectors: {}", round.error().to_string());
+  });
+}
 
-std::vector<Change> Coordinator::apply(const pipeline::DesiredState& loaded, bool dry_run) {
-  const node::ClusterStatus status = node_.cluster()->status();
-  const std::lock_guard reconciling(reconcile_mutex_);
-  LocalConnectors next = LocalConnectors::of(loaded, status.members[status.self].name, local_.inventory);
-  std::map<std::string, Change> changes = diff_files(local_.files, next.files);
-  if (!dry_run) {
-    local_ = std::move(next);
-    for (const Change& change : supervisor_.reconcile(local_.select(owned_))) {
-      if (change.action != Change::Action::kFailed) continue;
-      changes[change.key] = change;
-      retry_reconcile_ = true;
-    }
-    // Published last, so that a removed connector has drained before another node takes it.
-    const std::lock_guard lock(mutex_);
-    inventory_ = local_.inventory;
-  }
-  std::vector<Change> out;
-  out.reserve(changes.size());
-  for (auto& [key, change] : changes) out.push_back(std::move(change));
-  return out;
+void Coordinator::publish(const Inventory& inventory) {
+  const std::lock_guard lock(mutex_);
+  inventory_ = inventory;
+}
+
+std::unique_ptr<ApiForwarder> Coordinator::forward_api(http::Router& router) {
+  return std::make_unique<ClusterApi>(*node_.cluster(), *this, router);
 }
 
 std::optional<NodeReport> Coordinator::report() const {
@@ -83,7 +78,8 @@ std::optional<NodeReport> Coordinator::report() const {
   return NodeReport{*inventory_, reaches};
 }
 
-Coordinator::Overview Coordinator::overview() const {
+Overview Coordinator::overview() const {
+  const node::ClusterStatus status = node_.cluster()->status();
   const std::lock_guard lock(mutex_);
   Overview out = overview_;
   const auto add_unplaced = [&](const std::optional<Inventory>& inventory) {
@@ -91,18 +87,14 @@ Coordinator::Overview Coordinator::overview() const {
     for (const auto& [key, definition] : *inventory) out.assignments.try_emplace(key, Assignment{.definition = definition});
   };
   add_unplaced(inventory_);
-  for (const NodeState& node : out.nodes) add_unplaced(node.inventory);
-  return out;
-}
-
-std::optional<std::string> Coordinator::node_with_file(const std::string& key) const {
-  const node::ClusterStatus status = node_.cluster()->status();
-  const std::lock_guard lock(mutex_);
-  for (std::size_t i = 0; i < overview_.nodes.size(); ++i) {
-    const std::optional<Inventory>& inventory = i == status.self ? inventory_ : overview_.nodes[i].inventory;
-    if (inventory && inventory->contains(key) && !inventory->at(key).is_stored()) return status.members.at(i).name;
+  out.nodes.resize(status.members.size());
+  for (std::size_t i = 0; i < out.nodes.size(); ++i) {
+    add_unplaced(out.nodes[i].inventory);
+    out.names.push_back(status.members[i].name);
+    out.nodes[i].reachable = status.members[i].reachable;
   }
-  return std::nullopt;
+  out.nodes[status.self].inventory = inventory_;
+  return out;
 }
 
 // Each node loads a stored definition at a different moment. Without a grace period, the first would claim every new connector.
@@ -114,29 +106,15 @@ bool Coordinator::is_spreading(const std::string& key, const std::vector<NodeSta
          std::ranges::any_of(nodes, [&](const NodeState& node) { return node.healthy && !has(node); });
 }
 
-void Coordinator::run(const std::stop_token& stop) {
-  pthread_setname_np(pthread_self(), "sluice-placer");
-  std::condition_variable_any interval;
-  while (!stop.stop_requested()) {
-    if (const auto own = report()) {
-      // Elections and competing claims are expected. The next round starts from the catalog again.
-      const auto round = run_round(own->inventory, stop);
-      const bool expected = round || round.error().kind() == ErrorKind::kRetry || round.error().kind() == ErrorKind::kConflict ||
-                            round.error().kind() == ErrorKind::kNotFound;
-      if (!expected && !stop.stop_requested()) logging::Logger().warn("cannot place connectors: {}", round.error().to_string());
-    }
-    std::unique_lock lock(mutex_);
-    interval.wait_for(lock, stop, kRoundInterval, [] { return false; });
-  }
-}
-
-Result<void> Coordinator::run_round(const Inventory& own, const std::stop_token& stop) {
+Result<void> Coordinator::run_round(const std::stop_token& stop) {
+  const auto own = report();
+  if (!own) return {};
   const node::ClusterStatus status = node_.cluster()->status();
-  const std::vector<NodeState> nodes = survey_.take(status, own);
+  const std::vector<NodeState> nodes = survey_.take(status, own->inventory);
   SLUICE_TRY(const Assignments assignments, read_assignments(nodes.size()));
   {
     const std::lock_guard lock(mutex_);
-    overview_ = {assignments, nodes};
+    overview_ = {.nodes = nodes, .assignments = assignments};
   }
   if (stop.stop_requested()) return {};
   run_owned(assignments, status);
@@ -147,7 +125,7 @@ Result<void> Coordinator::run_round(const Inventory& own, const std::stop_token&
       std::erase_if(*node.inventory,
                     [&](const auto& item) { return !assignments.contains(item.first) && is_spreading(item.first, nodes); });
   }
-  for (const metadata::Command& command : commands_for(status.self, assignments, settled, supervisor_.glance())) {
+  for (const metadata::Command& command : commands_for(status.self, assignments, settled, supervisor().glance())) {
     if (stop.stop_requested()) break;
     SLUICE_CHECK(client::Answer<void>::wait(kCatalogTimeout, [&](auto done) { node_.propose(command, std::move(done)); }));
   }
@@ -184,25 +162,14 @@ void Coordinator::run_owned(const Assignments& assignments, const node::ClusterS
   if (status.has_quorum) quorum_seen_at_ = now;
   if (!quorum_seen_at_) return;
   const bool isolated = now - *quorum_seen_at_ > kIsolationGrace;
-  std::map<std::string, Epoch> owned;
+  const auto own = local();
+  Grants grants;
   for (const auto& [key, assignment] : assignments) {
-    if (assignment.owner == status.self && (assignment.definition.pinned || !isolated)) owned[key] = assignment.epoch;
+    // A file must not run in place of a stored definition that this node has yet to load.
+    if (stored_since_.contains(key) && own->inventory.contains(key) && !own->inventory.at(key).is_stored()) continue;
+    if (assignment.owner == status.self && (assignment.definition.pinned || !isolated)) grants[key] = {assignment.epoch};
   }
-  const std::lock_guard reconciling(reconcile_mutex_);
-  // A file must not run in place of a stored definition that this node has yet to load.
-  std::erase_if(owned, [&](const auto& item) {
-    return stored_since_.contains(item.first) && local_.inventory.contains(item.first) && !local_.inventory.at(item.first).is_stored();
-  });
-  if (!std::exchange(retry_reconcile_, false) && owned == owned_) return;
-  owned_ = std::move(owned);
-  for (const Change& change : supervisor_.reconcile(local_.select(owned_))) {
-    const logging::Logger log(change.key);
-    if (change.action == Change::Action::kAdded) log.info("assigned to this node");
-    if (change.action == Change::Action::kRemoved)
-      log.info("stopped: {}", isolated ? "this node has no quorum" : "assigned to another node");
-    if (change.action == Change::Action::kFailed) log.warn("cannot apply the assignment: {}", change.error);
-    retry_reconcile_ = retry_reconcile_ || change.action == Change::Action::kFailed;
-  }
+  set_grants(std::move(grants), isolated ? "this node has no quorum" : "");
 }
 
-}  // namespace sluice::cluster
+}  // namespace sluice::placement::cluster

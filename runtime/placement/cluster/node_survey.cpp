@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/placement/cluster/node_survey.hpp"
 
-namespace sluice::cluster {
+namespace sluice::placement::cluster {
 namespace {
 
 constexpr std::chrono::milliseconds kReportTimeout{500};
@@ -51,4 +51,4 @@ std::vector<NodeState> NodeSurvey::take(const node::ClusterStatus& status, const
   return nodes;
 }
 
-}  // namespace sluice::cluster
+}  // namespace sluice::placement::cluster

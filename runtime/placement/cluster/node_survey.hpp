@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "core/node/cluster/cluster.hpp"
-#include "runtime/placement/cluster/messages.hpp"
+#include "runtime/placement/messages.hpp"
 
-namespace sluice::cluster {
+namespace sluice::placement::cluster {
 
 [[nodiscard]] std::uint32_t reachable_members(const node::ClusterStatus& status);
 
@@ -29,4 +29,4 @@ class NodeSurvey {
   std::array<History, vsr::kReplicasMax> history_{};
 };
 
-}  // namespace sluice::cluster
+}  // namespace sluice::placement::cluster

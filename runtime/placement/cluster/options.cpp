@@ -3,7 +3,7 @@
 
 #include "runtime/base/logging.hpp"
 
-namespace sluice::cluster {
+namespace sluice::placement::cluster {
 
 std::shared_ptr<node::ClusterOptions> options_of(const config::DaemonConfig& daemon) {
   if (!daemon.cluster || daemon.cluster->members.size() == 1) return nullptr;
@@ -22,4 +22,4 @@ std::shared_ptr<node::ClusterOptions> options_of(const config::DaemonConfig& dae
   return out;
 }
 
-}  // namespace sluice::cluster
+}  // namespace sluice::placement::cluster

@@ -6,9 +6,9 @@
 #include "core/node/cluster/membership.hpp"
 #include "runtime/config/daemon_config.hpp"
 
-namespace sluice::cluster {
+namespace sluice::placement::cluster {
 
 // Returns null unless the configuration lists several members.
 [[nodiscard]] std::shared_ptr<node::ClusterOptions> options_of(const config::DaemonConfig& daemon);
 
-}  // namespace sluice::cluster
+}  // namespace sluice::placement::cluster

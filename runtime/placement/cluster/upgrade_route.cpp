@@ -6,7 +6,7 @@
 #include "core/node/cluster/level_agreement.hpp"
 #include "runtime/api/http/api_json.hpp"
 
-namespace sluice::cluster {
+namespace sluice::placement::cluster {
 namespace {
 
 constexpr std::chrono::seconds kAgreementTimeout{5};
@@ -38,4 +38,4 @@ void add_upgrade_route(http::Router& router, node::Node& node) {
   router.add({.method = "POST", .pattern = "/api/v1/cluster/upgrade", .handler = handler, .waits = true});
 }
 
-}  // namespace sluice::cluster
+}  // namespace sluice::placement::cluster

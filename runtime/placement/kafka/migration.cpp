@@ -16,7 +16,7 @@
 #include "runtime/store/kafka/records.hpp"
 #include "runtime/store/native/native_store.hpp"
 
-namespace sluice::workers {
+namespace sluice::placement::kafka {
 
 namespace {
 
@@ -197,4 +197,4 @@ Result<MigrationReport> migrate(node::Node& node, kafka::Backend& backend, const
   return Migration(node, backend, options).run();
 }
 
-}  // namespace sluice::workers
+}  // namespace sluice::placement::kafka

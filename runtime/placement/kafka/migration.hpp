@@ -9,7 +9,7 @@
 #include "runtime/config/loader.hpp"
 #include "runtime/store/kafka/backend.hpp"
 
-namespace sluice::workers {
+namespace sluice::placement::kafka {
 
 struct MigrationOptions {
   config::DaemonConfig daemon{};
@@ -26,4 +26,4 @@ struct MigrationReport {
 // stay valid. An interrupted run can be repeated.
 [[nodiscard]] Result<MigrationReport> migrate(node::Node& node, store::kafka::Backend& backend, const MigrationOptions& options);
 
-}  // namespace sluice::workers
+}  // namespace sluice::placement::kafka

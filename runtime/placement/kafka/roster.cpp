@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "runtime/base/logging.hpp"
-#include "runtime/placement/cluster/messages.hpp"
+#include "runtime/placement/messages.hpp"
 
-namespace sluice::workers {
+namespace sluice::placement::kafka {
 
 namespace {
 
@@ -30,9 +30,9 @@ Roster::Roster(store::kafka::InternalTopics& internal, std::function<void()> on_
       on_replaced_(std::move(on_replaced)),
       thread_([this](const std::stop_token& stop) { run(stop); }) {}
 
-void Roster::publish(const cluster::Inventory& inventory) {
+void Roster::publish(const Inventory& inventory) {
   const std::lock_guard lock(mutex_);
-  inventory_ = as_text(cluster::encode(cluster::NodeReport{inventory}));
+  inventory_ = as_text(encode(NodeReport{inventory}));
   changed_.notify_one();
 }
 
@@ -58,7 +58,10 @@ void Roster::run(const std::stop_token& stop) {
     inventory = inventory_;
     lock.unlock();
     if (stop.stop_requested()) return;
-    if (replaced()) return on_replaced_();
+    if (replaced()) {
+      logging::Logger().error("another process has joined as worker '{}'; give each worker its own `backend.node`", config_.node);
+      return on_replaced_();
+    }
     if (inventory.empty()) continue;
     if (const auto stored = beat(inventory, early ? std::chrono::seconds(0) : kHeartbeatInterval); !stored) {
       logging::Logger().warn("no heartbeat was stored: {}", stored.error().to_string());
@@ -93,11 +96,11 @@ Overview Roster::overview() {
   for (const auto& [name, row] : meta_.with_prefix("inventory/")) {
     Peer& peer = peers_[name];
     if (std::exchange(peer.inventory_revision, row.revision) != row.revision) {
-      peer.inventory = cluster::decode_report(as_bytes(row.value)).value_or(cluster::NodeReport{}).inventory;
+      peer.inventory = decode_report(as_bytes(row.value)).value_or(NodeReport{}).inventory;
     }
     const bool alive = peer.silent < config_.session_timeout || meta_.get("heartbeat/" + name).revision > peer.heartbeat;
     out.names.push_back(name);
-    out.nodes.push_back({alive ? std::optional(peer.inventory) : std::nullopt, alive, !alive});
+    out.nodes.push_back({alive ? std::optional(peer.inventory) : std::nullopt, alive, !alive, alive});
     for (const auto& [key, definition] : peer.inventory) {
       const bool owns = meta_.get(kOwnerPrefix + key).value == name;
       if (owns ? alive || definition.pinned : alive && !out.assignments.contains(key)) out.assignments[key].definition = definition;
@@ -115,4 +118,4 @@ Overview Roster::overview() {
   return out;
 }
 
-}  // namespace sluice::workers
+}  // namespace sluice::placement::kafka

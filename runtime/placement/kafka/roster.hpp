@@ -12,22 +12,12 @@
 #include <thread>
 #include <vector>
 
-#include "runtime/placement/cluster/placement.hpp"
+#include "runtime/placement/placement.hpp"
 #include "runtime/store/kafka/internal_topics.hpp"
 
-namespace sluice::workers {
+namespace sluice::placement::kafka {
 
 inline constexpr const char* kOwnerPrefix = "owner/";
-
-struct Overview {
-  std::vector<std::string> names{};
-  std::vector<cluster::NodeState> nodes{};  // in the order of `names`
-  cluster::Assignments assignments{};       // includes connectors that have no owner yet
-
-  [[nodiscard]] bool can_run(std::size_t node, const std::string& key) const {
-    return nodes[node].inventory && nodes[node].inventory->contains(key);
-  }
-};
 
 // Publishes this worker's heartbeat and connectors, and tracks those of the others. Thread-safe.
 //
@@ -38,7 +28,7 @@ class Roster {
   Roster(store::kafka::InternalTopics& internal, std::function<void()> on_replaced);
 
   // Heartbeats start with the first call.
-  void publish(const cluster::Inventory& inventory);
+  void publish(const Inventory& inventory);
   // Stops the heartbeat, and lets the others take over at once.
   void leave();
 
@@ -51,7 +41,7 @@ class Roster {
     std::uint64_t heartbeat = 0;
     std::chrono::seconds silent{0};
     std::uint64_t inventory_revision = 0;
-    cluster::Inventory inventory{};
+    Inventory inventory{};
   };
 
   void run(const std::stop_token& stop);
@@ -70,4 +60,4 @@ class Roster {
   std::jthread thread_;
 };
 
-}  // namespace sluice::workers
+}  // namespace sluice::placement::kafka

@@ -3,19 +3,15 @@
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
 #include <utility>
-
-#include <pthread.h>
 
 #include "runtime/base/logging.hpp"
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/placement/kafka/workers_api.hpp"
 
-namespace sluice::workers {
+namespace sluice::placement::kafka {
 
 namespace {
-
-using pipeline::Change;
 
 constexpr std::chrono::milliseconds kSchedulerInterval{100};
 constexpr std::chrono::seconds kClaimDelay{1};  // lets the other workers load a new connector too
@@ -24,79 +20,45 @@ constexpr Epoch kSinkPlacement{1};              // the consumer group fences sin
 }  // namespace
 
 Scheduler::Scheduler(store::kafka::Backend& backend, pipeline::Supervisor& supervisor, std::function<void()> on_replaced)
-    : backend_(backend),
+    : SharedPlacer(supervisor, backend.internal().config().node, "worker"),
+      backend_(backend),
       meta_(backend.internal().meta()),
-      supervisor_(supervisor),
-      node_(backend.internal().config().node),
       roster_(backend.internal(), std::move(on_replaced)),
-      restarts_(meta_.with_prefix("restart/")),
-      thread_([this](const std::stop_token& stop) { run(stop); }) {}
-
-std::vector<Change> Scheduler::apply(const pipeline::DesiredState& loaded, bool dry_run) {
-  const std::lock_guard lock(reconcile_mutex_);
-  auto next = cluster::LocalConnectors::of(loaded, node_, local_->inventory);
-  for (const auto& connector : next.files.connectors) next.inventory.at(connector.config.key).pinned |= connector.config.node_local;
-  std::map<std::string, Change> changes = cluster::diff_files(local_->files, next.files);
-  if (!dry_run) {
-    local_ = std::make_shared<cluster::LocalConnectors>(std::move(next));
-    for (const Change& change : reconcile()) {
-      if (change.action == Change::Action::kFailed) changes[change.key] = change;
-    }
-    roster_.publish(local_->inventory);
-  }
-  std::vector<Change> out(changes.size());
-  std::ranges::transform(changes, out.begin(), [](const auto& item) { return item.second; });
-  return out;
+      restarts_(meta_.with_prefix("restart/")) {
+  start_rounds(kSchedulerInterval, [this](const std::stop_token&) { run_round(); });
 }
 
-std::vector<Change> Scheduler::reconcile() {
-  pipeline::DesiredState desired{.rejected = local_->files.rejected};
-  for (const pipeline::DesiredConnector& connector : local_->files.connectors) {
-    const auto grant = grants_.find(connector.config.key);
-    if (grant == grants_.end() || grant->second.partitions.has_value() != (connector.config.type == config::ConnectorType::kSink)) continue;
-    desired.connectors.push_back(connector);
-    desired.connectors.back().placement = grant->second.placement;
-    desired.connectors.back().partitions = grant->second.partitions;
-  }
-  auto changes = supervisor_.reconcile(desired);
-  retry_reconcile_ = std::ranges::count(changes, Change::Action::kFailed, &Change::action) > 0;
-  return changes;
+std::unique_ptr<ApiForwarder> Scheduler::forward_api(http::Router& router) {
+  return std::make_unique<WorkersApi>(backend_.internal(), *this, router);
 }
 
 void Scheduler::leave() {
-  thread_ = {};
+  join();
   shares_.clear();
   roster_.leave();
 }
 
-void Scheduler::run(const std::stop_token& stop) {
-  pthread_setname_np(pthread_self(), "sluice-placer");
-  std::condition_variable_any timer;
-  std::unique_lock lock(reconcile_mutex_);
-  while (!timer.wait_for(lock, stop, kSchedulerInterval, [&] { return stop.stop_requested(); })) {
-    const auto local = local_;
-    lock.unlock();
-    const Overview overview = roster_.overview();
-    run_granted(local->files, overview);
-    supervisor_.refresh_paused();
-    follow_restarts();
-    if (const auto claimed = claim(local->files, overview); !claimed)
-      logging::Logger().warn("cannot claim connectors: {}", claimed.error().to_string());
-    lock.lock();
-  }
+void Scheduler::run_round() {
+  const auto own = local();
+  const Overview overview = roster_.overview();
+  run_granted(own->files, overview);
+  supervisor().refresh_paused();
+  follow_restarts();
+  if (const auto claimed = claim(own->files, overview); !claimed)
+    logging::Logger().warn("cannot claim connectors: {}", claimed.error().to_string());
 }
 
 std::set<std::string> Scheduler::wanted(const pipeline::DesiredState& files, const Overview& overview) const {
   std::set<std::string> keys;
-  const auto moves = cluster::plan_moves(overview.assignments, overview.nodes);
+  const auto moves = plan_moves(overview.assignments, overview.nodes);
   for (const auto& connector : files.connectors) {
     const config::ConnectorConfig& config = connector.config;
     if (!overview.assignments.contains(config.key)) continue;
-    const cluster::Assignment& current = overview.assignments.at(config.key);
-    if (current.owner && overview.names[*current.owner] == node_) continue;
+    const Assignment& current = overview.assignments.at(config.key);
+    if (overview.is_owner(name(), config.key)) continue;
     if (!config.node.empty()) {
       if (!current.owner || !overview.can_run(*current.owner, config.key) || !current.definition.pinned) keys.insert(config.key);
-    } else if (moves.contains(config.key) && overview.names[moves.at(config.key)] == node_) {
+    } else if (moves.contains(config.key) && overview.names[moves.at(config.key)] == name()) {
       if (!config.node_local || !current.owner) keys.insert(config.key);  // its state describes its first owner's files
     }
   }
@@ -114,38 +76,30 @@ Result<void> Scheduler::claim(const pipeline::DesiredState& files, const Overvie
   SLUICE_CHECK(meta_.sync());
   store::kafka::Properties claims;
   for (const std::string& key : wanted(files, roster_.overview())) {
-    if (due(key)) claims[kOwnerPrefix + key] = node_;
+    if (due(key)) claims[kOwnerPrefix + key] = name();
   }
   return meta_.put(claims);
 }
 
 void Scheduler::run_granted(const pipeline::DesiredState& files, const Overview& overview) {
-  std::map<std::string, Grant> grants;
+  Grants grants;
   std::map<std::string, SinkShare::Status> statuses;
   for (const auto& connector : files.connectors) {
     const config::ConnectorConfig& config = connector.config;
     if (!overview.assignments.contains(config.key)) continue;
-    const cluster::Assignment& assignment = overview.assignments.at(config.key);
+    const Assignment& assignment = overview.assignments.at(config.key);
     const bool pinned = assignment.definition.pinned;
     // An isolated owner stops, so that its successor gets the origin's connections and locks.
-    const bool owned = assignment.owner && overview.names[*assignment.owner] == node_ && (pinned || !roster_.isolated());
+    const bool owned = overview.is_owner(name(), config.key) && (pinned || !roster_.isolated());
     if (config.type == config::ConnectorType::kSource) {
-      if (owned) grants[config.key] = {assignment.epoch};
+      if (owned) grants[config.key] = {assignment.epoch, config.type};
     } else if (owned || (config.parallel && !pinned)) {
       if (config.enabled) statuses[config.key] = shares_.try_emplace(config.key, backend_).first->second.update(config);
-      grants[config.key] = {kSinkPlacement, config.enabled ? statuses[config.key].partitions : std::set<client::PartitionRef>()};
+      grants[config.key] = {kSinkPlacement, config.type,
+                            config.enabled ? statuses[config.key].partitions : std::set<client::PartitionRef>()};
     }
   }
-  if (const std::lock_guard lock(reconcile_mutex_); retry_reconcile_ || grants != grants_) {
-    grants_ = std::move(grants);
-    for (const Change& change : reconcile()) {
-      const logging::Logger log(change.key);
-      if (change.action == Change::Action::kAdded) log.info("assigned to this worker");
-      if (change.action == Change::Action::kRemoved)
-        log.info("stopped: {}", roster_.isolated() ? "this worker's session has timed out" : "assigned to another worker");
-      if (change.action == Change::Action::kFailed) log.warn("cannot apply the assignment: {}", change.error);
-    }
-  }
+  set_grants(std::move(grants), roster_.isolated() ? "this worker's session has timed out" : "");
   std::erase_if(shares_, [&](const auto& item) { return !statuses.contains(item.first); });
   for (auto& [key, share] : shares_) share.confirm();
   const std::lock_guard lock(status_mutex_);
@@ -153,25 +107,20 @@ void Scheduler::run_granted(const pipeline::DesiredState& files, const Overview&
 }
 
 Result<void> Scheduler::announce_restart(const std::string& key) {
-  return meta_.put({{"restart/" + key + "/" + node_, "requested"}});
+  return meta_.put({{"restart/" + key + "/" + name(), "requested"}});
 }
 
 void Scheduler::follow_restarts() {
-  for (const auto& [name, row] : meta_.with_prefix("restart/")) {
-    if (restarts_[name].revision == row.revision) continue;
-    const std::string key = name.substr(0, name.find('/'));
-    const auto restarted = shares_.contains(key) && !name.ends_with("/" + node_) ? supervisor_.restart(key) : Result<void>();
-    if (restarted || !restarted.error().is(pipeline::Errc::kBusy)) restarts_[name] = row;
+  for (const auto& [flag, row] : meta_.with_prefix("restart/")) {
+    if (restarts_[flag].revision == row.revision) continue;
+    const std::string key = flag.substr(0, flag.find('/'));
+    const auto restarted = shares_.contains(key) && !flag.ends_with("/" + name()) ? supervisor().restart(key) : Result<void>();
+    if (restarted || !restarted.error().is(pipeline::Errc::kBusy)) restarts_[flag] = row;
   }
 }
 
 std::optional<std::string> Scheduler::node_with_file(const std::string& key) {
-  const Overview overview = roster_.overview();
-  for (std::size_t i = 0; i < overview.names.size(); ++i) {
-    if (overview.names[i] != node_ && overview.can_run(i, key) && !overview.nodes[i].inventory->at(key).is_stored())
-      return overview.names[i];
-  }
-  return std::nullopt;
+  return roster_.overview().node_with_file(key, /*except=*/name());  // this worker's stored inventory may be stale
 }
 
 void Scheduler::amend(pipeline::ConnectorStatus& status) const {
@@ -188,4 +137,4 @@ void Scheduler::amend(pipeline::ConnectorStatus& status) const {
   status.last_error = pipeline::to_problem(pipeline::to_outcome(health.error()), system_clock().wall());
 }
 
-}  // namespace sluice::workers
+}  // namespace sluice::placement::kafka

@@ -7,7 +7,7 @@
 
 #include "runtime/pipeline/topic_set.hpp"
 
-namespace sluice::workers {
+namespace sluice::placement::kafka {
 
 SinkShare::Status SinkShare::update(const config::ConnectorConfig& sink) {
   using namespace std::chrono_literals;
@@ -47,4 +47,4 @@ Result<void> SinkShare::subscribe(const config::ConnectorConfig& sink) {
   return group_->subscribe(topics);
 }
 
-}  // namespace sluice::workers
+}  // namespace sluice::placement::kafka

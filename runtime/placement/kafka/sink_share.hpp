@@ -8,7 +8,7 @@
 #include "runtime/config/connector_config.hpp"
 #include "runtime/store/kafka/backend.hpp"
 
-namespace sluice::workers {
+namespace sluice::placement::kafka {
 
 // This worker's membership in one sink's consumer group. Not thread-safe.
 class SinkShare {
@@ -36,4 +36,4 @@ class SinkShare {
   bool has_topics_ = true;
 };
 
-}  // namespace sluice::workers
+}  // namespace sluice::placement::kafka

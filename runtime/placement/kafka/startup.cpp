@@ -11,7 +11,7 @@
 #include "runtime/base/files.hpp"
 #include "runtime/base/logging.hpp"
 
-namespace sluice::workers {
+namespace sluice::placement::kafka {
 
 bool has_embedded_log(const std::filesystem::path& data_dir) {
   std::error_code ignored;
@@ -56,4 +56,4 @@ Result<U128> wait_for_kafka(store::kafka::Backend& backend, const std::filesyste
   }
 }
 
-}  // namespace sluice::workers
+}  // namespace sluice::placement::kafka

@@ -8,7 +8,7 @@
 #include "runtime/config/daemon_config.hpp"
 #include "runtime/store/kafka/backend.hpp"
 
-namespace sluice::workers {
+namespace sluice::placement::kafka {
 
 inline constexpr const char* kMigratedFile = "migrated-to-kafka";  // in the data directory
 inline constexpr const char* kMigrationKey = "migration";          // in the meta table
@@ -22,4 +22,4 @@ inline constexpr const char* kMigrationRunning = "running";
 [[nodiscard]] Result<U128> wait_for_kafka(store::kafka::Backend& backend, const std::filesystem::path& data_dir,
                                           const std::function<void(const Error&)>& on_failure);
 
-}  // namespace sluice::workers
+}  // namespace sluice::placement::kafka

@@ -1,48 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <chrono>
-#include <map>
-#include <optional>
-#include <string>
-#include <utility>
-#include <vector>
+#include <condition_variable>
 
-#include "runtime/api/http/router.hpp"
-#include "runtime/placement/kafka/calls.hpp"
+#include "core/storage/io_queue.hpp"
 #include "runtime/placement/kafka/scheduler.hpp"
 
-namespace sluice::workers {
+namespace sluice::placement::kafka {
 
-// Makes the HTTP API of one worker serve all of them. Thread-safe.
-class WorkersApi {
+// Forwards API requests through Kafka, and adds GET /api/v1/cluster. Thread-safe.
+class WorkersApi final : public ApiForwarder {
  public:
-  // Wraps the routes of `router` and adds GET /api/v1/cluster. The router's handlers must not run after this object is destroyed.
   WorkersApi(store::kafka::InternalTopics& internal, Scheduler& scheduler, http::Router& router);
+  ~WorkersApi() override;
 
  private:
-  using Responses = std::vector<std::pair<std::string, http::Response>>;
+  [[nodiscard]] Overview overview() const override { return scheduler_.roster().overview(); }
+  [[nodiscard]] Unavailable unavailable(const Overview& overview, const std::string& key) const override;
+  [[nodiscard]] Result<http::Response> call_peer(const std::string& node, const ForwardedRequest& forwarded,
+                                                 std::chrono::seconds timeout) override;
+  [[nodiscard]] std::string backend_metrics(bool store_up) const override;
+  [[nodiscard]] http::Response serve(const std::string& route, const http::Request& request) override;
 
-  void wrap(http::Route& route);
-  [[nodiscard]] http::Response serve(const std::string& route, const http::Request& request);
-  [[nodiscard]] Result<http::Response> call(const std::string& node, const std::string& route, const http::Request& request,
-                                            std::chrono::seconds timeout);
-  // Leaves out the workers that do not respond.
-  [[nodiscard]] Responses ask_all(const std::vector<std::string>& nodes, const std::string& route, const http::Request& request);
-  [[nodiscard]] Error unavailable(const Overview& overview, const std::string& key) const;
-
-  [[nodiscard]] Result<http::Response> act_on_connector(const std::string& route, const http::Request& request);
-  [[nodiscard]] Result<http::Response> show_connector(const std::string& route, const http::Request& request);
-  [[nodiscard]] Result<http::Response> list_connectors(const std::string& route, const http::Request& request);
-  [[nodiscard]] Result<http::Response> delete_topic(const std::string& route, const http::Request& request);
-  [[nodiscard]] Result<http::Response> add_metrics(const std::string& route, const http::Request& request);
+  void receive(std::string_view message);
+  void respond(const std::string& id, const std::string& call);
   [[nodiscard]] http::Response show_workers();
 
+  store::kafka::InternalTopics& internal_;
   const store::kafka::Connection& connection_;
-  const std::string node_;
   Scheduler& scheduler_;
-  std::map<std::string, http::Handler> local_;  // by method and pattern; constant after construction
-  std::optional<Calls> calls_;
+  std::mutex mutex_;  // guards pending_
+  std::condition_variable responded_;
+  std::map<std::string, std::optional<http::Response>> pending_;
+  std::stop_source stop_;
+  storage::IoThreads threads_{4};
 };
 
-}  // namespace sluice::workers
+}  // namespace sluice::placement::kafka

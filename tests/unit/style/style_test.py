@@ -68,9 +68,9 @@ INCLUDES.update({
     "runtime/api/metrics": STORE_USER + ["runtime/pipeline"],
     "runtime/api/http": STORE_USER + ["runtime/api/console", "runtime/pipeline", "runtime/api/metrics", "runtime/definitions",
                                       "runtime/transform/chain.hpp"],
-    "runtime/placement": ABOVE_API,
+    "runtime/placement": STORE_USER + ["runtime/pipeline", "runtime/api/http", "runtime/api/metrics", "core/storage/posix_storage.hpp"],
     "runtime/placement/cluster": ABOVE_API + ["runtime/placement", "core/metadata", "core/bus"],
-    "runtime/placement/kafka": ABOVE_API + ["runtime/placement", "runtime/placement/cluster"],
+    "runtime/placement/kafka": ABOVE_API + ["runtime/placement"],
     # The error catalog lists the codes of every library.
     "runtime/app": ABOVE_API + ["runtime/placement", "runtime/placement/cluster", "runtime/placement/kafka", "runtime/app/bench", "core/backup",
                                 "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"],

@@ -20,7 +20,7 @@ Result<ExitCode> migrate_to_kafka(const Console& console, const std::filesystem:
   SLUICE_TRY(const auto daemon, config::load_daemon_config(config_file, environment));
   if (!daemon.kafka)
     return fail(config::Errc::kInvalid, fmt::format("{} needs a [backend] table with type = \"kafka\"", daemon.file.string()));
-  if (!workers::has_embedded_log(daemon.data_dir))
+  if (!placement::kafka::has_embedded_log(daemon.data_dir))
     return fail(Errc::kNotFound, fmt::format("{} holds no embedded log", daemon.data_dir.string()));
 
   SLUICE_TRY(const auto backend, store::kafka::Backend::create(*daemon.kafka));
@@ -29,8 +29,8 @@ Result<ExitCode> migrate_to_kafka(const Console& console, const std::filesystem:
                                .runtime_dir = daemon.runtime_dir.empty() ? default_runtime_dir() : daemon.runtime_dir.string(),
                                .verify_sealed = false,
                                .scrub_bytes_per_second = 0}));
-  SLUICE_TRY(const auto report, workers::migrate(*embedded, *backend, {daemon, schemas_of(make_plugin_catalog(daemon, {}))}));
-  SLUICE_CHECK(files::write_atomically(daemon.data_dir / workers::kMigratedFile, to_hex(embedded->cluster_id()) + "\n"));
+  SLUICE_TRY(const auto report, placement::kafka::migrate(*embedded, *backend, {daemon, schemas_of(make_plugin_catalog(daemon, {}))}));
+  SLUICE_CHECK(files::write_atomically(daemon.data_dir / placement::kafka::kMigratedFile, to_hex(embedded->cluster_id()) + "\n"));
   if (console.json()) {
     console.print_json(boost::json::object{
         {"topics", report.topics}, {"records", report.records}, {"warnings", boost::json::value_from(report.warnings)}});

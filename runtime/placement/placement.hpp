@@ -11,7 +11,7 @@
 #include "core/base/ids.hpp"
 #include "runtime/config/keys/definitions_config.hpp"
 
-namespace sluice::cluster {
+namespace sluice::placement {
 
 // What the cluster knows about a connector file. The file itself, with its secrets, stays on the nodes.
 struct Definition {
@@ -39,10 +39,28 @@ struct NodeState {
   std::optional<Inventory> inventory{};  // unknown while the node is unreachable or starting
   bool healthy = false;                  // may be given connectors
   bool evicted = false;                  // has been down or unhealthy for long enough to lose its connectors
+  bool reachable = false;                // may be sent requests; set only in an Overview
+};
+
+// All nodes and connectors, as one node sees them.
+struct Overview {
+  std::vector<std::string> names{};
+  std::vector<NodeState> nodes{};  // in the order of `names`
+  Assignments assignments{};       // includes connectors that have no owner yet
+
+  [[nodiscard]] bool can_run(std::size_t node, const std::string& key) const {
+    return nodes[node].inventory && nodes[node].inventory->contains(key);
+  }
+  // `key` must be in `assignments`, here and in others_with().
+  [[nodiscard]] bool is_owner(const std::string& name, const std::string& key) const;
+  // The nodes besides the owner that can run the connector.
+  [[nodiscard]] std::vector<std::size_t> others_with(const std::string& key) const;
+  // The name of a node that has the connector as a file, not as a stored definition.
+  [[nodiscard]] std::optional<std::string> node_with_file(const std::string& key, const std::string& except = {}) const;
 };
 
 // Returns the new owner of each connector that should move. Connectors stay where they are unless their owner is evicted or has no file
 // for them. A pinned connector is never taken from an owner that may still have its file. Equal input gives an equal result on all nodes.
 [[nodiscard]] std::map<std::string, std::size_t> plan_moves(const Assignments& assignments, const std::vector<NodeState>& nodes);
 
-}  // namespace sluice::cluster
+}  // namespace sluice::placement

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/placement/cluster/placement.hpp"
+#include "runtime/placement/placement.hpp"
 
 #include <gtest/gtest.h>
 
-namespace sluice::cluster {
+namespace sluice::placement {
 namespace {
 
 using Moves = std::map<std::string, std::size_t>;
@@ -42,4 +42,4 @@ TEST_F(PlanMoves, MovesAPinnedConnectorOnlyWhenItsOwnerDropsIt) {
 }
 
 }  // namespace
-}  // namespace sluice::cluster
+}  // namespace sluice::placement

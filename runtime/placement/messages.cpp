@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/placement/cluster/messages.hpp"
+#include "runtime/placement/messages.hpp"
 
 #include <boost/json.hpp>
 
-namespace sluice::cluster {
+namespace sluice::placement {
 namespace json = boost::json;
 namespace {
 
@@ -103,4 +103,4 @@ std::optional<http::Response> decode_response(Bytes bytes) {
   });
 }
 
-}  // namespace sluice::cluster
+}  // namespace sluice::placement

@@ -7,9 +7,9 @@
 
 #include "core/base/bytes.hpp"
 #include "runtime/api/http/message.hpp"
-#include "runtime/placement/cluster/placement.hpp"
+#include "runtime/placement/placement.hpp"
 
-namespace sluice::cluster {
+namespace sluice::placement {
 
 // The response to a call with an empty body.
 struct NodeReport {
@@ -32,4 +32,4 @@ struct ForwardedRequest {
 [[nodiscard]] std::optional<ForwardedRequest> decode_request(Bytes bytes);
 [[nodiscard]] std::optional<http::Response> decode_response(Bytes bytes);
 
-}  // namespace sluice::cluster
+}  // namespace sluice::placement

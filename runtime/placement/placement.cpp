@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/placement/cluster/placement.hpp"
+#include "runtime/placement/placement.hpp"
 
 #include <set>
 #include <tuple>
 
-namespace sluice::cluster {
+namespace sluice::placement {
 namespace {
 
 bool stays(const std::string& key, const Assignment& assignment, const std::vector<NodeState>& nodes) {
@@ -15,6 +15,26 @@ bool stays(const std::string& key, const Assignment& assignment, const std::vect
 }
 
 }  // namespace
+
+bool Overview::is_owner(const std::string& name, const std::string& key) const {
+  const std::optional<std::size_t> owner = assignments.at(key).owner;
+  return owner && names[*owner] == name;
+}
+
+std::vector<std::size_t> Overview::others_with(const std::string& key) const {
+  std::vector<std::size_t> others;
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    if (assignments.at(key).owner != i && can_run(i, key)) others.push_back(i);
+  }
+  return others;
+}
+
+std::optional<std::string> Overview::node_with_file(const std::string& key, const std::string& except) const {
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    if (names[i] != except && can_run(i, key) && !nodes[i].inventory->at(key).is_stored()) return names[i];
+  }
+  return std::nullopt;
+}
 
 std::map<std::string, std::size_t> plan_moves(const Assignments& assignments, const std::vector<NodeState>& nodes) {
   std::set<std::string> unplaced;
@@ -45,4 +65,4 @@ std::map<std::string, std::size_t> plan_moves(const Assignments& assignments, co
   return moves;
 }
 
-}  // namespace sluice::cluster
+}  // namespace sluice::placement

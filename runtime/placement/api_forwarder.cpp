@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/placement/api_forwarder.hpp"
+
+#include <algorithm>
+#include <array>
+#include <future>
+
+#include "runtime/api/http/api_json.hpp"
+#include "runtime/api/http/errc.hpp"
+#include "runtime/api/http/status_json.hpp"
+#include "runtime/api/metrics/exposition.hpp"
+#include "runtime/pipeline/failure.hpp"
+
+namespace sluice::placement {
+namespace json = boost::json;
+namespace {
+
+constexpr std::chrono::seconds kStatusTimeout{5};
+constexpr std::chrono::minutes kActionTimeout{10};  // an audit reads a whole topic; a dead peer ends the wait sooner
+
+bool failed_with(const http::Response& response, pipeline::Errc code) {
+  return response.status != 200 && response.body.contains(error_info(code).name);
+}
+
+// Summaries of the connector have its key. Other documents, such as an exported state, must stay as they are.
+http::Response with_node(http::Response response, const std::string& node) {
+  json::object body = response.status == 200 ? body_of(response) : json::object();
+  if (!body.contains("key") || !body.contains("state")) return response;
+  body["node"] = node;
+  return http::json_response(body);
+}
+
+// Every instance of a sink reports all partitions, so the instance that most needs attention stands for the connector.
+bool merge_row(json::object& merged, json::object row, const std::string& node) {
+  static constexpr std::array<std::string_view, 9> kByUrgency{"stopped",    "paused",   "running", "starting", "stopping",
+                                                              "connecting", "retrying", "stalled", "error"};
+  const auto urgency = [](const json::object& of) { return std::ranges::find(kByUrgency, std::string_view(of.at("state").as_string())); };
+  json::array nodes = merged.empty() ? json::array() : merged.at("nodes").as_array();
+  nodes.emplace_back(node);
+  const bool replaces = merged.empty() || urgency(row) > urgency(merged);
+  if (replaces) (merged = std::move(row))["node"] = node;
+  merged["nodes"] = std::move(nodes);
+  return replaces;
+}
+
+json::value owner_json(const Overview& overview, const Assignment& assignment) {
+  return assignment.owner ? json::value(overview.names.at(*assignment.owner)) : json::value();
+}
+
+}  // namespace
+
+json::object body_of(const http::Response& response) {
+  boost::system::error_code error;
+  json::value value = json::parse(response.body, error);
+  return value.is_object() ? std::move(value.get_object()) : json::object();
+}
+
+json::object assignment_json(const Overview& overview, const std::string& key, const std::vector<std::size_t>& others) {
+  const Assignment& assignment = overview.assignments.at(key);
+  json::array standby;
+  for (const std::size_t node : others) {
+    if (!assignment.definition.pinned) standby.emplace_back(overview.names[node]);
+  }
+  return {{"key", key},
+          {"node", owner_json(overview, assignment)},
+          {"epoch", assignment.epoch.value()},
+          {"pinned", assignment.definition.pinned},
+          {"standby", std::move(standby)}};
+}
+
+ApiForwarder::ApiForwarder(std::string self, Sinks sinks, http::Router& router)
+    : self_(std::move(self)), shared_sinks_(sinks == Sinks::kShared) {
+  router.for_each_route([this](http::Route& route) { wrap(route); });
+}
+
+// The names are part of the protocol between nodes.
+void ApiForwarder::wrap(http::Route& route) {
+  const std::string name = route.method + " " + route.pattern;
+  const bool is_status = name == "GET /api/v1/connectors/{key}" || name.ends_with("{key}/why") || name == "GET /ready/{key}";
+  decltype(&ApiForwarder::act_on_connector) handle = nullptr;
+  if (is_status || route.pattern.starts_with("/api/v1/connectors/{key}")) handle = &ApiForwarder::act_on_connector;
+  if (is_status && shared_sinks_) handle = &ApiForwarder::merge_status;
+  if (name == "GET /api/v1/connectors") handle = &ApiForwarder::list_connectors;
+  if (name == "GET /metrics") handle = &ApiForwarder::add_metrics;
+  if (name.starts_with("DELETE /api/v1/topics/")) handle = &ApiForwarder::delete_topic;
+  if (handle == nullptr) return;
+  local_[name] = std::exchange(
+      route.handler, http::answer_with([this, name, handle](const http::Request& request) { return (this->*handle)(name, request); }));
+}
+
+http::Response ApiForwarder::serve(const std::string& route, const http::Request& request) {
+  if (const auto found = local_.find(route); found != local_.end()) return found->second(request);
+  return http::problem(Error(http::Errc::kNoSuchRoute, fmt::format("'{}' does not serve {}; upgrade it", self_, route)));
+}
+
+ByteVector ApiForwarder::serve_peer(Bytes call, std::stop_token stop) {
+  auto forwarded = decode_request(call);
+  if (!forwarded) return encode(http::problem(Error(http::Errc::kBadRequest, "the forwarded request is malformed")));
+  forwarded->request.stop = std::move(stop);
+  try {
+    return encode(serve(forwarded->route, forwarded->request));
+  } catch (const std::exception& error) {
+    return encode(http::problem(Error(Errc::kInternal, error.what())));
+  }
+}
+
+Result<http::Response> ApiForwarder::call(const std::string& node, const std::string& route, const http::Request& request,
+                                          std::chrono::seconds timeout) {
+  if (node == self_) return serve(route, request);
+  return call_peer(node, {route, request}, timeout);
+}
+
+ApiForwarder::Responses ApiForwarder::ask_all(const std::vector<std::string>& nodes, const std::string& route,
+                                              const http::Request& request) {
+  std::vector<std::future<Result<http::Response>>> pending(nodes.size());
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    pending[i] = std::async(std::launch::async, [&, i] { return call(nodes[i], route, request, kStatusTimeout); });
+  }
+  Responses responses;
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    if (auto response = pending[i].get()) responses.emplace_back(nodes[i], *std::move(response));
+  }
+  return responses;
+}
+
+std::vector<std::string> ApiForwarder::candidates(const Overview& overview, const std::string& key) const {
+  const Assignment& assignment = overview.assignments.at(key);
+  const bool shared = shared_sinks_ && assignment.definition.is_sink && !assignment.definition.pinned;
+  std::vector<std::string> nodes;
+  for (std::size_t i = 0; i < overview.names.size(); ++i) {
+    const bool owns = assignment.owner == i;
+    if (!overview.nodes[i].reachable || !(owns || shared) || (shared_sinks_ && !overview.can_run(i, key))) continue;
+    nodes.insert(owns ? nodes.begin() : nodes.end(), overview.names[i]);
+  }
+  return nodes;
+}
+
+Result<http::Response> ApiForwarder::act_on_connector(const std::string& route, const http::Request& request) {
+  const std::string& key = request.parameters.at("key");
+  const Overview current = overview();
+  if (!current.assignments.contains(key)) return serve(route, request);
+  std::vector<std::string> nodes = candidates(current, key);
+  if (route.ends_with("/logs")) std::ranges::partition(nodes, [this](const std::string& node) { return node == self_; });
+  Result<http::Response> last = fail(unavailable(current, key).error);
+  for (const std::string& node : nodes) {
+    SLUICE_TRY(http::Response response, call(node, route, request, kActionTimeout));
+    if (failed_with(response, pipeline::Errc::kConnectorNotFound)) continue;
+    last = shared_sinks_ ? std::move(response) : with_node(std::move(response), node);
+    // Only an instance that has partitions can retry dead letters.
+    if (!failed_with(*last, pipeline::Errc::kBusy) || !last->body.contains("is not running")) break;
+  }
+  return last;
+}
+
+Result<http::Response> ApiForwarder::merge_status(const std::string& route, const http::Request& request) {
+  const std::string& key = request.parameters.at("key");
+  const Overview current = overview();
+  if (!current.assignments.contains(key)) return serve(route, request);
+  json::object merged;
+  unsigned status = 0;
+  for (const auto& [node, response] : ask_all(candidates(current, key), route, request)) {
+    if (json::object row = body_of(response); row.contains("state") && merge_row(merged, std::move(row), node)) status = response.status;
+  }
+  if (merged.empty()) return fail(unavailable(current, key).error);
+  return http::json_response(merged, status);
+}
+
+Result<http::Response> ApiForwarder::list_connectors(const std::string& route, const http::Request& request) {
+  const Overview current = overview();
+  std::vector<std::string> nodes{self_};
+  for (std::size_t i = 0; i < current.names.size(); ++i) {
+    if (current.nodes[i].reachable && current.names[i] != self_) nodes.push_back(current.names[i]);
+  }
+  std::map<std::string, json::object> rows;
+  for (const auto& [node, response] : ask_all(nodes, route, request)) {
+    if (response.status != 200 && node == self_) return response;
+    const json::object body = body_of(response);
+    if (!body.contains("connectors")) continue;
+    for (const json::value& row : body.at("connectors").as_array()) {
+      const std::string key(row.at("key").as_string());
+      if (shared_sinks_) {
+        merge_row(rows[key], row.as_object(), node);
+      } else if (!current.assignments.contains(key) || current.is_owner(node, key)) {
+        (rows[key] = row.as_object())["node"] = node;
+      }
+    }
+  }
+  for (const auto& [key, assignment] : current.assignments) {
+    if (rows.contains(key)) continue;
+    const Unavailable why = unavailable(current, key);
+    pipeline::ConnectorStatus status;
+    status.key = key;
+    status.type = assignment.definition.is_sink ? config::ConnectorType::kSink : config::ConnectorType::kSource;
+    status.plugin = assignment.definition.plugin;
+    status.state = pipeline::State::kStopped;
+    if (!why.error.is(http::Errc::kNotReady))
+      status.last_error = pipeline::to_problem(pipeline::to_outcome(why.error), system_clock().wall());
+    json::object& row = rows[key] = http::connector_summary_json(status);
+    row["node"] = owner_json(current, assignment);
+    row["topics"] = json::value_from(why.topics);
+    row["managed_by"] = assignment.definition.is_stored() ? json::value() : json::value("file");
+    row["unavailable"] = why.reason;
+  }
+  json::object out;
+  json::array& list = out["connectors"].emplace_array();
+  for (auto& [key, row] : rows) list.push_back(std::move(row));
+  return http::json_response(out);
+}
+
+Result<http::Response> ApiForwarder::delete_topic(const std::string& route, const http::Request& request) {
+  const std::string topic = request.parameters.at("stream") + "/" + request.parameters.at("topic");
+  for (const auto& [key, assignment] : overview().assignments) {
+    if (std::ranges::count(assignment.definition.topics, topic) > 0)
+      return fail(pipeline::Errc::kTopicInUse, fmt::format("topic '{}' is used by connector '{}'", topic, key));
+  }
+  return serve(route, request);
+}
+
+Result<http::Response> ApiForwarder::add_metrics(const std::string& route, const http::Request& request) {
+  http::Response response = serve(route, request);
+  // A node cannot describe its topics during a rebuild or an outage, when the back end's metrics matter most.
+  const bool store_up = response.status == 200;
+  if (!store_up) response = {.content_type = std::string(metrics::kContentType)};
+  response.body += backend_metrics(store_up);
+  return response;
+}
+
+}  // namespace sluice::placement

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/placement/shared_placer.hpp"
+
+#include <pthread.h>
+#include <algorithm>
+#include <condition_variable>
+
+#include "core/base/checksum.hpp"
+#include "core/storage/posix_storage.hpp"
+#include "runtime/base/logging.hpp"
+#include "runtime/config/cluster_rules.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+
+namespace sluice::placement {
+namespace {
+
+using pipeline::Change;
+
+constexpr std::uint64_t kDigestedBytesMax = 16U << 20;
+
+Definition definition_of(const config::ConnectorConfig& config) {
+  const bool pinned = !config.node.empty() || config.node_local;
+  Definition out{.pinned = pinned, .is_sink = config.type == config::ConnectorType::kSink, .plugin = config.plugin};
+  if (config.origin.file.starts_with(config::kStoredOrigin)) {
+    out.digest = config.origin.file;
+  } else if (const auto text = storage::read_file(storage::posix_storage(), config.origin.file, kDigestedBytesMax)) {
+    out.digest = to_hex(xxh3_128(*text));
+  }
+  for (const config::StreamConfig& stream : config.streams) out.topics.push_back(client::to_string(stream.name));
+  out.topics.push_back(client::to_string(pipeline::dead_letter_topic(config.key)));
+  return out;
+}
+
+// What a reload changes in the files, by connector key.
+std::map<std::string, Change> diff_files(const pipeline::DesiredState& before, const pipeline::DesiredState& after) {
+  std::map<std::string, Change> changes;
+  std::map<std::string, const pipeline::DesiredConnector*> old;
+  for (const auto& connector : before.connectors) {
+    old[connector.config.key] = &connector;
+    changes[connector.config.key] = {connector.config.key, Change::Action::kRemoved};
+  }
+  for (const auto& connector : after.connectors) {
+    const std::string& key = connector.config.key;
+    Change& change = changes[key] = {key, Change::Action::kAdded, connector.config_rejected};
+    if (old.contains(key))
+      change.action = pipeline::needs_restart(*old[key], connector) ? Change::Action::kChanged : Change::Action::kUnchanged;
+  }
+  for (const auto& rejected : after.rejected) changes[rejected.key] = {rejected.key, Change::Action::kRejected, rejected.message};
+  return changes;
+}
+
+}  // namespace
+
+LocalConnectors SharedPlacer::localize(pipeline::DesiredState loaded, const Inventory& previous) const {
+  LocalConnectors out{.files = {.rejected = std::move(loaded.rejected)}};
+  for (pipeline::DesiredConnector& connector : loaded.connectors) {
+    config::ConnectorConfig& config = connector.config;
+    if (config.node == config::kEveryNode) {
+      config.key = config::key_on_node(config.key, name_);
+    } else if (!config.node.empty() && config.node != name_) {
+      continue;
+    }
+    if (out.inventory.contains(config.key)) {
+      out.files.rejected.push_back(
+          {config.key, config.origin.file,
+           fmt::format("{}: key '{}' is also the key of a connector with node = \"*\" on this node", config.origin.file, config.key)});
+      continue;
+    }
+    const bool keeps_previous = !connector.config_rejected.empty() && previous.contains(config.key);
+    out.inventory[config.key] = keeps_previous ? previous.at(config.key) : definition_of(config);
+    out.files.connectors.push_back(std::move(connector));
+  }
+  return out;
+}
+
+std::vector<Change> SharedPlacer::apply(const pipeline::DesiredState& loaded, bool dry_run) {
+  const std::lock_guard lock(mutex_);
+  LocalConnectors next = localize(loaded, local_->inventory);
+  std::map<std::string, Change> changes = diff_files(local_->files, next.files);
+  if (!dry_run) {
+    local_ = std::make_shared<LocalConnectors>(std::move(next));
+    for (const Change& change : reconcile()) {
+      if (change.action == Change::Action::kFailed) changes[change.key] = change;
+    }
+    // Published last, so that a removed connector has drained before another node takes it.
+    publish(local_->inventory);
+  }
+  std::vector<Change> out(changes.size());
+  std::ranges::transform(changes, out.begin(), [](const auto& item) { return item.second; });
+  return out;
+}
+
+void SharedPlacer::start_rounds(std::chrono::milliseconds pause, std::function<void(const std::stop_token&)> round) {
+  thread_ = std::jthread([pause, round = std::move(round)](const std::stop_token& stop) {
+    pthread_setname_np(pthread_self(), "sluice-placer");
+    std::mutex mutex;
+    std::unique_lock lock(mutex);
+    std::condition_variable_any timer;
+    while (!timer.wait_for(lock, stop, pause, [&] { return stop.stop_requested(); })) round(stop);
+  });
+}
+
+std::shared_ptr<const LocalConnectors> SharedPlacer::local() const {
+  const std::lock_guard lock(mutex_);
+  return local_;
+}
+
+void SharedPlacer::set_grants(Grants grants, std::string_view isolation) {
+  const std::lock_guard lock(mutex_);
+  if (!retry_ && grants == grants_) return;
+  grants_ = std::move(grants);
+  for (const Change& change : reconcile()) {
+    const logging::Logger log(change.key);
+    if (change.action == Change::Action::kAdded) log.info("assigned to this {}", noun_);
+    if (change.action == Change::Action::kRemoved)
+      log.info("stopped: {}", isolation.empty() ? "assigned to another " + noun_ : std::string(isolation));
+    if (change.action == Change::Action::kFailed) log.warn("cannot apply the assignment: {}", change.error);
+  }
+}
+
+std::vector<Change> SharedPlacer::reconcile() {
+  pipeline::DesiredState desired{.rejected = local_->files.rejected};
+  for (const pipeline::DesiredConnector& connector : local_->files.connectors) {
+    const auto grant = grants_.find(connector.config.key);
+    if (grant == grants_.end() || grant->second.type.value_or(connector.config.type) != connector.config.type) continue;
+    desired.connectors.emplace_back(connector).placement = grant->second.placement;
+    desired.connectors.back().partitions = grant->second.partitions;
+  }
+  auto changes = supervisor().reconcile(desired);
+  retry_ = std::ranges::count(changes, Change::Action::kFailed, &Change::action) > 0;
+  return changes;
+}
+
+}  // namespace sluice::placement

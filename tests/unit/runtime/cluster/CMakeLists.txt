@@ -1,2 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-sluice_unit_tests(runtime/cluster sluice::runtime_cluster)
