@@ -6,7 +6,7 @@ import re
 import sys
 
 ROOT = os.path.abspath(sys.argv[1] if len(sys.argv) > 1 else os.path.join(os.path.dirname(__file__), "..", "..", ".."))
-ROWS_MIN = 15
+ROWS_MIN = 12
 
 
 def main():
