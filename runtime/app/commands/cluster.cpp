@@ -11,6 +11,7 @@
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/app/daemon/runtime_dir.hpp"
+#include "runtime/base/printable.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/placement/cluster/options.hpp"
