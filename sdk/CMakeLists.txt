@@ -2,6 +2,7 @@
 # What a plugin author installs. It uses nothing of the rest of the tree.
 #   sluice::sdk_abi    the C headers
 #   sluice::sdk_pure   durations, sizes, text, retry arithmetic: no I/O, also for the runtime
+#   sluice::sdk_http   the HTTP client and its URL parser, also for the runtime; the only user of libcurl
 #   sluice::sdk        what connectors link: the C++ side with configuration and HTTP
 #   sluice::sdk_testing  drivers for tests of connectors and hosts
 add_library(sluice_sdk_abi INTERFACE)
@@ -39,9 +40,13 @@ file(GLOB sdk_pure_sources CONFIGURE_DEPENDS src/pure/*.cpp)
 sluice_sdk_library(sdk_pure ${sdk_pure_sources})
 target_link_libraries(sluice_sdk_pure PRIVATE ZLIB::ZLIB)
 
+file(GLOB sdk_http_sources CONFIGURE_DEPENDS src/curl/*.cpp)
+sluice_sdk_library(sdk_http ${sdk_http_sources})
+target_link_libraries(sluice_sdk_http PUBLIC sluice::sdk_pure PRIVATE CURL::libcurl)
+
 file(GLOB sdk_sources CONFIGURE_DEPENDS src/*.cpp)
 sluice_sdk_library(sdk ${sdk_sources})
-target_link_libraries(sluice_sdk PUBLIC sluice::sdk_abi sluice::sdk_pure PRIVATE CURL::libcurl ZLIB::ZLIB)
+target_link_libraries(sluice_sdk PUBLIC sluice::sdk_abi sluice::sdk_pure sluice::sdk_http PRIVATE ZLIB::ZLIB)
 # It needs what only a plugin defines (SLUICE_PLUGIN), so it must stay an archive member of its own.
 set_source_files_properties(src/entry.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_compile_definitions(sluice_sdk PUBLIC SLUICE_SDK_VERSION="${SLUICE_VERSION}" PRIVATE BOOST_JSON_NO_LIB BOOST_JSON_STATIC_LINK)
@@ -53,7 +58,7 @@ target_link_libraries(sluice_sdk_testing PUBLIC sluice::sdk Threads::Threads)
 
 # `cmake --install BUILD --component sdk`: headers, libraries and find_package(sluice-sdk).
 include(CMakePackageConfigHelpers)
-foreach(name abi pure testing)
+foreach(name abi pure http testing)
   set_target_properties(sluice_sdk_${name} PROPERTIES EXPORT_NAME sdk_${name})
 endforeach()
 set_target_properties(sluice_sdk PROPERTIES EXPORT_NAME sdk)
@@ -63,7 +68,7 @@ if(SLUICE_SANITIZE)
   target_link_options(sluice_sdk_abi INTERFACE $<INSTALL_INTERFACE:-fsanitize=${SLUICE_SANITIZE}>)
 endif()
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/sluice-sdk)
-install(TARGETS sluice_sdk_abi sluice_sdk_pure sluice_sdk sluice_sdk_testing EXPORT sluice-sdk-targets
+install(TARGETS sluice_sdk_abi sluice_sdk_pure sluice_sdk_http sluice_sdk sluice_sdk_testing EXPORT sluice-sdk-targets
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
 install(DIRECTORY include/sluice testing/include/sluice DESTINATION include COMPONENT sdk)
 install(EXPORT sluice-sdk-targets NAMESPACE sluice:: DESTINATION ${package_dir} COMPONENT sdk)

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/definitions/provider.hpp"
 
-#include <curl/curl.h>
 #include <pthread.h>
 
 #include <algorithm>
 #include <condition_variable>
 
 #include <fmt/format.h>
+#include <sluice/http_client.hpp>
 #include <sluice/line_decoder.hpp>
 
 #include "core/base/clock.hpp"
@@ -19,56 +19,25 @@ namespace sluice::definitions {
 namespace json = boost::json;
 namespace {
 
-constexpr std::size_t kResponseBytesMax = 16U << 20;
+constexpr Size kResponseMax = 16 * kMiB;
 constexpr std::size_t kProvidedMax = 1000;
 constexpr std::chrono::milliseconds kFirstRetry{1000};
 
-std::size_t append_body(char* data, std::size_t /*one*/, std::size_t size, void* target) {
-  auto& body = *static_cast<std::string*>(target);
-  if (body.size() + size > kResponseBytesMax) return 0;
-  body.append(data, size);
-  return size;
-}
-
-int abort_if_stopped(void* stop, curl_off_t /*unused*/, curl_off_t /*unused*/, curl_off_t /*unused*/, curl_off_t /*unused*/) {
-  return static_cast<const std::stop_token*>(stop)->stop_requested() ? 1 : 0;
-}
-
 // Errors never quote the URL or the body, because both may hold secrets.
 Result<std::string> fetch_body(const config::ProviderConfig& config, const std::stop_token& stop) {
-  static const CURLcode kInitialized = curl_global_init(CURL_GLOBAL_DEFAULT);
-  const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers(curl_slist_append(nullptr, "Accept: application/json"),
-                                                                            curl_slist_free_all);
-  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl(kInitialized == CURLE_OK ? curl_easy_init() : nullptr, curl_easy_cleanup);
-  if (!curl) return fail(sluice::Errc::kInternal, "cannot initialize libcurl");
-  const auto set = [&](CURLoption option, auto value) { curl_easy_setopt(curl.get(), option, value); };
-  std::string body;
-  set(CURLOPT_URL, config.url.c_str());
-  set(CURLOPT_PROXY, "");
-  set(CURLOPT_ACCEPT_ENCODING, "");
-  set(CURLOPT_HTTPHEADER, headers.get());
-  set(CURLOPT_NOSIGNAL, 1L);
-  set(CURLOPT_TIMEOUT_MS, static_cast<long>(config.timeout.count()));
-  set(CURLOPT_WRITEFUNCTION, append_body);
-  set(CURLOPT_WRITEDATA, &body);
-  set(CURLOPT_NOPROGRESS, 0L);
-  set(CURLOPT_XFERINFOFUNCTION, abort_if_stopped);
-  set(CURLOPT_XFERINFODATA, &stop);
-  if (!config.ca_file.empty()) {
-    set(CURLOPT_CAINFO, config.ca_file.c_str());
-    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
-  }
-  if (!config.token.empty()) {
-    set(CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
-    set(CURLOPT_XOAUTH2_BEARER, config.token.c_str());
-  }
-  const CURLcode code = curl_easy_perform(curl.get());
-  if (code == CURLE_WRITE_ERROR) return fail(sluice::Errc::kLimit, "the response is larger than the limit of 16 MiB");
-  if (code != CURLE_OK) return fail(sluice::Errc::kIo, fmt::format("the request failed: {}", curl_easy_strerror(code)));
-  long status = 0;
-  curl_easy_getinfo(curl.get(), CURLINFO_RESPONSE_CODE, &status);
-  if (status != 200) return fail(sluice::Errc::kIo, fmt::format("the response has status {}, not 200", status));
-  return body;
+  const std::string authorization = "Bearer " + config.token;
+  std::vector<HttpHeader> headers{{"Accept", "application/json"}};
+  if (!config.token.empty()) headers.push_back({"Authorization", authorization});
+  HttpResult result = http_perform_once({.connect_timeout = config.timeout,
+                                         .total_timeout = config.timeout,
+                                         .max_body = kResponseMax,
+                                         .ca_file = config.ca_file.string(),
+                                         .decompress = true},
+                                        {.url = config.url, .headers = headers}, stop);
+  if (result.body_cut) return fail(sluice::Errc::kLimit, "the response is larger than the limit of 16 MiB");
+  if (result.end != HttpEnd::kAnswered) return fail(sluice::Errc::kIo, "the request failed: " + result.summary);
+  if (result.status != 200) return fail(sluice::Errc::kIo, fmt::format("the response has status {}, not 200", result.status));
+  return std::move(result.body);
 }
 
 Result<json::array> fetch_list(const config::ProviderConfig& config, const std::stop_token& stop) {

@@ -56,6 +56,8 @@ class PlannedChain final : public Chain {
   [[nodiscard]] bool routes() const override { return plan_.routes; }
 
   void cancel() override {
+    plan_.decoder->cancel();
+    plan_.encoder->cancel();
     for (const Stage& stage : plan_.stages) stage.step->cancel();
   }
 

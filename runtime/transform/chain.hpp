@@ -64,7 +64,7 @@ class Chain {
   virtual void run(std::span<const RecordView> records, const RunOptions& options, const Receiver& receive) = 0;
   // True if a step can change the topic.
   [[nodiscard]] virtual bool routes() const = 0;
-  // Makes the running jq step and all later ones fail with a kRetry error. [any thread]
+  // Makes the running jq step or registry request and all later ones fail with a kRetry error. [any thread]
   virtual void cancel() = 0;
 };
 

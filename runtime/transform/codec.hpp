@@ -29,6 +29,8 @@ class Codec {
   [[nodiscard]] virtual Result<std::optional<Value>> decode(const RecordView& record, Arena& arena) = 0;
   // Writes the payload into `out`, which is empty.
   [[nodiscard]] virtual Result<FormatLabel> encode(const Value& value, std::string& out) = 0;
+  // Makes calls that wait for a server, now or later, fail with a kRetry error. [any thread]
+  virtual void cancel() {}
 };
 
 enum class Direction : std::uint8_t { kDecode, kEncode };

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/http/service.hpp>
 
-#include <curl/curl.h>
-
 #include <utility>
 
 #include <sluice/base64.hpp>
@@ -57,7 +55,7 @@ const HttpResult& HttpService::send(HttpRequest request) {
 
 const std::string* find_http_header(const std::map<std::string, Secret>& configured, std::string_view name) {
   for (const auto& [spelling, value] : configured) {
-    if (spelling.size() == name.size() && curl_strnequal(spelling.data(), name.data(), name.size()) != 0) return &spelling;
+    if (is_same_http_header(spelling, name)) return &spelling;
   }
   return nullptr;
 }
@@ -84,25 +82,6 @@ void throw_http_error(const HttpResult& result, std::string hint) {
   if (hint.empty() && failure->outcome_class != OutcomeClass::kPermanent) hint = failure->hint;
   throw ConnectorError(failure->code, failure->text,
                        {.hint = std::move(hint), .http_status = failure->http_status, .retry_after = failure->retry_after});
-}
-
-std::string url_encode(std::string_view text) {
-  constexpr std::string_view kHex = "0123456789ABCDEF";
-  std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '.' || c == '_' || c == '~') {
-      out += c;
-    } else {
-      out += {'%', kHex[byte >> 4U], kHex[byte & 15U]};
-    }
-  }
-  return out;
-}
-
-void append_query_parameter(std::string& url, std::string_view name, std::string_view value) {
-  url += url.find('?') == std::string::npos ? '?' : '&';
-  url.append(url_encode(name)).append("=").append(url_encode(value));
 }
 
 }  // namespace sluice

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/http_settings.hpp>
 
-#include <curl/curl.h>
-
 #include <algorithm>
 #include <initializer_list>
-#include <memory>
-#include <new>
 
+#include <sluice/http/url.hpp>
 #include <sluice/http_request_head.hpp>
 
 namespace sluice {
@@ -28,10 +25,7 @@ void validate_url_syntax(const std::string& pointer, std::string_view url) {
   }
   // libcurl would take the first path segment of "http:///path" as the host.
   if (url.substr(url.find("//") + 2).starts_with('/')) throw ConfigError(pointer, "the URL has no host");
-  const std::unique_ptr<CURLU, void (*)(CURLU*)> parsed(curl_url(), curl_url_cleanup);
-  if (!parsed) throw std::bad_alloc();
-  const CURLUcode code = curl_url_set(parsed.get(), CURLUPART_URL, std::string(url).c_str(), CURLU_NON_SUPPORT_SCHEME);
-  if (code != CURLUE_OK) throw ConfigError(pointer, std::string("the URL is invalid: ") + curl_url_strerror(code));
+  if (const std::string problem = parse_url(url).problem; !problem.empty()) throw ConfigError(pointer, "the URL is invalid: " + problem);
 }
 
 }  // namespace

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_connector(http_source DEPS CURL::libcurl)
+sluice_connector(http_source)

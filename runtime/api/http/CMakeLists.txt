@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_library(runtime_http DEPS sluice::runtime_store sluice::runtime_pipeline sluice::runtime_metrics sluice::runtime_definitions
   PRIVATE_DEPS sluice::runtime_console Boost::headers Boost::json Boost::url)
-target_link_libraries(sluice_runtime_http PUBLIC OpenSSL::SSL PRIVATE CURL::libcurl)
+target_link_libraries(sluice_runtime_http PUBLIC OpenSSL::SSL PRIVATE sluice::sdk_http)
 
 # Embeds the parts of the OpenAPI document as string literals.
 file(GLOB openapi_files CONFIGURE_DEPENDS openapi/*.json)

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/bench/pipe_bench.hpp"
 
-#include <curl/curl.h>
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -9,6 +8,7 @@
 #include <chrono>
 
 #include <fmt/format.h>
+#include <sluice/http_client.hpp>
 
 #include "runtime/app/bench/daemon_start.hpp"
 #include "runtime/app/bench/http_answerer.hpp"
@@ -139,33 +139,25 @@ Result<void> abi_case(plugin::PluginCatalog& plugins, const PipeOptions& options
   return {};
 }
 
-// The peer of http_sink in individual mode: one easy handle, one connection, one POST of the same size after the other.
-Result<double> bare_curl_rate(const std::string& url, std::uint64_t requests) {
-  CURL* const curl = curl_easy_init();
-  if (curl == nullptr) return fail(Errc::kInternal, "curl_easy_init failed");
-  curl_slist* headers = curl_slist_append(nullptr, "Content-Type: application/octet-stream");
-  headers = curl_slist_append(headers, "Idempotency-Key: 00000000000000000000000000000000:bench:pipe:0:2:0");
-  headers = curl_slist_append(headers, "Expect:");
+// The peer of http_sink in individual mode: one client, one connection, one POST of the same size after the other.
+Result<double> bare_client_rate(const std::string& url, std::uint64_t requests) {
+  const std::vector<HttpHeader> headers{{"Content-Type", "application/octet-stream"},
+                                        {"Idempotency-Key", "00000000000000000000000000000000:bench:pipe:0:2:0"}};
   const std::string body(100, 'x');
-  curl_easy_setopt(curl, CURLOPT_URL, url.c_str());
-  curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-  curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body.c_str());
-  curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, static_cast<long>(body.size()));
-  CURLcode code = CURLE_OK;
+  HttpClient client({}, {});
   const auto begin = std::chrono::steady_clock::now();
-  for (std::uint64_t i = 0; i < requests && code == CURLE_OK; ++i) code = curl_easy_perform(curl);
-  const double seconds = seconds_since(begin);
-  curl_slist_free_all(headers);
-  curl_easy_cleanup(curl);
-  if (code != CURLE_OK) return fail(Errc::kIo, fmt::format("the bare curl loop failed: {}", curl_easy_strerror(code)));
-  return static_cast<double>(requests) / seconds;
+  for (std::uint64_t i = 0; i < requests; ++i) {
+    const HttpResult& result = client.perform({.method = "POST", .url = url, .headers = headers, .body = body});
+    if (result.end != HttpEnd::kAnswered) return fail(Errc::kIo, "the bare request loop failed: " + result.problem);
+  }
+  return static_cast<double>(requests) / seconds_since(begin);
 }
 
 Result<void> http_case(plugin::PluginCatalog& plugins, const PipeOptions& options, std::vector<Figure>& figures) {
   SLUICE_TRY(const std::unique_ptr<HttpAnswerer> server, HttpAnswerer::start());
   const std::string url = fmt::format("http://127.0.0.1:{}/records", server->port());
   const std::uint64_t requests = scaled(kHttpRequests, options.scale);
-  SLUICE_TRY(const double floor, bare_curl_rate(url, requests));
+  SLUICE_TRY(const double floor, bare_client_rate(url, requests));
   const std::filesystem::path directory = options.scratch / "http";
   SLUICE_TRY(const double rate, measure_pipeline(plugins, directory,
                                                  {.records = requests,

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/transform/format/registry.hpp"
 
-#include <curl/curl.h>
 #include <fmt/format.h>
 
+#include <sluice/base64.hpp>
+#include <sluice/http/url.hpp>
+#include <sluice/http_client.hpp>
 #include <utility>
 
 #include "runtime/transform/json.hpp"
@@ -14,57 +16,26 @@ namespace {
 constexpr std::size_t kReferencesMax = 100;
 constexpr std::int64_t kSchemaNotFound = 40403;
 
-struct RegistryResponse {
-  long status = 0;
-  std::string body{};
-};
-
-std::size_t append_response(char* data, std::size_t /*one*/, std::size_t size, void* target) {
-  std::string& body = *static_cast<std::string*>(target);
-  if (body.size() + size > kSchemaBytesMax) return 0;
-  body.append(data, size);
-  return size;
-}
-
-RegistryResponse call_registry(const RegistrySettings& settings, const std::string& path, const std::string& body) {
-  static const CURLcode kInitialized = curl_global_init(CURL_GLOBAL_DEFAULT);
-  const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers(
-      curl_slist_append(nullptr, "Content-Type: application/vnd.schemaregistry.v1+json"), curl_slist_free_all);
-  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl(kInitialized == CURLE_OK ? curl_easy_init() : nullptr, curl_easy_cleanup);
-  if (!curl) throw RegistryError("cannot initialize libcurl");
-  const auto set = [&](CURLoption option, auto value) { curl_easy_setopt(curl.get(), option, value); };
-  RegistryResponse response;
-  set(CURLOPT_URL, (settings.url + path).c_str());
-  set(CURLOPT_PATH_AS_IS, 1L);
-  set(CURLOPT_NOSIGNAL, 1L);
-  set(CURLOPT_TIMEOUT_MS, static_cast<long>(settings.timeout.count()));
-  set(CURLOPT_HTTPHEADER, headers.get());
-  set(CURLOPT_WRITEFUNCTION, append_response);
-  set(CURLOPT_WRITEDATA, &response.body);
-  if (!body.empty()) set(CURLOPT_POSTFIELDS, body.c_str());
-  if (!settings.ca_file.empty()) {
-    set(CURLOPT_CAINFO, settings.ca_file.c_str());
-    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));  // its default keeps the system's CAs trusted
-  }
-  if (!settings.token.empty()) {
-    set(CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
-    set(CURLOPT_XOAUTH2_BEARER, settings.token.c_str());
-  } else if (!settings.username.empty()) {
-    set(CURLOPT_USERNAME, settings.username.c_str());
-    set(CURLOPT_PASSWORD, settings.password.c_str());
-  }
-  if (const CURLcode code = curl_easy_perform(curl.get()); code != CURLE_OK) {
-    throw RegistryError(fmt::format("the request for {} failed: {}", path,
-                                    code == CURLE_WRITE_ERROR ? "the response is larger than 16 MiB" : curl_easy_strerror(code)));
-  }
-  curl_easy_getinfo(curl.get(), CURLINFO_RESPONSE_CODE, &response.status);
-  return response;
+HttpResult call_registry(const RegistrySettings& settings, const std::string& path, const std::string& body, std::stop_token stop) {
+  const std::string url = settings.url + path;
+  const std::string authorization =
+      settings.token.empty() ? "Basic " + base64_encode(settings.username + ':' + settings.password) : "Bearer " + settings.token;
+  std::vector<HttpHeader> headers{{"Content-Type", "application/vnd.schemaregistry.v1+json"}};
+  if (!settings.token.empty() || !settings.username.empty()) headers.push_back({"Authorization", authorization});
+  HttpResult result = http_perform_once(
+      {.connect_timeout = settings.timeout,
+       .total_timeout = settings.timeout,
+       .max_body = Size{kSchemaBytesMax},
+       .ca_file = settings.ca_file,
+       .proxy_from_environment = true},
+      {.method = body.empty() ? "GET" : "POST", .url = url, .headers = headers, .body = body, .literal_path = true}, std::move(stop));
+  if (result.end == HttpEnd::kAnswered && !result.body_cut) return result;
+  throw RegistryError(
+      fmt::format("the request for {} failed: {}", path, result.body_cut ? "the response is larger than 16 MiB" : result.summary));
 }
 
 std::string subject_path(std::string_view subject) {
-  const std::unique_ptr<char, decltype(&curl_free)> escaped(curl_easy_escape(nullptr, std::string(subject).c_str(), 0), curl_free);
-  if (!escaped) throw RegistryError("the subject is too long");
-  return fmt::format("/subjects/{}", escaped.get());
+  return "/subjects/" + url_encode(subject);
 }
 
 std::string version_path(std::string_view subject, std::int64_t version) {
@@ -80,13 +51,12 @@ std::uint32_t id_in(const Value& response) {
 }  // namespace
 
 bool is_registry_url(const std::string& url) {
-  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parsed(curl_url(), curl_url_cleanup);
   return (url.starts_with("http://") || url.starts_with("https://")) && url.find_first_of("?#") == std::string::npos &&
-         curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) == CURLUE_OK;
+         parse_url(url).problem.empty();
 }
 
 Value Registry::request(const std::string& path, const std::string& body, Arena& arena) const {
-  const RegistryResponse response = call_registry(settings_, path, body);
+  const HttpResult response = call_registry(settings_, path, body, stop_.get_token());
   const Value json = transform::parse_json(arena.copy(response.body), arena).value_or(Value());
   if (response.status / 100 == 2 && json.is(Kind::kObject)) return json;
   // A bare 404 may come from a proxy or a wrong base path, so it says nothing about the id.

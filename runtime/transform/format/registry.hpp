@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <set>
+#include <stop_token>
 
 #include "runtime/transform/format/schema.hpp"
 
@@ -34,6 +35,8 @@ class Registry {
   // Version 0 is the latest.
   [[nodiscard]] std::uint32_t id_of_version(std::string_view subject, std::int64_t version) const;
   [[nodiscard]] std::uint32_t id_of_schema(std::string_view subject, std::string_view text, bool register_it) const;
+  // Makes the running request and all later ones throw RegistryError. [any thread]
+  void cancel() { stop_.request_stop(); }
 
  private:
   // A GET, or a POST if there is a body.
@@ -41,6 +44,7 @@ class Registry {
   void collect(const std::string& name, const std::string& path, std::set<std::string>& seen, SchemaTexts& texts) const;
 
   RegistrySettings settings_;
+  std::stop_source stop_;
 };
 
 // An http or https URL without a query or fragment.

@@ -28,6 +28,9 @@ class SchemaCodec final : public transform::Codec {
 
   Result<std::optional<Value>> decode(const RecordView& record, Arena& arena) override;
   Result<transform::FormatLabel> encode(const Value& value, std::string& out) override;
+  void cancel() override {
+    if (settings_.registry) settings_.registry->cancel();
+  }
 
  private:
   [[nodiscard]] Schema& take_frame(std::string_view& payload);

@@ -10,6 +10,8 @@
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include <sluice/duration.hpp>
 #include <sluice/outcome.hpp>
@@ -28,8 +30,12 @@ struct HttpOptions {
   std::string cert_file = {};  // PEM client certificate chain; empty = none
   std::string key_file = {};   // its private key; empty = it is in cert_file
   Secret key_password = {};
-  Secret proxy = {};               // URL, possibly with credentials; empty = connect directly
-  std::string proxy_ca_file = {};  // as ca_file, for an https:// proxy
+  Secret proxy = {};                    // URL, possibly with credentials; empty = connect directly
+  std::string proxy_ca_file = {};       // as ca_file, for an https:// proxy
+  bool proxy_from_environment = false;  // follow http_proxy, https_proxy, all_proxy and no_proxy instead of `proxy`
+  std::string unix_socket = {};         // connect to this path instead of the URL's host
+  bool decompress = false;              // ask for a compressed response; max_body limits the decompressed size
+  Size upload_buffer = 64 * kKiB;       // bytes per write to the socket
 };
 
 // A view: everything must live until the request has ended.
@@ -39,12 +45,13 @@ struct HttpHeader {
 };
 struct HttpRequest {
   std::string_view method = "GET";
-  std::string_view url;  // http or https; the environment's proxies are not used
+  std::string_view url;  // http or https
   std::span<const HttpHeader> headers = {};
   std::string_view body = {};
   std::uint64_t deadline_ns = UINT64_MAX;  // on the steady clock: Context::deadline_ns; the earlier of it and total_timeout counts
   // False if the caller needs only the status: a response that breaks off after its headers is then kAnswered, with body_cut.
   bool needs_response_body = true;
+  bool literal_path = false;  // send "." and ".." segments instead of resolving them
 };
 
 enum class HttpEnd : std::uint8_t {
@@ -53,6 +60,14 @@ enum class HttpEnd : std::uint8_t {
   kBrokenWhileSending,  // reset or timed out before the whole request had left
   kBrokenAfterSending,  // reset or timed out afterwards: it may have taken effect
   kCancelled,
+};
+
+// Why a request got no response.
+enum class HttpFault : std::uint8_t {
+  kNone,
+  kUnreachable,      // there was no connection
+  kUntrustedServer,  // the server's certificate could not be verified
+  kBroken,           // the TLS handshake, the request or the response failed or timed out
 };
 
 struct HttpResult {
@@ -65,10 +80,18 @@ struct HttpResult {
   std::string hint;               // what to do about it
   bool resent = false;            // a kept connection broke, and the request was sent again on a new one
   std::string header_lines = {};  // of the final response, as received; may hold secrets
+  HttpFault fault = HttpFault::kNone;
+  int os_error = 0;          // errno of a failed connect
+  std::string summary = {};  // `problem` without details such as the host, for a URL that is secret
 
+  // Names and values of the response headers, in order.
+  [[nodiscard]] std::vector<std::pair<std::string, std::string>> headers() const;
   // The value of a response header, in any case, or "". Repeated headers are joined with ", ".
   [[nodiscard]] std::string header(std::string_view name) const;
 };
+
+// Header names compare without regard to case.
+[[nodiscard]] bool is_same_http_header(std::string_view name, std::string_view other);
 
 struct HttpFinished {
   std::size_t tag;           // as given to start
@@ -106,5 +129,8 @@ class HttpClient {
   class Impl;
   std::unique_ptr<Impl> impl_;
 };
+
+// Sends one request over a connection of its own, so the request is never sent twice. Reports every failure in the result. [any thread]
+[[nodiscard]] HttpResult http_perform_once(HttpOptions options, const HttpRequest& request, std::stop_token stop = {});
 
 }  // namespace sluice

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Connectors from the HTTP provider."""
 import json
+from unittest import mock
 
 from tests.integration.definitions.definitions_fixture import StandaloneTest, definition, put
 from tests.support.cluster import eventually
@@ -36,6 +37,9 @@ class Provider(StandaloneTest):
         for status, body, error in [(200, b"<html>", "not JSON"), (200, b'{"data": null}', "no array"), (500, b'{"data": []}', "500")]:
             self.server.response = (status, body)
             self.await_error(error)
+        cut = b"HTTP/1.1 200 OK\r\nContent-Ty"
+        with mock.patch.object(self.server.RequestHandlerClass, "respond", lambda handler, *_: handler.wfile.write(cut)):
+            self.await_error("the request failed")
         self.node.stop()
         self.start()
         self.await_running("b")

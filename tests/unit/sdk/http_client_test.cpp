@@ -3,11 +3,16 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <cerrno>
 #include <chrono>
+#include <cstdlib>
 #include <iterator>
 #include <set>
 #include <thread>
 
+#include <sluice/gzip.hpp>
+#include <sluice/http/url.hpp>
 #include <sluice/testing/loopback_server.hpp>
 
 namespace sluice {
@@ -134,6 +139,60 @@ TEST_F(HttpClientTest, TakesTheCallsDeadlineIfItIsEarlier) {
   EXPECT_LT(std::chrono::steady_clock::now() - now, seconds(10));
   EXPECT_EQ(client_.perform({.url = server.url(), .deadline_ns = 1}).end, HttpEnd::kNotSent);
   EXPECT_EQ(server.seen().size(), 1U);
+}
+
+TEST(HttpPerformOnce, FollowsProxyVariablesOnlyIfAsked) {
+  LoopbackServer origin([](const HttpSeen&) { return HttpReply{.body = "origin"}; });
+  LoopbackServer proxy([](const HttpSeen&) { return HttpReply{.body = "proxy"}; });
+  const std::string url = origin.url();
+  // NOLINTBEGIN(concurrency-mt-unsafe): the servers' threads do not read the environment
+  setenv("http_proxy", proxy.url().c_str(), 1);
+  setenv("no_proxy", "other.invalid", 1);
+  EXPECT_EQ(http_perform_once({}, {.url = url}).body, "origin");
+  EXPECT_EQ(http_perform_once({.proxy_from_environment = true}, {.url = url}).body, "proxy");
+  setenv("no_proxy", "127.0.0.1", 1);
+  EXPECT_EQ(http_perform_once({.proxy_from_environment = true}, {.url = url}).body, "origin");
+  unsetenv("http_proxy");
+  unsetenv("no_proxy");
+  // NOLINTEND(concurrency-mt-unsafe)
+}
+
+TEST(HttpPerformOnce, LimitsTheDecompressedBody) {
+  const std::string text(3000, 'x');
+  LoopbackServer server([&](const HttpSeen&) { return HttpReply{.body = gzip_compress(text), .headers = {{"Content-Encoding", "gzip"}}}; });
+  const std::string url = server.url();
+  EXPECT_EQ(http_perform_once({}, {.url = url}).body, gzip_compress(text));
+  EXPECT_EQ(http_perform_once({.decompress = true}, {.url = url}).body, text);
+  EXPECT_TRUE(http_perform_once({.max_body = kKiB, .decompress = true}, {.url = url}).body_cut);
+}
+
+TEST(HttpPerformOnce, KeepsALiteralPathAndListsTheHeaders) {
+  LoopbackServer server([](const HttpSeen& request) { return HttpReply{.headers = {{"X-Seen", request.target}, {"x-seen", "a\r\n b"}}}; });
+  const std::string url = server.url("/a/../b");
+  EXPECT_EQ(http_perform_once({}, {.url = url}).header("X-SEEN"), "/b, a b");
+  const auto headers = http_perform_once({}, {.url = url, .literal_path = true}).headers();
+  EXPECT_EQ(std::ranges::count(headers, std::pair<std::string, std::string>("X-Seen", "/a/../b")), 1);
+}
+
+TEST(HttpPerformOnce, TellsAnAbsentServerFromABrokenResponse) {
+  LoopbackServer server([](const HttpSeen&) { return HttpReply{.action = HttpReply::Action::kClose}; });
+  const std::string url = server.url();
+  EXPECT_EQ(http_perform_once({}, {.method = "POST", .url = url}).fault, HttpFault::kBroken);
+  EXPECT_EQ(server.seen().size(), 1U);
+  server.stop();
+  const HttpResult result = http_perform_once({}, {.url = url});
+  EXPECT_EQ(result.fault, HttpFault::kUnreachable);
+  EXPECT_EQ(result.os_error, ECONNREFUSED);
+  EXPECT_FALSE(result.summary.empty());
+  EXPECT_EQ(result.summary.find("127.0.0.1"), std::string::npos);
+}
+
+TEST(ParseUrl, ResolvesAndGivesTheOrigin) {
+  const ParsedUrl url = parse_url("../c?x=1#part", "https://user:key@Example.invalid/a/b/");
+  EXPECT_EQ(url.origin, "https://example.invalid:443");
+  EXPECT_EQ(url.text, "https://Example.invalid/a/c?x=1");
+  EXPECT_NE(parse_url("http://host:port/").problem, "");
+  EXPECT_NE(parse_url(std::string_view("http://a\0b", 10)).problem, "");
 }
 
 TEST_F(HttpClientTest, RefusesWhatIsNoHttp) {

@@ -29,6 +29,7 @@ CORE = {
 PURE_SDK = ["sluice/abi/", "sluice/base64.hpp", "sluice/duration.hpp", "sluice/outcome_class.hpp", "sluice/retry.hpp", "sluice/size.hpp",
             "sluice/split_name.hpp", "sluice/utf8.hpp", "sluice/line_decoder.hpp", "sluice/gzip.hpp", "sluice/edit_distance.hpp",
             "sluice/http_request_head.hpp"]
+HTTP_SDK = ["sluice/http_client.hpp", "sluice/http/url.hpp"]
 CLIENT = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limits.hpp", "runtime/base"] + PURE_SDK
 # Code behind the store interfaces sees the client's value types, but neither the client nor its adapter.
 STORE_USER = [prefix for prefix in CLIENT if prefix != "core/client"] + [
@@ -56,25 +57,25 @@ INCLUDES.update({
     "runtime/plugin/isolation": CLIENT + ["runtime/plugin"],
     "runtime/plugin/host": CLIENT + ["runtime/plugin", "runtime/plugin/isolation"],
     "runtime/transform": TRANSFORM,
-    "runtime/transform/format": ["runtime/transform", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp"] + PURE_SDK,
+    "runtime/transform/format": ["runtime/transform", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp"] + PURE_SDK + HTTP_SDK,
     "runtime/transform/jq_worker": TRANSFORM,
     "runtime/config": CLIENT + ["runtime/transform", "runtime/transform/format"],
     "runtime/store": ["core/base", "core/client/types.hpp", "core/client/answer.hpp"],
     "runtime/store/native": CLIENT + ["runtime/store"],
     "runtime/store/kafka": CLIENT + ["runtime/store", "runtime/config", "core/partition", "core/metadata/errc.hpp"],
     "runtime/pipeline": STORE_USER + ["runtime/transform"],
-    "runtime/definitions": STORE_USER + ["runtime/pipeline", "runtime/store/definition_store.hpp"],
+    "runtime/definitions": STORE_USER + HTTP_SDK + ["runtime/pipeline", "runtime/store/definition_store.hpp"],
     "runtime/api/console": ["runtime/base"],
     "runtime/api/metrics": STORE_USER + ["runtime/pipeline"],
-    "runtime/api/http": STORE_USER + ["runtime/api/console", "runtime/pipeline", "runtime/api/metrics", "runtime/definitions",
-                                      "runtime/transform/chain.hpp"],
+    "runtime/api/http": STORE_USER + HTTP_SDK + ["runtime/api/console", "runtime/pipeline", "runtime/api/metrics", "runtime/definitions",
+                                                 "runtime/transform/chain.hpp"],
     "runtime/placement": STORE_USER + ["runtime/pipeline", "runtime/api/http", "runtime/api/metrics", "core/storage/posix_storage.hpp"],
     "runtime/placement/cluster": ABOVE_API + ["runtime/placement", "core/metadata", "core/bus"],
     "runtime/placement/kafka": ABOVE_API + ["runtime/placement"],
     # The error catalog lists the codes of every library.
     "runtime/app": ABOVE_API + ["runtime/placement", "runtime/placement/cluster", "runtime/placement/kafka", "runtime/app/bench", "core/backup",
                                 "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"],
-    "runtime/app/bench": ABOVE_API + ["core/entry"],
+    "runtime/app/bench": ABOVE_API + HTTP_SDK + ["core/entry"],
 })
 ASIO_ALLOWED = ("core/bus", "core/node", "core/client", "runtime", "connectors", "tests")
 DLL_ALLOWED = ("runtime/plugin", "runtime/store/kafka/rdkafka", "tests/abi")
@@ -147,6 +148,8 @@ def check_include(path, number, folder, allowed, target, findings):
     if target.startswith("boost/asio") or target.startswith("boost/beast"):
         if not path.startswith(tuple(p + "/" for p in ASIO_ALLOWED)):
             findings.append((path, number, "Boost.Asio belongs in core/bus, node, client, runtime and connectors only"))
+    if target.startswith("curl/") and not path.startswith("sdk/src/curl/"):
+        findings.append((path, number, "libcurl belongs in sdk/src/curl only: use sluice/http_client.hpp or sluice/http/url.hpp"))
     if target.startswith("boost/dll") and not path.startswith(tuple(p + "/" for p in DLL_ALLOWED)):
         findings.append((path, number, "Boost.DLL belongs in runtime/plugin only"))
     if target == "dlfcn.h" and not path.startswith(tuple(p + "/" for p in DLL_ALLOWED)):

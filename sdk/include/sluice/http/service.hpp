@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include <sluice/http/url.hpp>
 #include <sluice/http_settings.hpp>
 #include <sluice/retry_call.hpp>
 
@@ -58,10 +59,5 @@ class HttpService {
 
 // Throws CancelledError, or a transient error of scope connector: the daemon retries, and no record is dead-lettered.
 [[noreturn]] void throw_http_error(const HttpResult& result, std::string hint = {});
-
-// Percent-encodes everything but the unreserved characters of RFC 3986.
-[[nodiscard]] std::string url_encode(std::string_view text);
-// Appends "?name=value" or "&name=value", encoded.
-void append_query_parameter(std::string& url, std::string_view name, std::string_view value);
 
 }  // namespace sluice

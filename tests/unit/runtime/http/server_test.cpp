@@ -107,6 +107,22 @@ TEST_F(ServerTest, AnswersOnThePortAndOnTheSocket) {
   EXPECT_EQ(call({.host = {}, .port = 0, .socket = folder_ / "s.sock"}, {.target = "/hello"})->body, "world");
 }
 
+TEST_F(ServerTest, ACallToThisMachineIgnoresProxyVariables) {
+  // NOLINTBEGIN(concurrency-mt-unsafe): the server is not running
+  setenv("all_proxy", "unsupported://127.0.0.1", 1);
+  unsetenv("no_proxy");
+  unsetenv("NO_PROXY");
+  start();
+  endpoint_.api_key = "key";
+  EXPECT_TRUE(call(endpoint_, {.target = "/hello"}));
+  // The listener has no TLS, so only a direct connection gets as far as the handshake.
+  endpoint_.tls = true;
+  EXPECT_TRUE(call(endpoint_, {.target = "/hello"}).error().is(Errc::kProtocol));
+  server_.reset();
+  unsetenv("all_proxy");
+  // NOLINTEND(concurrency-mt-unsafe)
+}
+
 TEST_F(ServerTest, TakesOtherRoutesWhileItServes) {
   start();
   // One that is being served is answered by the routes that it came for.

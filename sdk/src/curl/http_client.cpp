@@ -24,20 +24,33 @@ bool start_curl_once() {
 
 }  // namespace
 
-std::string HttpResult::header(std::string_view name) const {
-  std::string value;
-  bool matches = false;
+bool is_same_http_header(std::string_view name, std::string_view other) {
+  return name.size() == other.size() && curl_strnequal(name.data(), other.data(), name.size()) != 0;
+}
+
+std::vector<std::pair<std::string, std::string>> HttpResult::headers() const {
+  std::vector<std::pair<std::string, std::string>> all;
   for (std::string_view rest = header_lines; !rest.empty();) {
-    std::string_view line = rest.substr(0, rest.find('\n'));
+    const std::string_view line = rest.substr(0, rest.find('\n'));
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));
     const bool folded = line.starts_with(' ') || line.starts_with('\t');
-    if (!folded) matches = line.find(':') == name.size() && curl_strnequal(line.data(), name.data(), name.size()) != 0;
-    const std::size_t first = line.find_first_not_of(" \t\r", folded ? 0 : name.size() + 1);
-    if (!matches || first == std::string_view::npos) continue;
-    if (!value.empty()) value += folded ? " " : ", ";
-    value += line.substr(first, line.find_last_not_of(" \t\r") + 1 - first);
+    const std::size_t colon = line.find(':');
+    if (folded ? all.empty() : colon == std::string_view::npos) continue;
+    if (!folded) all.emplace_back(line.substr(0, colon), "");
+    const std::size_t first = line.find_first_not_of(" \t\r", folded ? 0 : colon + 1);
+    if (first == std::string_view::npos) continue;
+    std::string& value = all.back().second;
+    value.append(value.empty() ? "" : " ").append(line.substr(first, line.find_last_not_of(" \t\r") + 1 - first));
   }
-  return value;
+  return all;
+}
+
+std::string HttpResult::header(std::string_view name) const {
+  std::string joined;
+  for (const auto& [other, value] : headers()) {
+    if (is_same_http_header(name, other) && !value.empty()) joined.append(joined.empty() ? "" : ", ").append(value);
+  }
+  return joined;
 }
 
 class HttpClient::Impl {
@@ -156,6 +169,16 @@ std::size_t HttpClient::in_flight() const {
 const HttpResult& HttpClient::perform(const HttpRequest& request) {
   impl_->start(request, 0);
   return impl_->next().result;
+}
+
+HttpResult http_perform_once(HttpOptions options, const HttpRequest& request, std::stop_token stop) {
+  try {
+    return HttpClient(std::move(options), std::move(stop)).perform(request);
+  } catch (const ConnectorError& error) {
+    HttpResult result;
+    result.summary = result.problem = error.what();
+    return result;
+  }
 }
 
 }  // namespace sluice

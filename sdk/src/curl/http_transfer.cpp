@@ -64,13 +64,14 @@ bool failed_before_sending(CURLcode code) {
   }
 }
 
+HttpFault fault_of(CURLcode code, bool sent_anything) {
+  if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) return HttpFault::kUntrustedServer;
+  return sent_anything || code == CURLE_SEND_ERROR || code == CURLE_SSL_CONNECT_ERROR ? HttpFault::kBroken : HttpFault::kUnreachable;
+}
+
 // Without one curl would claim that the body is a web form.
 bool name_content_type(const HttpRequest& request, HeaderList& headers) {
-  const auto is_content_type = [](const HttpHeader& header) {
-    constexpr std::string_view kName = "content-type";
-    return std::equal(header.name.begin(), header.name.end(), kName.begin(), kName.end(),
-                      [](char a, char b) { return (a >= 'A' && a <= 'Z' ? static_cast<char>(a - 'A' + 'a') : a) == b; });
-  };
+  const auto is_content_type = [](const HttpHeader& header) { return is_same_http_header(header.name, "Content-Type"); };
   return std::any_of(request.headers.begin(), request.headers.end(), is_content_type) || headers.add_line("Content-Type:");
 }
 
@@ -86,6 +87,9 @@ HttpTransfer::HttpTransfer(const HttpOptions& options) : options_(options), easy
   curl_easy_setopt(easy_, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
   set_tls();
   set_proxy();
+  if (!options_.unix_socket.empty()) curl_easy_setopt(easy_, CURLOPT_UNIX_SOCKET_PATH, options_.unix_socket.c_str());
+  if (options_.decompress) curl_easy_setopt(easy_, CURLOPT_ACCEPT_ENCODING, "");
+  curl_easy_setopt(easy_, CURLOPT_UPLOAD_BUFFERSIZE, static_cast<long>(options_.upload_buffer.bytes));
   curl_easy_setopt(easy_, CURLOPT_USERAGENT, options_.user_agent.c_str());
   curl_easy_setopt(easy_, CURLOPT_TCP_KEEPALIVE, 1L);
   curl_easy_setopt(easy_, CURLOPT_ERRORBUFFER, error_text_);
@@ -112,9 +116,11 @@ void HttpTransfer::set_tls() {
 }
 
 void HttpTransfer::set_proxy() {
-  // Empty values switch off http_proxy, no_proxy and related environment variables.
-  curl_easy_setopt(easy_, CURLOPT_PROXY, std::string(options_.proxy.reveal()).c_str());
-  curl_easy_setopt(easy_, CURLOPT_NOPROXY, "");
+  if (!options_.proxy_from_environment) {
+    // Empty values switch off http_proxy, no_proxy and related environment variables.
+    curl_easy_setopt(easy_, CURLOPT_PROXY, std::string(options_.proxy.reveal()).c_str());
+    curl_easy_setopt(easy_, CURLOPT_NOPROXY, "");
+  }
   curl_easy_setopt(easy_, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
   if (options_.proxy_ca_file.empty()) return;
   curl_easy_setopt(easy_, CURLOPT_PROXY_CAINFO, options_.proxy_ca_file.c_str());
@@ -143,7 +149,7 @@ void HttpTransfer::cancel(std::size_t tag) {
   tag_ = tag;
   result_ = {};
   result_.end = HttpEnd::kCancelled;
-  result_.problem = "cancelled";
+  result_.summary = result_.problem = "cancelled";
 }
 
 bool HttpTransfer::set_request(const HttpRequest& request) {
@@ -170,7 +176,7 @@ bool HttpTransfer::set_request(const HttpRequest& request) {
   url_.assign(request.url);
   method_.assign(request.method);
   // Newer libcurl resolves even percent-encoded dot segments, which a caller encodes to keep them literal.
-  curl_easy_setopt(easy_, CURLOPT_PATH_AS_IS, url_.find("/%2E") < url_.find('?') ? 1L : 0L);
+  curl_easy_setopt(easy_, CURLOPT_PATH_AS_IS, request.literal_path || url_.find("/%2E") < url_.find('?') ? 1L : 0L);
   if (curl_easy_setopt(easy_, CURLOPT_URL, url_.c_str()) != CURLE_OK) return refuse("the URL is too long");
   curl_easy_setopt(easy_, CURLOPT_CUSTOMREQUEST, method_.c_str());
   curl_easy_setopt(easy_, CURLOPT_HTTPHEADER, headers_.get());
@@ -178,7 +184,7 @@ bool HttpTransfer::set_request(const HttpRequest& request) {
 }
 
 bool HttpTransfer::refuse(std::string problem) {
-  result_.problem = std::move(problem);
+  result_.summary = result_.problem = std::move(problem);
   return false;
 }
 
@@ -204,7 +210,7 @@ void HttpTransfer::finish(CURLcode code) {
   // libcurl 7.88 reports this as a complete response with an empty body.
   if (code == CURLE_OK && !headers_complete_) {
     finish_without_response(CURLE_PARTIAL_FILE, sent_whole);
-    result_.problem = "the connection closed before the end of the response headers";
+    result_.summary = result_.problem = "the connection closed before the end of the response headers";
     return;
   }
   if (code == CURLE_OK || cut_by_us || status_suffices) {
@@ -224,7 +230,9 @@ void HttpTransfer::finish_without_response(CURLcode code, bool sent_whole) {
   long request_bytes = 0;  // headers, and what of the body went with them
   curl_easy_getinfo(easy_, CURLINFO_REQUEST_SIZE, &request_bytes);
   result_.body.clear();
-  result_.problem = error_text_[0] != '\0' ? error_text_ : curl_easy_strerror(code);
+  result_.summary = curl_easy_strerror(code);
+  result_.problem = error_text_[0] != '\0' ? error_text_ : result_.summary;
+  result_.fault = fault_of(code, request_bytes > 0);
   const bool certificate_rejected = is_client_certificate_alert(result_.problem);
   if (failed_before_sending(code) || sends_ == 0 || request_bytes == 0 || certificate_rejected) {
     result_.end = HttpEnd::kNotSent;
@@ -233,10 +241,9 @@ void HttpTransfer::finish_without_response(CURLcode code, bool sent_whole) {
   }
   long os_error = 0;
   curl_easy_getinfo(easy_, CURLINFO_OS_ERRNO, &os_error);
-  if (code == CURLE_COULDNT_CONNECT && os_error != 0) {
-    result_.problem += ": " + std::generic_category().message(static_cast<int>(os_error));
-  }
-  result_.hint = hint_of(code, static_cast<int>(os_error));
+  result_.os_error = static_cast<int>(os_error);
+  if (code == CURLE_COULDNT_CONNECT && os_error != 0) result_.problem += ": " + std::generic_category().message(result_.os_error);
+  result_.hint = hint_of(code, result_.os_error);
   long tunnel_status = 0;
   curl_easy_getinfo(easy_, CURLINFO_HTTP_CONNECTCODE, &tunnel_status);
   if (certificate_rejected) {
