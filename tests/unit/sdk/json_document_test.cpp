@@ -22,6 +22,14 @@ TEST(JsonDocument, KeepsNumbersExact) {
   for (const char* other : {"9223372036854775808", "1.5", "1e3", "\"1\""}) EXPECT_EQ(document.parse(other).as_int64(), std::nullopt);
 }
 
+TEST(JsonDocument, KeepsExponentsOfAnySize) {
+  const std::string text = R"({"e1":["\"1e5\\",1e5,-2.5E-99999999999999999999,true,1],"\n2e7":1e+2147483648})";
+  JsonDocument document;
+  std::string out;
+  document.parse(text).append_json(out);
+  EXPECT_EQ(out, text);
+}
+
 TEST(JsonDocument, DistinguishesMissingNullAndEmpty) {
   JsonDocument document;
   const JsonValue root = document.parse(

@@ -33,6 +33,20 @@ TEST(Chain, JsonIsStrict) {
         "`input_format`:`json`,`output_format`:`json`,");
 }
 
+TEST(Chain, JsonErrorsSayWhatWasExpected) {
+  check("",
+        {{"[1e99999999999,`e1\\n`,`e2`]", "[1e99999999999,`e1\\n`,`e2`]"},
+         {"[1e99999999999 1]", "!byte 16: expected ',' or ']'"},
+         {"[1.]", "!byte 2: expected a value"},
+         {"{`a`:tru", "!byte 6: expected a value"},
+         {"{`a` 1}", "!byte 6: expected ':'"},
+         {"{`a`:1,}", "!byte 8: expected a field name"},
+         {"{`a`:true]", "!byte 10: expected ',' or '}'"},
+         {"[`\\x`]", "!byte 4: expected a valid escape"},
+         {"[`a\\`", "!byte 6: expected a closing quote"}},
+        "`input_format`:`json`,`output_format`:`json`,");
+}
+
 TEST(Chain, TextAndRawFormats) {
   check("", {{"{}", "`{}`"}, {"\xFF", "!not UTF-8"}}, "`input_format`:`text`,`output_format`:`json`,");
   check("", {{"\xFF", "`/w==`"}}, "`input_format`:{`type`:`raw`},`output_format`:`json`,");
