@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "core/base/result.hpp"
-#include "runtime/config/schema.hpp"
+#include "runtime/base/schema.hpp"
 
 namespace sluice::config {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "runtime/config/schema.hpp"
+#include "runtime/base/schema.hpp"
 
 namespace sluice::config {
 

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
+#include <sluice/json_pointer.hpp>
 #include <valijson/adapters/boost_json_adapter.hpp>
 #include <valijson/schema.hpp>
 #include <valijson/schema_parser.hpp>
@@ -22,20 +23,6 @@ namespace json = boost::json;
 
 constexpr std::size_t kViolationBytesMax = 300;
 
-std::string pointer_segment(std::string_view key) {
-  std::string out = "/";
-  for (const char c : key) {
-    if (c == '~') {
-      out += "~0";
-    } else if (c == '/') {
-      out += "~1";
-    } else {
-      out += c;
-    }
-  }
-  return out;
-}
-
 class JsonWriter {
  public:
   JsonWriter(PluginConfig& out, std::vector<Finding>& findings) : out_(out), findings_(findings) {}
@@ -44,7 +31,7 @@ class JsonWriter {
     out_.origins.emplace(pointer, tree.origin);
     if (const auto* table = tree.get<Tree::Table>()) {
       json::object object;
-      for (const TreeMember& member : *table) object.emplace(member.key, write(member.value, pointer + pointer_segment(member.key)));
+      for (const TreeMember& member : *table) object.emplace(member.key, write(member.value, child_pointer(pointer, member.key)));
       return object;
     }
     if (const auto* items = tree.get<Tree::Array>()) {
@@ -74,7 +61,7 @@ std::string pointer_of(const std::vector<std::string>& context) {
   for (std::size_t i = 1; i < context.size(); ++i) {
     std::string_view part = context[i];
     if (part.starts_with('[') && part.ends_with(']')) part = part.substr(1, part.size() - 2);
-    out += pointer_segment(part);
+    out = child_pointer(out, part);
   }
   return out;
 }

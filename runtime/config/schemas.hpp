@@ -2,7 +2,7 @@
 // The tables: every key of sluice.toml and of a connector file. The keys of [plugin_config] come from each plugin (json_schema.hpp).
 #pragma once
 
-#include "runtime/config/schema.hpp"
+#include "runtime/base/schema.hpp"
 
 namespace sluice::config {
 

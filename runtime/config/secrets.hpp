@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "runtime/base/schema.hpp"
 #include "runtime/config/loader.hpp"
-#include "runtime/config/schema.hpp"
 #include "runtime/config/tree.hpp"
 
 namespace sluice::config {

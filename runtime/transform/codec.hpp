@@ -35,7 +35,7 @@ class Codec {
 
 enum class Direction : std::uint8_t { kDecode, kEncode };
 
-// Makes the codec for a format other than json, text and raw, without network access. Reports errors through options.reject(); the
+// Makes the codec for a format other than json, text and raw, without network access. Declares its keys in `options`; the
 // caller calls finish(). Null without an error means that the type is unknown.
 using CodecFactory = std::function<std::unique_ptr<Codec>(std::string_view type, Options& options, Direction direction)>;
 

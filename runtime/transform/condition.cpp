@@ -60,7 +60,7 @@ std::vector<ValueTest> read_value_tests(Options& options) {
     });
   }
   if (options.find("exists") != nullptr) {
-    tests.emplace_back([wanted = options.flag("exists", true)](Value value) { return value.is(Kind::kNull) != wanted; });
+    tests.emplace_back([wanted = options.flag("exists")](Value value) { return value.is(Kind::kNull) != wanted; });
   }
   return tests;
 }
@@ -78,6 +78,7 @@ std::optional<Condition> Condition::read(Options& options, std::string_view key)
 Condition::Test Condition::compile_field(Options& options) {
   auto tests = read_value_tests(options);
   if (options.find("field") == nullptr && tests.empty()) return {};
+  if (options.find("field") == nullptr) options.reject("field", R"(the key "field" is required)");
   Path path(options.text("field"), options, "field");
   if (tests.empty()) options.reject("equals", "the condition needs a test, such as equals, matches or exists");
   if (path.in_payload()) payload_paths_.push_back(path);
@@ -102,12 +103,22 @@ Condition::Test Condition::compile_list(Options& options, std::string_view key) 
 Condition::Test Condition::compile(const Value& table, const std::string& pointer, Options& parent) {
   if (table.fields().empty()) parent.reject({pointer, R"(a condition is a table, such as { field = "level", equals = "error" })"});
   Options options(table, pointer);
+  static const Keys kConditionKeys = [] {
+    Keys keys;
+    for (const char* name : {"equals", "not_equals", "greater_than", "at_least", "less_than", "at_most", "starts_with", "ends_with",
+                             "contains", "in", "all", "any", "not"})
+      keys.push_back(optional_key(name, KeyKind::kAny));
+    keys.insert(keys.end(), {optional_key("field"), optional_key("matches"), optional_key("exists", KeyKind::kBool),
+                             optional_key("tombstone", KeyKind::kBool)});
+    return keys;
+  }();
+  options.declare(kConditionKeys);
   std::vector<Test> tests{compile_field(options), compile_list(options, "all"), compile_list(options, "any")};
   std::erase(tests, nullptr);
   if (const Value* const inner = options.find("not")) tests.emplace_back(std::not_fn(compile(*inner, options.pointer("not"), options)));
   if (options.find("tombstone") != nullptr) {
     tests_tombstone_ = true;
-    tests.emplace_back([wanted = options.flag("tombstone", true)](Event& event, Arena&) { return event.tombstone == wanted; });
+    tests.emplace_back([wanted = options.flag("tombstone")](Event& event, Arena&) { return event.tombstone == wanted; });
   }
   if (const auto finished = options.finish(); !finished) parent.reject(finished.error());
   return [tests = std::move(tests)](Event& event, Arena& arena) {

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-// Strict reading of one configuration table.
+// Reads one configuration table against the schema of its keys.
 #pragma once
 
 #include <cstdint>
 #include <expected>
-#include <initializer_list>
 #include <optional>
+#include <sluice/json_pointer.hpp>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "runtime/base/schema.hpp"
 #include "runtime/transform/value.hpp"
 
 namespace sluice::transform {
@@ -21,25 +22,46 @@ struct ConfigError {
 template <typename T>
 using Configured = std::expected<T, ConfigError>;
 
-// Getters record the first error and return a harmless default, so a caller reads every key and then calls finish().
+// Keys of kind kMap and kAny are validated by the code that reads them. A kArray is a list of strings, or one string.
+using Keys = std::vector<config::Schema>;
+using KeyKind = config::Kind;
+
+// `fallback` is written as in TOML, without escapes.
+[[nodiscard]] inline config::Schema optional_key(std::string name, KeyKind kind = KeyKind::kString, std::string fallback = {}) {
+  return {.name = std::move(name), .kind = kind, .default_toml = std::move(fallback)};
+}
+[[nodiscard]] inline config::Schema required_key(std::string name, KeyKind kind = KeyKind::kString) {
+  return {.name = std::move(name), .kind = kind, .is_required = true};
+}
+[[nodiscard]] inline config::Schema ranged_key(std::string name, KeyKind kind, std::string fallback, std::int64_t min, std::int64_t max) {
+  return {.name = std::move(name), .kind = kind, .default_toml = std::move(fallback), .minimum = min, .maximum = max};
+}
+// The first choice is the default.
+[[nodiscard]] inline config::Schema choice_key(std::string name, std::vector<std::string> choices) {
+  return {.name = std::move(name), .default_toml = '"' + choices.front() + '"', .choices = std::move(choices)};
+}
+
+// Records the first error and keeps returning harmless values, so a caller reads every key and then calls finish().
 // Returned views live as long as the chain.
 class Options {
  public:
   Options(Value table, std::string pointer);
 
-  // Marks the key as known. Null if it is absent.
-  [[nodiscard]] const Value* find(std::string_view key);
-  [[nodiscard]] Value required(std::string_view key);
-  [[nodiscard]] std::string_view text(std::string_view key);
-  [[nodiscard]] std::string_view text(std::string_view key, std::string_view fallback);
-  [[nodiscard]] bool flag(std::string_view key, bool fallback);
-  [[nodiscard]] std::int64_t integer(std::string_view key, std::int64_t fallback, std::int64_t min, std::int64_t max);
-  // The first choice is the default.
-  [[nodiscard]] std::string_view choice(std::string_view key, std::initializer_list<std::string_view> choices);
-  // A list of strings, or one string. Empty if the key is absent.
-  [[nodiscard]] std::vector<std::string_view> texts(std::string_view key);
+  // Allows these keys and validates their values. `keys` must be static, because defaults point into it.
+  void declare(const Keys& keys);
 
-  [[nodiscard]] std::string pointer(std::string_view key) const;
+  // Getters take declared keys only. Null if the key is absent.
+  [[nodiscard]] const Value* find(std::string_view key) const;
+  // The key's value, else its default, else null.
+  [[nodiscard]] Value get(std::string_view key) const;
+  [[nodiscard]] std::string_view text(std::string_view key) const { return get(key).text(); }
+  // For a key whose default depends on other keys.
+  [[nodiscard]] std::string_view text(std::string_view key, std::string_view fallback) const { return find(key) ? text(key) : fallback; }
+  [[nodiscard]] bool flag(std::string_view key) const { return get(key).is_true(); }
+  [[nodiscard]] std::int64_t integer(std::string_view key) const { return get(key).to_int64().value_or(0); }
+  [[nodiscard]] std::vector<std::string_view> texts(std::string_view key) const;
+
+  [[nodiscard]] std::string pointer(std::string_view key) const { return child_pointer(pointer_, key); }
   void reject(std::string_view key, std::string message);
   void reject(ConfigError error);
   [[nodiscard]] bool ok() const { return !error_ && !missing_; }
@@ -47,9 +69,11 @@ class Options {
   [[nodiscard]] Configured<void> finish() const;
 
  private:
+  [[nodiscard]] const config::Schema* schema_of(std::string_view key) const;
+
   Value table_;
   std::string pointer_;
-  std::vector<std::string> known_;
+  std::vector<const config::Schema*> keys_;
   std::optional<ConfigError> error_;
   std::optional<ConfigError> missing_;
 };

@@ -17,12 +17,15 @@ struct NamedCodec {
 
 NamedCodec read_codec(Options& root, Direction direction, const ChainOptions& chain, Arena& arena) {
   const std::string_view key = direction == Direction::kDecode ? "input_format" : "output_format";
-  const Value* const given = root.find(key);
-  const bool is_table = given != nullptr && given->is(Kind::kObject);
-  Value table = is_table ? *given : Value::object();
-  if (!is_table) table.append(arena, "type", Value::string(root.text(key, "auto")));
+  const Value given = root.get(key);
+  const bool is_table = given.is(Kind::kObject);
+  if (!is_table && !given.is(Kind::kString)) root.reject(key, fmt::format("\"{}\" must be a string, not {}", key, describe(given.kind())));
+  Value table = is_table ? given : Value::object();
+  if (!is_table) table.append(arena, "type", Value::string(given.text()));
   if (table.find("type") == nullptr) root.reject(key, fmt::format("{} needs a \"type\", such as \"json\" or \"avro\"", key));
   Options options(table, root.pointer(key));
+  static const Keys kFormatKeys{required_key("type")};
+  options.declare(kFormatKeys);
   const std::string_view type = options.text("type");
   auto codec = make_builtin_codec(type);
   if (!codec && chain.codecs) codec = chain.codecs(type, options, direction);
@@ -51,6 +54,8 @@ Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& c
   if (table.find("type") == nullptr)
     return std::unexpected(ConfigError{pointer, R"(a transform needs a "type", such as "filter" or "jq")"});
   Options options(table, pointer);
+  static const Keys kStageKeys{required_key("type"), optional_key("name"), optional_key("when", KeyKind::kAny)};
+  options.declare(kStageKeys);
   const std::string_view type = options.text("type");
   plan.stages.push_back({fmt::format("transforms[{}] ({})", plan.stages.size(), options.text("name", type)),
                          Condition::read(options, "when"), make_step(type, options, chain)});
@@ -65,6 +70,9 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   const auto config = parse_json(plan.configuration.copy(config_json), plan.configuration);
   if (!config) return std::unexpected(ConfigError{"", config.error().message()});
   Options root(*config, "");
+  static const Keys kChainKeys{optional_key("input_format", KeyKind::kAny, R"("auto")"),
+                               optional_key("output_format", KeyKind::kAny, R"("auto")"), optional_key("transforms", KeyKind::kAny)};
+  root.declare(kChainKeys);
   auto input = read_codec(root, Direction::kDecode, chain, plan.configuration);
   auto output = read_codec(root, Direction::kEncode, chain, plan.configuration);
   if (const Value* const list = root.find("transforms")) {

@@ -6,6 +6,7 @@
 
 #include <sluice/binding_schema.hpp>
 #include <sluice/duration.hpp>
+#include <sluice/json_pointer.hpp>
 #include <sluice/outcome.hpp>
 #include <sluice/size.hpp>
 
@@ -13,20 +14,6 @@ namespace sluice::detail {
 namespace {
 
 namespace json = boost::json;
-
-std::string child_pointer(const std::string& parent, std::string_view name) {
-  std::string pointer = parent + '/';
-  for (const char c : name) {
-    if (c == '~') {
-      pointer += "~0";
-    } else if (c == '/') {
-      pointer += "~1";
-    } else {
-      pointer += c;
-    }
-  }
-  return pointer;
-}
 
 std::string_view kind_name(const json::value& value) {
   switch (value.kind()) {

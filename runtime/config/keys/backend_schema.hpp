@@ -5,8 +5,9 @@
 #include <optional>
 #include <vector>
 
+#include "runtime/base/schema.hpp"
 #include "runtime/config/loader.hpp"
-#include "runtime/config/schema.hpp"
+#include "runtime/config/tree.hpp"
 
 namespace sluice::config {
 

@@ -16,8 +16,9 @@ namespace sluice::format {
 namespace {
 
 using std::filesystem::path;
+using transform::KeyKind, transform::Keys, transform::optional_key, transform::ranged_key;
 
-// Reads the configuration of one SchemaCodec.
+// Reads the configuration of one SchemaCodec. A key is declared only in the configurations that use it.
 class SchemaCodecBuilder {
  public:
   SchemaCodecBuilder(transform::Options& options, transform::Direction direction, const path& base_dir)
@@ -26,7 +27,11 @@ class SchemaCodecBuilder {
   std::unique_ptr<transform::Codec> avro() {
     read_registry("AVRO");
     std::shared_ptr<const AvroTypes> reader;
-    if (!encodes_) load("reader_schema", [&](const path& file) { reader = std::make_shared<AvroTypes>(SchemaTexts{text_of(file)}); });
+    if (!encodes_) {
+      static const Keys kAvroDecoderKeys{optional_key("reader_schema")};
+      options_.declare(kAvroDecoderKeys);
+      load("reader_schema", [&](const path& file) { reader = std::make_shared<AvroTypes>(SchemaTexts{text_of(file)}); });
+    }
     settings_.parse = [reader, ignore = ignores_unknown_fields()](const SchemaTexts& texts) {
       return std::make_unique<AvroSchema>(texts, reader, ignore);
     };
@@ -38,24 +43,33 @@ class SchemaCodecBuilder {
     read_registry("PROTOBUF");
     ProtobufOptions chosen{
         .framed = settings_.registry.has_value(), .encodes = encodes_, .ignore_unknown_fields = ignores_unknown_fields()};
-    if (encodes_ || !chosen.framed) chosen.message = text("message");
+    if (encodes_ || !chosen.framed) {
+      static const Keys kProtobufMessageKeys{optional_key("message")};
+      options_.declare(kProtobufMessageKeys);
+      chosen.message = text("message");
+    }
     settings_.parse = [chosen](const SchemaTexts& texts) { return parse_protobuf_schema(texts, chosen); };
     load("schema", [&](const path& file) { settings_.schema = load_protobuf_schema(file, chosen); });
     return finish("Protobuf", SLUICE_FORMAT_PROTOBUF);
   }
 
   std::unique_ptr<transform::Codec> flatbuffers() {
+    static const Keys kFlatbuffersKeys{optional_key("root_type"), transform::required_key("schema")};
+    options_.declare(kFlatbuffersKeys);
     const std::string root_type = text("root_type");
     const bool ignore = ignores_unknown_fields();
-    (void)options_.required("schema");
     load("schema", [&](const path& file) { settings_.schema = parse_flatbuffers_schema(text_of(file), root_type, ignore); });
     return finish("FlatBuffers", SLUICE_FORMAT_FLATBUFFERS);
   }
 
  private:
   static SchemaText text_of(const path& file) { return {file.string(), read_schema_text(file)}; }
-  std::string text(std::string_view key) { return std::string(options_.text(key, "")); }
-  bool ignores_unknown_fields() { return encodes_ && options_.flag("ignore_unknown_fields", false); }
+  std::string text(std::string_view key) { return std::string(options_.text(key)); }
+  bool ignores_unknown_fields() {
+    static const Keys kEncoderKeys{optional_key("ignore_unknown_fields", KeyKind::kBool, "false")};
+    if (encodes_) options_.declare(kEncoderKeys);
+    return encodes_ && options_.flag("ignore_unknown_fields");
+  }
 
   // Calls `use` if the key names a file.
   void load(std::string_view key, const std::function<void(const path&)>& use) {
@@ -69,7 +83,15 @@ class SchemaCodecBuilder {
   }
 
   void read_registry(const char* schema_type) {
+    static const Keys kSchemaSourceKeys{optional_key("registry"), optional_key("schema")};
+    options_.declare(kSchemaSourceKeys);
     if (options_.find("registry") == nullptr) return;
+    static const Keys kRegistryKeys{optional_key("username"),
+                                    {.name = "password", .is_secret = true},
+                                    {.name = "token", .is_secret = true},
+                                    optional_key("ca_file"),
+                                    ranged_key("timeout", KeyKind::kDuration, R"("5s")", 1, 60'000)};
+    options_.declare(kRegistryKeys);
     RegistrySettings registry{.url = text("registry"),
                               .schema_type = schema_type,
                               .username = text("username"),
@@ -82,9 +104,7 @@ class SchemaCodecBuilder {
       (void)read_schema_file(file);
       registry.ca_file = file.string();
     });
-    registry.timeout = parse_duration(options_.text("timeout", "5s")).value_or(Duration(0));
-    if (registry.timeout <= Duration(0) || registry.timeout > std::chrono::minutes(1))
-      options_.reject("timeout", "\"timeout\" must be a duration from 1ms to 1m");
+    registry.timeout = parse_duration(options_.text("timeout")).value_or(Duration(0));
     settings_.registry.emplace(std::move(registry));
 
     const bool has_file = options_.find("schema") != nullptr;
@@ -93,12 +113,15 @@ class SchemaCodecBuilder {
         options_.reject("schema", "with a registry, each payload names its schema; remove \"schema\", or use Avro's \"reader_schema\"");
       return;
     }
+    static const Keys kRegisterFileKeys{optional_key("subject"), optional_key("auto_register", KeyKind::kBool, "true")};
+    static const Keys kUseVersionKeys{optional_key("subject"), ranged_key("version", KeyKind::kInteger, "", 1, INT32_MAX)};
+    options_.declare(has_file ? kRegisterFileKeys : kUseVersionKeys);
     settings_.subject = text("subject");
     if (settings_.subject.empty()) options_.reject("subject", "writing with a registry needs a \"subject\", such as \"orders-value\"");
     if (has_file) {
-      settings_.auto_register = options_.flag("auto_register", true);
+      settings_.auto_register = options_.flag("auto_register");
     } else {
-      settings_.version = options_.integer("version", 0, 1, INT32_MAX);
+      settings_.version = options_.integer("version");
     }
   }
 

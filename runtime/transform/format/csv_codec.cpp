@@ -21,7 +21,7 @@ namespace {
 class CsvCodec final : public transform::Codec {
  public:
   CsvCodec(transform::Options& options, transform::Direction direction)
-      : columns_(options.texts("columns")), delimiter_(options.text("delimiter", ",")) {
+      : columns_(options.texts("columns")), delimiter_(options.text("delimiter")) {
     if (columns_.empty())
       options.reject("columns", "csv needs \"columns\"; to read each file's header, set format = \"csv\" in file_source instead");
     for (const std::string_view column : columns_) {
@@ -31,10 +31,10 @@ class CsvCodec final : public transform::Codec {
     if (!is_csv_delimiter(delimiter_))
       options.reject("delimiter", "the delimiter must be \"\\t\" or one punctuation character other than a quote");
     if (direction == transform::Direction::kDecode) {
-      skip_header_ = options.flag("skip_header", true);
+      skip_header_ = options.flag("skip_header");
     } else {
-      escape_formulas_ = options.flag("escape_formulas", true);
-      ignore_unknown_fields_ = options.flag("ignore_unknown_fields", false);
+      escape_formulas_ = options.flag("escape_formulas");
+      ignore_unknown_fields_ = options.flag("ignore_unknown_fields");
     }
   }
 
@@ -93,6 +93,13 @@ class CsvCodec final : public transform::Codec {
 }  // namespace
 
 std::unique_ptr<transform::Codec> make_csv_codec(transform::Options& options, transform::Direction direction) {
+  using namespace transform;
+  using enum config::Kind;
+  static const Keys kCommon{required_key("columns", kArray), optional_key("delimiter", kString, R"(",")")};
+  static const Keys kInput{optional_key("skip_header", kBool, "true")};
+  static const Keys kOutput{optional_key("escape_formulas", kBool, "true"), optional_key("ignore_unknown_fields", kBool, "false")};
+  options.declare(kCommon);
+  options.declare(direction == Direction::kDecode ? kInput : kOutput);
   return std::make_unique<CsvCodec>(options, direction);
 }
 

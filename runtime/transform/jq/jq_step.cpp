@@ -85,20 +85,13 @@ class JqStep final : public Step {
   bool one_by_one_ = false;
 };
 
-}  // namespace
-
 StepPtr make_jq(Options& options, const ChainOptions& chain) {
   JqSettings settings{.worker = chain.jq_worker,
                       .program = std::string(options.text("program")),
-                      .timeout = parse_duration(options.text("timeout", "2s")).value_or(Duration()),
-                      .memory = parse_size(options.text("memory_limit", "512MiB")).value_or(Size())};
+                      .timeout = parse_duration(options.text("timeout")).value_or(Duration()),
+                      .memory = parse_size(options.text("memory_limit")).value_or(Size())};
   if (settings.program.empty() || settings.program.contains('\0'))
     options.reject("program", "the jq program is empty or contains a NUL byte");
-  if (settings.timeout < Duration(10) || settings.timeout > std::chrono::minutes(1)) {
-    options.reject("timeout", R"("timeout" must be a duration from "10ms" to "1m")");
-  }
-  if (settings.memory < 32 * kMiB || settings.memory > 16 * kGiB)
-    options.reject("memory_limit", R"("memory_limit" must be a size from "32MiB" to "16GiB")");
   if (!options.ok()) return nullptr;
   for (const char* const name : {"$key", "$headers", "$timestamp", "$topic"})
     settings.metadata = settings.metadata || settings.program.contains(name);
@@ -109,6 +102,15 @@ StepPtr make_jq(Options& options, const ChainOptions& chain) {
   auto step = std::make_unique<JqStep>(settings);
   if (const auto started = step->start(); !started) options.reject("program", started.error().message());
   return step;
+}
+
+}  // namespace
+
+StepTypes jq_steps() {
+  return {{"jq",
+           {required_key("program"), ranged_key("timeout", KeyKind::kDuration, R"("2s")", 10, 60'000),
+            ranged_key("memory_limit", KeyKind::kSize, R"("512MiB")", 32LL << 20, 16LL << 30)},
+           make_jq}};
 }
 
 }  // namespace sluice::transform

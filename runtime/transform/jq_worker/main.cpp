@@ -122,14 +122,18 @@ Result<void> serve() {
   if (!receive_message(request)) return {};
   transform::Arena arena;
   SLUICE_TRY(const auto table, transform::parse_json(request, arena));
+  using transform::required_key, transform::KeyKind;
+  static const transform::Keys kKeys{required_key("program"), required_key("metadata", KeyKind::kBool),
+                                     required_key("timeout_ms", KeyKind::kInteger), required_key("memory_bytes", KeyKind::kInteger)};
   transform::Options settings(table, "");
-  if (!confine(settings.integer("memory_bytes", 0, 0, INT64_MAX / 2)) || !start_cpu_timer()) {
+  settings.declare(kKeys);
+  if (!confine(settings.integer("memory_bytes")) || !start_cpu_timer()) {
     return fail(errno_error(errno, "cannot set the limits of the jq process"));
   }
   SLUICE_CHECK(check_library());
   Interpreter interpreter;
-  SLUICE_CHECK(interpreter.compile(settings.text("program"), settings.flag("metadata", false)));
-  serve_records(interpreter, settings.integer("timeout_ms", 0, 0, INT64_MAX));
+  SLUICE_CHECK(interpreter.compile(settings.text("program"), settings.flag("metadata")));
+  serve_records(interpreter, settings.integer("timeout_ms"));
   return {};
 }
 

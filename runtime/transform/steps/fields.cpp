@@ -73,7 +73,8 @@ std::vector<Assignment> read_assignments(Options& options) {
   return all;
 }
 
-StepPtr assigning_step(Options& options, std::string_view mode) {
+StepPtr assigning_step(Options& options) {
+  const std::string_view mode = options.text("mode");
   return editing_step([all = read_assignments(options), always = mode == "always", if_exists = mode == "if_exists"](
                           Event& event, Arena& arena) -> Result<void> {
     for (const auto& [target, produce] : all) {
@@ -161,16 +162,6 @@ struct Flattener {
   }
 };
 
-}  // namespace
-
-StepPtr make_add_fields(Options& options) {
-  return assigning_step(options, options.choice("mode", {"always", "if_exists", "if_missing"}));
-}
-
-StepPtr make_update_fields(Options& options) {
-  return assigning_step(options, options.choice("mode", {"if_exists", "always", "if_missing"}));
-}
-
 StepPtr make_delete_fields(Options& options) {
   return editing_step([paths = Path::list(options)](Event& event, Arena& arena) -> Result<void> {
     for (const Path& path : paths) SLUICE_CHECK(path.erase(event, arena));
@@ -182,7 +173,7 @@ StepPtr make_rename_fields(Options& options) {
   std::vector<std::pair<Path, Path>> moves;
   for (const auto& [from, to] : read_path_table(options, "fields")) moves.emplace_back(from, Path(to.text(), options, "fields"));
   if (moves.empty()) options.reject("fields", R"("fields" must map old names to new ones, such as { msg = "message" })");
-  return editing_step([moves, overwrite = options.flag("overwrite", false)](Event& event, Arena& arena) -> Result<void> {
+  return editing_step([moves, overwrite = options.flag("overwrite")](Event& event, Arena& arena) -> Result<void> {
     for (const auto& [from, to] : moves) {
       const bool guarded = !overwrite && to.in_payload() && !to.is_payload() && !from.is_payload();
       if (guarded && to.find(event, arena) != nullptr && from.find(event, arena) != nullptr) {
@@ -212,22 +203,41 @@ StepPtr make_keep_fields(Options& options) {
 }
 
 StepPtr make_flatten(Options& options) {
-  const Path path(options.text("field", "."), options, "field", Path::Matches::kMany);
-  return editing_step(
-      [path, separator = options.text("separator", "_"), arrays = options.flag("arrays", false)](Event& event, Arena& arena) {
-        return path.update(event, arena, [&](Value& value) -> Result<void> {
-          if (value.is(Kind::kNull)) return {};
-          if (!value.is(Kind::kObject)) return fail(Errc::kDecode, fmt::format("expected an object, found {}", describe(value.kind())));
-          Flattener flattener{separator, arrays, arena};
-          for (const Field& field : value.fields()) flattener.add(field.name, field.value);
-          SLUICE_CHECK(check_memory(arena));
-          value = flattener.flat;
-          if (const auto name = value.merge_duplicates()) {
-            return fail(Errc::kDecode, fmt::format("two fields flatten to '{}'; choose another separator", clean_text(*name, 80)));
-          }
-          return {};
-        });
-      });
+  const Path path(options.text("field"), options, "field", Path::Matches::kMany);
+  return editing_step([path, separator = options.text("separator"), arrays = options.flag("arrays")](Event& event, Arena& arena) {
+    return path.update(event, arena, [&](Value& value) -> Result<void> {
+      if (value.is(Kind::kNull)) return {};
+      if (!value.is(Kind::kObject)) return fail(Errc::kDecode, fmt::format("expected an object, found {}", describe(value.kind())));
+      Flattener flattener{separator, arrays, arena};
+      for (const Field& field : value.fields()) flattener.add(field.name, field.value);
+      SLUICE_CHECK(check_memory(arena));
+      value = flattener.flat;
+      if (const auto name = value.merge_duplicates()) {
+        return fail(Errc::kDecode, fmt::format("two fields flatten to '{}'; choose another separator", clean_text(*name, 80)));
+      }
+      return {};
+    });
+  });
+}
+
+}  // namespace
+
+StepTypes field_steps() {
+  using enum config::Kind;
+  const auto assignment_keys = [](std::vector<std::string> modes) {
+    return Keys{choice_key("mode", std::move(modes)), optional_key("fields", kMap), optional_key("computed", kMap),
+                optional_key("copy", kMap), optional_key("templates", kMap)};
+  };
+  return {
+      {"add_fields", assignment_keys({"always", "if_exists", "if_missing"}), from_options(assigning_step)},
+      {"update_fields", assignment_keys({"if_exists", "always", "if_missing"}), from_options(assigning_step)},
+      {"delete_fields", {required_key("fields", kArray)}, from_options(make_delete_fields)},
+      {"rename_fields", {required_key("fields", kMap), optional_key("overwrite", kBool, "false")}, from_options(make_rename_fields)},
+      {"keep_fields", {required_key("fields", kArray)}, from_options(make_keep_fields)},
+      {"flatten",
+       {optional_key("field", kString, R"(".")"), optional_key("separator", kString, R"("_")"), optional_key("arrays", kBool, "false")},
+       from_options(make_flatten)},
+  };
 }
 
 }  // namespace sluice::transform

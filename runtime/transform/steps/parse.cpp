@@ -27,7 +27,7 @@ Result<std::string_view> line_to_parse(const Path& source, Event& event, Arena& 
 }
 
 StepPtr parsing_step(Options& options, LineParser parser) {
-  const Path source(options.text("field", "."), options, "field");
+  const Path source(options.text("field"), options, "field");
   const Path target(options.text("target", source.text()), options, "target");
   return editing_step([source, target, parse = std::move(parser)](Event& event, Arena& arena) -> Result<void> {
     if (source.skips(event) || target.skips(event)) return {};
@@ -45,8 +45,6 @@ StepPtr parsing_step(Options& options, LineParser parser) {
     return {};
   });
 }
-
-}  // namespace
 
 StepPtr make_parse_regex(Options& options) {
   const auto pattern = read_pattern(options, "pattern");
@@ -67,24 +65,21 @@ StepPtr make_parse_regex(Options& options) {
   });
 }
 
-StepPtr make_parse_json(Options& options) {
-  return parsing_step(options, parse_json);
-}
+}  // namespace
 
-StepPtr make_parse_logfmt(Options& options) {
-  return parsing_step(options, parse_logfmt);
-}
-
-StepPtr make_parse_syslog(Options& options) {
-  return parsing_step(options, parse_syslog);
-}
-
-StepPtr make_parse_access_log(Options& options) {
-  return parsing_step(options, parse_access_log);
-}
-
-StepPtr make_parse_container_log(Options& options) {
-  return parsing_step(options, parse_container_log);
+StepTypes parser_steps() {
+  const Keys keys{optional_key("field", KeyKind::kString, R"(".")"), optional_key("target")};
+  const auto with = [](const LineParser& parser) {
+    return [parser](Options& options, const ChainOptions&) { return parsing_step(options, parser); };
+  };
+  return {
+      {"parse_json", keys, with(parse_json)},
+      {"parse_regex", {required_key("pattern"), keys[0], keys[1]}, from_options(make_parse_regex)},
+      {"parse_logfmt", keys, with(parse_logfmt)},
+      {"parse_syslog", keys, with(parse_syslog)},
+      {"parse_access_log", keys, with(parse_access_log)},
+      {"parse_container_log", keys, with(parse_container_log)},
+  };
 }
 
 }  // namespace sluice::transform

@@ -62,8 +62,6 @@ struct EnvelopeUnwrapper {
   }
 };
 
-}  // namespace
-
 StepPtr make_filter(Options& options) {
   const auto keep = Condition::read(options, "keep");
   const auto drop = Condition::read(options, "drop");
@@ -82,8 +80,8 @@ StepPtr make_filter(Options& options) {
 }
 
 StepPtr make_split(Options& options) {
-  const Path path(options.text("field", "."), options, "field");
-  return emitting_step([path, keep_parent = options.flag("keep_parent", false)](Event& event, Arena& arena, Events& out) -> Result<void> {
+  const Path path(options.text("field"), options, "field");
+  return emitting_step([path, keep_parent = options.flag("keep_parent")](Event& event, Arena& arena, Events& out) -> Result<void> {
     if (event.tombstone) {
       out.push_back(event);
       return {};
@@ -107,7 +105,7 @@ StepPtr make_split(Options& options) {
 }
 
 StepPtr make_unwrap_envelope(Options& options) {
-  EnvelopeUnwrapper unwrapper{options.choice("deletes", {"tombstone", "drop", "rewrite"})};
+  EnvelopeUnwrapper unwrapper{options.text("deletes")};
   for (const auto& [target, source] : read_path_table(options, "copy"))
     unwrapper.copies.emplace_back(target, Path(source.text(), options, "copy"));
   return emitting_step(std::move(unwrapper));
@@ -116,7 +114,7 @@ StepPtr make_unwrap_envelope(Options& options) {
 StepPtr make_set_key(Options& options) {
   const bool has_template = options.find("template") != nullptr;
   if (has_template == (options.find("field") != nullptr)) options.reject("field", R"(set_key needs either "field" or "template")");
-  const TextTemplate form(options.text("template", ""), options, "template");
+  const TextTemplate form(options.text("template"), options, "template");
   const Path path(options.text("field", "."), options, "field");
   return editing_step([has_template, form, path](Event& event, Arena& arena) -> Result<void> {
     Value key;
@@ -142,6 +140,21 @@ StepPtr make_route(Options& options) {
     event.metadata(arena).set(arena, "topic", Value::string(topic));
     return {};
   });
+}
+
+}  // namespace
+
+StepTypes record_steps() {
+  using enum config::Kind;
+  return {
+      {"filter", {optional_key("keep", kAny), optional_key("drop", kAny)}, from_options(make_filter)},
+      {"split", {optional_key("field", kString, R"(".")"), optional_key("keep_parent", kBool, "false")}, from_options(make_split)},
+      {"unwrap_envelope",
+       {choice_key("deletes", {"tombstone", "drop", "rewrite"}), optional_key("copy", kMap)},
+       from_options(make_unwrap_envelope)},
+      {"set_key", {optional_key("template"), optional_key("field")}, from_options(make_set_key)},
+      {"route", {required_key("topic")}, from_options(make_route)},
+  };
 }
 
 }  // namespace sluice::transform

@@ -3,47 +3,25 @@
 
 #include <fmt/format.h>
 
-#include <array>
-
 namespace sluice::transform {
-namespace {
 
-struct StepType {
-  std::string_view name;
-  StepPtr (*make)(Options&);
-};
-
-constexpr auto kStepTypes = std::to_array<StepType>({
-    {"add_fields", make_add_fields},
-    {"update_fields", make_update_fields},
-    {"delete_fields", make_delete_fields},
-    {"rename_fields", make_rename_fields},
-    {"keep_fields", make_keep_fields},
-    {"flatten", make_flatten},
-    {"cast", make_cast},
-    {"timestamp", make_timestamp},
-    {"mask", make_mask},
-    {"hash", make_hash},
-    {"filter", make_filter},
-    {"split", make_split},
-    {"unwrap_envelope", make_unwrap_envelope},
-    {"set_key", make_set_key},
-    {"route", make_route},
-    {"parse_json", make_parse_json},
-    {"parse_regex", make_parse_regex},
-    {"parse_logfmt", make_parse_logfmt},
-    {"parse_syslog", make_parse_syslog},
-    {"parse_access_log", make_parse_access_log},
-    {"parse_container_log", make_parse_container_log},
-});
-
-}  // namespace
+const StepTypes& step_types() {
+  static const StepTypes kTypes = [] {
+    StepTypes all;
+    for (const auto group : {jq_steps, field_steps, value_steps, record_steps, parser_steps})
+      std::ranges::move(group(), std::back_inserter(all));
+    return all;
+  }();
+  return kTypes;
+}
 
 StepPtr make_step(std::string_view type, Options& options, const ChainOptions& chain) {
-  if (type == "jq") return make_jq(options, chain);
-  std::vector<std::string> names{"jq"};
-  for (const StepType& known : kStepTypes) {
-    if (known.name == type) return known.make(options);
+  std::vector<std::string> names;
+  for (const StepType& known : step_types()) {
+    if (known.name == type) {
+      options.declare(known.keys);
+      return known.make(options, chain);
+    }
     names.emplace_back(known.name);
   }
   options.reject("type", fmt::format("unknown transform \"{}\"; {}", type, suggest(type, names)));

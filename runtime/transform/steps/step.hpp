@@ -48,35 +48,27 @@ StepPtr editing_step(Function function) {
 [[nodiscard]] std::vector<std::pair<Path, Value>> read_path_table(Options& options, std::string_view key,
                                                                   Path::Matches matches = Path::Matches::kOne);
 
-// Factories report errors through `options`. After an error the result must not be used.
-StepPtr make_step(std::string_view type, Options& options, const ChainOptions& chain);
+struct StepType {
+  std::string_view name;
+  Keys keys;  // beside type, name and when
+  // Reports errors through the options. After an error the result must not be used.
+  std::function<StepPtr(Options&, const ChainOptions&)> make;
+};
+using StepTypes = std::vector<StepType>;
 
-// fields.cpp
-StepPtr make_add_fields(Options& options);
-StepPtr make_update_fields(Options& options);
-StepPtr make_delete_fields(Options& options);
-StepPtr make_rename_fields(Options& options);
-StepPtr make_keep_fields(Options& options);
-StepPtr make_flatten(Options& options);
-// values.cpp
-StepPtr make_cast(Options& options);
-StepPtr make_timestamp(Options& options);
-StepPtr make_mask(Options& options);
-StepPtr make_hash(Options& options);
-// records.cpp
-StepPtr make_filter(Options& options);
-StepPtr make_split(Options& options);
-StepPtr make_unwrap_envelope(Options& options);
-StepPtr make_set_key(Options& options);
-StepPtr make_route(Options& options);
-// parse.cpp
-StepPtr make_parse_json(Options& options);
-StepPtr make_parse_regex(Options& options);
-StepPtr make_parse_logfmt(Options& options);
-StepPtr make_parse_syslog(Options& options);
-StepPtr make_parse_access_log(Options& options);
-StepPtr make_parse_container_log(Options& options);
-// ../jq/jq_step.cpp
-StepPtr make_jq(Options& options, const ChainOptions& chain);
+// Adapts a factory that needs only the step's own options.
+[[nodiscard]] inline auto from_options(StepPtr (*make)(Options&)) {
+  return [make](Options& options, const ChainOptions&) { return make(options); };
+}
+
+StepTypes field_steps();
+StepTypes value_steps();
+StepTypes record_steps();
+StepTypes parser_steps();
+StepTypes jq_steps();
+// All of the above.
+[[nodiscard]] const StepTypes& step_types();
+
+StepPtr make_step(std::string_view type, Options& options, const ChainOptions& chain);
 
 }  // namespace sluice::transform

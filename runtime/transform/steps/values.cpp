@@ -153,8 +153,6 @@ TimeFormat read_time_format(Options& options, std::string_view key, const Path& 
   return format;
 }
 
-}  // namespace
-
 StepPtr make_cast(Options& options) {
   std::vector<std::pair<Path, Conversion>> casts;
   for (const auto& [path, type] : read_path_table(options, "fields", Path::Matches::kMany))
@@ -181,7 +179,7 @@ StepPtr make_timestamp(Options& options) {
 }
 
 StepPtr make_mask(Options& options) {
-  const Masker masker{options.text("replacement", "***"), options.integer("keep_last", 0, 0, 64),
+  const Masker masker{options.text("replacement"), options.integer("keep_last"),
                       options.find("pattern") != nullptr ? read_pattern(options, "pattern") : nullptr};
   return editing_step([masker, paths = Path::list(options)](Event& event, Arena& arena) -> Result<void> {
     for (const Path& path : paths) SLUICE_CHECK(path.update(event, arena, [&](Value& value) { return masker.mask(value, arena); }));
@@ -204,6 +202,23 @@ StepPtr make_hash(Options& options) {
     }
     return Value::string(arena.copy(fmt::format("{:02x}", fmt::join(digest, ""))));
   });
+}
+
+}  // namespace
+
+StepTypes value_steps() {
+  using enum config::Kind;
+  return {
+      {"cast", {required_key("fields", kMap)}, from_options(make_cast)},
+      {"timestamp",
+       {required_key("field"), optional_key("target"), optional_key("from"), optional_key("to")},
+       from_options(make_timestamp)},
+      {"mask",
+       {optional_key("replacement", kString, R"("***")"), ranged_key("keep_last", kInteger, "0", 0, 64), optional_key("pattern"),
+        required_key("fields", kArray)},
+       from_options(make_mask)},
+      {"hash", {{.name = "secret", .is_required = true, .is_secret = true}, required_key("fields", kArray)}, from_options(make_hash)},
+  };
 }
 
 }  // namespace sluice::transform

@@ -16,6 +16,8 @@ using namespace sluice::transform;
 
 std::unique_ptr<Codec> configure(std::string_view json, Direction direction, Arena& arena) {
   Options options(parse_json(json, arena).value_or(Value()), "");
+  static const Keys kType{required_key("type")};
+  options.declare(kType);
   const std::string_view type = options.text("type");
   std::unique_ptr<Codec> codec = make_builtin_codec(type);
   if (!codec) codec = sluice::format::make_codec_factory(".")(type, options, direction);

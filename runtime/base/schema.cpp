@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/config/schema.hpp"
+#include "runtime/base/schema.hpp"
 
 #include <algorithm>
 #include <chrono>

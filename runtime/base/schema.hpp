@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "runtime/config/tree.hpp"
-
 namespace sluice::config {
+
+struct Tree;  // runtime/config/tree.hpp
 
 enum class Kind : std::uint8_t {
   kBool,
