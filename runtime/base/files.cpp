@@ -11,27 +11,10 @@
 #include <system_error>
 
 #include <fmt/format.h>
+#include <sluice/os/file_descriptor.hpp>
 
 namespace sluice::files {
 namespace {
-
-class FileDescriptor {
- public:
-  FileDescriptor() = default;
-  explicit FileDescriptor(int value) : value_(value) {}
-  ~FileDescriptor() { reset(-1); }
-  FileDescriptor(const FileDescriptor&) = delete;
-  FileDescriptor& operator=(const FileDescriptor&) = delete;
-  void reset(int value) {
-    if (value_ >= 0) ::close(value_);
-    value_ = value;
-  }
-  [[nodiscard]] int get() const { return value_; }
-  [[nodiscard]] bool valid() const { return value_ >= 0; }
-
- private:
-  int value_ = -1;
-};
 
 Error file_error(std::string_view verb, const std::filesystem::path& file) {
   return errno_error(errno, fmt::format("{} {}", verb, file.string()));
@@ -49,14 +32,14 @@ Result<void> write_all(int descriptor, std::string_view contents, const std::fil
 
 Result<void> sync_folder(const std::filesystem::path& folder) {
   const FileDescriptor descriptor(::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!descriptor.valid()) return fail(file_error("open", folder));
+  if (!descriptor.is_open()) return fail(file_error("open", folder));
   if (::fsync(descriptor.get()) != 0) return fail(file_error("sync", folder));
   return {};
 }
 
 Result<void> write_and_sync(const std::filesystem::path& file, std::string_view contents, std::uint32_t mode) {
   const FileDescriptor descriptor(::open(file.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode));
-  if (!descriptor.valid()) return fail(file_error("create", file));
+  if (!descriptor.is_open()) return fail(file_error("create", file));
   if (::fchmod(descriptor.get(), mode) != 0) return fail(file_error("set the mode of", file));
   SLUICE_CHECK(write_all(descriptor.get(), contents, file));
   if (::fsync(descriptor.get()) != 0) return fail(file_error("sync", file));
@@ -67,7 +50,7 @@ Result<void> write_and_sync(const std::filesystem::path& file, std::string_view 
 Result<std::uint64_t> open_to_read(const std::filesystem::path& file, FileDescriptor& out) {
   // Without O_NONBLOCK a FIFO in the place of the file would hold the daemon for ever.
   out.reset(::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
-  if (!out.valid()) return fail(file_error("open", file));
+  if (!out.is_open()) return fail(file_error("open", file));
   struct stat status{};
   if (::fstat(out.get(), &status) != 0) return fail(file_error("inspect", file));
   if (S_ISDIR(status.st_mode)) return fail(Errc::kInvalidArgument, fmt::format("{} is a directory, not a file", file.string()));

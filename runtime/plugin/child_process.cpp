@@ -55,10 +55,6 @@ std::string signal_name(int signal) {
 
 }  // namespace
 
-void Fd::reset() {
-  if (fd_ >= 0) ::close(std::exchange(fd_, -1));
-}
-
 Result<Pipe> make_pipe() {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return fail(errno_error(errno, "creating a pipe for the plugin process"));

@@ -12,29 +12,15 @@
 #include <utility>
 #include <vector>
 
+#include <sluice/os/file_descriptor.hpp>
+
 #include "core/base/result.hpp"
 
 namespace sluice::plugin {
 
 inline constexpr std::size_t kHostStderrBytesKept = 2048;
 
-// A file descriptor that is closed with the object.
-class Fd {
- public:
-  explicit Fd(int fd = -1) : fd_(fd) {}
-  Fd(Fd&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  Fd& operator=(Fd&& other) noexcept {
-    std::swap(fd_, other.fd_);
-    return *this;
-  }
-  ~Fd() { reset(); }
-  void reset();
-  [[nodiscard]] int get() const { return fd_; }
-  [[nodiscard]] bool is_open() const { return fd_ >= 0; }
-
- private:
-  int fd_;
-};
+using Fd = FileDescriptor;
 
 struct Pipe {
   Fd read;

@@ -86,10 +86,6 @@ std::optional<std::int64_t> Value::to_int64() const {
   return whole_number<std::int64_t>(*this);
 }
 
-std::optional<std::uint64_t> Value::to_uint64() const {
-  return whole_number<std::uint64_t>(*this);
-}
-
 std::optional<double> Value::to_double() const {
   return is(Kind::kNumber) ? parse_number<double>(text()) : std::nullopt;
 }

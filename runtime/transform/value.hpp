@@ -75,7 +75,6 @@ class Value {
   [[nodiscard]] bool is_true() const { return is(Kind::kBool) && text() == "true"; }
   // Empty unless this is a whole number that fits; 1.0 and 1e3 are whole.
   [[nodiscard]] std::optional<std::int64_t> to_int64() const;
-  [[nodiscard]] std::optional<std::uint64_t> to_uint64() const;
   // The nearest double. Empty unless this is a number in range.
   [[nodiscard]] std::optional<double> to_double() const;
 

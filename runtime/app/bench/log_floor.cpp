@@ -12,6 +12,7 @@
 #include <thread>
 
 #include <fmt/format.h>
+#include <sluice/os/file_descriptor.hpp>
 
 #include "core/base/bytes.hpp"
 #include "core/base/checksum.hpp"
@@ -33,26 +34,21 @@ class RawFile {
     if (descriptor < 0) return fail(errno_error(errno, "open " + path.string()));
     return RawFile(descriptor, path.string());
   }
-  RawFile(RawFile&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)), path_(std::move(other.path_)) {}
-  RawFile& operator=(RawFile&&) = delete;
-  ~RawFile() {
-    if (descriptor_ >= 0) ::close(descriptor_);
-  }
 
   Result<void> write(Bytes bytes, std::uint64_t position, int flags = 0) {
     iovec part{const_cast<std::byte*>(bytes.data()), bytes.size()};
-    const ssize_t written = ::pwritev2(descriptor_, &part, 1, static_cast<off_t>(position), flags);
+    const ssize_t written = ::pwritev2(descriptor_.get(), &part, 1, static_cast<off_t>(position), flags);
     if (written < 0) return fail(errno_error(errno, "write " + path_));
     if (static_cast<std::size_t>(written) != bytes.size()) return fail(Errc::kIo, fmt::format("write {}: cut short", path_));
     return {};
   }
   Result<std::size_t> read(MutableBytes out, std::uint64_t position) {
-    const ssize_t got = ::pread(descriptor_, out.data(), out.size(), static_cast<off_t>(position));
+    const ssize_t got = ::pread(descriptor_.get(), out.data(), out.size(), static_cast<off_t>(position));
     if (got < 0) return fail(errno_error(errno, "read " + path_));
     return static_cast<std::size_t>(got);
   }
   Result<void> sync() {
-    if (::fdatasync(descriptor_) != 0) return fail(errno_error(errno, "fdatasync " + path_));
+    if (::fdatasync(descriptor_.get()) != 0) return fail(errno_error(errno, "fdatasync " + path_));
     return {};
   }
   Result<void> pre_write(std::uint64_t bytes) {
@@ -64,7 +60,7 @@ class RawFile {
  private:
   RawFile(int descriptor, std::string path) : descriptor_(descriptor), path_(std::move(path)) {}
 
-  int descriptor_;
+  FileDescriptor descriptor_;
   std::string path_;
 };
 

@@ -62,6 +62,12 @@ class Binding {
   void path_pattern(std::string_view name) { detail::mark_path(schema_, name, detail::PathKind::kPattern); }
   // Accepts `old_name` for a declared key that is not a section. Setting both is a ConfigError.
   void alias(std::string old_name, std::string_view name) { detail::add_alias(schema_, std::move(old_name), name); }
+  // Limits the enum key that was declared last to these values.
+  template <detail::NamedEnum T>
+  void choices(std::initializer_list<T> values) {
+    schema_.fields.back().names.clear();
+    for (const T value : values) schema_.fields.back().names.push_back(std::get<std::string>(detail::to_value(value)));
+  }
 
   [[nodiscard]] detail::Schema take() && { return std::move(schema_); }
 

@@ -74,6 +74,7 @@ void FileSinkConfig::bind(Binding<FileSinkConfig>& b) {
   b.path("path");
   b.optional("format", &FileSinkConfig::format, LineFormat::kNdjson,
              "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload; `csv` writes its fields.");
+  b.choices({LineFormat::kNdjson, LineFormat::kRaw, LineFormat::kCsv});
   b.optional("nested_payload", &FileSinkConfig::nested_payload, false,
              "Write a JSON payload as a nested value instead of an escaped string.");
   b.optional("flush_interval", &FileSinkConfig::flush_interval, Duration(1000), {Duration(1), hours(1)},

@@ -10,18 +10,13 @@
 
 #include <sluice/binding.hpp>
 #include <sluice/plugin.hpp>
+#include <sluice/settings/output_format.hpp>
 #include <sluice/sink.hpp>
 
 #include "csv_output.hpp"
 #include "output.hpp"
 
 namespace sluice::file_sink {
-
-enum class LineFormat : std::uint8_t { kNdjson, kRaw, kCsv };
-
-constexpr auto enum_names(LineFormat) {
-  return std::to_array<EnumName<LineFormat>>({{"ndjson", LineFormat::kNdjson}, {"raw", LineFormat::kRaw}, {"csv", LineFormat::kCsv}});
-}
 
 struct RotateConfig {
   Size size;

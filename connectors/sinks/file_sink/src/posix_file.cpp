@@ -28,10 +28,6 @@ FileHandle open_or_throw(const std::string& path, int flags) {
   return FileHandle(fd);
 }
 
-FileHandle::~FileHandle() {
-  if (fd_ >= 0) ::close(fd_);
-}
-
 FileHandle open_and_lock(const std::string& path, int access_mode) {
   FileHandle file = open_or_throw(path, access_mode | O_CREAT | O_NOCTTY);
   if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0) throw_file_error(errno, "another process or connector writes " + path);

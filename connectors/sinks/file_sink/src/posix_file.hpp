@@ -6,28 +6,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
+
+#include <sluice/os/file_descriptor.hpp>
 
 namespace sluice::file_sink {
 
-// An open file descriptor, closed with its owner. Not shared between threads.
-class FileHandle {
- public:
-  FileHandle() = default;
-  explicit FileHandle(int fd) : fd_(fd) {}
-  FileHandle(FileHandle&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
-  FileHandle& operator=(FileHandle&& other) noexcept {
-    std::swap(fd_, other.fd_);
-    return *this;
-  }
-  ~FileHandle();
-
-  [[nodiscard]] int get() const { return fd_; }
-  [[nodiscard]] explicit operator bool() const { return fd_ >= 0; }
-
- private:
-  int fd_ = -1;
-};
+using FileHandle = FileDescriptor;
 
 struct FileStatus {
   std::uint64_t inode = 0;

@@ -55,6 +55,7 @@ void HttpSinkConfig::bind(Binding<HttpSinkConfig>& b) {
   b.optional("nested_payload", &HttpSinkConfig::nested_payload, false,
              "Write a JSON payload as a nested value instead of an escaped string.");
   b.optional("compression", &HttpSinkConfig::compression, Compression::kNone, "Compression of request bodies. Sets Content-Encoding.");
+  b.choices({Compression::kNone, Compression::kGzip});
   b.optional("headers", &HttpSinkConfig::headers, {}, {.min = 0, .max = 64},
              "Headers added to every request, such as Authorization. Values are masked in logs.");
   b.optional("idempotent", &HttpSinkConfig::idempotent, false,

@@ -10,6 +10,7 @@
 #include <sluice/binding.hpp>
 #include <sluice/http_settings.hpp>
 #include <sluice/retry_call.hpp>
+#include <sluice/settings/output_format.hpp>
 
 namespace sluice::http_sink {
 
@@ -19,7 +20,6 @@ enum class Mode : std::uint8_t {
   kJsonArray,   // records as one JSON array
   kText,        // payloads as lines of plain text
 };
-enum class Compression : std::uint8_t { kNone, kGzip };
 enum class Method : std::uint8_t { kPost, kPut, kPatch };
 // The request that open makes before the first record.
 enum class Probe : std::uint8_t { kHead, kOptions, kGet, kNone };
@@ -27,9 +27,6 @@ enum class Probe : std::uint8_t { kHead, kOptions, kGet, kNone };
 constexpr auto enum_names(Mode) {
   return std::to_array<EnumName<Mode>>(
       {{"individual", Mode::kIndividual}, {"ndjson", Mode::kNdjson}, {"json_array", Mode::kJsonArray}, {"text", Mode::kText}});
-}
-constexpr auto enum_names(Compression) {
-  return std::to_array<EnumName<Compression>>({{"none", Compression::kNone}, {"gzip", Compression::kGzip}});
 }
 constexpr auto enum_names(Method) {
   return std::to_array<EnumName<Method>>({{"POST", Method::kPost}, {"PUT", Method::kPut}, {"PATCH", Method::kPatch}});

@@ -14,9 +14,11 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
              "Directory in the bucket where the sink stores its offsets.");
   b.optional("format", &SinkSettings::format, LineFormat::kNdjson,
              "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload.");
+  b.choices({LineFormat::kNdjson, LineFormat::kRaw});
   b.optional("nested_payload", &SinkSettings::nested_payload, false,
              "Write a JSON payload as a nested value instead of an escaped string.");
   b.optional("compression", &SinkSettings::compression, Compression::kNone, "Compression of each object.");
+  b.choices({Compression::kNone, Compression::kGzip, Compression::kZstd});
   b.optional("object_size", &SinkSettings::object_size, 64 * kMiB, {kKiB, kGiB}, "Start a new object after this many uncompressed bytes.");
   b.optional("part_size", &SinkSettings::part_size, 8 * kMiB, {5 * kMiB, 128 * kMiB},
              "Size of a multipart upload part. Each part must upload within `timeout`.");

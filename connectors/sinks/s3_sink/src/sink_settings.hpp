@@ -1,20 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <sluice/settings/output_format.hpp>
+
 #include "connectors/lib/s3/client_settings.hpp"
 
 namespace sluice::s3 {
 
-enum class LineFormat : std::uint8_t { kNdjson, kRaw };
-enum class Compression : std::uint8_t { kNone, kGzip, kZstd };
 enum class PathTime : std::uint8_t { kLog, kOrigin };
 
-constexpr auto enum_names(LineFormat) {
-  return std::to_array<EnumName<LineFormat>>({{"ndjson", LineFormat::kNdjson}, {"raw", LineFormat::kRaw}});
-}
-constexpr auto enum_names(Compression) {
-  return std::to_array<EnumName<Compression>>({{"none", Compression::kNone}, {"gzip", Compression::kGzip}, {"zstd", Compression::kZstd}});
-}
 constexpr auto enum_names(PathTime) {
   return std::to_array<EnumName<PathTime>>({{"log", PathTime::kLog}, {"origin", PathTime::kOrigin}});
 }

@@ -12,6 +12,7 @@ namespace sluice::stdout_sink {
 void StdoutSinkConfig::bind(Binding<StdoutSinkConfig>& b) {
   b.optional("format", &StdoutSinkConfig::format, LineFormat::kNdjson,
              "Output format: `ndjson` prints the whole record as JSON, `raw` only the payload.");
+  b.choices({LineFormat::kNdjson, LineFormat::kRaw});
   b.optional("nested_payload", &StdoutSinkConfig::nested_payload, false,
              "Write a JSON payload as a nested value instead of an escaped string.");
 }

@@ -7,17 +7,12 @@
 
 #include <sluice/binding.hpp>
 #include <sluice/plugin.hpp>
+#include <sluice/settings/output_format.hpp>
 #include <sluice/sink.hpp>
 
 #include "stream_writer.hpp"
 
 namespace sluice::stdout_sink {
-
-enum class LineFormat : std::uint8_t { kNdjson, kRaw };
-
-constexpr auto enum_names(LineFormat) {
-  return std::to_array<EnumName<LineFormat>>({{"ndjson", LineFormat::kNdjson}, {"raw", LineFormat::kRaw}});
-}
 
 struct StdoutSinkConfig {
   LineFormat format = LineFormat::kNdjson;

@@ -37,10 +37,6 @@ std::optional<FileStatus> status_at(int directory, const char* path, int flags) 
 
 }  // namespace
 
-FileHandle::~FileHandle() {
-  if (fd_ >= 0) ::close(fd_);
-}
-
 void throw_errno(int error_number, const std::string& what) {
   throw std::system_error(error_number, std::generic_category(), what);
 }
