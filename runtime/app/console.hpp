@@ -22,6 +22,8 @@ class Console {
   void print(std::string_view text) const;
   // One JSON document, indented, with a line break.
   void print_json(const boost::json::value& value) const;
+  // Prints `value` with --json, and `text` otherwise.
+  void print_result(const boost::json::value& value, std::string_view text) const { json_ ? print_json(value) : print(text); }
   void warn(std::string_view text) const;
   // What happened, where, what to do next. Answers the exit code that belongs to the error.
   ExitCode report(const Error& error) const;

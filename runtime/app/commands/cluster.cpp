@@ -146,11 +146,7 @@ Result<ExitCode> change_member(const Console& console, MemberAction action, cons
   SLUICE_TRY(const auto daemon, config::load_daemon_config(command.config, config::process_environment()));
   SLUICE_TRY(const std::string message, run_member_action(action, daemon, command.confirmed));
   const bool done = command.confirmed || (action != MemberAction::kReplace && action != MemberAction::kRecover);
-  if (console.json()) {
-    console.print_json(boost::json::object{{"data_dir", daemon.data_dir.string()}, {"done", done}, {"message", message}});
-  } else {
-    console.print(message + "\n");
-  }
+  console.print_result(boost::json::object{{"data_dir", daemon.data_dir.string()}, {"done", done}, {"message", message}}, message + "\n");
   return done ? ExitCode::kOk : ExitCode::kFailure;
 }
 
@@ -159,11 +155,7 @@ Result<ExitCode> cluster_status(const Console& console, const ServerOptions& ser
   SLUICE_TRY(const auto status,
              explain_missing_route(remote.get("/api/v1/cluster"),
                                    "the daemon is a standalone node: its configuration has no [cluster] table with 3 or 5 members"));
-  if (console.json()) {
-    console.print_json(status);
-  } else {
-    console.print(cluster_text(status, with_replicas));
-  }
+  console.print_result(status, cluster_text(status, with_replicas));
   return value_field(status, "healthy") == true ? ExitCode::kOk : ExitCode::kFailure;
 }
 

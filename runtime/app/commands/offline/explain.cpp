@@ -50,11 +50,7 @@ Result<ExitCode> explain(const Console& console, const std::string& code) {
                                              "third-party connector's codes, see its README",
                                              code, nearest_error(code)));
   }
-  if (console.json()) {
-    console.print_json(error_json(*info));
-  } else {
-    console.print(fmt::format("{} ({})\n{}\n", info->name, to_string(info->kind), info->explanation));
-  }
+  console.print_result(error_json(*info), fmt::format("{} ({})\n{}\n", info->name, to_string(info->kind), info->explanation));
   return ExitCode::kOk;
 }
 

@@ -235,22 +235,14 @@ Result<ExitCode> state_import(const Console& console, const ServerOptions& serve
                 fmt::format("{} is not a JSON object; expected the output of `sluice state show KEY --json`", file));
   SLUICE_TRY(const Remote remote, Remote::find(server));
   SLUICE_TRY(const auto answer, remote.post(connector_target(key) + "/state", states.get_object()));
-  if (console.json()) {
-    console.print_json(answer);
-  } else {
-    console.print(fmt::format("{} resumes from the imported state\n", key));
-  }
+  console.print_result(answer, fmt::format("{} resumes from the imported state\n", key));
   return ExitCode::kOk;
 }
 
 Result<ExitCode> connector_action(const Console& console, const ServerOptions& server, const std::string& key, const std::string& action) {
   SLUICE_TRY(const Remote remote, Remote::find(server));
   SLUICE_TRY(const auto answer, remote.post(connector_target(key) + "/" + action, json::object()));
-  if (console.json()) {
-    console.print_json(answer);
-  } else {
-    console.print(fmt::format("{}: {} requested, state now: {}\n", key, action, text_field(answer, "state")));
-  }
+  console.print_result(answer, fmt::format("{}: {} requested, state now: {}\n", key, action, text_field(answer, "state")));
   return ExitCode::kOk;
 }
 
@@ -270,11 +262,7 @@ Result<ExitCode> connector_seek(const Console& console, const ServerOptions& ser
   if (seek.partition) body["partition"] = *seek.partition;
   SLUICE_TRY(const Remote remote, Remote::find(server));
   SLUICE_TRY(const auto answer, remote.post(connector_target(seek.connector) + "/seek", body));
-  if (console.json()) {
-    console.print_json(answer);
-  } else {
-    console.print(fmt::format("{}: offsets reset, state now: {}\n", seek.connector, text_field(answer, "state")));
-  }
+  console.print_result(answer, fmt::format("{}: offsets reset, state now: {}\n", seek.connector, text_field(answer, "state")));
   return ExitCode::kOk;
 }
 

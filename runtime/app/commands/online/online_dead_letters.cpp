@@ -78,11 +78,7 @@ Result<ExitCode> dead_letter_retry(const Console& console, const ServerOptions& 
   json::object body;
   if (only) body["offset"] = *only;
   SLUICE_TRY(const auto answer, remote.post(connector_target(connector) + "/dead-letters/retry", body));
-  if (console.json()) {
-    console.print_json(answer);
-  } else {
-    console.print(fmt::format("{} dead letter(s) queued for redelivery to {}\n", text_field(answer, "taken"), connector));
-  }
+  console.print_result(answer, fmt::format("{} dead letter(s) queued for redelivery to {}\n", text_field(answer, "taken"), connector));
   return ExitCode::kOk;
 }
 
@@ -97,15 +93,10 @@ Result<ExitCode> dead_letter_edit(const Console& console, const ServerOptions& s
   if (body.empty()) return fail(Errc::kInvalidArgument, "nothing to change; give --payload, --payload-file or --key");
   SLUICE_TRY(const Remote remote, Remote::find(server));
   SLUICE_TRY(const auto response, remote.post(connector_target(edit.connector) + fmt::format("/dead-letters/{}/edit", edit.offset), body));
-  if (console.json()) {
-    console.print_json(response);
-  } else {
-    console.print(
-        fmt::format("Dead letter {0} replaces {1}.\n"
-                    "To retry only this one: sluice dlq retry {2} --offset {0}\n"
-                    "To retry all waiting dead letters: sluice dlq retry {2}\n",
-                    text_field(response, "offset"), edit.offset, edit.connector));
-  }
+  console.print_result(response, fmt::format("Dead letter {0} replaces {1}.\n"
+                                             "To retry only this one: sluice dlq retry {2} --offset {0}\n"
+                                             "To retry all waiting dead letters: sluice dlq retry {2}\n",
+                                             text_field(response, "offset"), edit.offset, edit.connector));
   return ExitCode::kOk;
 }
 

@@ -110,11 +110,8 @@ Result<ExitCode> topic_create(const Console& console, const ServerOptions& serve
   if (topic.wait_for_consumers) body["wait_for_consumers"] = true;
   if (topic.hard_bytes) body["hard_bytes"] = *topic.hard_bytes;
   SLUICE_TRY(const auto answer, remote.post("/api/v1/topics", body));
-  if (console.json()) {
-    console.print_json(answer);
-  } else {
-    console.print(fmt::format("created {} with {} partition(s)\n", text_field(answer, "name"), array_field(answer, "partitions").size()));
-  }
+  console.print_result(
+      answer, fmt::format("created {} with {} partition(s)\n", text_field(answer, "name"), array_field(answer, "partitions").size()));
   return ExitCode::kOk;
 }
 

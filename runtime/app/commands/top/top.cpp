@@ -92,11 +92,7 @@ Result<ExitCode> show_top(const Console& console, const ServerOptions& server, c
   std::this_thread::sleep_until(std::chrono::steady_clock::now() + interval);
   SLUICE_CHECK(sample_activity(remote, activity));
   activity.sort(options.sort);
-  if (console.json()) {
-    console.print_json(activity.to_json());
-  } else {
-    console.print(activity.headline() + "\n\n" + activity.table());
-  }
+  console.print_result(activity.to_json(), activity.headline() + "\n\n" + activity.table());
   return ExitCode::kOk;
 }
 

@@ -136,11 +136,8 @@ Result<ExitCode> test_transforms(const Console& console, const std::filesystem::
       if (!console.json()) console.print(fmt::format("{}: FAILED {}: {}\n", printable(config::to_string(test.origin)), name, problem));
     }
   }
-  if (console.json()) {
-    console.print_json(boost::json::object{{"passed", passed}, {"failures", failures}});
-  } else {
-    console.print(fmt::format("{} passed, {} failed\n", passed, failures.size()));
-  }
+  console.print_result(boost::json::object{{"passed", passed}, {"failures", failures}},
+                       fmt::format("{} passed, {} failed\n", passed, failures.size()));
   return failures.empty() ? ExitCode::kOk : ExitCode::kFailure;
 }
 
