@@ -37,16 +37,21 @@ def _modify(targets; update):
     | if $new == [] then setpath([1, (.[1] | length)]; $path) else setpath([0] + $path; $new[0]) end)
   | .[1] as $deleted | .[0] | delpaths($deleted);
 def map_values(f): .[] |= f;
-def walk(f): def visit: if type == "object" then map_values(visit) elif type == "array" then map(visit) else . end | f; visit;
+def walk(f):
+  def visit:
+    if type == "object" then . as $object | [keys_unsorted[] as $key | {($key): first($object[$key] | visit)}] | add // {}
+    elif type == "array" then map(visit) else . end | f;
+  visit;
 )jq";
 
 // libjq 1.6 repeats empty matches, and its gsub matches ^ again after each replacement.
 // libjq 1.7 gives empty matches captures, and adds an empty match after a match that reaches the end of the text.
+// It also finds an empty match inside a multi-byte character, and gives it the offset of the next character.
 constexpr std::string_view kRegularExpressions = R"jq(
 def _library_match($regex; $flags): match($regex; $flags);
 def match($regex; $flags):
-  length as $length
-  | foreach _library_match($regex; $flags) as $match ([-1];
+  length as $length | [_library_match($regex; $flags)] as $all
+  | foreach (range($all | length) as $index | $all[$index] | select(.length > 0 or $all[$index + 1].offset != .offset)) as $match ([-1];
       [$match.offset + ([$match.length, 1] | max), $match.offset >= .[0] and .[0] != $length];
       if .[1] | not then empty elif $match.length == 0 then $match + {captures: []} else $match end);
 def match($regex): if $regex | type == "array" then match($regex[0]; $regex[1]) else match($regex; null) end;

@@ -56,6 +56,15 @@ TEST(Jq, EmptyMatchesCountOnce) {
         {{"qux", "q-ux | qux! | qu! | [``,`q`,`u`,`x`] | [``,``,``]"}});
 }
 
+// libjq 1.6, where "a" * 0 is null, cannot run these patterns on non-ASCII text.
+TEST(Jq, AMatchAfterAMultiByteCharacterIsKept) {
+  check(jq("gsub(if `a` * 0 == null then `[0-9]+` else `[0-9]*` end; ``)"), {{"é12", "é"}, {"€1x€23", "€x€"}});
+}
+
+TEST(Jq, WalkHandlesAWideObject) {
+  check(jq("[range(20000) | {(tostring): .}] | add | walk(.) | length"), {{"{}", "20000"}});
+}
+
 TEST(Jq, AnyAndAllWorkWithTry) {
   check(jq("any(.[] | tonumber?; . > 1), all(.[] | tonumber?; . > 2), any(. == `x`), all(. == `x`)"),
         {{"[`2`,`x`,`3`]", "true | false | true | false"}, {"[]", "false | true | false | true"}});
