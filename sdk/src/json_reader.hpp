@@ -73,9 +73,9 @@ class JsonEvents {
     return false;
   }
   [[nodiscard]] std::string_view original(Text token) const { return {text_.data() + (token.data() - input_), token.size()}; }
-  // A string with an escape ends in the parser's own buffer.
+  // A string with an escape comes in several parts, or in the parser's own buffer.
   std::string_view whole(Text last) {
-    if (std::less()(input_, last.data()) && std::less()(last.data(), input_ + text_.size())) return original(last);
+    if (parts_.empty() && std::less()(input_, last.data()) && std::less()(last.data(), input_ + text_.size())) return original(last);
     parts_.append(last.data(), last.size());
     const std::string_view kept = builder_.keep(parts_);
     parts_.clear();
