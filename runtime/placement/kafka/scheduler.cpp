@@ -25,7 +25,7 @@ Scheduler::Scheduler(store::kafka::Backend& backend, pipeline::Supervisor& super
       meta_(backend.internal().meta()),
       roster_(backend.internal(), std::move(on_replaced)),
       restarts_(meta_.with_prefix("restart/")) {
-  start_rounds(kSchedulerInterval, [this](const std::stop_token&) { run_round(); });
+  start_rounds(kSchedulerInterval, [this](const std::stop_token& stop) { run_round(stop); });
 }
 
 std::unique_ptr<ApiForwarder> Scheduler::forward_api(http::Router& router) {
@@ -38,8 +38,9 @@ void Scheduler::leave() {
   roster_.leave();
 }
 
-void Scheduler::run_round() {
-  const auto own = local();
+void Scheduler::run_round(const std::stop_token& stop) {
+  const auto own = local();  // can wait for a reload
+  if (stop.stop_requested()) return;
   const Overview overview = roster_.overview();
   run_granted(own->files, overview);
   supervisor().refresh_paused();

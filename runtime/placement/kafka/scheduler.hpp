@@ -35,7 +35,7 @@ class Scheduler final : public SharedPlacer {
 
  private:
   void publish(const Inventory& inventory) override { roster_.publish(inventory); }
-  void run_round();
+  void run_round(const std::stop_token& stop);
   [[nodiscard]] std::set<std::string> wanted(const pipeline::DesiredState& files, const Overview& overview) const;
   [[nodiscard]] Result<void> claim(const pipeline::DesiredState& files, const Overview& overview);
   void run_granted(const pipeline::DesiredState& files, const Overview& overview);
