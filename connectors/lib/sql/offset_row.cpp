@@ -20,9 +20,11 @@ OffsetRow::OffsetRow(Session& sql, const Dialect& dialect, std::string_view tabl
                             partition, part.cluster_id()));
   const std::string applied =
       original.empty() || original[0][0].empty() ? std::string(dialect.nothing_applied) : sql.literal(original[0][0]);
-  sql.query(fmt::format("INSERT INTO {} VALUES ({}, {}, {}, {}, '{}', {}, {}, {}) {}", table_, sql.literal(connector), topic,
-                        part.partition(), part.incarnation(), part.cluster_id(), part.committed_next(), applied, dialect.now,
-                        dialect.keep_existing));
+  sql.query(
+      fmt::format("INSERT INTO {} (connector, topic, {}, incarnation, cluster_id, next_offset, applied, updated_at) "
+                  "VALUES ({}, {}, {}, {}, '{}', {}, {}, {}) {}",
+                  table_, dialect.partition_column, sql.literal(connector), topic, part.partition(), part.incarnation(), part.cluster_id(),
+                  part.committed_next(), applied, dialect.now, dialect.keep_existing));
   committed_ = lock(sql).next_offset;
 }
 
