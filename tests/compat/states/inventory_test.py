@@ -28,4 +28,4 @@ class Inventory(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(argv=["inventory_test"])
