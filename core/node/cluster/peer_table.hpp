@@ -31,7 +31,7 @@ struct PeerHealth {
 
 // What this node knows about all members, itself included.
 struct ClusterHealth {
-  std::array<PeerHealth, vsr::kReplicasMax> members{};
+  std::array<PeerHealth, vsr::kReplicasMax> members{};  // NOLINT(bugprone-invalid-enum-default-initialization): fields have defaults
   bool has_quorum = false;
   bool should_lead = true;  // see vsr::PeerConditions
   bool quorum_has_space = true;
@@ -59,7 +59,7 @@ class PeerTable {
   const vsr::Quorums quorums_;
   const Clock& clock_;
   mutable std::mutex mutex_;
-  std::array<Peer, vsr::kReplicasMax> peers_{};
+  std::array<Peer, vsr::kReplicasMax> peers_{};  // NOLINT(bugprone-invalid-enum-default-initialization): fields have defaults
   vsr::PeerConditions conditions_;
 };
 

@@ -17,7 +17,8 @@ constexpr auto enum_names(Mode /*tag*/) {
 
 struct Tls : TlsSettings {
   static void bind(Binding<Tls>& b) { bind_tls(b, PrivateKey::kInCertFile); }
-  void validate() const = delete;  // every combination is valid, because a file implies `enabled`
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): every combination is valid, because a file implies `enabled`
+  void validate() const = delete;
 };
 
 struct Settings {
