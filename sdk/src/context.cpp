@@ -6,6 +6,7 @@
 #include <condition_variable>
 #include <mutex>
 
+#include <sluice/abi/tables.h>
 #include <sluice/record.hpp>
 
 #include "thunk.hpp"
@@ -43,6 +44,26 @@ void Context::set_condition(const Condition& condition) const {
 void Context::clear_condition(std::string_view code, std::string_view subject) const {
   const auto* const conditions = detail::host_extension<sluice_host_conditions>(*host_, SLUICE_EXTENSION_CONDITIONS);
   if (conditions != nullptr) conditions->clear(conditions->host_data, abi_text(code), abi_text(subject));
+}
+
+void Context::set_table(const TableStatus& table) const {
+  const auto* const tables = detail::host_extension<sluice_host_tables>(*host_, SLUICE_EXTENSION_TABLES);
+  if (tables == nullptr) return;
+  const sluice_table_status abi{.struct_size = sizeof(sluice_table_status),
+                                .reserved = 0,
+                                .name = abi_text(table.name),
+                                .state = abi_text(table.state),
+                                .rows_done = table.rows_done,
+                                .rows_total = table.rows_total,
+                                .lag_ms = table.lag_ms,
+                                .text = abi_text(table.text),
+                                .hint = abi_text(table.hint)};
+  tables->set(tables->host_data, &abi);
+}
+
+void Context::remove_table(std::string_view name) const {
+  const auto* const tables = detail::host_extension<sluice_host_tables>(*host_, SLUICE_EXTENSION_TABLES);
+  if (tables != nullptr) tables->remove(tables->host_data, abi_text(name));
 }
 
 void Context::splits_changed() const {

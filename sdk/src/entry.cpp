@@ -3,6 +3,7 @@
 #include <string>
 
 #include <sluice/abi/config_validator.h>
+#include <sluice/abi/traits.h>
 #include <sluice/plugin.hpp>
 
 #include "thunk.hpp"
@@ -71,6 +72,16 @@ sluice_status validate_config(std::uint32_t index, sluice_text config_json, cons
   }
 }
 
+std::uint64_t traits_flags(std::uint32_t index) noexcept {
+  const Registration* registration = registration_at(index);
+  return registration != nullptr && registration->can_wait ? SLUICE_TRAIT_CAN_WAIT : 0;
+}
+
+const sluice_action* traits_action(std::uint32_t index, std::uint32_t number) noexcept {
+  const Registration* registration = registration_at(index);
+  return registration != nullptr && number < registration->actions.size() ? &registration->actions[number] : nullptr;
+}
+
 }  // namespace
 
 sluice_status entry_init(const sluice_host* /*host*/, const sluice_outcome_writer* failure) noexcept {
@@ -91,6 +102,8 @@ void entry_deinit() noexcept {}
 const void* entry_get_factory(const char* factory_id) noexcept {
   static constexpr sluice_config_validator kValidator = {sizeof(sluice_config_validator), 0, validate_config};
   if (std::string_view(factory_id) == SLUICE_CONFIG_VALIDATOR_ID) return &kValidator;
+  static constexpr sluice_traits_factory kTraits = {sizeof(sluice_traits_factory), 0, traits_flags, traits_action};
+  if (std::string_view(factory_id) == SLUICE_TRAITS_FACTORY_ID) return &kTraits;
   static const sluice_connector_factory factory = {sizeof(sluice_connector_factory),
                                                    static_cast<std::uint32_t>(registrations().size()),
                                                    factory_descriptor,

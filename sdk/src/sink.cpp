@@ -7,6 +7,7 @@
 
 #include <sluice/plugin.hpp>
 
+#include "action_thunk.hpp"
 #include "in_flight.hpp"
 #include "thunk.hpp"
 
@@ -222,6 +223,7 @@ void sink_cancel(void* self) noexcept {
 }
 
 const void* sink_get_extension(void* self, const char* id) noexcept {
+  if (std::string_view(id) == SLUICE_EXTENSION_ACTIONS) return actions_table(sink_instance(self));
   static constexpr sluice_sink_async kAsync{.struct_size = sizeof(sluice_sink_async), .reserved = 0, .submit = sink_submit};
   const bool is_async = sink_instance(self).in_flight != nullptr && std::string_view(id) == SLUICE_EXTENSION_ASYNC_COMPLETE;
   return is_async ? &kAsync : nullptr;

@@ -7,9 +7,11 @@
 #include <vector>
 
 #include <sluice/abi/poll_options.h>
+#include <sluice/abi/record_limit.h>
 #include <sluice/plugin.hpp>
 #include <sluice/topic_name.hpp>
 
+#include "action_thunk.hpp"
 #include "thunk.hpp"
 
 namespace sluice {
@@ -157,11 +159,13 @@ sluice_status source_poll(void* self, const sluice_call* call, const sluice_poll
                           const sluice_source_writer* abi_writer) noexcept {
   SourceInstance& instance = source_instance(self);
   const auto* const options = host_extension<sluice_host_poll_options>(instance.context.host(), SLUICE_EXTENSION_POLL_OPTIONS);
+  const auto* const limit = host_extension<sluice_host_record_limit>(instance.context.host(), SLUICE_EXTENSION_RECORD_LIMIT);
   const PollRequest request{.max_records = abi->max_records,
                             .max_bytes = abi->max_bytes,
                             .wait_until_ns = abi->wait_until_ns,
                             .batch_id = abi->batch_id,
-                            .partitions = options == nullptr ? 0 : options->partition_count(options->host_data)};
+                            .partitions = options == nullptr ? 0 : options->partition_count(options->host_data),
+                            .max_record_bytes = limit == nullptr ? 0 : limit->max_record_bytes(limit->host_data)};
   SourceWriter writer(*abi_writer, instance.context.host());
   const auto report = [&](const sluice_outcome& outcome) noexcept { abi_writer->fail(abi_writer->host_data, &outcome); };
   return guarded(instance.context, *call, [&] { instance.opened().poll(request, writer); }, report);
@@ -233,6 +237,7 @@ sluice_status source_assign_split(void* self, const sluice_call* call, const slu
 }
 
 const void* source_get_extension(void* self, const char* id) noexcept {
+  if (std::string_view(id) == SLUICE_EXTENSION_ACTIONS) return actions_table(source_instance(self));
   static constexpr sluice_source_splits kSplits = {sizeof(sluice_source_splits), 0, source_list_splits, source_assign_split};
   return source_instance(self).registration->has_splits && std::string_view(id) == SLUICE_EXTENSION_SPLITS ? &kSplits : nullptr;
 }

@@ -71,6 +71,7 @@ SinkDriver::~SinkDriver() {
 std::optional<Outcome> SinkDriver::open(std::string_view config_json) {
   const CallOrder::Call running(order_, CallOrder::State::kClosed, "open");
   host_.clear_conditions();
+  host_.clear_tables();
   CallMemory memory;
   OutcomeCollector failure(host_);
   const sluice_status status = sink_->open(sink_->self, &call_, memory.text(config_json), failure.abi());
@@ -223,6 +224,12 @@ std::optional<Outcome> SinkDriver::end() {
   host_.flights().give_back_all();
   positions_.clear();
   return checked_status(host_, "close", status, failure.take(), false);
+}
+
+ActionReport SinkDriver::act(std::string_view name, std::string_view arguments) {
+  const CallOrder::Call running(order_, CallOrder::State::kOpen, "act");
+  const void* const table = sink_->get_extension(sink_->self, SLUICE_EXTENSION_ACTIONS);
+  return run_instance_action(host_, table, sink_->self, {.name = name, .arguments = arguments}, cancelled_);
 }
 
 void SinkDriver::cancel() {

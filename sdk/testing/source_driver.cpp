@@ -115,6 +115,7 @@ std::optional<Outcome> SourceDriver::open(std::string_view config_json, std::opt
 std::optional<Outcome> SourceDriver::open_source(std::string_view config_json, std::optional<std::string> state) {
   const CallOrder::Call running(order_, CallOrder::State::kClosed, "open");
   host_.clear_conditions();
+  host_.clear_tables();
   CallMemory memory;
   OutcomeCollector failure(host_);
   const std::optional<std::string> all_state = state;
@@ -246,6 +247,12 @@ std::optional<Outcome> SourceDriver::close() {
   in_flight_.clear();
   paused_ = false;
   return checked_status(host_, "close", status, failure.take(), false);
+}
+
+ActionReport SourceDriver::act(std::string_view name, std::string_view arguments) {
+  const CallOrder::Call running(order_, CallOrder::State::kOpen, "act");
+  const void* const table = source_->get_extension(source_->self, SLUICE_EXTENSION_ACTIONS);
+  return run_instance_action(host_, table, source_->self, {.name = name, .arguments = arguments}, cancelled_);
 }
 
 void SourceDriver::cancel() {

@@ -27,6 +27,7 @@ TestHost::TestHost(std::string connector_key) : key_(std::move(connector_key)), 
   fill_table();
   fill_conditions_table();
   fill_poll_options_table();
+  fill_tables_table();
 }
 TestHost::~TestHost() = default;
 
@@ -96,6 +97,8 @@ const void* TestHost::extension(std::string_view id) const {
   if (id == SLUICE_EXTENSION_SPLITS) return &splits_;
   if (id == SLUICE_EXTENSION_CONDITIONS) return &conditions_table_;
   if (id == SLUICE_EXTENSION_POLL_OPTIONS) return &poll_options_;
+  if (id == SLUICE_EXTENSION_RECORD_LIMIT) return &record_limit_;
+  if (id == SLUICE_EXTENSION_TABLES) return &tables_table_;
   return id == SLUICE_EXTENSION_ASYNC_COMPLETE ? flights_->table() : nullptr;
 }
 
@@ -113,6 +116,12 @@ void TestHost::fill_poll_options_table() {
   poll_options_.partition_count = [](void* host_data) {
     const RunningPoll* const poll = self(host_data).running_poll_;
     return poll == nullptr ? 0 : poll->limits.partitions;
+  };
+  record_limit_.struct_size = sizeof record_limit_;
+  record_limit_.host_data = this;
+  record_limit_.max_record_bytes = [](void* host_data) {
+    const RunningPoll* const poll = self(host_data).running_poll_;
+    return poll == nullptr ? 0 : poll->limits.max_record_bytes;
   };
 }
 
@@ -152,6 +161,49 @@ std::vector<Condition> TestHost::conditions() const {
 void TestHost::clear_conditions() {
   const std::scoped_lock lock(mutex_);
   conditions_.clear();
+}
+
+void TestHost::fill_tables_table() {
+  tables_table_.struct_size = sizeof tables_table_;
+  tables_table_.host_data = this;
+  tables_table_.set = [](void* host_data, const sluice_table_status* abi) {
+    TestHost& host = self(host_data);
+    if (abi == nullptr || is_broken(abi->name) || is_broken(abi->state) || is_broken(abi->text) || is_broken(abi->hint)) {
+      return host.note_violation("a table status has a null pointer");
+    }
+    const TableStatus table{.name = std::string(view(abi->name)),
+                            .state = std::string(view(abi->state)),
+                            .rows_done = abi->rows_done,
+                            .rows_total = abi->rows_total,
+                            .lag_ms = abi->lag_ms,
+                            .text = std::string(view(abi->text)),
+                            .hint = std::string(view(abi->hint))};
+    if (table.name.empty()) return host.note_violation("a table status has no name");
+    if (table.state != "waiting" && table.state != "snapshot" && table.state != "streaming" && table.state != "held") {
+      return host.note_violation("table " + table.name + " has the unknown state \"" + table.state + '"');
+    }
+    const std::scoped_lock lock(host.mutex_);
+    host.tables_[table.name] = table;
+  };
+  tables_table_.remove = [](void* host_data, sluice_text name) {
+    TestHost& host = self(host_data);
+    if (is_broken(name)) return host.note_violation("a table was removed with a null pointer");
+    const std::scoped_lock lock(host.mutex_);
+    host.tables_.erase(std::string(view(name)));
+  };
+}
+
+std::vector<TableStatus> TestHost::tables() const {
+  const std::scoped_lock lock(mutex_);
+  std::vector<TableStatus> all;
+  all.reserve(tables_.size());
+  for (const auto& entry : tables_) all.push_back(entry.second);
+  return all;
+}
+
+void TestHost::clear_tables() {
+  const std::scoped_lock lock(mutex_);
+  tables_.clear();
 }
 
 void TestHost::use_manual_clock() {

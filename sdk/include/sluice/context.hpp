@@ -37,6 +37,17 @@ struct Condition {
   std::string hint = {};  // what to do
 };
 
+// The state of one table that the connector copies. The name identifies it.
+struct TableStatus {
+  std::string name = {};         // schema.table
+  std::string state = {};        // "waiting", "snapshot", "streaming" or "held"
+  std::uint64_t rows_done = 0;   // of a running snapshot
+  std::uint64_t rows_total = 0;  // an estimate; 0 = unknown
+  std::int64_t lag_ms = -1;      // from the commit at the source to this connector's handling of the last change; 0 = idle; -1 = unknown
+  std::string text = {};         // why the table is held
+  std::string hint = {};         // what to do
+};
+
 // A number that only grows. Copyable; valid as long as its Context. [any thread]
 class Counter {
  public:
@@ -80,6 +91,11 @@ class Context {
   // and keeps the start time. A host without the conditions extension ignores both calls.
   void set_condition(const Condition& condition) const;
   void clear_condition(std::string_view code, std::string_view subject = {}) const;
+
+  // Shows the table in the connector's status until it is removed or the connector is opened again. A host without the tables extension
+  // ignores both calls.
+  void set_table(const TableStatus& table) const;
+  void remove_table(std::string_view name) const;
 
   // Sources: there is something to poll.
   void wake() const { host_->wake(host_->host_data); }

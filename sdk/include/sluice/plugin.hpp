@@ -7,8 +7,10 @@
 //   using Config = …;                                      a struct with `static void bind(Binding<Config>&)`, see binding.hpp
 //   static constexpr sluice::Descriptor kDescriptor{…};
 //   explicit AcmeSink(Config config, sluice::Context& context);
+// It may also declare actions, see connector/action.hpp.
 #pragma once
 
+#include <array>
 #include <concepts>
 #include <cstdint>
 #include <memory>
@@ -20,6 +22,7 @@
 #include <sluice/abi/entry.h>
 #include <sluice/async_sink.hpp>
 #include <sluice/binding.hpp>
+#include <sluice/connector/action.hpp>
 #include <sluice/sink.hpp>
 #include <sluice/source.hpp>
 #include <sluice/split_source.hpp>
@@ -38,6 +41,7 @@ struct Descriptor {
   std::uint32_t state_version = 1;
   bool node_local = false;
   bool bulk = false;
+  bool can_wait = false;  // sources: the origin keeps unread data, see abi/traits.h
 };
 
 namespace detail {
@@ -52,6 +56,10 @@ struct Registration {
   bool completes_later;                                                              // an AsyncSink
   bool has_splits;                                                                   // a SplitSource
   void (*validate)(std::string_view config_json) = nullptr;                          // throws ConfigError
+  bool can_wait = false;
+  std::span<const sluice_action> actions = {};
+  std::string (*act)(void* connector, const ActionRequest& request) = nullptr;  // `connector` points to the Sink or Source base
+  std::string (*act_detached)(std::string_view config_json, Context& context, const ActionRequest& request) = nullptr;
 };
 
 inline constexpr const char* kAsyncSinkExtensions[] = {SLUICE_EXTENSION_ASYNC_COMPLETE};
@@ -60,6 +68,44 @@ template <typename T>
 concept Connector = (std::derived_from<T, Sink> || std::derived_from<T, Source>) && requires {
   typename T::Config;
 } && std::constructible_from<T, typename T::Config, Context&> && std::same_as<std::remove_cvref_t<decltype(T::kDescriptor)>, Descriptor>;
+
+template <Connector T>
+inline constexpr auto kAbiActions = [] {
+  std::array<sluice_action, T::kActions.size()> all{};
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const Action& action = T::kActions[i];
+    all[i] = {.struct_size = sizeof(sluice_action),
+              .kind = static_cast<std::int32_t>(action.kind),
+              .name = action.name,
+              .summary = action.summary,
+              .flags = action.changes_data ? SLUICE_ACTION_CHANGES_DATA : 0,
+              .reserved = 0};
+  }
+  return all;
+}();
+
+template <Connector T>
+[[nodiscard]] constexpr bool has_action_of(ActionKind kind) {
+  bool found = false;
+  for (const Action& action : T::kActions) found = found || action.kind == kind;
+  return found;
+}
+
+template <Connector T>
+void register_actions(Registration& r) {
+  r.actions = kAbiActions<T>;
+  if constexpr (has_action_of<T>(ActionKind::kInstance)) {
+    using Base = std::conditional_t<std::derived_from<T, Sink>, Sink, Source>;
+    r.act = [](void* connector, const ActionRequest& request) -> std::string {
+      return static_cast<T*>(static_cast<Base*>(connector))->act(request);
+    };
+  }
+  if constexpr (has_action_of<T>(ActionKind::kDetached)) {
+    r.act_detached = [](std::string_view config_json, Context& context, const ActionRequest& request) -> std::string {
+      return T::act_detached(parse_config<typename T::Config>(config_json), context, request);
+    };
+  }
+}
 
 template <Connector T>
 [[nodiscard]] Registration registration(const char* version) {
@@ -81,6 +127,11 @@ template <Connector T>
   r.validate = [](std::string_view config_json) { (void)parse_config<typename T::Config>(config_json); };
   r.completes_later = std::derived_from<T, AsyncSink>;
   r.has_splits = std::derived_from<T, SplitSource>;
+  r.can_wait = !kIsSink && kFrom.can_wait;
+  if constexpr (requires {
+                  { T::kActions[0] } -> std::convertible_to<Action>;
+                })
+    register_actions<T>(r);
   if (r.completes_later) {
     r.descriptor.required_extensions = kAsyncSinkExtensions;
     r.descriptor.required_extension_count = 1;

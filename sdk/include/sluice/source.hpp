@@ -77,7 +77,8 @@ struct PollRequest {
   std::uint64_t max_bytes;
   std::uint64_t wait_until_ns;  // on Context::monotonic_ns
   std::uint64_t batch_id;
-  std::uint32_t partitions = 0;  // of the topic of the first [[streams]] entry; 0 = unknown
+  std::uint32_t partitions = 0;        // of the topic of the first [[streams]] entry; 0 = unknown
+  std::uint64_t max_record_bytes = 0;  // the limit for the key, payload and headers of one record together; 0 = unknown
 };
 
 enum class BatchResult : std::int32_t { kAcked = SLUICE_BATCH_ACKED, kNacked = SLUICE_BATCH_NACKED };

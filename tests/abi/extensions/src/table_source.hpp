@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <array>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <sluice/json_document.hpp>
 #include <sluice/plugin.hpp>
 
 // Emits one record to each configured topic, then only checkpoints. It has a condition until its first acknowledgement.
@@ -22,7 +24,23 @@ class TableSource : public sluice::Source {
       if (slot.find(' ') != std::string::npos) throw sluice::ConfigError("/slot", slot + " contains a space");
     }
   };
-  static constexpr sluice::Descriptor kDescriptor{.id = "table_source", .summary = "Uses the optional extensions", .node_local = true};
+  static constexpr sluice::Descriptor kDescriptor{
+      .id = "table_source", .summary = "Uses the optional extensions", .node_local = true, .can_wait = true};
+  static constexpr std::array<sluice::Action, 2> kActions{{{"snapshot", "Reads a table again", sluice::ActionKind::kInstance, true},
+                                                           {"slot", "Returns the slot's name", sluice::ActionKind::kDetached, false}}};
+
+  static std::string act_detached(const Config& config, sluice::Context& context, const sluice::ActionRequest& /*request*/) {
+    return R"({"slot":")" + config.slot + R"(","key":")" + std::string(context.connector_key()) + "\"}";
+  }
+  std::string act(const sluice::ActionRequest& request) {
+    sluice::JsonDocument document;
+    const std::string table(document.parse(request.arguments)["table"].text());
+    if (table.empty()) throw sluice::RecordError("table.unknown", config_.slot + " has no such table", {.hint = "name a table"});
+    context_.remove_table("public.old");
+    context_.set_table(
+        {.name = table, .state = "snapshot", .rows_done = 1, .rows_total = 2, .lag_ms = 3, .text = config_.slot, .hint = "h"});
+    return R"({"max_record_bytes":)" + std::to_string(max_record_bytes_) + "}";
+  }
 
   TableSource(Config config, sluice::Context& context) : config_(std::move(config)), context_(context) {}
 
@@ -32,8 +50,10 @@ class TableSource : public sluice::Source {
                             .severity = sluice::Severity::kError,
                             .text = config_.slot + " is behind\n",
                             .hint = "wait"});
+    context_.set_table({.name = "public.old", .state = "streaming"});
   }
   void poll(const sluice::PollRequest& request, sluice::SourceWriter& writer) override {
+    max_record_bytes_ = request.max_record_bytes;
     for (const std::string& topic : config_.topics) (void)writer.append({.payload = "row", .topic = topic});
     if (config_.topics.empty()) writer.checkpoint("partitions=" + std::to_string(request.partitions));
   }
@@ -47,4 +67,5 @@ class TableSource : public sluice::Source {
  private:
   Config config_;
   sluice::Context& context_;
+  std::uint64_t max_record_bytes_ = 0;
 };

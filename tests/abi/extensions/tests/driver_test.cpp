@@ -32,4 +32,26 @@ TEST(DriverExtensions, StoresACheckpointOnlyWhenItIsAcknowledged) {
   EXPECT_TRUE(source.host().conditions().empty());
 }
 
+TEST(DriverExtensions, RunsAnInstanceActionAndShowsTheTables) {
+  SourceOf<TableSource> source;
+  EXPECT_THROW((void)source->act("snapshot"), ContractViolation);
+  ASSERT_FALSE(source->open());
+  EXPECT_EQ(source.host().tables().at(0).name, "public.old");
+  source->poll({.max_record_bytes = 77});
+  EXPECT_EQ(source->act("snapshot", R"({"table": "public.t"})").result, R"({"max_record_bytes":77})");
+  ASSERT_EQ(source.host().tables().size(), 1U);
+  EXPECT_EQ(source.host().tables().at(0).state, "snapshot");
+  EXPECT_EQ(source->act("snapshot").failure.value_or(Outcome{}).code, "table.unknown");
+  EXPECT_EQ(source->act("slot").failure.value_or(Outcome{}).code, "action.unknown");
+  EXPECT_THROW((void)source->act("snapshot", "[]"), ContractViolation);
+}
+
+TEST(DriverExtensions, RunsADetachedActionWithoutAnOpenInstance) {
+  SourceOf<TableSource> source;
+  EXPECT_EQ(source.act_detached(R"({"slot": "s"})", "slot").result, R"({"slot":"s","key":"test"})");
+  EXPECT_EQ(source.act_detached(R"({"slot": "a b"})", "slot").failure.value_or(Outcome{}).pointer, "/slot");
+  EXPECT_EQ(source.act_detached("{}", "snapshot").failure.value_or(Outcome{}).code, "action.unknown");
+  EXPECT_THROW((void)source.act_detached(R"({"slot": "\""})", "slot"), ContractViolation);
+}
+
 }  // namespace sluice::testing

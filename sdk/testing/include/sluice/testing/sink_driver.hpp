@@ -15,6 +15,7 @@
 #include <sluice/abi/async_complete.h>
 #include <sluice/abi/sink.h>
 #include <sluice/plugin.hpp>
+#include <sluice/testing/actions.hpp>
 #include <sluice/testing/test_host.hpp>
 
 namespace sluice::testing {
@@ -96,6 +97,8 @@ class SinkDriver {
   WriteReport write(const TestPartition& part, const std::vector<std::string>& payloads);
   [[nodiscard]] std::optional<Outcome> flush();
   [[nodiscard]] std::optional<Outcome> revoke(const std::vector<TestPartition>& parts);
+  // Runs an instance action.
+  [[nodiscard]] ActionReport act(std::string_view name, std::string_view arguments = "{}");
   [[nodiscard]] std::optional<Outcome> close();
   void cancel();  // [any thread]
 
@@ -155,6 +158,10 @@ class SinkOf {
   SinkOf() : registration_(detail::registration<T>("0.0.0")), driver_(host_, detail::create_sink(registration_, host_.table())) {}
 
   [[nodiscard]] TestHost& host() { return host_; }
+  // Runs a detached action. The driver need not be open.
+  [[nodiscard]] ActionReport act_detached(std::string_view config_json, std::string_view name, std::string_view arguments = "{}") {
+    return run_detached_action(host_, registration_, config_json, {.name = name, .arguments = arguments});
+  }
   SinkDriver* operator->() { return &driver_; }
   SinkDriver& operator*() { return driver_; }
 

@@ -16,6 +16,7 @@
 #include <sluice/abi/source.h>
 #include <sluice/abi/splits.h>
 #include <sluice/plugin.hpp>
+#include <sluice/testing/actions.hpp>
 #include <sluice/testing/test_host.hpp>
 
 namespace sluice::testing {
@@ -86,6 +87,8 @@ class SourceDriver {
   [[nodiscard]] std::vector<std::string> splits() const { return {assigned_.begin(), assigned_.end()}; }
   [[nodiscard]] std::optional<Outcome> pause();
   [[nodiscard]] std::optional<Outcome> resume();
+  // Runs an instance action.
+  [[nodiscard]] ActionReport act(std::string_view name, std::string_view arguments = "{}");
   [[nodiscard]] std::optional<Outcome> close();
   void cancel();  // [any thread]
 
@@ -145,6 +148,10 @@ class SourceOf {
                 registration_.descriptor.state_version) {}
 
   [[nodiscard]] TestHost& host() { return host_; }
+  // Runs a detached action. The driver need not be open.
+  [[nodiscard]] ActionReport act_detached(std::string_view config_json, std::string_view name, std::string_view arguments = "{}") {
+    return run_detached_action(host_, registration_, config_json, {.name = name, .arguments = arguments});
+  }
   SourceDriver* operator->() { return &driver_; }
   SourceDriver& operator*() { return driver_; }
 

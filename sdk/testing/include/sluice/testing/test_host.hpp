@@ -15,7 +15,9 @@
 
 #include <sluice/abi/host.h>
 #include <sluice/abi/poll_options.h>
+#include <sluice/abi/record_limit.h>
 #include <sluice/abi/splits.h>
+#include <sluice/abi/tables.h>
 #include <sluice/context.hpp>
 #include <sluice/outcome.hpp>
 
@@ -63,8 +65,11 @@ class TestHost {
   [[nodiscard]] std::vector<RetryNote> retries() const;
   // The conditions that are set now, ordered by code and subject.
   [[nodiscard]] std::vector<Condition> conditions() const;
-  // The drivers call this before open, as the daemon does.
+  // The tables that are set now, ordered by name.
+  [[nodiscard]] std::vector<TableStatus> tables() const;
+  // The drivers call these before open, as the daemon does.
   void clear_conditions();
+  void clear_tables();
   [[nodiscard]] std::uint64_t wakes() const { return wakes_; }
   // Blocks until a source wakes its host, or at once if it did since the last time. For one thread.
   void wait_for_wake() {
@@ -96,6 +101,7 @@ class TestHost {
   void fill_table();
   void fill_conditions_table();
   void fill_poll_options_table();
+  void fill_tables_table();
   [[nodiscard]] const void* extension(std::string_view id) const;
   std::uint32_t metric_handle(std::int32_t kind, std::string_view name);
   void change_metric(std::uint32_t handle, std::int32_t kind, double value);
@@ -113,10 +119,13 @@ class TestHost {
   std::vector<Metric> metrics_;
   std::map<std::pair<std::string, std::string>, Condition> conditions_;
   sluice_host_conditions conditions_table_{};
+  std::map<std::string, TableStatus> tables_;
+  sluice_host_tables tables_table_{};
   std::optional<std::string> violation_;
   std::unique_ptr<Flights> flights_;
   sluice_host_splits splits_{};
   sluice_host_poll_options poll_options_{};
+  sluice_host_record_limit record_limit_{};
   RunningPoll* running_poll_ = nullptr;
   std::atomic<std::uint64_t> split_changes_{0};
 };
