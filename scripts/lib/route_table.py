@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Writes the route tables of docs/reference/http.md from the OpenAPI files. With --check, fails if they are out of date instead."""
+import json
+import re
+import sys
+from collections import defaultdict
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[2]
+PAGE = ROOT / "docs/reference/http.md"
+SECTION = re.compile(r"(?<=<!-- begin routes -->\n).*?(?=<!-- end routes -->)", re.DOTALL)
+# Other tags follow these.
+FIRST_TAGS = ("daemon", "connectors", "offsets", "dead letters", "definitions", "authoring", "topics", "records")
+
+Json = dict[str, Any]
+
+
+def merge(into: Json, part: Json) -> None:
+    for name, value in part.items():
+        if isinstance(value, dict):
+            merge(into.setdefault(name, {}), value)
+        else:
+            into[name] = value
+
+
+def resolve(document: Json, item: Json) -> Json:
+    if "$ref" not in item:
+        return item
+    target = document
+    for name in item["$ref"].split("/")[1:]:
+        target = target[name]
+    return resolve(document, target)
+
+
+def inputs(document: Json, operation: Json) -> str:
+    parameters = [resolve(document, parameter) for parameter in operation.get("parameters", [])]
+    names = [f"**`?{item['name']}`**" if item.get("required") else f"`?{item['name']}`" for item in parameters if item["in"] == "query"]
+    body = resolve(document, operation.get("requestBody", {}).get("content", {}).get("application/json", {}).get("schema", {}))
+    names += [f"**`{name}`**" if name in body.get("required", []) else f"`{name}`" for name in body.get("properties", {})]
+    return ", ".join(names)
+
+
+def tables() -> str:
+    document: Json = {}
+    for part in sorted(ROOT.glob("runtime/api/http/openapi/*.json")):
+        merge(document, json.loads(part.read_text(encoding="utf-8")))
+    rows: dict[str, list[str]] = defaultdict(list, {tag: [] for tag in FIRST_TAGS})
+    for path, operations in document["paths"].items():
+        for method, operation in operations.items():
+            rows[operation["tags"][0]].append(f"| `{method.upper()} {path}` | {operation['summary']} | {inputs(document, operation)} |\n")
+    header = "| Route | Purpose | Input |\n|---|---|---|\n"
+    return "".join(f"\n### Routes: {tag}\n\n{header}{''.join(lines)}" for tag, lines in rows.items() if lines) + "\n"
+
+
+def main() -> int:
+    text = PAGE.read_text(encoding="utf-8")
+    updated, found = SECTION.subn(lambda _: tables(), text)
+    if not found:
+        sys.exit(f"{PAGE} lacks the comments 'begin routes' and 'end routes'")
+    if sys.argv[1:] != ["--check"]:
+        PAGE.write_text(updated, encoding="utf-8")
+    elif updated != text:
+        sys.exit(f"{PAGE} differs from the OpenAPI files; run scripts/update-docs")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
