@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Checks examples and error codes of the manual against the product."""
+import json
+import os
+import re
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from tests.support.command_line import PROGRAM, SOURCE, main
+
+PAYLOAD = {"id": 7, "card": "4111", "user": {"name": "ann"}, "at": 1000}
+RECORD = {"value": PAYLOAD, "key": None, "headers": {"trace": "1"}, "topic": "orders"}
+# What each example changes in RECORD. None means that it drops the record.
+SMT_EFFECTS = {
+    "Cast": {"value": PAYLOAD | {"id": "7"}},
+    "DropHeaders": {"headers": {}},
+    "ExtractField": {"value": {"name": "ann"}},
+    "Filter with HasHeaderKey": None,
+    "Filter with RecordIsTombstone": {},
+    "Filter with TopicNameMatches": {},
+    "Flatten": {"value": {"id": 7, "card": "4111", "user.name": "ann", "at": 1000}},
+    "HeaderFrom": {"headers": {"trace": "1", "id": 7}},
+    "HoistField": {"value": {"line": PAYLOAD}},
+    "InsertField": {"value": PAYLOAD | {"env": "prod", "topic": "orders"}},
+    "InsertHeader": {"headers": {"trace": "1", "env": "prod"}},
+    "MaskField": {"value": PAYLOAD | {"card": "***"}},
+    "RegexRouter": {"topic": "all"},
+    "ReplaceField": {"value": {"id": 7, "pan": "4111", "user": {"name": "ann"}, "at": 1000}},
+    "TimestampConverter": {"value": PAYLOAD | {"at": "1970-01-01T00:00:01Z"}},
+    "ValueToKey": {"key": 7},
+    "Debezium's ExtractNewRecordState": {"value": PAYLOAD | {"table": "orders", "__deleted": False}},
+    "Debezium's ContentBasedRouter": {"topic": "user_ann"},
+}
+
+
+def page(name):
+    return (SOURCE / name).read_text(encoding="utf-8")
+
+
+class Manual(unittest.TestCase):
+    def setUp(self):
+        self.job = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.job / "connectors.d").mkdir()
+
+    def sluice(self, *words, stdin=""):
+        environment = os.environ | {"SLUICE__HTTP__TCP": "false", "SLUICE__RUNTIME_DIR": str(self.job / "run")}
+        done = subprocess.run([PROGRAM, *words], cwd=self.job, env=environment, input=stdin, capture_output=True, text=True, timeout=120)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def test_the_readme_job_gives_the_result_shown(self):
+        readme = page("README.md")
+        for name, text in re.findall(r"^<!-- file: (\S+) -->\n```\w+\n(.*?)^```", readme, re.DOTALL | re.MULTILINE):
+            (self.job / name).write_text(text)
+        shown = re.search(r"^\$ sluice (run .*?)\n…\n\$ cat (\S+)\n(.*?)^```", readme, re.DOTALL | re.MULTILINE)
+        for _ in range(2):
+            self.sluice(*shown[1].split())
+            self.assertEqual((self.job / shown[2]).read_text(), shown[3])
+
+    def after_step(self, step, payload):
+        (self.job / "sluice.toml").write_text('data_dir = "data"\n')
+        (self.job / "connectors.d/smt.toml").write_text(
+            f'key = "smt"\ntype = "source"\nplugin = "random_source"\nstreams = [{{ stream = "s", topic = "orders" }}]\ntransforms = [{step}]\n')
+        record = json.dumps({"payload": json.dumps(payload), "headers": [{"name": "trace", "value": "1"}]})
+        result = re.search(r"transforms\[0\] \(\w+\): (.*)", self.sluice("preview", "smt", "--input", "-", "--records", stdin=record))[1]
+        return None if result == "no records" else {name: json.loads(result).get(name) for name in RECORD}
+
+    def test_each_smt_example_has_the_effect_of_its_smt(self):
+        rows = re.findall(r"^\| (.+?) \| `(\{ type = .+?\})`", page("docs/guides/kafka-connect.md"), re.MULTILINE)
+        steps = {name.replace("`", ""): step for name, step in rows}
+        self.assertEqual(steps.keys(), SMT_EFFECTS.keys())
+        for name, effect in SMT_EFFECTS.items():
+            with self.subTest(name):
+                payload = {"op": "c", "after": PAYLOAD, "source": {"table": "orders"}} if "NewRecordState" in name else PAYLOAD
+                self.assertEqual(self.after_step(steps[name], payload), None if effect is None else RECORD | effect)
+
+    def test_every_symptom_is_a_known_error_code(self):
+        known = {line.split()[0] for line in self.sluice("explain").splitlines() if line}
+        symptoms = "".join(re.findall(r"^\| (.+?) \|", page("docs/guides/troubleshooting.md"), re.MULTILINE))
+        codes = set(re.findall(r"`([a-z]+\.[a-z_]+)`", symptoms))
+        self.assertIn("storage.locked", codes)
+        self.assertEqual(codes - known, set())
+
+
+if __name__ == "__main__":
+    main()
