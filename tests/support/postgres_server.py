@@ -2,6 +2,7 @@
 """A throw-away PostgreSQL on loopback, for the quickstart, the tests and the benchmark.
 
 As a program, it runs a command with PGHOST, PGPORT, PGUSER and PGPASSWORD pointing at such a server.
+SLUICE_TEST_POSTGRES selects a major version other than Debian's.
 """
 import os
 import secrets
@@ -11,16 +12,23 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import Self
 
 from tests.support.ports import reserve_port
 from tests.support.waiting import wait_for
 
+DEBIAN = max((int(path.parents[1].name) for path in Path("/usr/lib/postgresql").glob("*/bin/postgres")), default=0)
+VERSION = int(os.environ.get("SLUICE_TEST_POSTGRES", DEBIAN))
+# Also named in tests/servers/postgres/install.sh.
+CACHE = Path("/var/cache" if os.geteuid() == 0 else os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice"
 
-def program(name: str) -> str:
-    found = sorted(Path("/usr/lib/postgresql").glob(f"*/bin/{name}"))
-    if not found:
-        raise FileNotFoundError(f"{name} is not installed; install the Debian package postgresql")
-    return str(found[-1])
+
+def program(name: str, version: int = VERSION) -> str:
+    for path in (Path(f"/usr/lib/postgresql/{version}/bin/{name}"), CACHE / f"postgresql-{version}/bin/{name}"):
+        if path.exists():
+            return str(path)
+    cure = "install the Debian package postgresql" if version == DEBIAN else f"run tests/servers/postgres/install.sh for version {version}"
+    raise FileNotFoundError(f"{name} is not installed; {cure}")
 
 
 class Postgres:
@@ -35,21 +43,28 @@ class Postgres:
         self.env.update(PGHOST="127.0.0.1", PGPORT=port, PGUSER="postgres", PGPASSWORD=secrets.token_hex(16), PGCLIENTENCODING="UTF8")
         self.process: subprocess.Popen[bytes] | None = None
 
-    def __enter__(self) -> "Postgres":
+    def __enter__(self) -> Self:
         try:
-            password = self.directory / "password"
-            password.write_text(self.env["PGPASSWORD"])
             if os.geteuid() == 0:
-                for path in (self.directory, password):
-                    shutil.chown(path, "postgres")
-            if self.spawn(program("initdb"), "-D", "data", "-U", "postgres", "-A", "scram-sha-256", "--pwfile=password", "-E", "UTF8",
-                          "--no-locale", "--no-sync").wait():
-                raise RuntimeError(f"initdb failed:\n{self.log()}")
+                shutil.chown(self.directory, "postgres")
+            self.create_data()
             self.start()
         except BaseException:
             self.__exit__()
             raise
         return self
+
+    def create_data(self) -> None:
+        password = self.directory / "password"
+        password.write_text(self.env["PGPASSWORD"])
+        if os.geteuid() == 0:
+            shutil.chown(password, "postgres")
+        self.run_as_owner(program("initdb"), "-D", "data", "-U", "postgres", "-A", "scram-sha-256", "--pwfile=password", "-E", "UTF8",
+                          "--no-locale", "--no-sync")
+
+    def run_as_owner(self, *command: str) -> None:
+        if self.spawn(*command).wait():
+            raise RuntimeError(f"{command[0]} failed:\n{self.log()}")
 
     def __exit__(self, *_: object) -> None:
         self.stop(crash=True)
@@ -104,6 +119,43 @@ class Postgres:
             if "does not exist" not in str(error):
                 raise
             return "missing"
+
+
+class Standby(Postgres):
+    """A streaming standby of a running server, with the same users and settings."""
+
+    def __init__(self, primary: Postgres, **settings: str) -> None:
+        super().__init__(**{name: value for name, value in primary.settings.items() if name != "port"} | settings)
+        self.primary = primary
+        self.slot = f"standby_{self.env['PGPORT']}"
+        self.env["PGPASSWORD"] = primary.env["PGPASSWORD"]
+        self.settings.update(primary_conninfo=primary.uri("postgres"), primary_slot_name=self.slot, hot_standby_feedback="on")
+
+    def create_data(self) -> None:
+        self.run_as_owner(program("pg_basebackup"), "-D", "data", "-d", self.primary.uri("postgres"), "--checkpoint=fast", "--no-sync",
+                          "--no-manifest", "--create-slot", "--slot", self.slot)
+        (self.directory / "data/standby.signal").touch()
+
+    def catch_up(self) -> None:
+        """Waits until the standby has replayed everything that the primary has flushed."""
+        position = self.primary.sql("postgres", "SELECT pg_current_wal_flush_lsn()")
+        wait_for(lambda: self.sql("postgres", f"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t", "the standby to catch up",
+                 interval=0.05)
+
+    def promote(self) -> None:
+        if self.sql("postgres", "SELECT pg_promote()") != "t":
+            raise RuntimeError(f"the standby was not promoted:\n{self.log()}")
+
+
+class ColdStandby(Standby):
+    """A copy of a server's files, which includes its replication slots. It receives no WAL. The primary is down during the copy."""
+
+    def create_data(self) -> None:
+        self.primary.stop()
+        self.run_as_owner("cp", "-a", str(self.primary.directory / "data"), "data")
+        self.primary.start()
+        self.settings["primary_conninfo"] = ""
+        (self.directory / "data/standby.signal").touch()
 
 
 if __name__ == "__main__":
