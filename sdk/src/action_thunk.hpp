@@ -30,7 +30,7 @@ sluice_status run_action(Instance& instance, std::int32_t kind, const sluice_cal
       throw FatalError("action.result_too_large", "the action's result of " + std::to_string(result.size()) + " bytes is above the limit");
     }
   };
-  return guarded(instance.context, call, body, report_to(failure));
+  return guarded("an action", instance.context, call, body, report_to(failure));
 }
 
 // Returns null if the connector has no actions. `Instance` has `registration`, `context` and `opened()`.

@@ -38,7 +38,7 @@ auto created(const sluice_outcome_writer* failure, Make&& make) noexcept -> decl
   try {
     return make();
   } catch (...) {
-    report_thrown(false, report_to(failure));
+    report_thrown("config_schema", false, report_to(failure));
     return nullptr;
   }
 }
@@ -67,7 +67,7 @@ sluice_status validate_config(std::uint32_t index, sluice_text config_json, cons
     registration->validate(view(config_json));
     return SLUICE_OK;
   } catch (...) {
-    report_thrown(false, report_to(failure));
+    report_thrown("validate_config", false, report_to(failure));
     return SLUICE_FAILED;
   }
 }
@@ -89,7 +89,7 @@ sluice_status entry_init(const sluice_host* /*host*/, const sluice_outcome_write
   try {
     if (!registrations().empty()) return SLUICE_OK;
   } catch (...) {
-    report_thrown(false, report_to(failure));
+    report_thrown("init", false, report_to(failure));
     return SLUICE_FAILED;
   }
   const sluice_outcome none = plain_outcome(OutcomeClass::kFatal, "plugin.empty", "the plugin contains no connector");

@@ -117,7 +117,7 @@ sluice_status sink_open(void* self, const sluice_call* call, sluice_text config_
     sink->open();
     instance.sink = std::move(sink);
   };
-  return guarded(instance.context, *call, body, report_to(failure));
+  return guarded("open", instance.context, *call, body, report_to(failure));
 }
 
 sluice_status sink_assign(void* self, const sluice_call* call, const sluice_assignment* const* parts, std::uint32_t count,
@@ -128,7 +128,7 @@ sluice_status sink_assign(void* self, const sluice_call* call, const sluice_assi
     instance.opened().assign(owned, {resume_next, count});
     if (instance.in_flight != nullptr) instance.in_flight->assigned(owned);
   };
-  return guarded(instance.context, *call, body, report_to(failure));
+  return guarded("assign", instance.context, *call, body, report_to(failure));
 }
 
 sluice_status sink_write(void* self, const sluice_call* call, const sluice_batch* abi_batch, sluice_write_result* abi_result) noexcept {
@@ -143,7 +143,7 @@ sluice_status sink_write(void* self, const sluice_call* call, const sluice_batch
       abi_result->call_failed(abi_result->host_data, &outcome);
     }
   };
-  const sluice_status status = guarded(instance.context, *call, [&] { instance.opened().write(batch, result); }, report);
+  const sluice_status status = guarded("write", instance.context, *call, [&] { instance.opened().write(batch, result); }, report);
   return record_failed ? SLUICE_OK : status;
 }
 
@@ -162,19 +162,22 @@ sluice_status sink_submit(void* self, const sluice_call* call, const sluice_batc
       throw;
     }
   };
-  return guarded(instance.context, *call, body, report_to(failure));
+  return guarded("submit", instance.context, *call, body, report_to(failure));
 }
 
 sluice_status sink_flush(void* self, const sluice_call* call, const sluice_flush_result* abi_result) noexcept {
   SinkInstance& instance = sink_instance(self);
   FlushResult result(*abi_result);
-  const auto report = [&](const sluice_outcome& outcome) noexcept { abi_result->call_failed(abi_result->host_data, &outcome); };
+  const auto report = [&](const sluice_outcome& outcome) noexcept {
+    const sluice_outcome failure = as_call_failure(outcome);
+    abi_result->call_failed(abi_result->host_data, &failure);
+  };
   const auto body = [&] {
     instance.opened().flush(result);
     // A sink that completes later may well return in peace from what a cancel has ended: its records are just not wanted any more.
     if (instance.in_flight != nullptr) instance.context.throw_if_cancelled();
   };
-  return guarded(instance.context, *call, body, report);
+  return guarded("flush", instance.context, *call, body, report);
 }
 
 sluice_status sink_revoke(void* self, const sluice_call* call, const sluice_assignment* const* parts, std::uint32_t count,
@@ -194,7 +197,7 @@ sluice_status sink_revoke(void* self, const sluice_call* call, const sluice_assi
     }
     in_flight.forget(given_up);
   };
-  return guarded(instance.context, *call, body, report_to(failure));
+  return guarded("revoke", instance.context, *call, body, report_to(failure));
 }
 
 sluice_status sink_close(void* self, const sluice_call* call, const sluice_outcome_writer* failure) noexcept {
@@ -206,7 +209,7 @@ sluice_status sink_close(void* self, const sluice_call* call, const sluice_outco
     if (instance.in_flight != nullptr) instance.in_flight->leave_all();
     if (sink != nullptr) sink->close();
   } catch (...) {
-    report_thrown(instance.context.cancelled(), report_to(failure));
+    report_thrown("close", instance.context.cancelled(), report_to(failure));
     status = SLUICE_FAILED;
   }
   sink.reset();

@@ -127,7 +127,7 @@ sluice_status source_migrate_state(void* self, const sluice_call* call, const sl
                        "the migrated state of " + std::to_string(migrated.size()) + " bytes is above state.max_bytes");
     }
   };
-  return guarded(instance.context, *call, body, report_to(failure));
+  return guarded("migrate_state", instance.context, *call, body, report_to(failure));
 }
 
 // Under a host that knows no splits.
@@ -152,7 +152,7 @@ sluice_status source_open(void* self, const sluice_call* call, sluice_text confi
     }
     instance.source = std::move(source);
   };
-  return guarded(instance.context, *call, body, report_to(failure));
+  return guarded("open", instance.context, *call, body, report_to(failure));
 }
 
 sluice_status source_poll(void* self, const sluice_call* call, const sluice_poll_request* abi,
@@ -167,8 +167,11 @@ sluice_status source_poll(void* self, const sluice_call* call, const sluice_poll
                             .partitions = options == nullptr ? 0 : options->partition_count(options->host_data),
                             .max_record_bytes = limit == nullptr ? 0 : limit->max_record_bytes(limit->host_data)};
   SourceWriter writer(*abi_writer, instance.context.host());
-  const auto report = [&](const sluice_outcome& outcome) noexcept { abi_writer->fail(abi_writer->host_data, &outcome); };
-  return guarded(instance.context, *call, [&] { instance.opened().poll(request, writer); }, report);
+  const auto report = [&](const sluice_outcome& outcome) noexcept {
+    const sluice_outcome failure = as_call_failure(outcome);
+    abi_writer->fail(abi_writer->host_data, &failure);
+  };
+  return guarded("poll", instance.context, *call, [&] { instance.opened().poll(request, writer); }, report);
 }
 
 sluice_status source_on_result(void* self, const sluice_call* call, std::uint64_t batch_id, std::int32_t result,
@@ -176,17 +179,17 @@ sluice_status source_on_result(void* self, const sluice_call* call, std::uint64_
   SourceInstance& instance = source_instance(self);
   // Anything but an acknowledgement must not lead to destructive work.
   const BatchResult what = result == SLUICE_BATCH_ACKED ? BatchResult::kAcked : BatchResult::kNacked;
-  return guarded(instance.context, *call, [&] { instance.opened().on_result(batch_id, what); }, report_to(failure));
+  return guarded("on_result", instance.context, *call, [&] { instance.opened().on_result(batch_id, what); }, report_to(failure));
 }
 
 sluice_status source_pause(void* self, const sluice_call* call, const sluice_outcome_writer* failure) noexcept {
   SourceInstance& instance = source_instance(self);
-  return guarded(instance.context, *call, [&] { instance.opened().pause(); }, report_to(failure));
+  return guarded("pause", instance.context, *call, [&] { instance.opened().pause(); }, report_to(failure));
 }
 
 sluice_status source_resume(void* self, const sluice_call* call, const sluice_outcome_writer* failure) noexcept {
   SourceInstance& instance = source_instance(self);
-  return guarded(instance.context, *call, [&] { instance.opened().resume(); }, report_to(failure));
+  return guarded("resume", instance.context, *call, [&] { instance.opened().resume(); }, report_to(failure));
 }
 
 sluice_status source_close(void* self, const sluice_call* call, const sluice_outcome_writer* failure) noexcept {
@@ -198,7 +201,7 @@ sluice_status source_close(void* self, const sluice_call* call, const sluice_out
     if (source != nullptr) source->close();
     return SLUICE_OK;
   } catch (...) {
-    report_thrown(instance.context.cancelled(), report_to(failure));
+    report_thrown("close", instance.context.cancelled(), report_to(failure));
     return SLUICE_FAILED;
   }
 }
@@ -224,7 +227,7 @@ sluice_status source_list_splits(void* self, const sluice_call* call, const slui
       throw FatalError("source.split", "the host rejected the split \"" + name + "\": its name is too long, or there are too many");
     }
   };
-  return guarded(source_instance(self).context, *call, body, report_to(failure));
+  return guarded("list_splits", source_instance(self).context, *call, body, report_to(failure));
 }
 
 sluice_status source_assign_split(void* self, const sluice_call* call, const sluice_split* split,
@@ -233,7 +236,7 @@ sluice_status source_assign_split(void* self, const sluice_call* call, const slu
     opened_splits(self).assign(
         {.name = view(split->name), .state = split->state == nullptr ? std::nullopt : std::optional(view(split->state->bytes))});
   };
-  return guarded(source_instance(self).context, *call, body, report_to(failure));
+  return guarded("assign_split", source_instance(self).context, *call, body, report_to(failure));
 }
 
 const void* source_get_extension(void* self, const char* id) noexcept {

@@ -2,7 +2,10 @@
 // What sink and source thunks share: nothing that an author throws may leave a function of the ABI.
 #pragma once
 
+#include <array>
 #include <exception>
+#include <span>
+#include <string_view>
 
 #include <sluice/abi/outcome.h>
 #include <sluice/abi/splits.h>
@@ -48,39 +51,56 @@ template <typename Table>
   return out;
 }
 
+// Only write can attribute an error to a record. An error of scope record from any other call becomes one that the host retries.
+[[nodiscard]] inline sluice_outcome as_call_failure(sluice_outcome outcome) {
+  if (outcome.scope != SLUICE_SCOPE_RECORD) return outcome;
+  outcome.scope = SLUICE_SCOPE_CONNECTOR;
+  if (outcome.outcome_class == SLUICE_CLASS_PERMANENT || outcome.outcome_class == SLUICE_CLASS_AMBIGUOUS) {
+    outcome.outcome_class = SLUICE_CLASS_TRANSIENT;
+  }
+  return outcome;
+}
+
+// Inside a catch block: writes "uncaught TYPE in CALL: WHAT" into `buffer`. It works without free memory too.
+[[nodiscard]] std::string_view describe_uncaught(const char* call_name, const char* what, std::span<char> buffer) noexcept;
+
 // Inside a catch block: tells `report` what was thrown, without allocating. Once the host has cancelled, every failure is a consequence of
 // that.
 template <typename Report>
-void report_thrown(bool cancelled, Report&& report) noexcept {
+void report_thrown(const char* call_name, bool cancelled, Report&& report) noexcept {
   if (cancelled) return report(plain_outcome(OutcomeClass::kCancelled, "cancelled", "the host cancelled the call"));
+  std::array<char, 2048> text{};
   try {
     throw;
   } catch (const OutcomeError& error) {
     report(to_abi(error.outcome()));
   } catch (const std::exception& error) {
-    report(plain_outcome(OutcomeClass::kFatal, "plugin.exception", error.what()));
+    report(plain_outcome(OutcomeClass::kFatal, "plugin.exception", describe_uncaught(call_name, error.what(), text)));
   } catch (...) {
-    report(plain_outcome(OutcomeClass::kFatal, "plugin.exception", "the connector threw something that is not a std::exception"));
+    report(plain_outcome(OutcomeClass::kFatal, "plugin.exception", describe_uncaught(call_name, "not a std::exception", text)));
   }
 }
 
 // Runs one [worker] call of an instance. After cancel only what closes is run.
 template <typename Body, typename Report>
-sluice_status guarded(Context& context, const sluice_call& call, Body&& body, Report&& report) noexcept {
+sluice_status guarded(const char* call_name, Context& context, const sluice_call& call, Body&& body, Report&& report) noexcept {
   try {
     context.begin_call(call);
     context.throw_if_cancelled();
     body();
     return SLUICE_OK;
   } catch (...) {
-    report_thrown(context.cancelled(), report);
+    report_thrown(call_name, context.cancelled(), report);
     return SLUICE_FAILED;
   }
 }
 
 // The report of a call whose failures go to an outcome writer.
 [[nodiscard]] inline auto report_to(const sluice_outcome_writer* writer) {
-  return [writer](const sluice_outcome& outcome) noexcept { writer->fail(writer->host_data, &outcome); };
+  return [writer](const sluice_outcome& outcome) noexcept {
+    const sluice_outcome failure = as_call_failure(outcome);
+    writer->fail(writer->host_data, &failure);
+  };
 }
 
 }  // namespace sluice::detail

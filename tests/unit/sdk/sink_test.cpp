@@ -175,9 +175,18 @@ TEST_F(SinkThunks, TurnEveryExceptionIntoAnOutcome) {
   EXPECT_EQ(report.failure->retry_after, Duration(7));
   report = write([](const Batch&, WriteResult&) { throw std::runtime_error("a bug"); }, three());
   EXPECT_EQ(report.failure->outcome_class, OutcomeClass::kFatal);
-  EXPECT_EQ(report.failure->text, "a bug");
+  EXPECT_EQ(report.failure->text, "uncaught std::runtime_error in write: a bug");
   report = write([](const Batch&, WriteResult&) { throw 42; }, three());
   EXPECT_EQ(report.failure->code, "plugin.exception");
+  EXPECT_EQ(report.failure->text, "uncaught int in write: not a std::exception");
+}
+
+TEST_F(SinkThunks, RetryARecordErrorFromOpen) {
+  ScriptedSink::on_open = [](Context&) { throw RecordError("record.invalid_json", "an HTML page"); };
+  const auto failure = sink_->open();
+  ASSERT_TRUE(failure);
+  EXPECT_EQ(failure->outcome_class, OutcomeClass::kTransient);
+  EXPECT_EQ(failure->scope, OutcomeScope::kConnector);
 }
 
 TEST_F(SinkThunks, OpenAgainAfterAFailedOpenWithANewObject) {

@@ -58,6 +58,21 @@ class SourceThunks : public ::testing::Test {
   SourceOf<ScriptedSource> source_;
 };
 
+TEST_F(SourceThunks, RetryEveryErrorOfScopeRecord) {
+  ASSERT_FALSE(source_->open());
+  const ErrorDetail detail{.retry_after = Duration(7)};
+  for (const Outcome& thrown : {RecordError("a", "text", detail).outcome(), TransientError("b", "text", detail).outcome(),
+                                AmbiguousError("c", "text", detail).outcome()}) {
+    ScriptedSource::on_poll = [thrown](const PollRequest&, SourceWriter&, Context&) { throw OutcomeError(thrown); };
+    const auto failure = source_->poll().failure;
+    ASSERT_TRUE(failure);
+    EXPECT_EQ(failure->outcome_class, OutcomeClass::kTransient) << thrown.code;
+    EXPECT_EQ(failure->scope, OutcomeScope::kConnector) << thrown.code;
+    EXPECT_EQ(failure->code, thrown.code);
+    EXPECT_EQ(failure->retry_after, Duration(7));
+  }
+}
+
 TEST_F(SourceThunks, CarryTheWholeRecord) {
   ScriptedSource::on_poll = [](const PollRequest&, SourceWriter& writer, Context&) {
     const Header headers[] = {{"h", "1"}, {"h", "2"}};
