@@ -7,6 +7,7 @@ configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/sluice.service.in\"
   \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/systemd/system/sluice.service\" @ONLY)" COMPONENT daemon)
 install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION share/doc/sluice COMPONENT daemon)
 install(FILES ${CMAKE_SOURCE_DIR}/CHANGELOG.md DESTINATION share/doc/sluice COMPONENT daemon)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/ DESTINATION share/doc/sluice/manual COMPONENT daemon)
 install(FILES sluice.toml.example DESTINATION share/sluice COMPONENT daemon)
 install(FILES sluice.bash-completion DESTINATION share/bash-completion/completions RENAME sluice COMPONENT daemon)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy DESTINATION share/sluice COMPONENT daemon PATTERN README.md EXCLUDE)

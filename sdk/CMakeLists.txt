@@ -44,7 +44,7 @@ file(GLOB sdk_http_sources CONFIGURE_DEPENDS src/curl/*.cpp)
 sluice_sdk_library(sdk_http ${sdk_http_sources})
 target_link_libraries(sluice_sdk_http PUBLIC sluice::sdk_pure PRIVATE CURL::libcurl)
 
-file(GLOB sdk_sources CONFIGURE_DEPENDS src/*.cpp)
+file(GLOB sdk_sources CONFIGURE_DEPENDS src/*.cpp src/paging/*.cpp)
 sluice_sdk_library(sdk ${sdk_sources})
 target_link_libraries(sluice_sdk PUBLIC sluice::sdk_abi sluice::sdk_pure sluice::sdk_http PRIVATE ZLIB::ZLIB)
 # It needs what only a plugin defines (SLUICE_PLUGIN), so it must stay an archive member of its own.

@@ -26,7 +26,16 @@ function(sluice_add_connector name)
     add_executable(${name}_test ${tests})
     target_link_libraries(${name}_test PRIVATE ${name}_objects sluice::sdk_testing GTest::gtest GTest::gmock GTest::gtest_main)
     target_compile_definitions(${name}_test PRIVATE SLUICE_CONNECTOR_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
-    gtest_discover_tests(${name}_test DISCOVERY_MODE PRE_TEST PROPERTIES TIMEOUT 60 LABELS unit)
+    gtest_discover_tests(${name}_test DISCOVERY_MODE PRE_TEST NO_PRETTY_VALUES PROPERTIES TIMEOUT 60 LABELS unit)
+  endif()
+endfunction()
+
+# sluice_add_readme_target(NAME): `cmake --build BUILD --target readme` rewrites the settings table in README.md. It runs the test that calls
+# sluice::testing::check_readme_table, whose name must contain "Readme".
+function(sluice_add_readme_target name)
+  if(TARGET ${name}_test)
+    add_custom_target(readme COMMAND ${CMAKE_COMMAND} -E env SLUICE_UPDATE_README=1 $<TARGET_FILE:${name}_test> --gtest_filter=*Readme*
+      VERBATIM)
   endif()
 endfunction()
 

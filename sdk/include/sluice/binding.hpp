@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Strict, typed configuration from one declaration per struct:
 //
+//   using namespace std::chrono_literals;
 //   struct AcmeConfig {
 //     std::string url;
 //     sluice::Duration timeout{};
 //     static void bind(sluice::Binding<AcmeConfig>& b) {
-//       b.required("url", &AcmeConfig::url, "Where to send records.", {.min = 1, .max = 2048});
+//       b.required("url", &AcmeConfig::url, {.min = 1, .max = 2048}, "Where to send records.");
 //       b.optional("timeout", &AcmeConfig::timeout, 30s, {1ms, 1h}, "Longest wait for an answer.");
 //     }
 //     void validate() const;  // may be left out: what no single field can tell; throws ConfigError
@@ -32,23 +33,23 @@ namespace sluice {
 template <typename C>
 class Binding {
  public:
-  template <detail::Bindable T>
+  template <typename T>
   void required(std::string name, T C::* member, detail::LimitsOf<T> limits, std::string description) {
     add(std::move(name), member, limits, std::move(description));
   }
-  template <detail::Bindable T>
-    requires(!detail::Ranged<T>)
+  template <typename T>
   void required(std::string name, T C::* member, std::string description) {
+    static_assert(!detail::Ranged<T>, "a number, duration or size needs a range: required(name, member, {min, max}, description)");
     add(std::move(name), member, detail::LimitsOf<T>{}, std::move(description));
   }
-  template <detail::Bindable T>
+  template <typename T>
   void optional(std::string name, T C::* member, const std::type_identity_t<T>& fallback, detail::LimitsOf<T> limits,
                 std::string description) {
     set_fallback<T>(add(std::move(name), member, limits, std::move(description)), fallback);
   }
-  template <detail::Bindable T>
-    requires(!detail::Ranged<T>)
+  template <typename T>
   void optional(std::string name, T C::* member, const std::type_identity_t<T>& fallback, std::string description) {
+    static_assert(!detail::Ranged<T>, "a number, duration or size needs a range: optional(name, member, default, {min, max}, description)");
     set_fallback<T>(add(std::move(name), member, detail::LimitsOf<T>{}, std::move(description)), fallback);
   }
   // A table of its own, bound by S::bind. It may be left out if all its fields are optional.
@@ -74,6 +75,8 @@ class Binding {
  private:
   template <typename T>
   detail::Field& add(std::string name, T C::* member, detail::LimitsOf<T> limits, std::string description) {
+    static_assert(detail::Bindable<T>,
+                  "unsupported type of a setting: <sluice/binding.hpp> lists the types; replace std::optional with a default value");
     detail::Field& field = schema_.fields.emplace_back();
     field.name = std::move(name);
     field.description = std::move(description);

@@ -62,8 +62,19 @@ template <typename T>
 concept Bindable = Ranged<T> || Sized<T> || NamedEnum<T> || std::same_as<T, bool>;
 
 struct Unlimited {};
+// Accepts the limits of an unsupported type, so that the compiler reaches the static_assert that names the mistake.
+struct AnyLimits {
+  struct Any {
+    Any() = default;
+    template <typename T>
+    Any(const T& /*value*/) {}
+  };
+  Any min = {};
+  Any max = {};
+};
 template <typename T>
-using LimitsOf = std::conditional_t<Ranged<T>, Range<T>, std::conditional_t<Sized<T>, Length, Unlimited>>;
+using LimitsOf =
+    std::conditional_t<Ranged<T>, Range<T>, std::conditional_t<Sized<T>, Length, std::conditional_t<Bindable<T>, Unlimited, AnyLimits>>>;
 
 template <Bindable T>
 [[nodiscard]] constexpr FieldType field_type() {

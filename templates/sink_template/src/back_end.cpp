@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "back_end.hpp"
 
-namespace sink_template {
+namespace sink_template_connector {
 namespace {
 
 class RealBackEnd final : public BackEnd {
@@ -31,4 +31,4 @@ std::unique_ptr<BackEnd> make_back_end(const Settings& settings, sluice::Context
   return std::make_unique<RealBackEnd>(settings, context);
 }
 
-}  // namespace sink_template
+}  // namespace sink_template_connector

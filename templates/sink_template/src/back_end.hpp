@@ -9,7 +9,7 @@
 
 #include "settings.hpp"
 
-namespace sink_template {
+namespace sink_template_connector {
 
 // All that is known of the back end. One thread at a time; a call may block, but ends within a second after Context::stop() is requested.
 // To fail, throw what sluice/outcome.hpp offers: the host decides when to try again, so nothing here waits and tries again.
@@ -34,4 +34,4 @@ class BackEnd {
 
 [[nodiscard]] std::unique_ptr<BackEnd> make_back_end(const Settings& settings, sluice::Context& context);
 
-}  // namespace sink_template
+}  // namespace sink_template_connector

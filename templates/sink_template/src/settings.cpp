@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <chrono>
 
-namespace sink_template {
+namespace sink_template_connector {
 
 void Settings::bind(sluice::Binding<Settings>& b) {
   using std::chrono::hours;
@@ -14,6 +14,7 @@ void Settings::bind(sluice::Binding<Settings>& b) {
   b.required("target", &Settings::target, {.min = 1, .max = 128}, "Destination table or collection: letters, digits and underscores.");
   b.optional("auth_token", &Settings::auth_token, sluice::Secret(), {.min = 0, .max = 4096}, "Token sent with every request, if set.");
   b.optional("max_records", &Settings::max_records, 100, {1, 10'000}, "Maximum records per request.");
+  b.optional("max_bytes", &Settings::max_bytes, sluice::kMiB, {sluice::kKiB, sluice::kGiB}, "Maximum record bytes per request.");
   b.optional("timeout", &Settings::timeout, seconds(30), {milliseconds(10), hours(1)}, "Timeout of one request.");
   sluice::bind_connect(b, &Settings::connect);
 }
@@ -29,4 +30,4 @@ bool is_identifier(std::string_view name) {
   return !name.empty() && std::all_of(name.begin(), name.end(), is_allowed);
 }
 
-}  // namespace sink_template
+}  // namespace sink_template_connector

@@ -14,8 +14,9 @@
 #include <sluice/testing/faults.hpp>
 
 #include "sink_template.hpp"
+#include "valid_config.hpp"
 
-namespace sink_template {
+namespace sink_template_connector {
 namespace {
 
 struct Memory {
@@ -56,7 +57,7 @@ class SinkTemplateSubject final : public sluice::testing::WithFaults<sluice::tes
     memory_.faults = &faults_;
     memory = &memory_;
   }
-  [[nodiscard]] std::string config() const override { return R"({"connection_string": "hush", "target": "events", "max_records": 4})"; }
+  [[nodiscard]] std::string config() const override { return valid_config({{"max_records", "4"}}); }
   std::vector<std::string> stored() override { return memory_.stored; }
   void fail_store(std::size_t n) override { faults_.fail(n); }
   void refuse(const std::string& payload) override { memory_.refused = payload; }
@@ -68,4 +69,4 @@ class SinkTemplateSubject final : public sluice::testing::WithFaults<sluice::tes
 SLUICE_SINK_CONFORMANCE(SinkTemplateConformance, SinkTemplateSubject);
 
 }  // namespace
-}  // namespace sink_template
+}  // namespace sink_template_connector

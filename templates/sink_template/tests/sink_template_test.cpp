@@ -3,9 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include <fstream>
 #include <functional>
-#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,7 +11,9 @@
 
 #include <sluice/testing/sink_driver.hpp>
 
-namespace sink_template {
+#include "valid_config.hpp"
+
+namespace sink_template_connector {
 namespace {
 
 using sluice::Outcome;
@@ -22,8 +22,6 @@ using sluice::OutcomeScope;
 using sluice::testing::SinkOf;
 using sluice::testing::TestPartition;
 using sluice::testing::WriteReport;
-
-constexpr const char* kSettings = R"({"connection_string": "hush", "target": "events", "max_records": 4})";
 
 // Keeps what is pushed and fails as a test says.
 struct FakeBackEnd final : BackEnd {
@@ -64,7 +62,7 @@ class SinkTemplateDelivery : public ::testing::Test {
   void SetUp() override { fake = &script_; }
   void TearDown() override { fake = nullptr; }
   void start() {
-    const std::optional<Outcome> failure = sink_->open(kSettings);
+    const std::optional<Outcome> failure = sink_->open(valid_config({{"max_records", "4"}, {"max_bytes", R"("1KiB")"}}));
     ASSERT_FALSE(failure) << failure->text;
     ASSERT_FALSE(sink_->assign({part_}).failure);
   }
@@ -83,7 +81,7 @@ std::optional<Outcome> open_with(const std::string& settings) {
 }
 
 TEST(SinkTemplateSettings, RefuseAnEmptyConnectionString) {
-  const std::optional<Outcome> failure = open_with(R"({"connection_string": "", "target": "events"})");
+  const std::optional<Outcome> failure = open_with(valid_config({{"connection_string", R"("")"}}));
   ASSERT_TRUE(failure);
   EXPECT_EQ(failure->outcome_class, OutcomeClass::kInvalidConfig);
   EXPECT_EQ(failure->pointer, "/connection_string");
@@ -93,38 +91,23 @@ TEST(SinkTemplateSettings, RefuseTargetsThatInject) {
   const std::vector<std::string> targets{
       "events; DROP TABLE users;--", "../etc/passwd", "events/../secrets", "events?x=1", "events;drop", ""};
   for (const std::string& target : targets) {
-    const std::optional<Outcome> failure = open_with(R"({"connection_string": "hush", "target": ")" + target + "\"}");
+    const std::optional<Outcome> failure = open_with(valid_config({{"target", '"' + target + '"'}}));
     ASSERT_TRUE(failure) << target;
     EXPECT_EQ(failure->outcome_class, OutcomeClass::kInvalidConfig) << target;
     EXPECT_EQ(failure->pointer, "/target") << target;
   }
-  EXPECT_FALSE(open_with(R"({"connection_string": "hush", "target": "events_2024"})"));
+  EXPECT_FALSE(open_with(valid_config({{"target", R"("events_2024")"}})));
 }
 
 TEST(SinkTemplateSettings, NameTheKeyThatAnUnknownOneIsNearTo) {
-  const std::optional<Outcome> failure = open_with(R"({"connection_string": "hush", "target": "events", "auth_tokn": "x"})");
+  const std::optional<Outcome> failure = open_with(valid_config({{"max_recods", "1"}}));
   ASSERT_TRUE(failure);
   EXPECT_EQ(failure->outcome_class, OutcomeClass::kInvalidConfig);
-  EXPECT_NE((failure->text + failure->hint).find("auth_token"), std::string::npos) << failure->text << failure->hint;
+  EXPECT_NE((failure->text + failure->hint).find("max_records"), std::string::npos) << failure->text << failure->hint;
 }
 
 TEST(SinkTemplateSettings, AreTheTableOfTheReadme) {
-  std::ifstream readme(SLUICE_CONNECTOR_DIR "/README.md");
-  const std::string text(std::istreambuf_iterator<char>(readme), {});
-  EXPECT_NE(text.find(sluice::config_table<Settings>()), std::string::npos) << sluice::config_table<Settings>();
-}
-
-// Goes when BackEnd::push is written: then a test against the real back end, or a fake of it, takes its place.
-TEST(SinkTemplateTodo, FailsByNameUntilPushIsWritten) {
-  SinkOf<SinkTemplate> sink;
-  const TestPartition part;
-  ASSERT_FALSE(sink->open(kSettings));
-  ASSERT_FALSE(sink->assign({part}).failure);
-  const WriteReport report = sink->write(part, std::vector<std::string>{"one"});
-  ASSERT_TRUE(report.failure);
-  EXPECT_NE(report.failure->text.find("BackEnd::push"), std::string::npos) << report.failure->text;
-  EXPECT_EQ(report.failure->outcome_class, OutcomeClass::kFatal);
-  EXPECT_EQ(report.durable_next, 0U);
+  EXPECT_EQ(sluice::testing::check_readme_table(SLUICE_CONNECTOR_DIR "/README.md", sluice::config_table<Settings>()), "");
 }
 
 TEST_F(SinkTemplateDelivery, PushesInChunksAndInOrder) {
@@ -132,6 +115,13 @@ TEST_F(SinkTemplateDelivery, PushesInChunksAndInOrder) {
   EXPECT_EQ(write({"a", "b", "c", "d", "e"}).durable_next, 5U);
   EXPECT_EQ(fake->pushes, (std::vector<std::size_t>{4, 1}));
   EXPECT_EQ(fake->stored, (std::vector<std::string>{"a", "b", "c", "d", "e"}));
+}
+
+TEST_F(SinkTemplateDelivery, LimitsTheBytesOfAPush) {
+  start();
+  const std::string half(512, 'x');
+  EXPECT_EQ(write({half, half, "a", std::string(2000, 'x'), "b"}).durable_next, 5U);
+  EXPECT_EQ(fake->pushes, (std::vector<std::size_t>{2, 1, 1, 1}));
 }
 
 TEST_F(SinkTemplateDelivery, TellsHowFarItGotWhenItFails) {
@@ -171,7 +161,7 @@ TEST_F(SinkTemplateDelivery, BlamesNoRecordForABackEndThatIsAway) {
 
 TEST_F(SinkTemplateDelivery, DoesNotOpenOnABackEndThatIsAway) {
   script_.on_connect = [] { throw sluice::ConnectorError("test.away", "refused"); };
-  const std::optional<Outcome> failure = sink_->open(kSettings);
+  const std::optional<Outcome> failure = sink_->open(valid_config());
   ASSERT_TRUE(failure);
   EXPECT_EQ(failure->outcome_class, OutcomeClass::kTransient);
 }
@@ -180,7 +170,7 @@ TEST_F(SinkTemplateDelivery, RetriesTheConnectivityCheckByItsPolicy) {
   script_.on_connect = [failures = 4]() mutable {
     if (failures-- > 0) throw sluice::ConnectorError("test.away", "refused");
   };
-  EXPECT_FALSE(sink_->open(R"({"connection_string": "hush", "target": "events", "connect": {"max_attempts": 5, "base_delay": "1ms"}})"));
+  EXPECT_FALSE(sink_->open(valid_config({{"connect", R"({"max_attempts": 5, "base_delay": "1ms"})"}})));
   EXPECT_EQ(sink_.host().retries().size(), 4U);
 }
 
@@ -194,4 +184,4 @@ TEST_F(SinkTemplateDelivery, PushesNothingAfterCancel) {
 }
 
 }  // namespace
-}  // namespace sink_template
+}  // namespace sink_template_connector

@@ -1,25 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstdint>
 #include <memory>
-#include <optional>
-#include <string>
-#include <vector>
 
 #include <sluice/context.hpp>
+#include <sluice/paging/page.hpp>
 
-#include "cursor.hpp"
 #include "settings.hpp"
 
-namespace source_template {
-
-struct Item {
-  Cursor at;
-  std::optional<std::string> key = {};
-  std::string payload = {};
-  std::string problem = {};  // not empty: why no record can be made of it; it is passed over, counted and logged
-};
+namespace source_template_connector {
 
 // All that is known of the back end. One thread at a time; a call may block, but ends within a second after Context::stop() is requested.
 // To fail, throw sluice::ConnectorError: the host decides when to try again, so nothing here waits and tries again.
@@ -31,13 +20,17 @@ class BackEnd {
   virtual ~BackEnd() = default;
 
   // Checks once that the back end is reachable and accepts the configured credentials. Throws ConnectorError if not.
-  // open() retries it according to [plugin_config.connect].
+  // The source retries it at start-up according to [plugin_config.connect].
   virtual void connect() {}
-  // The first items behind `after` (none = from the beginning), at most `limit`, in ascending order of (position, id); empty = there is
-  // nothing new now. In SQL: WHERE (position, id) > (…, …) ORDER BY position, id LIMIT …. It changes nothing in the back end.
-  virtual std::vector<Item> fetch(const std::optional<Cursor>& after, std::uint32_t limit) = 0;
+  // Returns about request.limit items after request.after, oldest first, and changes nothing in the back end. Give each item the cursor
+  // that the back end can filter by:
+  //   Cursor::number(id)           WHERE id > ? ORDER BY id
+  //   Cursor::timestamp(time, id)  WHERE (time, id) > (?, ?) ORDER BY time, id; or time >= ?, but never time > ?
+  //   Cursor::opaque(id)           ?starting_after=ID
+  // If the response names a next page, set Page::next_token; it comes back as request.page_token. Tokens also work without cursors.
+  virtual sluice::Page fetch(const sluice::PageRequest& request) = 0;
 };
 
 [[nodiscard]] std::unique_ptr<BackEnd> make_back_end(const Settings& settings, sluice::Context& context);
 
-}  // namespace source_template
+}  // namespace source_template_connector

@@ -3,9 +3,7 @@
 // when it is told to. The same suite in front of your real back end, or of a server that speaks its protocol, knows more than this one.
 #include <gtest/gtest.h>
 
-#include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,13 +12,14 @@
 #include <sluice/testing/faults.hpp>
 
 #include "source_template.hpp"
+#include "valid_config.hpp"
 
-namespace source_template {
+namespace source_template_connector {
 namespace {
 
 struct ItemList {
   sluice::testing::Faults* faults = nullptr;
-  std::vector<Item> items;
+  std::vector<sluice::Item> items;
 };
 
 // Of the subject that is judged.
@@ -30,11 +29,12 @@ class ListBackEnd final : public BackEnd {
  public:
   explicit ListBackEnd(const sluice::Context& context) : context_(context) {}
 
-  std::vector<Item> fetch(const std::optional<Cursor>& after, std::uint32_t limit) override {
+  sluice::Page fetch(const sluice::PageRequest& request) override {
     listed->faults->pass(context_);
-    std::vector<Item> page;
-    for (const Item& item : listed->items) {
-      if (page.size() < limit && (!after || item.at > *after)) page.push_back(item);
+    sluice::Page page;
+    for (const sluice::Item& item : listed->items) {
+      const bool is_wanted = !request.after || item.cursor->value() >= request.after->value();
+      if (is_wanted && page.items.size() < request.limit) page.items.push_back(item);
     }
     return page;
   }
@@ -52,15 +52,17 @@ struct SourceOnList final : SourceTemplate {
 class SourceTemplateSubject final : public sluice::testing::WithFaults<sluice::testing::SourceSubjectOf<SourceOnList>> {
  public:
   SourceTemplateSubject() {
-    // Always three of the same position, so that pages end between equal ones.
-    for (int i = 0; i < 23; ++i) list_.items.push_back({.at = {i / 3, std::to_string(100 + i)}, .payload = "item " + std::to_string(i)});
+    // Three items share each timestamp, so that pages end between equal ones.
+    for (int i = 0; i < 23; ++i) {
+      list_.items.push_back({.cursor = sluice::Cursor::timestamp(i / 3, i), .payload = "item " + std::to_string(i)});
+    }
     list_.faults = &faults_;
     listed = &list_;
   }
-  [[nodiscard]] std::string config() const override { return R"({"connection_string": "hush", "page_size": 4})"; }
+  [[nodiscard]] std::string config() const override { return valid_config({{"page_size", "4"}}); }
   std::vector<std::string> rows() override {
     std::vector<std::string> payloads;
-    for (const Item& item : list_.items) payloads.push_back(item.payload);
+    for (const sluice::Item& item : list_.items) payloads.push_back(item.payload);
     return payloads;
   }
   void fail_request(std::size_t n) override { faults_.fail(n); }
@@ -73,4 +75,4 @@ class SourceTemplateSubject final : public sluice::testing::WithFaults<sluice::t
 SLUICE_SOURCE_CONFORMANCE(SourceTemplateConformance, SourceTemplateSubject);
 
 }  // namespace
-}  // namespace source_template
+}  // namespace source_template_connector

@@ -3,9 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include <fstream>
-#include <iterator>
-#include <limits>
+#include <algorithm>
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,31 +13,34 @@
 
 #include <sluice/testing/source_driver.hpp>
 
-namespace source_template {
+#include "valid_config.hpp"
+
+namespace source_template_connector {
 namespace {
 
+using sluice::Cursor;
+using sluice::Item;
 using sluice::Outcome;
 using sluice::OutcomeClass;
 using sluice::testing::PollReport;
 using sluice::testing::SourceOf;
 using Payloads = std::vector<std::string>;
 
-constexpr const char* kSettings = R"({"connection_string": "hush", "page_size": 2})";
-
 // What the fake back end has, in its order.
 std::vector<Item> items;
 // How many more calls of connect() fail.
 int connect_failures = 0;
+int fetches = 0;
 
 struct FakeBackEnd final : BackEnd {
   void connect() override {
     if (connect_failures-- > 0) throw sluice::ConnectorError("test.away", "refused");
   }
-  std::vector<Item> fetch(const std::optional<Cursor>& after, std::uint32_t limit) override {
-    std::vector<Item> page;
-    for (const Item& item : items) {
-      if (page.size() < limit && (!after || item.at > *after)) page.push_back(item);
-    }
+  sluice::Page fetch(const sluice::PageRequest& request) override {
+    ++fetches;
+    const auto last = std::find_if(items.begin(), items.end(), [&](const Item& item) { return item.cursor == request.after; });
+    sluice::Page page{.items = {last == items.end() ? items.begin() : last + 1, items.end()}};
+    if (page.items.size() > request.limit) page.items.resize(request.limit);
     return page;
   }
 };
@@ -59,11 +61,14 @@ Payloads payloads_of(const PollReport& report) {
 class SourceTemplateReading : public ::testing::Test {
  protected:
   void SetUp() override {
-    items = {{.at = {1, "a"}, .payload = "one"}, {.at = {2, "b"}, .payload = "two"}, {.at = {3, "c"}, .payload = "three"}};
+    items = {{.cursor = Cursor::number(9), .payload = "one"},
+             {.cursor = Cursor::number(10), .payload = "two"},
+             {.cursor = Cursor::number(11), .payload = "three"}};
   }
   void TearDown() override { items.clear(); }
   void start(std::optional<std::string> state = std::nullopt) {
-    const std::optional<Outcome> failure = source_->open(kSettings, std::move(state));
+    const std::optional<Outcome> failure =
+        source_->open(valid_config({{"page_size", "2"}, {"poll_interval", R"("1m")"}}), std::move(state));
     ASSERT_FALSE(failure) << failure->text;
   }
   // Everything there is, acknowledged page by page.
@@ -82,43 +87,19 @@ class SourceTemplateReading : public ::testing::Test {
 
 TEST(SourceTemplateSettings, RefuseAnEmptyConnectionString) {
   SourceOf<SourceTemplate> source;
-  const std::optional<Outcome> failure = source->open(R"({"connection_string": ""})");
+  const std::optional<Outcome> failure = source->open(valid_config({{"connection_string", R"("")"}}));
   ASSERT_TRUE(failure);
   EXPECT_EQ(failure->outcome_class, OutcomeClass::kInvalidConfig);
   EXPECT_EQ(failure->pointer, "/connection_string");
 }
 
 TEST(SourceTemplateSettings, AreTheTableOfTheReadme) {
-  std::ifstream readme(SLUICE_CONNECTOR_DIR "/README.md");
-  const std::string text(std::istreambuf_iterator<char>(readme), {});
-  EXPECT_NE(text.find(sluice::config_table<Settings>()), std::string::npos) << sluice::config_table<Settings>();
-}
-
-// Goes when BackEnd::fetch is written: then a test against the real back end, or a fake of it, takes its place.
-TEST(SourceTemplateTodo, FailsByNameUntilFetchIsWritten) {
-  SourceOf<SourceTemplate> source;
-  ASSERT_FALSE(source->open(kSettings));
-  const PollReport report = source->poll();
-  ASSERT_TRUE(report.failure);
-  EXPECT_NE(report.failure->text.find("BackEnd::fetch"), std::string::npos) << report.failure->text;
-  EXPECT_EQ(report.failure->outcome_class, OutcomeClass::kFatal);
-}
-
-TEST(SourceTemplateCursor, ComesBackAsItWas) {
-  for (const Cursor& cursor : {Cursor{0, "x"}, Cursor{-7, "a:b"}, Cursor{std::numeric_limits<std::int64_t>::max(), "\n"}}) {
-    EXPECT_EQ(decode(encode(cursor)), cursor) << encode(cursor);
-  }
-}
-
-TEST(SourceTemplateCursor, RefusesWhatIsNone) {
-  for (const char* state : {"", ":", "1", "1:", "x:a", "1 :a", "99999999999999999999:a"}) {
-    EXPECT_THROW(static_cast<void>(decode(state)), CorruptCursor) << state;
-  }
+  EXPECT_EQ(sluice::testing::check_readme_table(SLUICE_CONNECTOR_DIR "/README.md", sluice::config_table<Settings>()), "");
 }
 
 TEST_F(SourceTemplateReading, RetriesTheConnectivityCheckByItsPolicy) {
   connect_failures = 4;
-  EXPECT_FALSE(source_->open(R"({"connection_string": "hush", "connect": {"max_attempts": 5, "base_delay": "1ms"}})"));
+  EXPECT_FALSE(source_->open(valid_config({{"connect", R"({"max_attempts": 5, "base_delay": "1ms"})"}})));
   EXPECT_EQ(source_.host().retries().size(), 4U);
 }
 
@@ -128,12 +109,12 @@ TEST_F(SourceTemplateReading, BeginsAtTheBeginningWithoutState) {
 }
 
 TEST_F(SourceTemplateReading, GoesOnBehindItsState) {
-  start(encode({2, "b"}));
+  start("10");
   EXPECT_EQ(drain(), Payloads{"three"});
 }
 
 TEST_F(SourceTemplateReading, RefusesACorruptStateInsteadOfBeginningAgain) {
-  const std::optional<Outcome> failure = source_->open(kSettings, "garbage");
+  const std::optional<Outcome> failure = source_->open(valid_config(), "garbage");
   ASSERT_TRUE(failure);
   EXPECT_EQ(failure->outcome_class, OutcomeClass::kFatal);
   EXPECT_FALSE(failure->hint.empty());
@@ -144,7 +125,7 @@ TEST_F(SourceTemplateReading, MovesItsCursorWithTheAcknowledgement) {
   EXPECT_EQ(payloads_of(source_->poll()), (Payloads{"one", "two"}));
   EXPECT_EQ(source_->stored_state(), std::nullopt);
   ASSERT_FALSE(source_->ack());
-  EXPECT_EQ(source_->stored_state(), encode({2, "b"}));
+  EXPECT_EQ(source_->stored_state(), "10");
   EXPECT_EQ(payloads_of(source_->poll()), Payloads{"three"});
 }
 
@@ -158,13 +139,24 @@ TEST_F(SourceTemplateReading, HandsOutALostPageAgain) {
 }
 
 TEST_F(SourceTemplateReading, LosesNothingAtAPageBorderBetweenEqualPositions) {
-  items = {{.at = {1, "a"}, .payload = "one"},
-           {.at = {5, "b"}, .payload = "two"},
-           {.at = {5, "c"}, .payload = "three"},
-           {.at = {5, "d"}, .payload = "four"},
-           {.at = {6, "a"}, .payload = "five"}};
+  items = {{.cursor = Cursor::timestamp(200, 9), .payload = "one"},
+           {.cursor = Cursor::timestamp(200, 10), .payload = "two"},
+           {.cursor = Cursor::timestamp(200, 11), .payload = "three"},
+           {.cursor = Cursor::timestamp(300, 1), .payload = "four"}};
   start();
-  EXPECT_EQ(drain(), (Payloads{"one", "two", "three", "four", "five"}));
+  EXPECT_EQ(drain(), (Payloads{"one", "two", "three", "four"}));
+}
+
+TEST_F(SourceTemplateReading, WaitsForThePollIntervalOnceItHasCaughtUp) {
+  source_.host().use_manual_clock();
+  start();
+  drain();
+  items.push_back({.cursor = Cursor::number(12), .payload = "four"});
+  fetches = 0;
+  EXPECT_EQ(drain(), Payloads{});
+  EXPECT_EQ(fetches, 0);
+  source_.host().advance(std::chrono::minutes(1));
+  EXPECT_EQ(drain(), Payloads{"four"});
 }
 
 TEST_F(SourceTemplateReading, GetsPastAPageOfUnreadableItems) {
@@ -173,7 +165,7 @@ TEST_F(SourceTemplateReading, GetsPastAPageOfUnreadableItems) {
   start();
   const PollReport passed_over = source_->poll();
   EXPECT_EQ(payloads_of(passed_over), Payloads{});
-  EXPECT_EQ(passed_over.state, encode({2, "b"}));
+  EXPECT_EQ(passed_over.state, "10");
   EXPECT_EQ(payloads_of(source_->poll()), Payloads{"three"});
 }
 
@@ -184,12 +176,13 @@ TEST_F(SourceTemplateReading, GoesOnWhereAPollWasFull) {
   EXPECT_EQ(drain(), (Payloads{"two", "three"}));
 }
 
-TEST_F(SourceTemplateReading, RefusesABackEndWithoutOrder) {
+TEST_F(SourceTemplateReading, EmitsNothingOfAnUnsortedPage) {
   std::swap(items[0], items[1]);
   start();
   const PollReport report = source_->poll();
   ASSERT_TRUE(report.failure);
-  EXPECT_EQ(report.failure->outcome_class, OutcomeClass::kFatal);
+  EXPECT_EQ(report.failure->code, "paging.order");
+  EXPECT_TRUE(report.records.empty());
 }
 
 TEST_F(SourceTemplateReading, FetchesNothingAfterCancel) {
@@ -201,4 +194,4 @@ TEST_F(SourceTemplateReading, FetchesNothingAfterCancel) {
 }
 
 }  // namespace
-}  // namespace source_template
+}  // namespace source_template_connector

@@ -11,3 +11,10 @@ set_tests_properties(Scaffold.RetriesUntilTheBackEndStarts PROPERTIES LABELS "in
 add_library(http_source_back_end OBJECT EXCLUDE_FROM_ALL http_source_back_end.cpp)
 target_include_directories(http_source_back_end PRIVATE ${CMAKE_SOURCE_DIR}/templates/source_template/src)
 target_link_libraries(http_source_back_end PRIVATE sluice::sdk)
+
+sluice_python_test(Scaffold.APagedApiLosesNoItem paged_api_test.py)
+set_tests_properties(Scaffold.APagedApiLosesNoItem PROPERTIES LABELS "integration" TIMEOUT 900)
+
+add_executable(field_reports_test field_reports_test.cpp)
+target_link_libraries(field_reports_test PRIVATE source_template_objects sluice::sdk_testing GTest::gmock GTest::gtest_main)
+gtest_discover_tests(field_reports_test DISCOVERY_MODE PRE_TEST PROPERTIES TIMEOUT 60 LABELS integration)

@@ -6,7 +6,6 @@ Usage: filling_test.py BUILD, or --prefix PREFIX, as scaffold_test.py.
 import difflib
 import glob
 import os
-import re
 import sys
 import tempfile
 
@@ -34,13 +33,7 @@ def fill(folder):
             lines += len(added)
         with open(target, "w", encoding="utf-8") as file:
             file.write(filled)
-    # The test that push is not written yet goes with it.
-    test = os.path.join(folder, "tests", f"{NAME}_test.cpp")
-    text = open(test, encoding="utf-8").read()
-    less = re.sub(r"// Goes when BackEnd::push is written.*?\n}\n\n", "", text, flags=re.DOTALL)
-    scaffold_test.check(less != text, "the template has no test that goes")
-    with open(test, "w", encoding="utf-8") as file:
-        file.write(less)
+    os.remove(os.path.join(folder, "tests", "todo_test.cpp"))
     return lines
 
 

@@ -7,7 +7,7 @@
 
 #include "back_end.hpp"
 
-namespace source_template {
+namespace source_template_connector {
 namespace {
 
 class HttpBackEnd final : public BackEnd {
@@ -17,13 +17,9 @@ class HttpBackEnd final : public BackEnd {
 
   void connect() override { get(url_ + "/health"); }
 
-  std::vector<Item> fetch(const std::optional<Cursor>& after, std::uint32_t limit) override {
-    std::vector<Item> page;
-    Cursor at{.position = 0, .id = "row"};
-    for (const sluice::JsonValue row : document_.parse(get(url_ + "/rows"))) {
-      ++at.position;
-      if (page.size() < limit && (!after || at > *after)) page.push_back({.at = at, .payload = std::string(row.text())});
-    }
+  sluice::Page fetch(const sluice::PageRequest& /*request*/) override {
+    sluice::Page page;
+    for (const sluice::JsonValue row : document_.parse(get(url_ + "/rows"))) page.items.push_back({.payload = std::string(row.text())});
     return page;
   }
 
@@ -45,4 +41,4 @@ std::unique_ptr<BackEnd> make_back_end(const Settings& settings, sluice::Context
   return std::make_unique<HttpBackEnd>(settings, context);
 }
 
-}  // namespace source_template
+}  // namespace source_template_connector

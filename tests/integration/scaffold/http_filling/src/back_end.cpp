@@ -7,7 +7,7 @@
 #include <sluice/http_client.hpp>
 #include <sluice/record_json.hpp>
 
-namespace sink_template {
+namespace sink_template_connector {
 namespace {
 
 // GET <connection_string>/health, and records as lines of JSON to POST <connection_string>/<target>. Each line's `id` is the dedup key, by
@@ -57,4 +57,4 @@ std::unique_ptr<BackEnd> make_back_end(const Settings& settings, sluice::Context
   return std::make_unique<RealBackEnd>(settings, context);
 }
 
-}  // namespace sink_template
+}  // namespace sink_template_connector

@@ -12,7 +12,7 @@
 
 #include "sink_template.hpp"
 
-namespace sink_template {
+namespace sink_template_connector {
 namespace {
 
 using sluice::Outcome;
@@ -81,5 +81,22 @@ TEST_F(RealBackEndTest, GivesUpARecordThatIsRefusedAlone) {
   EXPECT_EQ(report.failed[0].outcome.outcome_class, OutcomeClass::kPermanent);
 }
 
+// A gateway rejects large requests with an HTML page: github.com/Aiven-Open/bigquery-connector-for-apache-kafka/pull/256.
+// Halving must end at a single record: github.com/newrelic/newrelic-telemetry-sdk-java/issues/320.
+TEST_F(RealBackEndTest, HalvesARequestThatIsTooLargeAndGivesUpAnOversizedRecord) {
+  server_.emplace([](const HttpSeen& request) {
+    return request.body.size() > 2000 ? HttpReply{.status = 413, .body = "<html>Request Entity Too Large</html>"} : HttpReply{};
+  });
+  ASSERT_FALSE(open());
+  ASSERT_FALSE(sink_->assign({part_}).failure);
+  std::vector<std::string> payloads(20, std::string(300, 'x'));
+  payloads.emplace_back(3000, 'x');
+  const auto report = sink_->write(part_, payloads);
+  EXPECT_EQ(report.durable_next, 20U);
+  ASSERT_EQ(report.failed.size(), 1U);
+  EXPECT_EQ(report.failed[0].index, 20U);
+  EXPECT_EQ(report.failed[0].outcome.outcome_class, OutcomeClass::kPermanent);
+}
+
 }  // namespace
-}  // namespace sink_template
+}  // namespace sink_template_connector

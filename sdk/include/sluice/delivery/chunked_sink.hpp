@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include <sluice/sink.hpp>
+#include <sluice/size.hpp>
+
+namespace sluice {
+
+struct ChunkLimits {
+  std::uint32_t max_records = 100;
+  Size max_bytes = kMiB;  // of keys, payloads and headers; a larger record is pushed alone
+};
+
+// Base of a sink whose back end stores several records per request. It pushes each batch in order, in chunks, and reports each chunk as
+// delivered when its push returns. The first failure ends the attempt, and the daemon resumes after the delivered records. [worker]
+class ChunkedSink : public Sink {
+ public:
+  void write(const Batch& batch, WriteResult& result) final;
+
+ protected:
+  ChunkedSink(Context& context, ChunkLimits limits);
+  [[nodiscard]] Context& context() const { return context_; }
+
+  // Stores all the records or none, and returns when they are durable. After a RecordError the chunk is bisected until the rejected record
+  // is alone, which also splits a request that was too large.
+  virtual void push(const Batch& batch, std::span<const Record> records) = 0;
+
+ private:
+  void deliver(const Batch& batch, std::span<const Record> chunk, WriteResult& result);
+
+  Context& context_;
+  ChunkLimits limits_;
+  Counter delivered_;
+  std::vector<Record> records_;  // views, valid during one write
+};
+
+}  // namespace sluice

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// Reads the response of a JSON API. A response of the wrong shape throws ConnectorError, so the daemon retries the request and an error
+// page is never mistaken for an empty page.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <sluice/http_client.hpp>
+#include <sluice/json_document.hpp>
+
+namespace sluice {
+
+// Parses the body of a 2xx response. Throws for any other result, with its status and Retry-After, and for a truncated or invalid body.
+[[nodiscard]] JsonValue parse_json_response(const HttpResult& response, JsonDocument& document);
+
+// Each returns the member `name` of `object`, and throws if it is missing or has another type. An empty name means `object` itself.
+[[nodiscard]] JsonValue require_array(JsonValue object, std::string_view name = {});
+[[nodiscard]] std::int64_t require_int64(JsonValue object, std::string_view name);
+// A string, or a number as written.
+[[nodiscard]] std::string require_text(JsonValue object, std::string_view name);
+// An RFC 3339 time, as microseconds since the Unix epoch.
+[[nodiscard]] std::int64_t require_time_us(JsonValue object, std::string_view name);
+
+}  // namespace sluice

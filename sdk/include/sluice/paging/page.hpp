@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+// The request and the response of PagedSource::fetch.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <sluice/outcome.hpp>
+#include <sluice/paging/cursor.hpp>
+#include <sluice/record.hpp>
+
+namespace sluice {
+
+struct PageRequest {
+  // Return the items after this cursor, oldest first; none means from the beginning. Earlier items may be included, and are dropped.
+  // For a timestamp, ask for `time >= value()` or `(time, id) > (value(), id())`. `time > value()` loses items that share a time.
+  std::optional<Cursor> after = {};
+  // The previous page's next_token, or empty. `after` stays the same while tokens are followed.
+  std::string page_token = {};
+  // The page size to ask for. A shorter or longer page is fine.
+  std::uint32_t limit = 0;
+};
+
+struct Item {
+  // None if the back end offers only page tokens.
+  std::optional<Cursor> cursor = {};
+  std::optional<std::string> key = {};
+  std::string payload = {};
+  Format format = Format::kRaw;
+  std::int64_t event_time_us = 0;  // since the Unix epoch; 0 = unknown
+  std::vector<std::pair<std::string, std::string>> headers = {};
+  bool tombstone = false;  // the key was deleted; the record has no payload
+  // If not empty, the reason why the item cannot become a record. The item is skipped, counted, logged and shown in the status.
+  std::string problem = {};
+};
+
+struct Page {
+  std::vector<Item> items = {};
+  // The token, URL or number of the next page. Empty on the last page, and for a back end without tokens.
+  std::string next_token = {};
+  // Wait for the poll interval before the next request. Set it for a back end that returns a token even when it has no more items.
+  bool caught_up = false;
+};
+
+// Thrown by fetch when the back end no longer accepts PageRequest::page_token. The source resumes after its cursor. If its items have no
+// cursors, it starts again at the first page and shows a warning.
+class PageTokenExpired : public ConnectorError {
+ public:
+  PageTokenExpired() : ConnectorError("paging.token_expired", "the back end no longer accepts the page token") {}
+};
+
+}  // namespace sluice

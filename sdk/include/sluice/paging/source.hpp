@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include <sluice/paging/page.hpp>
+#include <sluice/source.hpp>
+
+namespace sluice {
+
+struct PagingOptions {
+  std::uint32_t page_size = 500;
+  Duration poll_interval{5'000};  // the wait after a request that found nothing new
+};
+
+// Base of a source that reads a table or an API page by page. It stores the position together with the records, emits a page again if the
+// log did not acknowledge it, drops items that it has already emitted, and waits between requests once it has caught up. [worker]
+//
+// Items that share a timestamp, and items without a cursor, are recognised by their id, key and payload. Such an item is emitted again if
+// its payload changes, so leave out fields that differ in every response.
+class PagedSource : public Source {
+ public:
+  ~PagedSource() override;
+
+  // Reads the stored position, then calls connect.
+  void open(std::optional<std::string_view> state) final;
+  void poll(const PollRequest& request, SourceWriter& writer) final;
+  void on_result(std::uint64_t batch_id, BatchResult result) final;
+
+ protected:
+  PagedSource(Context& context, PagingOptions options);
+  [[nodiscard]] Context& context() const { return context_; }
+
+  // Runs the connectivity check; see check_connectivity.
+  virtual void connect() = 0;
+  // Makes one request and changes nothing in the back end. The daemon retries after any error of outcome.hpp except FatalError and
+  // ConfigError.
+  [[nodiscard]] virtual Page fetch(const PageRequest& request) = 0;
+
+ private:
+  class Reader;
+
+  Context& context_;
+  std::unique_ptr<Reader> reader_;
+};
+
+}  // namespace sluice
