@@ -9,6 +9,7 @@
 #include "core/client/answer.hpp"
 #include "core/client/client_impl.hpp"
 #include "core/metadata/errc.hpp"
+#include "core/node/partition/retention.hpp"
 
 namespace sluice::client {
 namespace {
@@ -51,6 +52,11 @@ void fill_partition(PartitionInfo& info, Result<node::PartitionView> outcome) {
   info.next_offset = outcome->state->next_offset();
   info.gaps = outcome->state->gaps();
   info.size_bytes = outcome->size_bytes;
+  if (const auto held = node::held_offsets(*outcome->state); !held.empty()) {
+    const node::Retained stored{
+        .whole = outcome->entries->sealed_segments(), .size_bytes = info.size_bytes, .floor = info.first_offset, .next = info.next_offset};
+    for (const auto& [group, offset] : held) info.holds.push_back({group, node::bytes_from(stored, offset)});
+  }
   info.scrub.bytes = outcome->scrub->bytes();
   info.scrub.due_segments = outcome->scrub->due();
   for (const auto& [segment, error] : outcome->scrub->damage()) info.scrub.damage.push_back(error);

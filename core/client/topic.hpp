@@ -48,6 +48,18 @@ struct PartitionInfo {
   };
   Scrub scrub{};
   std::vector<partition::OffsetRange> gaps{};  // offsets that hold no record, ascending
+  // See partition::hold_name().
+  struct Hold {
+    std::string group{};
+    std::uint64_t bytes = 0;  // an estimate of the space that the group's uncommitted records take
+  };
+  std::vector<Hold> holds{};
+
+  // Null if the group has no hold.
+  [[nodiscard]] const Hold* hold_of(std::string_view group) const {
+    const auto found = std::ranges::find(holds, group, &Hold::group);
+    return found == holds.end() ? nullptr : &*found;
+  }
 
   // The number of offsets in [from, to) that are not in a gap.
   [[nodiscard]] std::uint64_t records_between(Offset from, Offset to) const {

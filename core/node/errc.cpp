@@ -26,7 +26,8 @@ const ErrorInfo& error_info(Errc code) {
        "The partition's files could not be opened, for example because of permissions, disk space or the open file limit. Sluice retries "
        "every few seconds. The message gives the cause."},
       {"node.out_of_range", ErrorKind::kConflict,
-       "The offset was deleted by retention or is past the end of the partition. The error's context gives the valid range."},
+       "The offset was deleted by retention or is past the end of the partition. The error's context gives the valid range. A mirror that "
+       "skips deleted records needs `sluice connector snapshot` afterwards."},
       {"node.busy", ErrorKind::kRetry, "The partition has too many pending requests. Retry later."},
       {"node.fatal", ErrorKind::kGiveUp,
        "A write or fsync failed, so the partition accepts no more writes and the daemon exits. Check the disk and the file that the "

@@ -34,6 +34,13 @@ inline constexpr std::size_t kSourceNameMax = kMemberNameMax + 1 + kSplitNameMax
   if (!split.empty()) name.append("/").append(split);
   return name;
 }
+// A retention hold is a source of this name without a state. If the topic waits for consumers, retention keeps what the group has not
+// committed, even beyond hard_bytes and before the group's first assignment. The hold is forgotten with the connector. Releases that do
+// not know holds store and ignore it.
+inline constexpr std::string_view kHoldSplit = "~retention-hold";
+[[nodiscard]] inline std::string hold_name(std::string_view group) {
+  return source_name(group, kHoldSplit);
+}
 inline constexpr std::size_t kWriterVersionMax = 64;
 inline constexpr std::size_t kSourceStateBytesMax = 1U << 20;
 inline constexpr std::size_t kConsumersMax = 1024;

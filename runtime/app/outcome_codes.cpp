@@ -11,6 +11,9 @@ std::span<const ErrorInfo> outcome_codes() {
       // The pipeline.
       {"config.rejected", kInvalidInput, "The connector file is invalid; the message gives the line. Fix it and run `sluice reload`."},
       {"pipeline.all_partitions_refused", kRetry, "All of the sink's partitions are offline. `sluice topic describe` shows why."},
+      {"pipeline.changes_expired", kConflict,
+       "A mirror's sink skipped change records that retention had deleted. Run `sluice connector snapshot SOURCE TABLE...`. A seek of the "
+       "sink clears the condition."},
       {"pipeline.dead_letter_ratio", kGiveUp,
        "The connector stopped because its dead-letter rate exceeded `failure.dead_letter.max_ratio`. Fix the cause of the last error, then "
        "run `sluice connector restart` and `sluice dlq retry`."},
@@ -32,6 +35,9 @@ std::span<const ErrorInfo> outcome_codes() {
        "author."},
       {"pipeline.positions_need_order", kInvalidInput,
        "The sink stores one offset per partition and needs records in order. Set ordering = \"partition\"."},
+      {"pipeline.sink_behind", kRetry,
+       "The source is paused because a sink's backlog has reached retention.hard_bytes. It resumes when the sink catches up. Fix the sink, "
+       "or purge it if it will not return."},
       {"pipeline.transform_failed", kInvalidInput,
        "A transform or format rejected the record, so `failure.record` applies. The message names the step. `sluice preview` shows the "
        "record after each step."},

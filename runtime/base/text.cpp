@@ -86,6 +86,15 @@ std::string cleaned(std::string_view raw, std::size_t bytes_max, bool was_cut) {
 
 }  // namespace
 
+std::string mask_data(std::string_view raw, std::span<const std::string> secrets) {
+  constexpr std::size_t kCommonWordBytesMax = 8;
+  std::vector<std::string> found;
+  for (const std::string& secret : secrets) {
+    if (secret.size() > kCommonWordBytesMax && raw.contains(secret)) found.push_back(secret);
+  }
+  return found.empty() ? std::string(raw) : masked(raw, /*was_cut=*/false, found);
+}
+
 std::string clean_text(std::string_view raw, std::size_t bytes_max) {
   return clean_text(raw, bytes_max, {});
 }

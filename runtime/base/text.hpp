@@ -20,4 +20,8 @@ inline constexpr std::string_view kSecretMask = "***";
 // are ignored.
 [[nodiscard]] std::string clean_text(std::string_view raw, std::size_t bytes_max, std::span<const std::string> secrets);
 
+// Masks secrets in data that a program reads, such as names and keys, and changes nothing else. It ignores secrets of up to 8 bytes:
+// those occur in ordinary data, where a mask would corrupt the value and reveal the secret.
+[[nodiscard]] std::string mask_data(std::string_view raw, std::span<const std::string> secrets);
+
 }  // namespace sluice

@@ -24,6 +24,9 @@ namespace sluice::pipeline {
 enum class State : std::uint8_t { kStarting, kConnecting, kRunning, kRetrying, kStalled, kPaused, kStopping, kStopped, kError };
 [[nodiscard]] std::string_view to_string(State state);
 
+// The condition of a source that waits for a sink.
+inline constexpr std::string_view kSinkBehindCode = "pipeline.sink_behind";
+
 // The last thing that went wrong, as the plugin or the host said it; secrets masked, valid UTF-8, bounded.
 struct Problem {
   std::string outcome_class;  // transient, permanent, ambiguous, invalid_config, cancelled, fatal
@@ -116,6 +119,7 @@ struct ConnectorStatus {
   std::vector<plugin::PluginMetric> plugin_metrics;
   std::vector<plugin::Condition> conditions{};  // that the plugin currently reports
   std::chrono::nanoseconds idle_for{0};         // sources: how long every poll has been empty
+  std::vector<plugin::TableStatus> tables{};    // that the plugin currently reports, by name
 };
 
 }  // namespace sluice::pipeline

@@ -63,6 +63,7 @@ void StatusBoard::set_plugin_status(PluginStatus fill) {
   const std::lock_guard lock(mutex_);
   if (plugin_status_) plugin_status_(status_);
   status_.conditions.clear();
+  status_.tables.clear();
   plugin_status_ = std::move(fill);
 }
 

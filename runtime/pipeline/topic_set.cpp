@@ -22,7 +22,15 @@ bool names_topic(const config::ConnectorConfig& config, const client::TopicName&
   return std::ranges::find(config.streams, name, &config::StreamConfig::name) != config.streams.end();
 }
 
+bool topic_matches(const client::TopicName& pattern, const client::TopicName& topic) {
+  return pattern.stream == topic.stream && ::fnmatch(pattern.topic.c_str(), topic.topic.c_str(), 0) == 0;
+}
+
 }  // namespace
+
+bool KnownSink::reads(const client::TopicName& topic) const {
+  return std::ranges::any_of(streams, [&](const client::TopicName& pattern) { return topic_matches(pattern, topic); });
+}
 
 bool is_pattern(const config::StreamConfig& stream) {
   return stream.name.topic.find_first_of("*?") != std::string::npos;
@@ -32,9 +40,7 @@ Result<std::vector<client::TopicInfo>> matched_topics(store::TopicAdmin& topics,
   if (std::ranges::none_of(config.streams, is_pattern)) return {};
   SLUICE_TRY(auto found, topics.list_topics());
   std::erase_if(found, [&](const client::TopicInfo& topic) {
-    const auto matches = [&](const config::StreamConfig& stream) {
-      return stream.name.stream == topic.name.stream && ::fnmatch(stream.name.topic.c_str(), topic.name.topic.c_str(), 0) == 0;
-    };
+    const auto matches = [&](const config::StreamConfig& stream) { return topic_matches(stream.name, topic.name); };
     return topic.name.stream == kDeadLetterStream || names_topic(config, topic.name) || std::ranges::none_of(config.streams, matches);
   });
   return found;

@@ -9,6 +9,15 @@
 
 namespace sluice::pipeline {
 
+// A sink that is defined on some node, whether it runs or not.
+struct KnownSink {
+  std::string key{};
+  std::vector<client::TopicName> streams{};  // names or patterns
+  bool enabled = true;
+
+  [[nodiscard]] bool reads(const client::TopicName& topic) const;
+};
+
 // A `topic_pattern` is kept in place of the topic's name, which cannot contain a wildcard.
 [[nodiscard]] bool is_pattern(const config::StreamConfig& stream);
 

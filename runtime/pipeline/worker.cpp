@@ -2,6 +2,7 @@
 #include "runtime/pipeline/worker.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 #include <fmt/format.h>
 
@@ -9,6 +10,7 @@
 #include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/record_transformer.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 
 namespace sluice::pipeline {
@@ -58,8 +60,6 @@ class ConnectorServices final : public plugin::HostServices {
   std::shared_ptr<std::atomic<bool>> woken_;
 };
 
-constexpr std::chrono::seconds kIdleWait{5};  // nothing happens on its own while paused
-
 std::string log_name(const WorkerContext& context) {
   const std::string& key = context.config->key;
   return context.share.count == 1 ? key : fmt::format("{}/{}", key, context.share.index);
@@ -70,6 +70,13 @@ std::string log_name(const WorkerContext& context) {
 std::optional<std::uint64_t> rate_of(const WorkerContext& context) {
   const auto limit = context.config->records_per_second_max;
   return limit ? std::optional(std::max<std::uint64_t>(*limit / context.share.count, 1)) : std::nullopt;
+}
+
+plugin::InstanceOptions detached_instance_options(const config::ConnectorConfig& config) {
+  return {.connector_key = config.key,
+          .secrets = config.secrets,
+          .services = std::make_shared<ConnectorServices>(config.key, std::make_shared<StatusBoard>(config, system_clock()),
+                                                          std::make_shared<Inbox>(), std::make_shared<std::atomic<bool>>(false))};
 }
 
 Worker::Worker(WorkerContext context)
@@ -116,6 +123,16 @@ void Worker::set_paused(bool paused) {
   inbox_->ring();
 }
 
+bool Worker::submit(const std::shared_ptr<PendingAction>& action) {
+  if (!actions_.push(action)) return false;
+  inbox_->ring();
+  return true;
+}
+
+void Worker::close_actions() {
+  actions_.close(Error(Errc::kBusy, fmt::format("{} is not running: it stopped before the action began", config().key)));
+}
+
 // Under the lock, so that this thread never has the last reference: destruction is the worker's.
 void Worker::cancel() {
   const std::lock_guard lock(watched_mutex_);
@@ -126,6 +143,7 @@ void Worker::cancel() {
 
 bool Worker::abandon() {
   if (!gate_.give_up()) return false;
+  close_actions();
   const std::lock_guard lock(watched_mutex_);
   if (watched_) watched_->abandon();
   return true;
@@ -140,7 +158,8 @@ void Worker::watch(const std::shared_ptr<plugin::Instance>& instance) {
     const auto live = instance.lock();
     if (!live) return;
     status.plugin_metrics = live->metrics();
-    status.conditions = live->conditions();
+    std::ranges::move(live->conditions(), std::back_inserter(status.conditions));
+    status.tables = live->tables();
   });
 }
 
@@ -165,7 +184,7 @@ Instant Worker::end_by() {
 void Worker::wait_while_paused() {
   if (!paused() || stopping()) return;
   context_.board->enter(StateTracker::Phase::kPaused);
-  while (paused() && !stopping()) wait(now() + kIdleWait);
+  while (paused() && !stopping()) wait(now() + kPausedWait);
 }
 
 std::optional<Ending> Worker::persist(const std::function<std::optional<plugin::Outcome>(std::uint32_t)>& attempt) {

@@ -15,10 +15,12 @@
 #include "core/base/random.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/config/connector_config.hpp"
+#include "runtime/pipeline/action_queue.hpp"
 #include "runtime/pipeline/call_gate.hpp"
 #include "runtime/pipeline/inbox.hpp"
 #include "runtime/pipeline/retry_schedule.hpp"
 #include "runtime/pipeline/status_board.hpp"
+#include "runtime/pipeline/topic_set.hpp"
 #include "runtime/plugin/instance.hpp"
 #include "runtime/plugin/plugin.hpp"
 #include "runtime/store/store.hpp"
@@ -39,6 +41,7 @@ struct Share {
 
 inline constexpr std::chrono::seconds kListSplitsEvery{10};
 inline constexpr std::chrono::hours kForgetSplitsAfter{1};
+inline constexpr std::chrono::seconds kPausedWait{5};  // nothing happens on its own while paused
 
 class DeadLetterWriter;
 class OutcomeWindow;
@@ -63,10 +66,14 @@ struct WorkerContext {
   RetryPolicies retries;
   std::chrono::milliseconds shutdown_deadline{30'000};  // for winding down after a failure
   Clock* clock = &system_clock();
+  std::function<std::vector<KnownSink>()> known_sinks{};  // of all nodes
 };
 
 // All instances together keep to the limit, but each may do something.
 [[nodiscard]] std::optional<std::uint64_t> rate_of(const WorkerContext& context);
+
+// For an instance that has no worker: only its log lines go anywhere.
+[[nodiscard]] plugin::InstanceOptions detached_instance_options(const config::ConnectorConfig& config);
 
 // How a worker's session ended.
 struct Ending {
@@ -88,6 +95,8 @@ class Worker {
   // Drain and end by `deadline`. The first deadline counts.
   void stop(Instant deadline);
   void set_paused(bool paused);
+  // Queues an instance action. Returns false unless the instance is open.
+  [[nodiscard]] bool submit(const std::shared_ptr<PendingAction>& action);
   // Makes the running and every later call of the plugin return soon.
   void cancel();
   // Gives up the running call, for ever: run() does not return then. False if no call was running.
@@ -109,6 +118,8 @@ class Worker {
   [[nodiscard]] std::optional<Ending> persist(const std::function<std::optional<plugin::Outcome>(std::uint32_t)>& attempt);
   // Waits while the connector is paused; answers of the core are taken meanwhile.
   void wait_while_paused();
+  // Fails the queued actions and refuses further ones.
+  void close_actions();
   // Lets `until` pass, or less if something arrives.
   void wait(Instant until) { inbox_->run(until); }
 
@@ -145,6 +156,7 @@ class Worker {
   std::shared_ptr<std::atomic<bool>> woken_;  // the plugin has something to poll
   RetrySchedule retry_;                       // of the connector as a whole
   CallGate gate_;
+  ActionQueue actions_;
   std::unique_ptr<RecordTransformer> transformer_;  // null without transforms; set under watched_mutex_
 
  private:

@@ -30,6 +30,37 @@ http::Response with_node(http::Response response, const std::string& node) {
   return http::json_response(body);
 }
 
+// Adds the items of `other[list]` that `into[list]` lacks. Of two tables with one name, a held one wins, then one that is not streaming.
+void merge_items(json::object& into, const json::object& other, std::string_view list, std::initializer_list<std::string_view> identity) {
+  const json::value* const more = other.if_contains(list);
+  if (more == nullptr) return;
+  const auto id_of = [&](const json::value& item) {
+    std::string id;
+    for (const std::string_view field : identity) id += json::serialize(item.at(field));
+    return id;
+  };
+  const auto trouble = [](const json::value& item) {
+    const json::value* const state = item.as_object().if_contains("state");
+    return std::pair(state != nullptr && *state == "held", state != nullptr && *state != "streaming");
+  };
+  json::array& items = into.emplace(list, json::array()).first->value().as_array();
+  std::map<std::string, std::size_t> places;
+  for (std::size_t i = 0; i < items.size(); ++i) places[id_of(items[i])] = i;
+  for (const json::value& item : more->as_array()) {
+    const auto [place, is_new] = places.try_emplace(id_of(item), items.size());
+    if (is_new) items.push_back(item);
+    if (trouble(item) > trouble(items[place->second])) items[place->second] = item;
+  }
+}
+
+// Each instance knows only its own conditions and tables.
+void merge_problems(json::object& into, const json::object& other) {
+  merge_items(into, other, "conditions", {"code", "subject"});
+  merge_items(into, other, "tables", {"name"});
+  const auto held = [](const json::object& of) { return of.contains("held_tables") ? of.at("held_tables").to_number<std::int64_t>() : 0; };
+  if (held(other) > held(into)) into["held_tables"] = held(other);
+}
+
 // Every instance of a sink reports all partitions, so the instance that most needs attention stands for the connector.
 bool merge_row(json::object& merged, json::object row, const std::string& node) {
   static constexpr std::array<std::string_view, 9> kByUrgency{"stopped",    "paused",   "running", "starting", "stopping",
@@ -38,7 +69,11 @@ bool merge_row(json::object& merged, json::object row, const std::string& node) 
   json::array nodes = merged.empty() ? json::array() : merged.at("nodes").as_array();
   nodes.emplace_back(node);
   const bool replaces = merged.empty() || urgency(row) > urgency(merged);
-  if (replaces) (merged = std::move(row))["node"] = node;
+  if (replaces) {
+    merged.swap(row);
+    merged["node"] = node;
+  }
+  merge_problems(merged, row);
   merged["nodes"] = std::move(nodes);
   return replaces;
 }
@@ -145,7 +180,7 @@ Result<http::Response> ApiForwarder::act_on_connector(const std::string& route, 
   for (const std::string& node : nodes) {
     SLUICE_TRY(http::Response response, call(node, route, request, kActionTimeout));
     if (failed_with(response, pipeline::Errc::kConnectorNotFound)) continue;
-    last = shared_sinks_ ? std::move(response) : with_node(std::move(response), node);
+    last = shared_sinks_ || route.ends_with(http::kRunActionRoute) ? std::move(response) : with_node(std::move(response), node);
     // Only an instance that has partitions can retry dead letters.
     if (!failed_with(*last, pipeline::Errc::kBusy) || !last->body.contains("is not running")) break;
   }

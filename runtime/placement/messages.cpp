@@ -32,11 +32,13 @@ std::optional<T> decode_with(Bytes bytes, void (*read)(const json::value&, T&)) 
 }
 
 json::object definition_json(const Definition& definition) {
-  return {{"digest", definition.digest},
-          {"pinned", definition.pinned},
-          {"sink", definition.is_sink},
-          {"plugin", definition.plugin},
-          {"topics", json::value_from(definition.topics)}};
+  json::object out{{"digest", definition.digest},
+                   {"pinned", definition.pinned},
+                   {"sink", definition.is_sink},
+                   {"plugin", definition.plugin},
+                   {"topics", json::value_from(definition.topics)}};
+  if (!definition.enabled) out["disabled"] = true;
+  return out;
 }
 
 void read_definition(const json::value& from, Definition& into) {
@@ -45,6 +47,7 @@ void read_definition(const json::value& from, Definition& into) {
   read_field(from, "sink", into.is_sink);
   read_field(from, "plugin", into.plugin);
   read_field(from, "topics", into.topics);
+  into.enabled = !from.as_object().contains("disabled");
 }
 
 }  // namespace
@@ -64,7 +67,8 @@ ByteVector encode(const ForwardedRequest& forwarded) {
   return to_bytes({{"route", forwarded.route},
                    {"query", json::value_from(request.query)},
                    {"parameters", json::value_from(request.parameters)},
-                   {"body", request.body}});
+                   {"body", request.body},
+                   {"role", http::to_string(request.role)}});
 }
 
 ByteVector encode(const http::Response& response) {
@@ -91,6 +95,10 @@ std::optional<ForwardedRequest> decode_request(Bytes bytes) {
     read_field(from, "query", into.request.query);
     read_field(from, "parameters", into.request.parameters);
     read_field(from, "body", into.request.body);
+    // The sender has checked the route's role. An older release sends none.
+    const json::value* const role = from.as_object().if_contains("role");
+    const bool is_admin = role != nullptr && json::value_to<std::string>(*role) == http::to_string(http::Role::kAdmin);
+    into.request.role = is_admin ? http::Role::kAdmin : http::Role::kReadOnly;
   });
 }
 

@@ -20,6 +20,7 @@ struct Definition {
   bool is_sink = false;
   std::string plugin{};
   std::vector<std::string> topics{};
+  bool enabled = true;
   [[nodiscard]] bool is_stored() const { return digest.starts_with(config::kStoredOrigin); }
   friend bool operator==(const Definition&, const Definition&) = default;
 };

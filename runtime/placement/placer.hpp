@@ -22,6 +22,8 @@ class Placer {
   [[nodiscard]] virtual bool has_peers() const { return false; }
   // The name of a reachable node that has a connector file with this key.
   [[nodiscard]] virtual std::optional<std::string> node_with_file(const std::string& /*key*/) { return std::nullopt; }
+  // The sinks of all nodes, on a back end that has retention holds. Must not block.
+  [[nodiscard]] virtual std::vector<pipeline::KnownSink> peer_sinks() const { return {}; }
   // Adds what an idle connector cannot see, such as an outage. Must not block.
   virtual void amend(pipeline::ConnectorStatus& /*status*/) const {}
   // Makes `router` serve all nodes, and adds GET /api/v1/cluster. The result may be null, and must not outlive this object.

@@ -20,7 +20,8 @@ constexpr std::uint64_t kDigestedBytesMax = 16U << 20;
 
 Definition definition_of(const config::ConnectorConfig& config) {
   const bool pinned = !config.node.empty() || config.node_local;
-  Definition out{.pinned = pinned, .is_sink = config.type == config::ConnectorType::kSink, .plugin = config.plugin};
+  Definition out{
+      .pinned = pinned, .is_sink = config.type == config::ConnectorType::kSink, .plugin = config.plugin, .enabled = config.enabled};
   if (config.origin.file.starts_with(config::kStoredOrigin)) {
     out.digest = config.origin.file;
   } else if (const auto text = storage::read_file(storage::posix_storage(), config.origin.file, kDigestedBytesMax)) {
@@ -88,6 +89,20 @@ std::vector<Change> SharedPlacer::apply(const pipeline::DesiredState& loaded, bo
   std::vector<Change> out(changes.size());
   std::ranges::transform(changes, out.begin(), [](const auto& item) { return item.second; });
   return out;
+}
+
+std::vector<pipeline::KnownSink> SharedPlacer::sinks_of(const Overview& overview) {
+  std::vector<pipeline::KnownSink> sinks;
+  for (const auto& [key, assignment] : overview.assignments) {
+    if (!assignment.definition.is_sink) continue;
+    pipeline::KnownSink& sink = sinks.emplace_back(pipeline::KnownSink{.key = key, .enabled = assignment.definition.enabled});
+    // Not parse_topic_name(), which rejects patterns.
+    for (const std::string& topic : assignment.definition.topics) {
+      const std::size_t slash = topic.find('/');
+      sink.streams.push_back({topic.substr(0, slash), topic.substr(slash + 1)});
+    }
+  }
+  return sinks;
 }
 
 void SharedPlacer::start_rounds(std::chrono::milliseconds pause, std::function<void(const std::stop_token&)> round) {

@@ -37,6 +37,7 @@ class SharedPlacer : public Placer {
   SharedPlacer(pipeline::Supervisor& supervisor, std::string name, std::string noun)
       : Placer(supervisor), name_(std::move(name)), noun_(std::move(noun)) {}
 
+  [[nodiscard]] static std::vector<pipeline::KnownSink> sinks_of(const Overview& overview);
   // Calls `round` on a thread of its own, with a pause before each call. The subclass must call join() in its destructor.
   void start_rounds(std::chrono::milliseconds pause, std::function<void(const std::stop_token&)> round);
   // Tells the peers which connectors this node can run.

@@ -2,6 +2,9 @@
 // Whether the table of an instance has all that this host calls. Pure.
 #pragma once
 
+#include <string_view>
+
+#include <sluice/abi/actions.h>
 #include <sluice/abi/sink.h>
 #include <sluice/abi/source.h>
 #include <sluice/abi/splits.h>
@@ -21,5 +24,14 @@ namespace sluice::plugin {
 [[nodiscard]] inline bool is_complete(const sluice_source_splits& splits) {
   return splits.struct_size >= sizeof(sluice_source_splits) && splits.list && splits.assign;
 }
+
+[[nodiscard]] inline bool is_complete(const sluice_instance_actions& actions) {
+  return actions.struct_size >= sizeof(sluice_instance_actions) && actions.run && actions.run_detached;
+}
+
+// Contract violations of an action, in the daemon and in a plugin's process.
+inline constexpr std::string_view kNoActionsTable =
+    "the connector declares actions but has no complete table for " SLUICE_EXTENSION_ACTIONS;
+inline constexpr std::string_view kActionResultRefused = "the action wrote null, or more than the limit, and ignored the error";
 
 }  // namespace sluice::plugin

@@ -20,6 +20,11 @@ namespace json = boost::json;
 constexpr std::size_t kMessageBytesMax = 4096;
 
 json::object connector_json(const ConnectorDescriptor& connector) {
+  json::array actions;
+  for (const ActionDescriptor& action : connector.actions) {
+    actions.push_back(json::object{
+        {"name", action.name}, {"summary", action.summary}, {"detached", action.is_detached}, {"changes_data", action.changes_data}});
+  }
   return {{"id", connector.id},
           {"kind", connector.is_sink ? "sink" : "source"},
           {"summary", connector.summary},
@@ -30,6 +35,8 @@ json::object connector_json(const ConnectorDescriptor& connector) {
           {"parallel", connector.parallel},
           {"node_local", connector.node_local},
           {"bulk", connector.bulk},
+          {"can_wait", connector.can_wait},
+          {"actions", std::move(actions)},
           {"batches_in_flight_max", connector.batches_in_flight_max},
           {"state_version", connector.state_version},
           {"required_extensions", json::value_from(connector.required_extensions)},
@@ -58,6 +65,13 @@ ConnectorDescriptor connector_of(const json::object& object) {
   connector.required_extensions = json::value_to<std::vector<std::string>>(object.at("required_extensions"));
   connector.refusal = text_of(object, "refusal");
   connector.config_schema_json = text_of(object, "config_schema");
+  connector.can_wait = object.at("can_wait").as_bool();
+  for (const json::value& action : object.at("actions").as_array()) {
+    connector.actions.push_back({.name = text_of(action.as_object(), "name"),
+                                 .summary = text_of(action.as_object(), "summary"),
+                                 .is_detached = action.at("detached").as_bool(),
+                                 .changes_data = action.at("changes_data").as_bool()});
+  }
   return connector;
 }
 

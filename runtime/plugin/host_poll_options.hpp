@@ -2,16 +2,21 @@
 #pragma once
 
 #include <sluice/abi/poll_options.h>
+#include <sluice/abi/record_limit.h>
 
 #include "runtime/plugin/host_table.hpp"
 #include "runtime/plugin/poll_writer.hpp"
 
 namespace sluice::plugin {
 
-// The host's side of sluice.poll-options/1: forwards to the running poll. Worker thread. Lives as long as the source instance.
+// The host's side of sluice.poll-options/1 and sluice.record-limit/1: forwards to the running poll. Worker thread. Lives as long as the
+// source instance.
 class HostPollOptions {
  public:
-  explicit HostPollOptions(HostTable& host) { host.offer(SLUICE_EXTENSION_POLL_OPTIONS, &table_); }
+  explicit HostPollOptions(HostTable& host) {
+    host.offer(SLUICE_EXTENSION_POLL_OPTIONS, &table_);
+    host.offer(SLUICE_EXTENSION_RECORD_LIMIT, &limit_table_);
+  }
   HostPollOptions(const HostPollOptions&) = delete;
   HostPollOptions& operator=(const HostPollOptions&) = delete;
 
@@ -31,6 +36,10 @@ class HostPollOptions {
     const PollWriter* const poll = static_cast<HostPollOptions*>(self)->poll_;
     return poll == nullptr ? 0 : poll->partition_count();
   }
+  static std::uint64_t on_max_record_bytes(void* self) noexcept {
+    const PollWriter* const poll = static_cast<HostPollOptions*>(self)->poll_;
+    return poll == nullptr ? 0 : poll->max_record_bytes();
+  }
 
   sluice_host_poll_options table_{.struct_size = sizeof(sluice_host_poll_options),
                                   .reserved = 0,
@@ -38,6 +47,8 @@ class HostPollOptions {
                                   .set_topic = &on_set_topic,
                                   .request_result = &on_request_result,
                                   .partition_count = &on_partition_count};
+  sluice_host_record_limit limit_table_{
+      .struct_size = sizeof(sluice_host_record_limit), .reserved = 0, .host_data = this, .max_record_bytes = &on_max_record_bytes};
   PollWriter* poll_ = nullptr;
 };
 

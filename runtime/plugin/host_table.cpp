@@ -6,8 +6,10 @@
 #include <cmath>
 #include <utility>
 
+#include <sluice/abi/actions.h>
 #include <sluice/abi/async_complete.h>
 #include <sluice/abi/poll_options.h>
+#include <sluice/abi/record_limit.h>
 #include <sluice/abi/splits.h>
 #include <sluice/abi/version.h>
 
@@ -101,6 +103,7 @@ HostTable::HostTable(Options options) : options_(std::move(options)), metrics_(s
   table_.random = &Callbacks::random;
   table_.get_extension = &Callbacks::get_extension;
   offer(SLUICE_EXTENSION_CONDITIONS, conditions_.table());
+  offer(SLUICE_EXTENSION_TABLES, tables_.table());
 }
 
 std::uint32_t HostTable::register_metric(std::int32_t kind, std::string_view name) {
@@ -145,7 +148,8 @@ std::vector<PluginMetric> HostTable::metrics() const {
 
 bool host_has_extension(std::string_view id) {
   return id == SLUICE_EXTENSION_ASYNC_COMPLETE || id == SLUICE_EXTENSION_SPLITS || id == SLUICE_EXTENSION_CONDITIONS ||
-         id == SLUICE_EXTENSION_POLL_OPTIONS;
+         id == SLUICE_EXTENSION_POLL_OPTIONS || id == SLUICE_EXTENSION_TABLES || id == SLUICE_EXTENSION_RECORD_LIMIT ||
+         id == SLUICE_EXTENSION_ACTIONS;
 }
 
 }  // namespace sluice::plugin

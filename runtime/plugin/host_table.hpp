@@ -19,6 +19,7 @@
 #include "core/base/random.hpp"
 #include "runtime/plugin/conditions.hpp"
 #include "runtime/plugin/outcome.hpp"
+#include "runtime/plugin/table_set.hpp"
 
 namespace sluice::plugin {
 
@@ -78,6 +79,7 @@ class HostTable {
   void silence() { silent_.store(true, std::memory_order_release); }
 
   [[nodiscard]] ConditionSet& conditions() { return conditions_; }
+  [[nodiscard]] TableSet& tables() { return tables_; }
   [[nodiscard]] std::vector<PluginMetric> metrics() const;
   struct MetricSample {
     std::string_view name;  // as long as the table
@@ -102,6 +104,7 @@ class HostTable {
 
   Options options_;
   ConditionSet conditions_{*options_.clock, options_.secrets};
+  TableSet tables_{options_.secrets};
   sluice_host table_{};
   std::vector<std::pair<std::string_view, const void*>> extensions_;
   std::atomic<bool> silent_{false};

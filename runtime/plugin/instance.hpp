@@ -45,6 +45,11 @@ struct CallOptions {
   Clock::Monotonic deadline = kNoDeadline;
 };
 
+struct ActionCall {
+  std::string name;
+  std::string arguments;  // a JSON object
+};
+
 // The plugin's call that runs right now.
 struct RunningCall {
   std::string_view name;  // "open", "write", "poll", …
@@ -101,8 +106,10 @@ class InstanceCore {
   // Held around [control] calls; nothing to hold without a library.
   [[nodiscard]] std::unique_lock<std::mutex> control() const;
   // The plugin's own functions, which may throw.
-  virtual void destroy_plugin() = 0;  // [control]
-  virtual void cancel_plugin() = 0;   // [any-thread]
+  virtual void destroy_plugin() = 0;                                       // [control]
+  virtual void cancel_plugin() = 0;                                        // [any-thread]
+  [[nodiscard]] virtual const void* plugin_extension(const char* id) = 0;  // [any-thread]
+  [[nodiscard]] virtual void* plugin_self() const = 0;
 
   // The outcome of a call that the host does not make any more.
   [[nodiscard]] Outcome cancelled_outcome(const char* name) const;
@@ -153,9 +160,14 @@ class Instance {
   [[nodiscard]] std::optional<RunningCall> running_call() const { return core_->running_call(); }
   [[nodiscard]] std::vector<PluginMetric> metrics() const { return core_->host().metrics(); }
   [[nodiscard]] std::vector<Condition> conditions() const { return core_->host().conditions().list(); }
+  [[nodiscard]] std::vector<TableStatus> tables() const { return core_->host().tables().list(); }
   // Gives up on a call that never returns: from now on the plugin's calls to its host do nothing, and destruction leaks the plugin's side.
   void abandon() { core_->set_abandoned(); }
   [[nodiscard]] bool abandoned() const { return core_->abandoned(); }
+
+  // [worker] Both return a JSON object in which secrets are masked. act() needs an open instance, act_detached() one that stays closed.
+  [[nodiscard]] CallResult<std::string> act(const ActionCall& action, const CallOptions& call);
+  [[nodiscard]] CallResult<std::string> act_detached(std::string_view config_json, const ActionCall& action, const CallOptions& call);
 
  protected:
   explicit Instance(std::unique_ptr<InstanceCore> core) : core_(std::move(core)) {}

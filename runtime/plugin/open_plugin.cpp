@@ -10,6 +10,7 @@
 #include <system_error>
 
 #include <fmt/format.h>
+#include <sluice/abi/traits.h>
 
 #include "runtime/base/text.hpp"
 #include "runtime/plugin/host_table.hpp"
@@ -154,6 +155,34 @@ Result<ConnectorDescriptor> read_connector(const sluice_connector_factory& facto
   return out;
 }
 
+Result<void> read_traits(const void* table, const sluice_connector_factory* factory, std::uint32_t index, std::string_view name,
+                         ConnectorDescriptor& out) {
+  // A plugin for an earlier host may return its connector factory for every id.
+  if (table == nullptr || table == factory) return {};
+  const auto& traits = *static_cast<const sluice_traits_factory*>(table);
+  const auto invalid = [&](std::string_view why) {
+    return fail(Errc::kBadDescriptor, fmt::format("{}: connector '{}': {}", name, out.id, why));
+  };
+  if (traits.struct_size < sizeof traits || traits.flags == nullptr || traits.action == nullptr)
+    return invalid("its table for " SLUICE_TRAITS_FACTORY_ID " is too short or lacks a function");
+  out.can_wait = !out.is_sink && (traits.flags(index) & SLUICE_TRAIT_CAN_WAIT) != 0;
+  for (std::uint32_t number = 0; const sluice_action* const action = traits.action(index, number); ++number) {
+    if (number == SLUICE_ACTIONS_MAX) return invalid(fmt::format("it has more than {} actions", SLUICE_ACTIONS_MAX));
+    if (action->struct_size < sizeof(sluice_action)) return invalid(fmt::format("its action {} is too short", number));
+    const std::string id = static_text(action->name);
+    if (!is_id(id) || id.size() > SLUICE_ACTION_NAME_MAX_BYTES || out.action(id) != nullptr) {
+      return invalid(
+          fmt::format("the action name '{}' is repeated, longer than {} bytes or not [a-z][a-z0-9_]*", id, SLUICE_ACTION_NAME_MAX_BYTES));
+    }
+    if (action->kind != SLUICE_ACTION_INSTANCE && action->kind != SLUICE_ACTION_DETACHED) continue;
+    out.actions.push_back({.name = id,
+                           .summary = static_text(action->summary),
+                           .is_detached = action->kind == SLUICE_ACTION_DETACHED,
+                           .changes_data = (action->flags & SLUICE_ACTION_CHANGES_DATA) != 0});
+  }
+  return {};
+}
+
 Result<const sluice_connector_factory*> read_factory(const sluice_entry& entry, std::string_view name) {
   const auto* factory = static_cast<const sluice_connector_factory*>(entry.get_factory(SLUICE_CONNECTOR_FACTORY_ID));
   if (factory == nullptr) return fail(Errc::kBadDescriptor, fmt::format("{} offers no '{}'", name, SLUICE_CONNECTOR_FACTORY_ID));
@@ -205,6 +234,11 @@ Error load_error(std::string_view text, const std::filesystem::path& file, std::
 
 }  // namespace
 
+const ActionDescriptor* ConnectorDescriptor::action(std::string_view name) const {
+  const auto found = std::ranges::find(actions, name, &ActionDescriptor::name);
+  return found == actions.end() ? nullptr : &*found;
+}
+
 Result<OpenedPlugin> open_entry(const sluice_entry& entry, std::string_view name) {
   try {
     SLUICE_CHECK(check_versions(entry, name));
@@ -223,6 +257,7 @@ Result<OpenedPlugin> open_entry(const sluice_entry& entry, std::string_view name
     SLUICE_TRY(opened.factory, read_factory(entry, name));
     for (std::uint32_t i = 0; i < opened.factory->count; ++i) {
       SLUICE_TRY(ConnectorDescriptor connector, read_connector(*opened.factory, i, name));
+      SLUICE_CHECK(read_traits(entry.get_factory(SLUICE_TRAITS_FACTORY_ID), opened.factory, i, name, connector));
       for (const ConnectorDescriptor& other : opened.description.connectors) {
         if (other.id == connector.id)
           return fail(Errc::kBadDescriptor, fmt::format("{} contains two connectors named '{}'", name, connector.id));

@@ -37,6 +37,13 @@ enum class Errc : std::uint8_t {
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 
+struct ActionDescriptor {
+  std::string name;
+  std::string summary;
+  bool is_detached = false;
+  bool changes_data = false;
+};
+
 struct ConnectorDescriptor {
   std::string id;
   bool is_sink = false;
@@ -53,6 +60,11 @@ struct ConnectorDescriptor {
   std::string config_schema_json;
   std::vector<std::string> required_extensions;  // of the host, by id
   std::string refusal;                           // why this host cannot run the connector (an extension it lacks), or empty
+  bool can_wait = false;                         // sources: the origin keeps unread data
+  std::vector<ActionDescriptor> actions{};
+
+  // Null if there is no such action.
+  [[nodiscard]] const ActionDescriptor* action(std::string_view name) const;
 };
 
 struct PluginDescription {

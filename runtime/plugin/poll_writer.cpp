@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/plugin/poll_writer.hpp"
 
+#include <algorithm>
 #include <span>
 #include <utility>
 
@@ -82,6 +83,11 @@ sluice_status PollWriter::request_result() noexcept {
   }
   report_.result_requested = true;
   return SLUICE_OK;
+}
+
+std::uint64_t PollWriter::max_record_bytes() const {
+  constexpr std::uint64_t kHeaderOverhead = 16 * HeadersView::kPrefixBytes;
+  return std::max<std::uint64_t>(options_.record_bytes_max, kHeaderOverhead + 1) - kHeaderOverhead;
 }
 
 std::string PollWriter::malformed(const sluice_record& record) {

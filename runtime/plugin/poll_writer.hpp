@@ -29,6 +29,8 @@ class PollWriter {
   [[nodiscard]] sluice_status set_topic(sluice_text topic) noexcept;
   [[nodiscard]] sluice_status request_result() noexcept;
   [[nodiscard]] std::uint32_t partition_count() const { return request_.partitions; }
+  // As sluice.record-limit/1 defines it.
+  [[nodiscard]] std::uint64_t max_record_bytes() const;
   // Where the next append goes; empty for the output's own topic.
   [[nodiscard]] const std::string& topic() const { return topic_; }
   // `failure`: the verdict on the call's status.

@@ -22,6 +22,8 @@ struct SinkInstance::Core final : InstanceCore {
   }
   void destroy_plugin() override { sink.destroy(sink.self); }
   void cancel_plugin() override { sink.cancel(sink.self); }
+  const void* plugin_extension(const char* id) override { return sink.get_extension(sink.self, id); }
+  void* plugin_self() const override { return sink.self; }
 
   sluice_sink sink{};                        // a copy: a plugin that overwrites its table changes nothing here
   const sluice_sink_async* async = nullptr;  // null: it has write
@@ -79,6 +81,7 @@ CallResult<void> SinkInstance::open(std::string_view config_json, const CallOpti
   Core& core = this->core();
   if (core.cancelled()) return std::unexpected(core.cancelled_outcome("open"));
   core.host().conditions().clear();
+  core.host().tables().clear();
   return core.simple_call("open", [&](const sluice_outcome_writer* failure) {
     const sluice_call abi_call = InstanceCore::call_of(call);
     return core.sink.open(core.sink.self, &abi_call, {config_json.data(), config_json.size()}, failure);

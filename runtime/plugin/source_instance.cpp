@@ -5,6 +5,7 @@
 
 #include "core/base/assert.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/plugin/bounded_bytes.hpp"
 #include "runtime/plugin/complete_table.hpp"
 #include "runtime/plugin/host_poll_options.hpp"
 #include "runtime/plugin/host_splits.hpp"
@@ -18,6 +19,8 @@ struct SourceInstance::Core final : InstanceCore {
       : InstanceCore(std::move(plugin), std::move(options)), host_splits(host()) {}
   void destroy_plugin() override { source.destroy(source.self); }
   void cancel_plugin() override { source.cancel(source.self); }
+  const void* plugin_extension(const char* id) override { return source.get_extension(source.self, id); }
+  void* plugin_self() const override { return source.self; }
 
   sluice_source source{};                        // a copy: a plugin that overwrites its table changes nothing here
   const sluice_source_splits* splits = nullptr;  // null: it reads its origin as a whole
@@ -33,37 +36,6 @@ sluice_source_state abi_state(const SavedState& state) {
           .version = state.version,
           .bytes = {reinterpret_cast<const std::uint8_t*>(state.bytes.data()), state.bytes.size()}};
 }
-
-// Collects what migrate_state writes, up to a limit.
-class StateBytes {
- public:
-  explicit StateBytes(std::size_t bytes_max) : bytes_max_(bytes_max) {
-    writer_ = {.struct_size = sizeof(sluice_bytes_writer), .reserved = 0, .host_data = this, .write = &StateBytes::on_write};
-  }
-  StateBytes(const StateBytes&) = delete;
-  StateBytes& operator=(const StateBytes&) = delete;
-
-  [[nodiscard]] const sluice_bytes_writer* writer() const { return &writer_; }
-  [[nodiscard]] bool refused() const { return refused_; }
-  [[nodiscard]] ByteVector take() { return std::move(bytes_); }
-
- private:
-  static sluice_status on_write(void* self, const void* ptr, std::uint64_t len) noexcept {
-    auto& state = *static_cast<StateBytes*>(self);
-    if (state.refused_ || (ptr == nullptr && len > 0) || len > state.bytes_max_ - state.bytes_.size()) {
-      state.refused_ = true;
-      return SLUICE_FAILED;
-    }
-    const auto* from = static_cast<const std::byte*>(ptr);
-    state.bytes_.insert(state.bytes_.end(), from, from + len);
-    return SLUICE_OK;
-  }
-
-  std::size_t bytes_max_;
-  sluice_bytes_writer writer_{};
-  ByteVector bytes_;
-  bool refused_ = false;
-};
 
 }  // namespace
 
@@ -125,7 +97,7 @@ CallResult<std::unique_ptr<SourceInstance>> SourceInstance::create(std::unique_p
 // Worker calls take the core at their beginning and never look at `this` again: an abandoned instance may be gone when its call returns.
 CallResult<ByteVector> SourceInstance::migrate_state(const SavedState& from, const CallOptions& call) {
   Core& core = this->core();
-  StateBytes migrated(core.options().state_bytes_max);
+  BoundedBytes migrated(core.options().state_bytes_max);
   const auto done = core.simple_call_unless_cancelled("migrate_state", [&](const sluice_outcome_writer* failure) {
     const sluice_call abi_call = InstanceCore::call_of(call);
     const sluice_source_state state = abi_state(from);
@@ -142,6 +114,7 @@ CallResult<ByteVector> SourceInstance::migrate_state(const SavedState& from, con
 CallResult<void> SourceInstance::open(std::string_view config_json, const std::optional<SavedState>& state, const CallOptions& call) {
   Core& core = this->core();
   core.host().conditions().clear();
+  core.host().tables().clear();
   return core.simple_call_unless_cancelled("open", [&](const sluice_outcome_writer* failure) {
     const sluice_call abi_call = InstanceCore::call_of(call);
     const sluice_source_state saved = state ? abi_state(*state) : sluice_source_state{};

@@ -37,6 +37,8 @@ class TopicAdmin {
   [[nodiscard]] virtual Result<std::vector<client::TopicInfo>> list_topics() = 0;
   // Whether the back end removes records that a later one with the same key replaces.
   [[nodiscard]] virtual bool is_compacted(const client::TopicName& /*name*/) { return false; }
+  // Whether retention honours the holds that partition::hold_name() describes.
+  [[nodiscard]] virtual bool has_retention_holds() const { return false; }
 };
 
 struct PartitionBatch {

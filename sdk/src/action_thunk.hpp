@@ -30,7 +30,9 @@ sluice_status run_action(Instance& instance, std::int32_t kind, const sluice_cal
       throw FatalError("action.result_too_large", "the action's result of " + std::to_string(result.size()) + " bytes is above the limit");
     }
   };
-  return guarded("an action", instance.context, call, body, report_to(failure));
+  // Not report_to(): scope record must survive, because it marks invalid arguments.
+  const auto report = [failure](const sluice_outcome& outcome) noexcept { failure->fail(failure->host_data, &outcome); };
+  return guarded("an action", instance.context, call, body, report);
 }
 
 // Returns null if the connector has no actions. `Instance` has `registration`, `context` and `opened()`.

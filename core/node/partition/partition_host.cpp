@@ -48,7 +48,8 @@ PartitionView PartitionHost::view() const {
   return {.state = &state_,
           .first_offset = std::max(state_.floor_offset(), group_.log().first_offset()),
           .size_bytes = group_.log().size_bytes(),
-          .scrub = &scrub_};
+          .scrub = &scrub_,
+          .entries = &group_.log()};
 }
 
 Result<PartitionView> PartitionHost::inspect() const {

@@ -62,6 +62,7 @@ struct PartitionView {
   Offset first_offset;  // the earliest that can be read
   std::uint64_t size_bytes;
   const log::ScrubRecord* scrub;
+  const log::EntryLog* entries = nullptr;
   Epoch begun{};  // after a numbered op that begins a tenure: of that one, which may be over if the op was sent again
 };
 

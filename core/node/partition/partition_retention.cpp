@@ -35,12 +35,15 @@ void PartitionHost::on_retention_confirmed(bool confirmed) {
 Retained PartitionHost::retained() const {
   Offset unread = state_.next_offset();
   for (const auto& [group, position] : state_.consumers()) unread = std::min(unread, position.committed_next);
+  std::optional<Offset> held;
+  for (const auto& [group, offset] : held_offsets(state_)) held = std::min(held.value_or(offset), offset);
   return {.whole = group_.log().sealed_segments(),
           .size_bytes = group_.log().size_bytes(),
           .last_timestamp = state_.last_timestamp(),
           .floor = state_.floor_offset(),
           .next = state_.next_offset(),
-          .unread = unread};
+          .unread = unread,
+          .held = held};
 }
 
 void PartitionHost::apply_retention(bool confirmed) {

@@ -27,8 +27,9 @@ RetentionVerdict judge_retention(const metadata::RetentionOptions& options, cons
   const auto expired = [&](TimestampUs newest) {
     return options.age && (until_expired(*options.age, newest, now).count() == 0 || SLUICE_MUTATED(kExpiredEarly));
   };
+  const auto is_held = [&](Offset end) { return options.wait_for_consumers && partition.held && end > *partition.held; };
   const auto is_read = [&](Offset end) {
-    return !options.wait_for_consumers || end <= partition.unread || SLUICE_MUTATED(kRetentionOvertakes);
+    return !options.wait_for_consumers || (end <= partition.unread && !is_held(end)) || SLUICE_MUTATED(kRetentionOvertakes);
   };
 
   TimestampUs oldest_end = partition.last_timestamp;  // of the first segment that stays
@@ -36,7 +37,7 @@ RetentionVerdict judge_retention(const metadata::RetentionOptions& options, cons
   for (const log::EntryLog::SegmentInfo& segment : partition.whole) {
     const bool is_trimmed = segment.next_offset <= partition.floor;
     const bool goes = (exceeds(options.bytes) || expired(segment.last_timestamp)) && is_read(segment.next_offset);
-    if (!is_trimmed && !goes && (!exceeds(options.hard_bytes) || SLUICE_MUTATED(kHardBytesWait))) {
+    if (!is_trimmed && !goes && (!exceeds(options.hard_bytes) || is_held(segment.next_offset) || SLUICE_MUTATED(kHardBytesWait))) {
       oldest_end = segment.last_timestamp;
       active_too = false;
       break;
@@ -55,6 +56,33 @@ RetentionVerdict judge_retention(const metadata::RetentionOptions& options, cons
     verdict.look_again = std::clamp(*verdict.look_again, kRetentionLookMin, kRetentionLookMax);
   }
   return verdict;
+}
+
+std::map<std::string, Offset> held_offsets(const partition::PartitionState& state) {
+  std::map<std::string, Offset> held;
+  for (const auto& [name, source] : state.sources()) {
+    if (source.state || partition::split_of(name) != partition::kHoldSplit) continue;
+    const std::string group(partition::key_of(name));
+    const auto consumer = state.consumers().find(group);
+    held[group] = std::max(state.floor_offset(), consumer == state.consumers().end() ? Offset(0) : consumer->second.committed_next);
+  }
+  return held;
+}
+
+std::uint64_t bytes_from(const Retained& partition, Offset from) {
+  std::uint64_t remaining = partition.size_bytes;
+  Offset begin = partition.floor;
+  const auto with_part_of = [&](std::uint64_t bytes, Offset end) {
+    const double share = static_cast<double>(end - std::max(from, begin)) / static_cast<double>(end - begin);
+    return remaining - bytes + static_cast<std::uint64_t>(share * static_cast<double>(bytes));
+  };
+  for (const log::EntryLog::SegmentInfo& segment : partition.whole) {
+    const std::uint64_t bytes = std::min(remaining, segment.bytes);
+    if (segment.next_offset > std::max(from, begin)) return with_part_of(bytes, segment.next_offset);
+    remaining -= bytes;
+    begin = std::max(begin, segment.next_offset);
+  }
+  return partition.next > std::max(from, begin) ? with_part_of(remaining, partition.next) : 0;
 }
 
 bool roll_is_due(const metadata::RetentionOptions& options, TimestampUs since, TimestampUs now) {

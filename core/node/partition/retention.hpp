@@ -3,12 +3,15 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "core/base/ids.hpp"
 #include "core/log/entry_log.hpp"
 #include "core/metadata/topic.hpp"
+#include "core/partition/partition_state.hpp"
 
 namespace sluice::node {
 
@@ -24,7 +27,8 @@ struct Retained {
   TimestampUs last_timestamp{};                     // of the newest entry
   Offset floor{};                                   // everything below is trimmed
   Offset next{};
-  Offset unread{};  // the first one that a consumer has not committed; `next` without consumers
+  Offset unread{};               // the first one that a consumer has not committed; `next` without consumers
+  std::optional<Offset> held{};  // the first one that a consumer with a hold has not committed
 };
 
 struct RetentionVerdict {
@@ -34,8 +38,14 @@ struct RetentionVerdict {
 };
 
 // What has to go now: whole leading segments. By size and by age, but not what a consumer has not read, if the topic waits for consumers;
-// and beyond hard_bytes all the same. Pure.
+// and beyond hard_bytes all the same, unless that consumer has a hold. Pure.
 [[nodiscard]] RetentionVerdict judge_retention(const metadata::RetentionOptions& options, const Retained& partition, TimestampUs now);
+
+// The first offset that each group with a retention hold has not committed.
+[[nodiscard]] std::map<std::string, Offset> held_offsets(const partition::PartitionState& state);
+
+// Estimates the space of the records from `from` on. Within a segment, it assumes that all records have the same size.
+[[nodiscard]] std::uint64_t bytes_from(const Retained& partition, Offset from);
 
 // Whether the next entry begins a segment because the active one, whose first entry is of `since`, has taken entries for long enough.
 [[nodiscard]] bool roll_is_due(const metadata::RetentionOptions& options, TimestampUs since, TimestampUs now);

@@ -82,6 +82,7 @@ Router make_router(Api& api, const std::vector<std::string>& allowed_hosts) {
   add_topic_routes(router, api);
   add_record_routes(router, api);
   add_connector_routes(router, api);
+  add_action_routes(router, api);
   add_definition_routes(router, api);
   add_authoring_routes(router, api);
   add_reload_routes(router, api);

@@ -59,6 +59,7 @@ void add_health_routes(Router& router, Api& api);
 void add_topic_routes(Router& router, Api& api);
 void add_record_routes(Router& router, Api& api);
 void add_connector_routes(Router& router, Api& api);
+void add_action_routes(Router& router, Api& api);
 void add_definition_routes(Router& router, Api& api);
 void add_authoring_routes(Router& router, Api& api);
 void add_reload_routes(Router& router, Api& api);

@@ -26,6 +26,44 @@ std::string valid_utf8(const std::string& text) {
   return is_utf8(text) ? text : clean_text(text, 4 * text.size());
 }
 
+unsigned status_of_kind(ErrorKind kind) {
+  switch (kind) {
+    case ErrorKind::kRetry:
+      return 503;
+    case ErrorKind::kInvalidInput:
+      return 400;
+    case ErrorKind::kNotFound:
+      return 404;
+    case ErrorKind::kConflict:
+      return 409;
+    case ErrorKind::kCorrupt:
+    case ErrorKind::kGiveUp:
+      break;
+  }
+  return 500;
+}
+
+Response problem_document(unsigned status, const ErrorInfo& info, const std::string& detail,
+                          const std::vector<std::pair<std::string, std::string>>& pairs) {
+  boost::json::object document;
+  document["type"] = fmt::format("urn:sluice:error:{}", info.name);
+  document["title"] = std::string(to_string(info.kind));
+  document["status"] = status;
+  document["detail"] = valid_utf8(detail);
+  document["code"] = std::string(info.name);
+  document["hint"] = std::string(info.explanation);
+  if (!pairs.empty()) {
+    boost::json::object context;
+    for (const auto& [key, value] : pairs) context[key] = valid_utf8(value);
+    document["context"] = std::move(context);
+  }
+  Response response{
+      .status = status, .content_type = std::string(kProblemJson), .body = boost::json::serialize(document) + "\n", .headers = {}};
+  if (status == 401) response.headers.emplace_back("WWW-Authenticate", "Bearer realm=\"sluice\"");
+  if (status == 503) response.headers.emplace_back("Retry-After", "1");
+  return response;
+}
+
 }  // namespace
 
 std::optional<std::string_view> Response::header(std::string_view name) const {
@@ -70,20 +108,7 @@ unsigned http_status(const Error& error) {
   if (error.is(Errc::kLengthRequired)) return 411;
   if (error.is(sluice::Errc::kTimeout)) return 504;
   if (error.is(sluice::Errc::kShuttingDown)) return 503;
-  switch (error.kind()) {
-    case ErrorKind::kRetry:
-      return 503;
-    case ErrorKind::kInvalidInput:
-      return 400;
-    case ErrorKind::kNotFound:
-      return 404;
-    case ErrorKind::kConflict:
-      return 409;
-    case ErrorKind::kCorrupt:
-    case ErrorKind::kGiveUp:
-      break;
-  }
-  return 500;
+  return status_of_kind(error.kind());
 }
 
 Response problem(const Error& error) {
@@ -91,23 +116,11 @@ Response problem(const Error& error) {
 }
 
 Response problem(unsigned status, const Error& error) {
-  boost::json::object document;
-  document["type"] = fmt::format("urn:sluice:error:{}", error.code());
-  document["title"] = std::string(to_string(error.kind()));
-  document["status"] = status;
-  document["detail"] = valid_utf8(error.message());
-  document["code"] = std::string(error.code());
-  document["hint"] = std::string(error.explanation());
-  if (!error.context().empty()) {
-    boost::json::object context;
-    for (const auto& [key, value] : error.context()) context[key] = valid_utf8(value);
-    document["context"] = std::move(context);
-  }
-  Response response{
-      .status = status, .content_type = std::string(kProblemJson), .body = boost::json::serialize(document) + "\n", .headers = {}};
-  if (status == 401) response.headers.emplace_back("WWW-Authenticate", "Bearer realm=\"sluice\"");
-  if (status == 503) response.headers.emplace_back("Retry-After", "1");
-  return response;
+  return problem_document(status, {error.code(), error.kind(), error.explanation()}, error.message(), error.context());
+}
+
+Response problem(const ErrorInfo& info, const std::string& detail) {
+  return problem_document(status_of_kind(info.kind), info, detail, {});
 }
 
 }  // namespace sluice::http

@@ -52,5 +52,7 @@ struct Response {
 [[nodiscard]] unsigned http_status(const Error& error);
 [[nodiscard]] Response problem(const Error& error);
 [[nodiscard]] Response problem(unsigned status, const Error& error);
+// For a code that is in no table of Sluice, such as that of a plugin.
+[[nodiscard]] Response problem(const ErrorInfo& info, const std::string& detail);
 
 }  // namespace sluice::http

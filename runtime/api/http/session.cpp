@@ -260,7 +260,7 @@ class Session {
     std::size_t& in_flight = place_->anonymous ? shared_.anonymous_requests_in_flight : shared_.requests_in_flight;
     if (in_flight >= kRequestsInFlightMax || (route.waits && shared_.waiting_requests >= kWaitingRequestsMax)) {
       co_return problem(
-          Error(Errc::kBusy, route.waits ? "too many requests are waiting for records" : "too many requests are being served"));
+          Error(Errc::kBusy, route.waits ? "too many requests are waiting for records or actions" : "too many requests are being served"));
     }
     in_flight += 1;
     shared_.waiting_requests += route.waits ? 1 : 0;

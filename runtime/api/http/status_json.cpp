@@ -131,6 +131,20 @@ json::array conditions_json(const std::vector<plugin::Condition>& conditions) {
   return out;
 }
 
+json::array tables_json(const std::vector<plugin::TableStatus>& tables) {
+  json::array out;
+  for (const plugin::TableStatus& table : tables) {
+    out.push_back(json::object{{"name", table.name},
+                               {"state", table.state},
+                               {"rows_done", table.rows_done},
+                               {"rows_total", table.rows_total},
+                               {"lag_ms", table.lag_ms},
+                               {"text", table.text},
+                               {"hint", table.hint}});
+  }
+  return out;
+}
+
 void put_identity(json::object& out, const ConnectorStatus& status) {
   out["key"] = status.key;
   // A definition that was rejected may not even say what it is.
@@ -140,6 +154,7 @@ void put_identity(json::object& out, const ConnectorStatus& status) {
   out["state"] = pipeline::to_string(status.state);
   out["since"] = format_rfc3339(status.since);
   out["conditions"] = conditions_json(status.conditions);
+  out["held_tables"] = std::ranges::count_if(status.tables, &plugin::TableStatus::is_held);
   out["config_rejected"] = status.config_rejected.empty() ? json::value(nullptr) : json::value(status.config_rejected);
 }
 
@@ -234,6 +249,7 @@ json::object connector_json(const ConnectorStatus& status) {
       shown.get_array().emplace_back(metric.value);
     }
   }
+  out["tables"] = tables_json(status.tables);
   out["plugin_metrics"] = std::move(plugin_metrics);
   return out;
 }
@@ -285,14 +301,17 @@ json::object why_json(const ConnectorStatus& status, TimestampUs now) {
     row["problem"] = problem_or_null(partition.problem);
     waiting.push_back(std::move(row));
   }
+  out["tables"] = tables_json(status.tables);
   out["waiting"] = std::move(waiting);
   // The last error may be long over; what to do about it is of interest while it holds the connector back.
   const bool held = status.state == State::kRetrying || status.state == State::kConnecting || status.state == State::kStalled ||
                     status.state == State::kError;
-  const bool mends = held && status.last_error && !status.last_error->hint.empty();
+  const bool waits_for_sink =
+      status.state == State::kStalled && std::ranges::count(status.conditions, pipeline::kSinkBehindCode, &plugin::Condition::code) > 0;
+  const bool mends = held && !waits_for_sink && status.last_error && !status.last_error->hint.empty();
   std::string hint = mends ? status.last_error->hint : std::string(hint_for(status));
   if (const auto place = hint.find("KEY"); !mends && place != std::string::npos) hint.replace(place, 3, status.key);
-  out["hint"] = hint;
+  out["hint"] = waits_for_sink ? "The source resumes when the sink has caught up. No records are lost in the meantime." : hint;
   out["state_seconds"] = static_cast<double>(std::max<std::int64_t>(now.value() - status.since.value(), 0)) / 1e6;
   return out;
 }

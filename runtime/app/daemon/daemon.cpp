@@ -123,9 +123,11 @@ class Daemon {
                                                                              .shutdown_deadline = connector_deadline,
                                                                              .crashes = crashes ? *crashes : nullptr,
                                                                              .check_plugins = options_.check_plugins,
-                                                                             .amend_status = [this](pipeline::ConnectorStatus& status) {
-                                                                               if (placer_) placer_->amend(status);
-                                                                             }});
+                                                                             .amend_status =
+                                                                                 [this](pipeline::ConnectorStatus& status) {
+                                                                                   if (placer_) placer_->amend(status);
+                                                                                 },
+                                                                             .peer_sinks = [this] { return placer_->peer_sinks(); }});
     placer_ = backend_->make_placer(*supervisor_);
     if (options_.until_drained) drain_watch_.emplace(*supervisor_, *store_, std::chrono::duration<double>(options_.idle_seconds));
     make_connector_inputs();

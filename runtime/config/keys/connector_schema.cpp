@@ -316,7 +316,8 @@ std::vector<Schema> topic_members() {
                     .default_toml = "true"},
                    {.name = "hard_bytes",
                     .kind = Kind::kSize,
-                    .description = "Partition size above which old segments are deleted even if a sink has not committed them.",
+                    .description = "Partition size above which old segments are deleted even if a sink has not committed them. A source "
+                                   "that can wait, such as `postgres_cdc_source`, is paused instead.",
                     .default_toml = "\"10GiB\"",
                     .minimum = kMiBytes,
                     .maximum = 1024 * kTiBytes}}},

@@ -92,7 +92,9 @@ void PartitionReader::on_read_failed(const Error& error) {
           "{} records of partition {} of {} were removed by retention before they were read: the next offset is {}, the earliest left is "
           "{}",
           *earliest - from, assignment_.partition, client::to_string(assignment_.topic), from, *earliest);
-      outcome.hint = "Set on_out_of_range = \"earliest\" to continue and count them as expired.";
+      outcome.hint =
+          "Set on_out_of_range = \"earliest\" to continue and count them as expired. A mirror then lacks these changes: run `sluice "
+          "connector snapshot SOURCE TABLE...` for its tables in this topic.";
     }
     return session_.fail(std::move(outcome), /*restartable=*/false);
   }

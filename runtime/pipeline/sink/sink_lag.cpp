@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
 namespace sluice::pipeline {
 namespace {
 
@@ -36,6 +38,20 @@ PartitionStatus* find_or_add(const store::Store& store, const std::string& key, 
   return &shown;
 }
 
+// The committed accounting keeps the count across restarts, and a seek resets it.
+plugin::Condition expired_changes(const std::string& key, const PartitionStatus& shown, TimestampUs since) {
+  const std::string topic = client::to_string(shown.topic);
+  return {.code = "pipeline.changes_expired",
+          .subject = fmt::format("{} {}", topic, shown.partition),
+          .severity = plugin::Severity::kError,
+          .text = fmt::format("the sink skipped {} expired records of partition {} of {}, so the destination may lack these changes",
+                              shown.accounting.expired, shown.partition, topic),
+          .hint = fmt::format("Run `sluice connector snapshot SOURCE TABLE...` for the tables in this topic. Then clear this message with "
+                              "`sluice connector seek {} --topic {} --partition {} --offset {}`.",
+                              key, topic, shown.partition, shown.committed_next),
+          .since = since};
+}
+
 }  // namespace
 
 void show_lag(const store::Store& store, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status) {
@@ -47,6 +63,8 @@ void show_lag(const store::Store& store, const config::ConnectorConfig& config, 
       if (partition.refused) continue;
       PartitionStatus* const shown = find_or_add(store, config.key, topic->name, partition, status);
       if (shown == nullptr) continue;
+      const bool is_mirror = partition.hold_of(config.key) != nullptr || !status.tables.empty();
+      if (is_mirror && shown->accounting.expired > 0) status.conditions.push_back(expired_changes(config.key, *shown, status.since));
       shown->high_watermark = std::max({shown->high_watermark, partition.next_offset, shown->committed_next});
       shown->lag_records = partition.records_between(shown->committed_next, shown->high_watermark);
       if (shown->lag_records == 0) shown->oldest_at.reset();

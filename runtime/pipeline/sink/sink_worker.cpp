@@ -164,6 +164,7 @@ Ending SinkWorker::rest() {
 }
 
 Ending SinkWorker::serve() {
+  actions_.open();
   context_.board->enter(StateTracker::Phase::kRunning);
   log_.info("running, {} partitions", partitions_.size());
   const std::uint64_t read_bytes_max =
@@ -174,6 +175,8 @@ Ending SinkWorker::serve() {
       continue;
     }
     inbox_->run(Instant{0});
+    run_action();
+    if (session_.ending()) break;
     const Instant turn = now();
     writer_->take_completions(turn);
     if (const auto stop = context_.outcomes->stop()) session_.fail(*stop, /*restartable=*/false);
@@ -186,9 +189,18 @@ Ending SinkWorker::serve() {
     const bool busy = writer_->step(turn);
     if (partitions_.back()->redrive_done()) end_redrive();
     writer_->show(turn);
-    if (!busy && !session_.ending()) wait(writer_->wake_at(now()));
+    if (!busy && !session_.ending() && actions_.empty()) wait(writer_->wake_at(now()));
   }
+  close_actions();
   return session_.ending().value_or(Ending{});
+}
+
+void SinkWorker::run_action() {
+  const auto action = actions_.begin_next();
+  if (!action) return;
+  auto result = call([&] { return instance_->act(action->call(), call_options()); });
+  if (!result && ends_session(result.error())) session_.fail(result.error(), /*restartable=*/true);
+  action->finish(std::move(result));
 }
 
 void SinkWorker::pause() {
@@ -200,7 +212,8 @@ void SinkWorker::pause() {
     writer_->take_completions(turn);
     for (const auto& partition : partitions_) partition->commit_at_once(turn);
     writer_->show(turn);
-    wait(turn + kReadWaitMax);
+    run_action();
+    if (actions_.empty()) wait(turn + kReadWaitMax);
   }
   if (!stopping() && !session_.ending()) context_.board->enter(StateTracker::Phase::kRunning);
 }

@@ -35,6 +35,7 @@ class SinkWorker final : public Worker {
   // Without a partition there is nothing to do until the end.
   [[nodiscard]] Ending rest();
   [[nodiscard]] Ending serve();
+  void run_action();
   void pause();
   void wind_down();
 

@@ -46,8 +46,11 @@ std::optional<Ending> SourceWorker::prepare_outputs() {
 }
 
 std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
-  const auto open_topic = [this](const client::TopicName& name, std::uint32_t output) {
-    return ensure_topic(name, config().streams[output].topic);
+  if (descriptor_.can_wait && context_.known_sinks && context_.store->topics.has_retention_holds()) backlog_.emplace(context_);
+  const auto open_topic = [this](const client::TopicName& name, std::uint32_t output) -> Result<client::TopicInfo> {
+    SLUICE_TRY(auto topic, ensure_topic(name, config().streams[output].topic));
+    if (backlog_) SLUICE_CHECK(backlog_->watch(topic));
+    return topic;
   };
   batch_ = std::make_unique<SourceBatch>(SourceBatch::Options{.connector = config().key,
                                                               .plugin_version = descriptor_.version,
@@ -59,8 +62,8 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
     batch_->limit_growth_beyond(config().batching.records_max);
   if (transformer_) transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, records_max_);
   partitions_.clear();
-  for (const config::StreamConfig& stream : config().streams) {
-    const auto topic = ensure_topic(stream.name, stream.topic);
+  for (std::uint32_t output = 0; output < config().streams.size(); ++output) {
+    const auto topic = open_topic(config().streams[output].name, output);
     if (!topic) return to_outcome(topic.error());
     const std::size_t first = partitions_.size();
     for (const client::PartitionInfo& partition : topic->partitions) {

@@ -10,15 +10,18 @@
 namespace sluice::pipeline {
 
 Ending SourceWorker::serve() {
+  actions_.open();
   context_.board->enter(StateTracker::Phase::kRunning);
   log_.info("running");
   show_retry();
   while (!stopping() && !ending_) {
     // What was handed out already gets its answer first: somebody may wait for it.
-    if (paused() && !ahead_ && !pause()) continue;
+    if (!ahead_ && !unstored_action_ && (paused() || sinks_are_behind()) && !pause()) continue;
     inbox_->run(Instant{0});
-    if (retry_.waiting(now())) {
-      wait(retry_.due_at());
+    run_action(splits_.empty() ? "has no splits" : "");
+    if (ending_) break;
+    if (retry_.waiting(now()) && !unstored_action_) {
+      if (ahead_ || actions_.empty()) wait(retry_.due_at());
       continue;
     }
     if (now() < pacer_.next_poll_at()) {
@@ -32,17 +35,21 @@ Ending SourceWorker::serve() {
         status.idle_for = at - *idle_since_;
       });
       show_retry();
-      if (!ending_) wait(std::min(next_list_, now() + kPollWaitMax));
+      finish_action(/*stored=*/false);
+      if (!ending_ && actions_.empty()) wait(std::min(next_list_, now() + kPollWaitMax));
       continue;
     }
-    std::optional<Polled> polled = ahead_ ? std::exchange(ahead_, std::nullopt) : poll(now() + kPollWaitMax);
+    std::optional<Polled> polled = ahead_ ? std::exchange(ahead_, std::nullopt) : poll(poll_deadline());
     if (polled) {
       take(*std::move(polled));
+      finish_action(/*stored=*/false);  // no effect if the poll was stored
     } else {
       wait(rate_.next_at());
     }
     if (!uncertain_) show_retry();
   }
+  close_actions();
+  finish_action(/*stored=*/false);
   if (ahead_ && !uncertain_) give_back(*ahead_);
   return ending_.value_or(Ending{});
 }
@@ -75,8 +82,15 @@ std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
   return Polled{request.batch_id, request.wait_until, std::move(report), std::move(records)};
 }
 
+Instant SourceWorker::poll_deadline() const {
+  constexpr std::chrono::milliseconds kPromptPollWait{50};
+  if (unstored_action_ || !actions_.empty()) return now();
+  return now() + (now() < prompt_polls_until_ ? kPromptPollWait : kPollWaitMax);
+}
+
 void SourceWorker::poll_ahead() {
   if (descriptor_.batches_in_flight_max < 2 || stopping() || paused() || ending_ || splits_are_due()) return;
+  if (!actions_.empty() || (backlog_ && backlog_->check(now()))) return;
   // Without waiting: the answer for the batch before it must not wait for input.
   ahead_ = poll(now());
   const bool empty = ahead_ && !ahead_->report.needs_result() && !ahead_->report.state && !ahead_->report.failure && !ahead_->records.stop;
@@ -106,6 +120,7 @@ void SourceWorker::take(Polled polled) {
   if (report.records == 0 && !report.state) {
     retry_.succeeded();
     report_result(polled, /*stored=*/true);
+    finish_action(/*stored=*/true);
     if (!report.full) idle(polled.wait_until);
     return;
   }
@@ -119,7 +134,7 @@ void SourceWorker::give_back(const Polled& polled) {
 }
 
 void SourceWorker::idle(Instant until) {
-  while (!stopping() && !woken() && !paused() && now() < until) wait(until);
+  while (!stopping() && !woken() && !paused() && actions_.empty() && now() < until) wait(until);
 }
 
 void SourceWorker::poll_failed(const plugin::Outcome& outcome) {
@@ -147,6 +162,7 @@ void SourceWorker::report_result(const Polled& polled, bool stored) {
 void SourceWorker::deliver(Polled& polled) {
   const plugin::PollReport& report = polled.report;
   context_.board->update([](ConnectorStatus&, StateTracker& tracker, Instant now) { tracker.set_lagging(true, now); });
+  if (backlog_) backlog_->count(polled.records);
   const auto appended = append_all(polled);
   if (!uncertain_ && !appended && outcome_is_unknown(appended.error())) {
     // A nack would repeat records that may be stored. A new session fences this append and reads the state from the log.
@@ -164,6 +180,7 @@ void SourceWorker::deliver(Polled& polled) {
   if (appended) {
     context_.roster->show(*report.split, splits_.at(*report.split).state);
     retry_.succeeded();
+    finish_action(/*stored=*/true);
     context_.board->progressed(/*delivered=*/polled.records.records > 0);
     return;
   }
@@ -184,7 +201,7 @@ bool SourceWorker::pause() {
   log_.info("pausing");
   const auto paused_now = call([&] { return instance_->pause(call_options()); });
   if (!paused_now) poll_failed(paused_now.error());
-  wait_while_paused();
+  hold_polls();
   if (stopping() || ending_) return false;
   const auto resumed = call([&] { return instance_->resume(call_options()); });
   context_.board->enter(StateTracker::Phase::kRunning);

@@ -11,6 +11,7 @@
 
 #include "runtime/pipeline/bulk.hpp"
 #include "runtime/pipeline/rate_limit.hpp"
+#include "runtime/pipeline/source/backlog_guard.hpp"
 #include "runtime/pipeline/source/source_transforms.hpp"
 #include "runtime/pipeline/source/split_roster.hpp"
 #include "runtime/pipeline/worker.hpp"
@@ -114,6 +115,7 @@ class SourceWorker final : public Worker {
   // Nothing if the rate does not allow a record now.
   [[nodiscard]] std::optional<Polled> poll(Instant wait_until);
   void poll_ahead();
+  [[nodiscard]] Instant poll_deadline() const;
   void take(Polled polled);
   void idle(Instant until);
   [[nodiscard]] bool pause();
@@ -125,6 +127,15 @@ class SourceWorker final : public Worker {
   void show_retry();
   void poll_failed(const plugin::Outcome& outcome);
   void fail_session(plugin::Outcome outcome, bool restartable);
+
+  // source_actions.cpp
+  // Runs the next queued action, unless a batch is in flight. `why_no_poll` is empty if a poll can follow.
+  void run_action(std::string_view why_no_poll);
+  // Responds to the action that waits for the poll after it.
+  void finish_action(bool stored);
+  [[nodiscard]] bool sinks_are_behind();
+  // Waits while an operator has paused the source or a sink is too far behind, and runs actions meanwhile.
+  void hold_polls();
 
   // source_append.cpp
   [[nodiscard]] Result<void> append_all(Polled& polled);
@@ -157,6 +168,9 @@ class SourceWorker final : public Worker {
   RateLimit rate_;
   std::uint32_t records_max_ = 0;  // of one poll
   PollPacer pacer_;
+  std::optional<BacklogGuard> backlog_;                                                    // of a source that can wait
+  std::optional<std::pair<std::shared_ptr<PendingAction>, std::string>> unstored_action_;  // with its result
+  Instant prompt_polls_until_{0};  // polls wait only briefly until then, because an action often follows another
   std::optional<Ending> ending_;
 };
 

@@ -31,6 +31,14 @@ void add_metrics(std::vector<plugin::PluginMetric>& all, const std::vector<plugi
   }
 }
 
+// A table that several instances report is shown as the one with the most trouble has it.
+void merge_tables(std::vector<plugin::TableStatus>& tables) {
+  std::ranges::sort(tables, {}, [](const plugin::TableStatus& table) {
+    return std::tuple(std::string_view(table.name), !table.is_held(), table.is_streaming(), -table.lag_ms);
+  });
+  tables.erase(std::ranges::unique(tables, {}, &plugin::TableStatus::name).begin(), tables.end());
+}
+
 void add(ConnectorStatus& sum, const ConnectorStatus& more) {
   if (urgency(more.state) > urgency(sum.state)) std::tie(sum.state, sum.since) = std::tie(more.state, more.since);
   if (more.last_error && (!sum.last_error || sum.last_error->at < more.last_error->at)) sum.last_error = more.last_error;
@@ -51,6 +59,7 @@ void add(ConnectorStatus& sum, const ConnectorStatus& more) {
     const auto is_same = [&](const plugin::Condition& known) { return known.code == condition.code && known.subject == condition.subject; };
     if (std::ranges::none_of(sum.conditions, is_same)) sum.conditions.push_back(condition);
   }
+  sum.tables.insert(sum.tables.end(), more.tables.begin(), more.tables.end());
   sum.partitions.insert(sum.partitions.end(), more.partitions.begin(), more.partitions.end());
 }
 
@@ -100,6 +109,7 @@ ConnectorStatus merged(const std::vector<ConnectorStatus>& instances) {
     if (i > 0) add(sum, instances[i]);
     add_metrics(sum.plugin_metrics, instances[i].plugin_metrics, i);
   }
+  if (instances.size() > 1) merge_tables(sum.tables);
   std::ranges::sort(sum.partitions, {}, place_of);
   return sum;
 }

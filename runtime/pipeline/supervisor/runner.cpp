@@ -19,15 +19,14 @@ std::chrono::steady_clock::time_point time_point_of(Instant at) {
   return std::chrono::steady_clock::time_point{std::chrono::duration_cast<std::chrono::steady_clock::duration>(at)};
 }
 
-// Whoever is in a call that never returns cannot be joined. Reachable for the rest of the process, on purpose.
+}  // namespace
+
 void leave_behind(std::thread thread) {
   static std::mutex mutex;
   static auto* const threads = new std::vector<std::thread>;
   const std::lock_guard lock(mutex);
   threads->push_back(std::move(thread));
 }
-
-}  // namespace
 
 Runner::Runner(WorkerContext context, bool paused, std::optional<plugin::Outcome> held_back)
     : context_(std::move(context)),
@@ -187,6 +186,18 @@ void Runner::join() {
   } else {
     leave_behind(std::move(thread));
   }
+}
+
+ActionResult Runner::act(const plugin::ActionCall& call, const ActionWait& wait) {
+  const auto action = std::make_shared<PendingAction>(config().key, call);
+  std::unique_lock lock(mutex_);
+  const bool submitted = worker_ && worker_->submit(action);
+  lock.unlock();
+  if (submitted) return action->await(wait);
+  const ConnectorStatus status = snapshot();
+  const std::string state =
+      status.state == State::kRunning ? "it has no partitions" : fmt::format("its state is {}", to_string(status.state));
+  return fail(Errc::kBusy, fmt::format("{} is not running, so it cannot run action '{}': {}", config().key, call.name, state));
 }
 
 Result<std::uint64_t> Runner::redrive(std::optional<Offset> only) {

@@ -47,6 +47,9 @@ class Runner : public std::enable_shared_from_this<Runner> {
   // Errors: pipeline.busy if no session of a sink runs.
   [[nodiscard]] Result<std::uint64_t> redrive(std::optional<Offset> only);
 
+  // Runs an instance action. Errors: pipeline.busy if the instance is not open; those of PendingAction::await.
+  [[nodiscard]] ActionResult act(const plugin::ActionCall& call, const ActionWait& wait);
+
  private:
   void run();
   void run_sessions();
@@ -69,5 +72,8 @@ class Runner : public std::enable_shared_from_this<Runner> {
   bool abandoned_ = false;
   Instant stop_deadline_{0};
 };
+
+// Keeps a thread that may never end, and so cannot be joined, reachable for the rest of the process.
+void leave_behind(std::thread thread);
 
 }  // namespace sluice::pipeline

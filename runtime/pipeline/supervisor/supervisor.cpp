@@ -22,6 +22,7 @@
 #include "runtime/pipeline/supervisor/crash_journal.hpp"
 #include "runtime/pipeline/supervisor/crew.hpp"
 #include "runtime/pipeline/supervisor/drain.hpp"
+#include "runtime/pipeline/supervisor/supervisor_impl.hpp"
 #include "runtime/plugin/contract/checked_plugin.hpp"
 #include "runtime/plugin/isolation/isolated_plugin.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
@@ -43,72 +44,6 @@ ConnectorStatus status_of_rejected(const Change& rejected, TimestampUs now) {
 }
 
 }  // namespace
-
-struct Supervisor::Impl {
-  // A connector that has no thread: rejected or disabled.
-  struct Idle {
-    ConnectorStatus status;
-    config::ConnectorConfig config;
-  };
-  // A restart whose old session must end in time. The next one of the same runner is not meant.
-  struct Watched {
-    std::shared_ptr<Runner> runner;
-    std::weak_ptr<Worker> session;
-    Instant cancel_at;
-    Instant abandon_at;
-    bool cancelled = false;
-  };
-
-  explicit Impl(Options given) : options(std::move(given)) {}
-
-  // How the plugin of this connector is had: in this process, or in one of its own.
-  [[nodiscard]] LoadPlugin load_for(const config::ConnectorConfig& config) const;
-  // Why it must not start; nothing: it may.
-  [[nodiscard]] std::optional<plugin::Outcome> held_back(const config::ConnectorConfig& config) const;
-  [[nodiscard]] Instant now() const { return options.clock->monotonic(); }
-  [[nodiscard]] Result<Crew> find(const std::string& key) const;
-  [[nodiscard]] ConnectorStatus snapshot(const Crew& crew) const {
-    ConnectorStatus status = crew.snapshot();
-    if (options.amend_status) options.amend_status(status);
-    return status;
-  }
-  // What it shows, and what waits for it in the log.
-  [[nodiscard]] ConnectorStatus look_at(const Crew& crew) const;
-  template <typename Look>
-  [[nodiscard]] std::vector<ConnectorStatus> list(const Look& look) const;
-  using Move = std::function<Result<void>(const Crew& crew, bool& begun)>;
-  [[nodiscard]] Result<void> move(const std::string& key, const Move& to);
-  [[nodiscard]] Result<void> restart(const std::string& key);
-  [[nodiscard]] Result<config::ConnectorConfig> config_of(const std::string& key) const;
-  void watch();
-  [[nodiscard]] bool step(Watched& watched);
-
-  // The steps of reconcile(). The first two turn a change that they cannot apply into kFailed.
-  void stop_outdated(std::vector<Change>& changes);
-  void start_desired(const DesiredState& desired, std::vector<Change>& changes);
-  void show_rejected(const std::vector<Change>& changes);
-  // These need `mutex`.
-  void launch(const DesiredConnector& connector, bool paused);
-  void forget(const std::string& key);
-  [[nodiscard]] Result<void> check_not_retiring(const std::string& key) const;
-
-  Options options;
-  logging::Logger log;
-  mutable std::mutex mutex;
-  std::map<std::string, DesiredConnector> defined;  // each is in `crews` or, if disabled, in `idle`
-  std::set<std::string> retiring;                   // told to stop by reconcile(), and not yet replaced
-  std::map<std::string, Crew> crews;
-  std::map<std::string, Idle> idle;
-  std::vector<Watched> watched;
-  std::condition_variable watch_changed;
-  std::mutex reconcile_mutex;  // taken before all others
-  std::mutex pause_mutex;      // keeps the stored pause flags and the crews in step; taken before `mutex`
-  std::mutex audit_mutex;      // held by the audit that runs
-  std::mutex move_mutex;       // by whoever restarts a connector, or moves one; taken before `mutex`
-  bool stopping = false;
-  bool stopped = false;
-  std::thread watcher;
-};
 
 LoadPlugin Supervisor::Impl::load_for(const config::ConnectorConfig& config) const {
   if (options.load) return options.load;
@@ -269,6 +204,7 @@ void Supervisor::Impl::launch(const DesiredConnector& connector, bool paused) {
   context.forget_splits_after = options.forget_splits_after;
   context.shutdown_deadline = options.shutdown_deadline;
   context.clock = options.clock;
+  context.known_sinks = [this] { return known_sinks(); };
   const auto quarantine = held_back(config);
   if (quarantine) log.error("connector {} is not started: {}", config.key, quarantine->text);
   const Crew& crew = crews.try_emplace(config.key, context, paused, quarantine).first->second;
@@ -281,6 +217,7 @@ void Supervisor::Impl::forget(const std::string& key) {
   retiring.erase(key);
   crews.erase(key);
   idle.erase(key);
+  action_plugins.erase(key);
 }
 
 Result<void> Supervisor::Impl::check_not_retiring(const std::string& key) const {
@@ -312,6 +249,18 @@ Result<config::ConnectorConfig> Supervisor::Impl::config_of(const std::string& k
   }
   SLUICE_TRY(const auto crew, find(key));
   return crew.config();
+}
+
+std::vector<KnownSink> Supervisor::Impl::known_sinks() const {
+  std::vector<KnownSink> sinks = options.peer_sinks ? options.peer_sinks() : std::vector<KnownSink>();
+  const std::lock_guard lock(mutex);
+  std::erase_if(sinks, [this](const KnownSink& sink) { return defined.contains(sink.key); });
+  for (const auto& [key, connector] : defined) {
+    if (connector.config.type != config::ConnectorType::kSink) continue;
+    KnownSink& sink = sinks.emplace_back(KnownSink{.key = key, .enabled = connector.config.enabled});
+    for (const config::StreamConfig& stream : connector.config.streams) sink.streams.push_back(stream.name);
+  }
+  return sinks;
 }
 
 std::vector<ConnectorStatus> Supervisor::glance() const {
@@ -397,6 +346,7 @@ Result<void> Supervisor::Impl::restart(const std::string& key) {
   if (stopping) return fail(Errc::kBusy, "the daemon is shutting down");
   SLUICE_CHECK(check_not_retiring(key));
   if (crew.is_restarting()) return fail(Errc::kBusy, fmt::format("{} is already restarting", key));
+  action_plugins.erase(key);
   // What led to the restart is no judgement of what comes, and neither is what the old sessions still write.
   const auto outcomes = std::make_shared<OutcomeWindow>(crew.config().failure.dead_letter_ratio_max);
   // Whoever was replaced may have learned it anywhere, so a new tenure begins.

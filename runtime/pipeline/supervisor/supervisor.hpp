@@ -39,7 +39,8 @@ enum class Errc : std::uint8_t {
   kNotRedrivable,
   kQuarantined,
   kTopicInUse,
-  kStillDefined
+  kStillDefined,
+  kNoSuchAction
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 
@@ -81,6 +82,7 @@ class Supervisor {
     std::chrono::milliseconds forget_splits_after{kForgetSplitsAfter};
     Clock* clock = &system_clock();
     std::function<void(ConnectorStatus&)> amend_status{};  // adds what only the back end knows; must not block
+    std::function<std::vector<KnownSink>()> peer_sinks{};  // the sinks of all nodes, if there are several; must not block
   };
 
   explicit Supervisor(Options options);
@@ -121,6 +123,14 @@ class Supervisor {
   [[nodiscard]] Result<void> import_states(const std::string& key, const ImportedStates& states);
   // Feeds dead letters of this connector to it again; returns how many were taken. Empty selection = all.
   [[nodiscard]] Result<std::uint64_t> retry_dead_letters(const std::string& key, std::optional<Offset> only);
+
+  // Describes the connector as its plugin file is now. Works while the connector is stopped or disabled.
+  [[nodiscard]] Result<plugin::ConnectorDescriptor> descriptor(const std::string& key) const;
+  // Errors: kNoSuchAction.
+  [[nodiscard]] Result<plugin::ActionDescriptor> find_action(const std::string& key, std::string_view name) const;
+  // Runs an action and waits for it. An instance action runs on the connector's first worker.
+  [[nodiscard]] ActionResult act(const std::string& key, const plugin::ActionDescriptor& action, std::string arguments,
+                                 const ActionWait& wait);
 
   // Drains everything within the deadline (sources first), then says who was abandoned. Called once.
   [[nodiscard]] StopReport stop();

@@ -19,6 +19,7 @@ class Coordinator final : public SharedPlacer {
 
   [[nodiscard]] std::optional<std::string> node_with_file(const std::string& key) override { return overview().node_with_file(key); }
   [[nodiscard]] std::unique_ptr<ApiForwarder> forward_api(http::Router& router) override;
+  [[nodiscard]] std::vector<pipeline::KnownSink> peer_sinks() const override { return sinks_of(overview()); }
   void leave() override { node_.cluster()->drain(leave_timeout_); }
 
   // Nothing until the files are loaded.

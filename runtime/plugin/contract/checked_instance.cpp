@@ -88,6 +88,19 @@ struct CheckedInstance::HostCalls {
     if (!instance.may_call("partition_count", /*worker_only=*/true)) return 0;
     return instance.host_poll_options_->partition_count(instance.host_poll_options_->host_data);
   }
+  static std::uint64_t max_record_bytes(void* host_data) noexcept {
+    auto& instance = *static_cast<CheckedInstance*>(host_data);
+    if (!instance.may_call("max_record_bytes", /*worker_only=*/true)) return 0;
+    return instance.host_record_limit_->max_record_bytes(instance.host_record_limit_->host_data);
+  }
+  static void set_table(void* host_data, const sluice_table_status* table) noexcept {
+    auto& instance = *static_cast<CheckedInstance*>(host_data);
+    if (instance.may_call("set_table", /*worker_only=*/false)) instance.host_tables_->set(instance.host_tables_->host_data, table);
+  }
+  static void remove_table(void* host_data, sluice_text name) noexcept {
+    auto& instance = *static_cast<CheckedInstance*>(host_data);
+    if (instance.may_call("remove_table", /*worker_only=*/false)) instance.host_tables_->remove(instance.host_tables_->host_data, name);
+  }
   // What another extension lends for longer than a call cannot be taken away here.
   static const void* get_extension(void* host_data, const char* id) noexcept {
     const auto& instance = *static_cast<const CheckedInstance*>(host_data);
@@ -95,6 +108,8 @@ struct CheckedInstance::HostCalls {
     if (wanted == SLUICE_EXTENSION_SPLITS && instance.host_splits_ != nullptr) return &instance.splits_table_;
     if (wanted == SLUICE_EXTENSION_CONDITIONS && instance.host_conditions_ != nullptr) return &instance.conditions_table_;
     if (wanted == SLUICE_EXTENSION_POLL_OPTIONS && instance.host_poll_options_ != nullptr) return &instance.poll_options_table_;
+    if (wanted == SLUICE_EXTENSION_RECORD_LIMIT && instance.host_record_limit_ != nullptr) return &instance.record_limit_table_;
+    if (wanted == SLUICE_EXTENSION_TABLES && instance.host_tables_ != nullptr) return &instance.tables_table_;
     return nullptr;
   }
 };
@@ -140,6 +155,15 @@ CheckedInstance::CheckedInstance(const sluice_host& host)
                          .set_topic = &HostCalls::set_topic,
                          .request_result = &HostCalls::request_result,
                          .partition_count = &HostCalls::partition_count};
+  host_record_limit_ = static_cast<const sluice_host_record_limit*>(host.get_extension(host.host_data, SLUICE_EXTENSION_RECORD_LIMIT));
+  record_limit_table_ = {
+      .struct_size = sizeof record_limit_table_, .reserved = 0, .host_data = this, .max_record_bytes = &HostCalls::max_record_bytes};
+  host_tables_ = static_cast<const sluice_host_tables*>(host.get_extension(host.host_data, SLUICE_EXTENSION_TABLES));
+  tables_table_ = {.struct_size = sizeof tables_table_,
+                   .reserved = 0,
+                   .host_data = this,
+                   .set = &HostCalls::set_table,
+                   .remove = &HostCalls::remove_table};
 }
 
 bool CheckedInstance::may_call(const char* function, bool worker_only) noexcept {

@@ -12,7 +12,9 @@
 #include <sluice/abi/host.h>
 #include <sluice/abi/outcome.h>
 #include <sluice/abi/poll_options.h>
+#include <sluice/abi/record_limit.h>
 #include <sluice/abi/splits.h>
+#include <sluice/abi/tables.h>
 
 #include "runtime/plugin/contract/breach.hpp"
 #include "runtime/plugin/contract/loans.hpp"
@@ -121,6 +123,10 @@ class CheckedInstance {
   sluice_host_conditions conditions_table_{};
   const sluice_host_poll_options* host_poll_options_ = nullptr;
   sluice_host_poll_options poll_options_table_{};
+  const sluice_host_record_limit* host_record_limit_ = nullptr;
+  sluice_host_record_limit record_limit_table_{};
+  const sluice_host_tables* host_tables_ = nullptr;
+  sluice_host_tables tables_table_{};
   Breach breach_;
   Loans loans_{breach_};
   std::atomic<bool> closed_{false};

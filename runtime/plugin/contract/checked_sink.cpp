@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "runtime/plugin/complete_table.hpp"
+#include "runtime/plugin/contract/checked_actions.hpp"
 #include "runtime/plugin/contract/checked_instance.hpp"
 #include "runtime/plugin/contract/checked_tables.hpp"
 
@@ -120,7 +121,9 @@ struct CheckedSink {
     const sluice_sink& real = of(self).real;
     of(self).instance.aside([&] { real.cancel(real.self); });
   }
-  static const void* get_extension(void* /*self*/, const char* /*id*/) { return nullptr; }
+  static const void* get_extension(void* self, const char* id) {
+    return std::string_view(id) == SLUICE_EXTENSION_ACTIONS ? CheckedActions<CheckedSink>::table(self) : nullptr;
+  }
 
   CheckedInstance instance;
   std::mutex& control;  // of the library; until destroy

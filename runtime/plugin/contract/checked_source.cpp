@@ -7,6 +7,7 @@
 #include <sluice/abi/splits.h>
 
 #include "runtime/plugin/complete_table.hpp"
+#include "runtime/plugin/contract/checked_actions.hpp"
 #include "runtime/plugin/contract/checked_instance.hpp"
 #include "runtime/plugin/contract/checked_tables.hpp"
 
@@ -104,6 +105,7 @@ struct CheckedSource {
   static const void* get_extension(void* self, const char* id) {
     static constexpr sluice_source_splits kSplits = {
         .struct_size = sizeof(sluice_source_splits), .reserved = 0, .list = &CheckedSource::list, .assign = &CheckedSource::assign};
+    if (std::string_view(id) == SLUICE_EXTENSION_ACTIONS) return CheckedActions<CheckedSource>::table(self);
     if (std::string_view(id) != SLUICE_EXTENSION_SPLITS) return nullptr;
     const sluice_source& real = of(self).real;
     of(self).splits = of(self).instance.aside(

@@ -44,7 +44,8 @@ enum class CallKind : std::uint32_t {
   kResume,
   kHasSplits,
   kListSplits,
-  kAssignSplit
+  kAssignSplit,
+  kAction
 };
 // "write", as texts name it.
 [[nodiscard]] std::string_view name_of(CallKind kind);
@@ -68,7 +69,7 @@ struct AnswerPacket {
 // The element of a list follows, or its end.
 enum class ListTag : std::uint8_t { kEnd = 0, kElement = 1, kRecordFailed = 2, kCallFailed = 3, kDurable = 4, kSplit = 5, kTopic = 6 };
 
-enum class ChildEvent : std::uint8_t { kLog = 1, kWake = 2, kRetrying = 3, kCondition = 4 };
+enum class ChildEvent : std::uint8_t { kLog = 1, kWake = 2, kRetrying = 3, kCondition = 4, kTable = 5 };
 enum class HostEvent : std::uint8_t { kCancel = 1 };
 
 void put_text(ByteWriter& out, sluice_text text);

@@ -21,6 +21,7 @@ extern "C" {
 
 #include <fmt/format.h>
 #include <sluice/abi/conditions.h>
+#include <sluice/abi/tables.h>
 
 namespace sluice::isolation {
 
@@ -72,6 +73,20 @@ void forward_condition(ByteReader& in, const sluice_host& host) {
     to->set(to->host_data, &condition);
   } else {
     to->clear(to->host_data, condition.code, condition.subject);
+  }
+}
+
+void forward_table(ByteReader& in, const sluice_host& host) {
+  const auto* to = static_cast<const sluice_host_tables*>(host.get_extension(host.host_data, SLUICE_EXTENSION_TABLES));
+  std::uint8_t is_set = 0;
+  sluice_table_status table{};
+  table.struct_size = sizeof table;
+  if (to == nullptr || !get(in, is_set) || !get(in, table.rows_done) || !get(in, table.rows_total) || !get(in, table.lag_ms)) return;
+  if (!get(in, table.name) || !get(in, table.state) || !get(in, table.text) || !get(in, table.hint)) return;
+  if (is_set != 0) {
+    to->set(to->host_data, &table);
+  } else {
+    to->remove(to->host_data, table.name);
   }
 }
 
@@ -265,6 +280,9 @@ void PluginProcess::handle(Bytes event) {
     }
     case ChildEvent::kCondition:
       forward_condition(in, host_);
+      return;
+    case ChildEvent::kTable:
+      forward_table(in, host_);
       return;
     case ChildEvent::kWake:
       host_.wake(host_.host_data);

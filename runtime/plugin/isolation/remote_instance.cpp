@@ -35,6 +35,22 @@ std::unique_ptr<PluginProcess> RemoteInstance::create(const RemoteOptions& optio
   return std::move(instance.process_);
 }
 
+sluice_status RemoteInstance::act(const sluice_call& call, const sluice_text* detached_config, const sluice_action_request& request,
+                                  const sluice_bytes_writer& result, const sluice_outcome_writer* failure) {
+  ByteWriter out = begin();
+  out.put(static_cast<std::uint8_t>(detached_config == nullptr ? 0 : 1));
+  put_text(out, detached_config == nullptr ? sluice_text{} : *detached_config);
+  put_text(out, request.name);
+  put_text(out, request.arguments);
+  const auto read = [&](ByteReader& in) {
+    sluice_bytes bytes{};
+    if (!get(in, bytes)) return false;
+    (void)result.write(result.host_data, bytes.ptr, bytes.len);
+    return true;
+  };
+  return run(CallKind::kAction, call, read, fail_to(failure));
+}
+
 bool RemoteInstance::take_metrics(ByteReader& in) {
   std::uint32_t count = 0;
   if (!get(in, count) || count > plugin::kPluginMetricsMax) return false;

@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include <sluice/abi/actions.h>
+
 #include "runtime/plugin/isolation/remote.hpp"
 
 namespace sluice::isolation {
@@ -51,6 +53,25 @@ class RemoteInstance {
     return run(kind, call, [](ByteReader&) { return true; }, fail_to(failure));
   }
   void cancel() { process_->cancel(); }
+
+  // The actions extension of a `Remote` that has `of(self).instance`. The child reports a plugin that lacks it.
+  template <typename Remote>
+  static constexpr sluice_instance_actions kActions{
+      .struct_size = sizeof(sluice_instance_actions),
+      .reserved = 0,
+      .run =
+          [](void* self, const sluice_call* call, const sluice_action_request* request, const sluice_bytes_writer* result,
+             const sluice_outcome_writer* failure) noexcept {
+            return Remote::of(self).instance.act(*call, nullptr, *request, *result, failure);
+          },
+      .run_detached =
+          [](void* self, const sluice_call* call, sluice_text config, const sluice_action_request* request,
+             const sluice_bytes_writer* result, const sluice_outcome_writer* failure) noexcept {
+            return Remote::of(self).instance.act(*call, &config, *request, *result, failure);
+          }};
+  // `detached_config` is null for an instance action.
+  [[nodiscard]] sluice_status act(const sluice_call& call, const sluice_text* detached_config, const sluice_action_request& request,
+                                  const sluice_bytes_writer& result, const sluice_outcome_writer* failure);
 
  private:
   template <typename Fail>

@@ -107,7 +107,9 @@ struct RemoteSink {
   }
   static void destroy(void* self) noexcept { delete &of(self); }
   static void cancel(void* self) noexcept { of(self).instance.cancel(); }
-  static const void* get_extension(void*, const char*) noexcept { return nullptr; }
+  static const void* get_extension(void*, const char* id) noexcept {
+    return std::string_view(id) == SLUICE_EXTENSION_ACTIONS ? &RemoteInstance::kActions<RemoteSink> : nullptr;
+  }
 
   RemoteInstance instance;
   sluice_sink table{};

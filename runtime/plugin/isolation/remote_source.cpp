@@ -168,6 +168,7 @@ struct RemoteSource {
   static const void* get_extension(void* self, const char* id) noexcept {
     static constexpr sluice_source_splits kSplits = {
         .struct_size = sizeof(sluice_source_splits), .reserved = 0, .list = &RemoteSource::list, .assign = &RemoteSource::assign};
+    if (std::string_view(id) == SLUICE_EXTENSION_ACTIONS) return &RemoteInstance::kActions<RemoteSource>;
     return of(self).has_splits && std::string_view(id) == SLUICE_EXTENSION_SPLITS ? &kSplits : nullptr;
   }
 

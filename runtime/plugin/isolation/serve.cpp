@@ -81,6 +81,18 @@ void send_condition(const plugin::Condition& condition, bool is_set) {
   send_event(event, 0);
 }
 
+void send_table(const plugin::TableStatus& table, bool is_set) {
+  ByteVector event;
+  ByteWriter out(event);
+  out.put(static_cast<std::uint8_t>(ChildEvent::kTable));
+  out.put(static_cast<std::uint8_t>(is_set ? 1 : 0));
+  out.put(table.rows_done);
+  out.put(table.rows_total);
+  out.put(table.lag_ms);
+  for (const std::string* text : {&table.name, &table.state, &table.text, &table.hint}) out.put_sized(cut(*text));
+  send_event(event, 0);
+}
+
 class Server {
  public:
   Server(std::filesystem::path file, SharedArea area) : file_(std::move(file)), area_(std::move(area)) {}
@@ -144,6 +156,7 @@ class Server {
       if (kind == CallKind::kCreate) return create(in, outcome);
       if (!served_) return kUnreadable;
       if (kind == CallKind::kOpen && host_) host_->conditions().clear();
+      if (kind == CallKind::kOpen && host_) host_->tables().clear();
       return served_->call(kind, call, in, out, outcome);
     } catch (const std::exception& thrown) {
       outcome.outcome() = plugin::contract_violation(fmt::format("{} threw an exception: {}", name_of(kind), thrown.what()));
@@ -178,6 +191,7 @@ class Server {
     host_.emplace(plugin::HostTable::Options{
         .connector_key = std::string(key.ptr, key.len), .secrets = {}, .services = std::make_shared<EventServices>(level)});
     host_->conditions().observe(&send_condition);
+    host_->tables().observe(&send_table);
     const sluice_connector_factory& factory = *opened->factory;
     auto served =
         is_sink != 0 ? serve_sink(factory, index, host_->table(), outcome) : serve_source(factory, index, *host_, limits, outcome);

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <sluice/abi/actions.h>
 #include <sluice/abi/connector.h>
 
 #include "runtime/plugin/host_table.hpp"
@@ -31,6 +32,10 @@ class Served {
                                           plugin::OutcomeSlot& outcome) = 0;
   virtual void cancel() noexcept = 0;  // [any-thread]
 };
+
+// Serves CallKind::kAction. `extension` is what the instance `self` returned for sluice.actions/1.
+[[nodiscard]] std::int32_t serve_action(const void* extension, void* self, const sluice_call& call, ByteReader& in, ByteWriter& out,
+                                        plugin::OutcomeSlot& outcome);
 
 struct ServedLimits {
   std::uint64_t record_bytes_max = 0;

@@ -53,6 +53,8 @@ class ServedSink final : public Served {
       case CallKind::kRevoke:
         if (!read_parts(in)) return kUnreadable;
         return sink_.revoke(sink_.self, &call, pointers_.data(), static_cast<std::uint32_t>(pointers_.size()), outcome.writer());
+      case CallKind::kAction:
+        return serve_action(sink_.get_extension(sink_.self, SLUICE_EXTENSION_ACTIONS), sink_.self, call, in, out, outcome);
       case CallKind::kClose:
         return sink_.close(sink_.self, &call, outcome.writer());
       default:

@@ -74,6 +74,8 @@ class ServedSource final : public Served {
         return source_.pause(source_.self, &call, outcome.writer());
       case CallKind::kResume:
         return source_.resume(source_.self, &call, outcome.writer());
+      case CallKind::kAction:
+        return serve_action(source_.get_extension(source_.self, SLUICE_EXTENSION_ACTIONS), source_.self, call, in, out, outcome);
       case CallKind::kClose:
         return source_.close(source_.self, &call, outcome.writer());
       case CallKind::kHasSplits:

@@ -32,6 +32,7 @@ class NativeStore final : public TopicAdmin,
   Result<client::TopicInfo> purge_topic(const client::TopicName& name) override { return client_.purge_topic(name); }
   Result<client::TopicInfo> describe_topic(const client::TopicName& name) override { return client_.describe_topic(name); }
   Result<std::vector<client::TopicInfo>> list_topics() override { return client_.list_topics(); }
+  [[nodiscard]] bool has_retention_holds() const override { return true; }
 
   void append_async(PartitionRef partition, client::AppendBatch batch, Completion<client::AppendResult> done) override {
     client_.append(partition, std::move(batch), std::move(done));

@@ -4,6 +4,8 @@
 
 #include <sluice/abi/config_validator.h>
 #include <sluice/abi/poll_options.h>
+#include <sluice/abi/record_limit.h>
+#include <sluice/abi/traits.h>
 
 #include "runtime/plugin/contract/checked_plugin.hpp"
 #include "runtime/plugin/isolation/isolated_plugin.hpp"
@@ -25,6 +27,17 @@ static_assert(offsetof(sluice_host_conditions, set) == 16 && offsetof(sluice_hos
 static_assert(offsetof(sluice_host_poll_options, set_topic) == 16 && offsetof(sluice_host_poll_options, request_result) == 24 &&
               offsetof(sluice_host_poll_options, partition_count) == 32);
 static_assert(offsetof(sluice_config_validator, validate) == 8);
+static_assert(offsetof(sluice_traits_factory, flags) == 8 && offsetof(sluice_traits_factory, action) == 16);
+static_assert(offsetof(sluice_action, kind) == 4 && offsetof(sluice_action, name) == 8 && offsetof(sluice_action, summary) == 16 &&
+              offsetof(sluice_action, flags) == 24);
+static_assert(offsetof(sluice_action_request, name) == 8 && offsetof(sluice_action_request, arguments) == 24);
+static_assert(offsetof(sluice_instance_actions, run) == 8 && offsetof(sluice_instance_actions, run_detached) == 16);
+static_assert(offsetof(sluice_table_status, name) == 8 && offsetof(sluice_table_status, state) == 24 &&
+              offsetof(sluice_table_status, rows_done) == 40 && offsetof(sluice_table_status, rows_total) == 48 &&
+              offsetof(sluice_table_status, lag_ms) == 56 && offsetof(sluice_table_status, text) == 64 &&
+              offsetof(sluice_table_status, hint) == 80);
+static_assert(offsetof(sluice_host_tables, set) == 16 && offsetof(sluice_host_tables, remove) == 24);
+static_assert(offsetof(sluice_host_record_limit, max_record_bytes) == 16);
 
 struct RoutedRecords final : RecordSink {
   AppendAnswer append(const RecordView&, std::uint32_t output, std::optional<PartitionIndex>) override {
@@ -57,11 +70,14 @@ class ExtensionCatalog : public BrokenPlugin {
 
 class Extensions : public ExtensionCatalog, public ::testing::WithParamInterface<std::string> {
  protected:
-  void open(const std::string& config) {
+  void create() {
     auto plugin = GetParam() == "isolated" ? isolation::isolate(*catalog_, "table_source", {.record_bytes_max = 1024}).value()
                                            : loaded("table_source");
     if (GetParam() == "checked") plugin = contract::hold_to_contract(plugin);
-    source_ = SourceInstance::create(plugin, "", {.connector_key = "tables", .secrets = {"hunter2"}}).value();
+    source_ = SourceInstance::create(plugin, "", {.connector_key = "tables", .secrets = {"hunter2"}, .record_bytes_max = 1024}).value();
+  }
+  void open(const std::string& config) {
+    create();
     ASSERT_TRUE(source_->open(config, std::nullopt, {}));
   }
   void TearDown() override { EXPECT_TRUE(source_ && source_->close({})); }
@@ -117,6 +133,45 @@ TEST_P(Extensions, ACheckpointNeedsAResultWithoutRecords) {
   EXPECT_EQ(report.records, 0U);
   EXPECT_TRUE(report.needs_result());
   EXPECT_EQ(as_text(report.state.value_or(ByteVector{})), "partitions=7");
+}
+
+TEST_P(Extensions, AnActionSeesTheRecordLimitAndSetsATable) {
+  open(R"({"slot": "hunter2"})");
+  poll();
+  EXPECT_EQ(source_->act({"snapshot", R"({"table": "public.t"})"}, {}).value(), R"({"max_record_bytes":928})");
+  const std::vector<TableStatus> expected{{"public.t", "snapshot", 1, 2, 3, "***", "h"}};
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  while (source_->tables() != expected && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
+  EXPECT_EQ(source_->tables(), expected);
+  EXPECT_EQ(source_->act({"snapshot", "{}"}, {}).error().text, "*** has no such table");
+}
+
+TEST_P(Extensions, ADetachedActionNeedsNoOpenInstanceAndShortSecretsLeaveItsResultIntact) {
+  create();
+  EXPECT_EQ(source_->act_detached(R"({"slot": "hunter2"})", {"slot", "{}"}, {}).value(), R"({"slot":"hunter2","key":"tables"})");
+}
+
+TEST_F(ExtensionCatalog, InspectionReportsTraits) {
+  install("frozen_1_1");
+  const ConnectorDescriptor current = catalog_->inspect("table_source").value().connectors.at(0);
+  EXPECT_TRUE(current.can_wait);
+  ASSERT_EQ(current.actions.size(), 2U);
+  EXPECT_TRUE(current.actions[0].changes_data && !current.actions[0].is_detached);
+  EXPECT_TRUE(!current.actions[1].changes_data && current.actions[1].is_detached);
+  EXPECT_TRUE(catalog_->inspect("frozen_1_1").value().connectors.at(0).actions.empty());
+}
+
+TEST(TableLimits, StreamingTablesCannotCrowdOutAHeldOne) {
+  const std::vector<std::string> secrets;
+  TableSet tables(secrets);
+  const auto set = [&](const std::string& name, std::string_view state) {
+    const sluice_table_status abi{sizeof abi, 0, {name.data(), name.size()}, {state.data(), state.size()}, 0, 0, -9, {nullptr, 5}, {}};
+    tables.table()->set(tables.table()->host_data, &abi);
+  };
+  for (unsigned i = 0; i <= SLUICE_TABLES_MAX; ++i) set(std::to_string(i), "streaming");
+  set("z", "held");
+  EXPECT_EQ(tables.list().size(), SLUICE_TABLES_MAX);
+  EXPECT_EQ(tables.list().back(), (TableStatus{.name = "z", .state = "held"}));
 }
 
 TEST_F(ExtensionCatalog, InspectionReportsWhetherAConnectorIsNodeLocal) {

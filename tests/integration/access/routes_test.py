@@ -10,6 +10,7 @@ from tests.support.connector_files import connector
 
 PUBLIC = {"GET /", "GET /console/{file}", "GET /console/{folder}/{file}", "GET /health", "GET /api/v1/whoami", "GET /api/v1/openapi.json"}
 MONITORING = {"GET /health", "GET /ready", "GET /ready/{key}", "GET /metrics"}
+RUN_ACTION = "POST /api/v1/connectors/{key}/actions/{name}"  # its handler checks the role that the action needs
 # The status for no key, a wrong key, a read-only key and an admin key. None: the request reaches its handler.
 EXPECTED = {"anonymous": (None, None, None, None), "read_only": (401, 401, None, None), "admin": (401, 401, 403, None)}
 PARAMETERS = collections.defaultdict(lambda: "1", key="drain", stream="s", topic="unused")
@@ -34,7 +35,7 @@ class Routes(ClusterTest):
         with https(node) as api, plain(node, "metrics") as metrics:
             for route, operation in routes.items():
                 with self.subTest(route):
-                    role = "anonymous" if route in PUBLIC else "read_only" if route.startswith("GET") else "admin"
+                    role = "anonymous" if route in PUBLIC else "read_only" if route.startswith("GET") or route == RUN_ACTION else "admin"
                     self.assertEqual(operation["x-required-role"], role)
                     self.check_keys(api, route.format_map(PARAMETERS), EXPECTED[role])
                     for key in (None, ADMIN):
@@ -53,7 +54,7 @@ class Routes(ClusterTest):
                 reply = send(api, request, key)
                 self.assertEqual((reply.status, reply.body["code"]), (status, "http.unauthorized" if status == 401 else "http.forbidden"))
                 self.assertEqual(reply.headers["WWW-Authenticate"], 'Bearer realm="sluice"' if status == 401 else None)
-            elif reads:
+            elif reads or "/actions/" in request:
                 reply = send(api, request, key)
                 self.assertIn(reply.status, (200, 400, 404, 409), reply.body)
             else:

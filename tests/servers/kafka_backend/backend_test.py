@@ -9,6 +9,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from tests.integration.actions.ledger import ledger
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector_file
 from tests.support.kafka_broker import PASSWORD, USER, Broker
@@ -71,6 +72,18 @@ class Backend(unittest.TestCase):
         out = self.root / "out"
         wait(lambda: out.exists() and out.read_text().count("\n") >= len(self.written), "the copy")
         self.assertEqual(out.read_text().splitlines(), self.written)
+
+    def test_actions_and_tables_of_all_workers(self):
+        topics = 'topic = "changes"\npartitions = 2'
+        a, b = (self.worker({"cdc": ledger("cdc", "source", 'node = "b"', topics, rows=10),
+                             "mirror": ledger("mirror", "sink", topics=topics, held=f"public.{node}")}, node) for node in "ab")
+        wait(lambda: counted(a, "mirror") == 10, "the records")
+        for worker in (a, b):
+            wait(lambda worker=worker: len(worker.api("connectors/mirror").get("tables", [])) == 2, "the tables of both instances")
+            self.assertIn("requested", worker.cli("connector", "snapshot", "cdc", "public.users"))
+            for name in ("echo", "query"):
+                self.assertEqual(worker.post(f"connectors/mirror/actions/{name}"), {"key": "mirror", "state": "", "arguments": {}})
+        self.assertEqual(a.post("connectors/cdc/actions/position")["snapshots"], 2)
 
     def await_error(self, worker, code, text):
         wait(lambda: code in worker.output("why", "tail", "--json"), code)

@@ -10,6 +10,9 @@ namespace sluice::http {
 enum class Role : std::uint8_t { kAnonymous, kReadOnly, kAdmin };
 [[nodiscard]] std::string_view to_string(Role role);
 
+// The handler of this POST route requires kAdmin for an action that changes data.
+inline constexpr std::string_view kRunActionRoute = "/api/v1/connectors/{key}/actions/{name}";
+
 // The lowest role that may call a route. Routes that route_roles.cpp does not list require kAdmin.
 [[nodiscard]] Role required_role(std::string_view method, std::string_view pattern);
 

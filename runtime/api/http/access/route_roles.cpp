@@ -23,6 +23,7 @@ constexpr auto kReadOnlyRoutes = std::to_array<std::string_view>({
     "/api/v1/cluster",
     "/api/v1/connectors",
     "/api/v1/connectors/{key}",
+    "/api/v1/connectors/{key}/actions",
     "/api/v1/connectors/{key}/audit",
     "/api/v1/connectors/{key}/dead-letters",
     "/api/v1/connectors/{key}/dead-letters/{offset}",
@@ -54,7 +55,7 @@ std::string_view to_string(Role role) {
 Role required_role(std::string_view method, std::string_view pattern) {
   if (lists_route(kAnonymousRoutes, method, pattern)) return Role::kAnonymous;
   if (lists_route(kReadOnlyRoutes, method, pattern) || is_monitoring_route(method, pattern)) return Role::kReadOnly;
-  return Role::kAdmin;
+  return method == "POST" && pattern == kRunActionRoute ? Role::kReadOnly : Role::kAdmin;
 }
 
 bool is_monitoring_route(std::string_view method, std::string_view pattern) {

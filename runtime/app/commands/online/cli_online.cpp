@@ -11,6 +11,7 @@
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/app/commands/online/online_definitions.hpp"
 #include "runtime/app/commands/online/online_reload.hpp"
+#include "runtime/app/commands/online/online_tables.hpp"
 #include "runtime/app/commands/top/activity.hpp"
 #include "runtime/app/commands/top/top.hpp"
 
@@ -185,6 +186,11 @@ void add_connector_commands(CLI::App& app, CommandLine& line) {
   command->add_option("--time", seek.time, "The first record at or after this RFC 3339 time")->excludes(offset);
   command->add_option("--topic", seek.topic, "Reset only this topic; default all");
   command->add_option("--partition", seek.partition, "Reset only this partition; default all");
+  auto& tables = line.make<std::vector<std::string>>();
+  command = add_remote_command(group, line, "snapshot", "Make a source read tables again",
+                               [&](const Console& c) { return connector_snapshot(c, line.server, key, tables); });
+  command->add_option("KEY", key, "The source's key")->required();
+  command->add_option("TABLE", tables, "Tables to read, as SCHEMA.TABLE")->required();
   add_for_key(group, "audit", "Recount the log and compare it with the committed counters",
               [&](const Console& c) { return connector_audit(c, line.server, key); });
   auto& logs = line.make<ConnectorLogs>();

@@ -9,6 +9,7 @@
 
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
+#include "runtime/app/commands/online/online_tables.hpp"
 #include "runtime/app/commands/online/text_input.hpp"
 #include "runtime/app/commands/table.hpp"
 
@@ -39,6 +40,10 @@ void add_cluster_fields(const json::value& status, std::vector<std::pair<std::st
 std::string list_problem(const json::value& row) {
   for (const char* name : {"unavailable", "config_rejected"}) {
     if (value_field(row, name).is_string()) return text_field(row, name);
+  }
+  if (const std::uint64_t held = number_or_zero(row, "held_tables"); held > 0) return fmt::format("held tables: {}", held);
+  for (const json::value& condition : array_field(row, "conditions")) {
+    if (value_field(condition, "severity") == "error" && value_field(row, "state") != "error") return text_field(condition, "text");
   }
   return text_field(value_field(row, "last_error"), "text");
 }
@@ -77,7 +82,9 @@ void print_why(const Console& console, const json::value& why) {
                problem_line(value_field(row, "problem"))});
   }
   if (!table.empty()) console.print("\n" + table.text());
-  if (!print_conditions(console, why) && table.empty() && text_field(why, "state") == "running") console.print("no records are waiting\n");
+  const bool has_busy_tables = print_tables(console, why);
+  if (!print_conditions(console, why) && !has_busy_tables && table.empty() && text_field(why, "state") == "running")
+    console.print("no records are waiting\n");
   const std::string hint = text_field(why, "hint");
   if (!hint.empty() && hint != "-") console.print("\nwhat to do: " + hint + "\n");
 }
@@ -130,6 +137,7 @@ void print_status(const Console& console, const json::value& status) {
   console.print(describe(fields));
   print_partitions(console, status);
   if (source.is_object()) print_splits(console, source);
+  print_tables(console, status);
   print_conditions(console, status);
   // An error that is over needs nothing done.
   const json::value& error = value_field(status, "last_error");

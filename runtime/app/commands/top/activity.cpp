@@ -25,6 +25,7 @@ std::string current_problem(const json::value& summary) {
   for (const json::value& condition : array_field(summary, "conditions")) {
     if (value_field(condition, "severity") != "info") return text_field(condition, "text");
   }
+  if (number_or_zero(summary, "held_tables") > 0) return "held tables: " + text_field(summary, "held_tables");
   return value_field(summary, "config_rejected").is_null() ? "" : text_field(summary, "config_rejected");
 }
 

@@ -42,6 +42,7 @@ TEST(DriverExtensions, RunsAnInstanceActionAndShowsTheTables) {
   ASSERT_EQ(source.host().tables().size(), 1U);
   EXPECT_EQ(source.host().tables().at(0).state, "snapshot");
   EXPECT_EQ(source->act("snapshot").failure.value_or(Outcome{}).code, "table.unknown");
+  EXPECT_EQ(source->act("snapshot").failure.value_or(Outcome{}).scope, OutcomeScope::kRecord);
   EXPECT_EQ(source->act("slot").failure.value_or(Outcome{}).code, "action.unknown");
   EXPECT_THROW((void)source->act("snapshot", "[]"), ContractViolation);
 }

@@ -134,5 +134,24 @@ TEST(Retention, ASegmentTakesEntriesForAPartOfTheAge) {
   EXPECT_FALSE(roll_is_due({.bytes = 1}, ago(hours(9000)), kNow));
 }
 
+TEST(RetentionHolds, KeepUncommittedRecordsBeyondEveryLimit) {
+  World world;
+  world.segment(hours(9)).segment(hours(9)).segment(hours(9));
+  world.partition.held = Offset(15);
+  EXPECT_EQ(world.judge({.wait_for_consumers = true, .hard_bytes = 1}).floor, Offset(10));
+  EXPECT_EQ(world.judge({.bytes = 1, .wait_for_consumers = true, .age = hours(1)}).floor, Offset(10));
+  EXPECT_EQ(world.judge({.wait_for_consumers = false, .hard_bytes = 1}).floor, Offset(30));
+  EXPECT_EQ(world.read_up_to(0).judge({.wait_for_consumers = true, .hard_bytes = 1}).floor, Offset(10)) << "a consumer without a hold";
+}
+
+TEST(RetentionHolds, TheBacklogCountsThePartOfASegmentThatIsUncommitted) {
+  World world;
+  world.segment(hours(1)).segment(hours(1));
+  for (const auto& [from, bytes] : {std::pair(0U, 300U), {15U, 150U}, {20U, 100U}, {25U, 50U}, {30U, 0U}, {99U, 0U}}) {
+    EXPECT_EQ(bytes_from(world.partition, Offset(from)), bytes) << from;
+  }
+  EXPECT_EQ(bytes_from(world.trimmed_to(10).partition, Offset(0)), 200U);
+}
+
 }  // namespace
 }  // namespace sluice::node

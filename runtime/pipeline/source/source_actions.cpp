@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+// A source's instance actions, and its wait for sinks that are too far behind.
+#include <fmt/format.h>
+
+#include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/source/source_worker.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
+
+namespace sluice::pipeline {
+namespace {
+
+constexpr std::chrono::seconds kPromptPollsAfterAction{5};
+
+}  // namespace
+
+void SourceWorker::run_action(std::string_view why_no_poll) {
+  if (ahead_ || unstored_action_) return;
+  const auto action = actions_.begin_next();
+  if (!action) return;
+  prompt_polls_until_ = now() + kPromptPollsAfterAction;
+  const plugin::ActionDescriptor* const known = descriptor_.action(action->call().name);
+  const bool changes_data = known != nullptr && known->changes_data;
+  if (changes_data && !why_no_poll.empty()) {
+    return action->finish(
+        fail(Errc::kBusy, fmt::format("{} cannot run action '{}' because it {}", config().key, action->call().name, why_no_poll)));
+  }
+  auto result = call([&] { return instance_->act(action->call(), call_options()); });
+  if (!result && ends_session(result.error())) fail_session(result.error(), /*restartable=*/true);
+  if (!result || !changes_data) return action->finish(std::move(result));
+  unstored_action_ = {action, *std::move(result)};
+}
+
+void SourceWorker::finish_action(bool stored) {
+  if (!unstored_action_) return;
+  auto [action, result] = *std::exchange(unstored_action_, std::nullopt);
+  if (stored) return action->finish(plugin::CallResult<std::string>(std::move(result)));
+  action->finish(fail(Errc::kBusy, fmt::format("{} ran action '{}' but could not store its state afterwards, so the action may be lost",
+                                               config().key, action->call().name)));
+}
+
+bool SourceWorker::sinks_are_behind() {
+  if (!backlog_ || !backlog_->check(now())) return false;
+  context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {
+    if (status.conditions.empty()) log_.warn("{}", backlog_->conditions().front().text);
+    status.conditions = backlog_->conditions();
+  });
+  return true;
+}
+
+void SourceWorker::hold_polls() {
+  const auto show_blocked = [this](bool blocked) {
+    context_.board->update([&](ConnectorStatus& status, StateTracker& tracker, Instant) {
+      tracker.set_blocked(blocked);
+      if (!blocked) status.conditions.clear();
+    });
+  };
+  while (!stopping() && !ending_) {
+    const bool behind = sinks_are_behind();
+    const bool by_operator = paused();
+    if (!behind && !by_operator) break;
+    show_blocked(behind);
+    context_.board->enter(by_operator ? StateTracker::Phase::kPaused : StateTracker::Phase::kRunning);
+    run_action(by_operator ? "is paused" : "is waiting for a sink that is too far behind");
+    if (actions_.empty()) wait(now() + (behind ? kBacklogCheckInterval : kPausedWait));
+  }
+  show_blocked(false);
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+#include <sluice/abi/actions.h>
+
+#include "runtime/base/text.hpp"
+#include "runtime/pipeline/supervisor/crash_journal.hpp"
+#include "runtime/pipeline/supervisor/detached_action.hpp"
+#include "runtime/pipeline/supervisor/supervisor_impl.hpp"
+#include "runtime/plugin/loaded_plugin.hpp"
+
+namespace sluice::pipeline {
+namespace {
+
+// Inspection runs none of the plugin's code in this process.
+Result<plugin::PluginDescription> describe_plugin(const Supervisor::Options& options, const std::string& plugin) {
+  if (!options.load) return options.plugins->inspect(plugin);
+  SLUICE_TRY(const auto loaded, options.load(plugin));
+  return loaded->description();
+}
+
+}  // namespace
+
+Result<plugin::ConnectorDescriptor> Supervisor::descriptor(const std::string& key) const {
+  SLUICE_TRY(const auto config, impl_->config_of(key));
+  SLUICE_TRY(auto description, describe_plugin(impl_->options, config.plugin));
+  const bool is_sink = config.type == config::ConnectorType::kSink;
+  std::erase_if(description.connectors, [&](const plugin::ConnectorDescriptor& connector) {
+    return connector.is_sink != is_sink || (!config.connector.empty() && connector.id != config.connector);
+  });
+  if (description.connectors.size() == 1) return std::move(description.connectors.front());
+  return fail(plugin::Errc::kNoSuchConnector, fmt::format("the definition of {} selects no single connector of {}", key, config.plugin));
+}
+
+Result<plugin::ActionDescriptor> Supervisor::find_action(const std::string& key, std::string_view name) const {
+  SLUICE_TRY(const auto connector, descriptor(key));
+  if (const plugin::ActionDescriptor* const action = connector.action(name)) return *action;
+  std::string names;
+  for (const plugin::ActionDescriptor& action : connector.actions) names += (names.empty() ? "" : ", ") + action.name;
+  return fail(Errc::kNoSuchAction,
+              fmt::format("{} ({}) has no action '{}'; {}", key, connector.id, clean_text(name, SLUICE_ACTION_NAME_MAX_BYTES),
+                          names.empty() ? "it has no actions" : "its actions are " + names));
+}
+
+Result<std::shared_ptr<plugin::LoadedPlugin>> Supervisor::Impl::action_plugin(const std::string& key) {
+  std::unique_lock lock(mutex);
+  const std::shared_ptr<ActionPlugin> slot = action_plugins.try_emplace(key, std::make_shared<ActionPlugin>()).first->second;
+  lock.unlock();
+  const std::lock_guard loading(slot->mutex);
+  if (!slot->loaded) {
+    // Read after the slot was taken: a reload in between discards the slot.
+    SLUICE_TRY(const auto config, config_of(key));
+    SLUICE_TRY(slot->loaded, load_for(config)(config.plugin));
+  }
+  return slot->loaded;
+}
+
+ActionResult Supervisor::act(const std::string& key, const plugin::ActionDescriptor& action, std::string arguments,
+                             const ActionWait& wait) {
+  const plugin::ActionCall call{action.name, std::move(arguments)};
+  if (!action.is_detached) {
+    SLUICE_TRY(const auto crew, impl_->find(key));
+    return crew.first().act(call, wait);
+  }
+  SLUICE_TRY(const auto config, impl_->config_of(key));
+  if (config.isolation == config::Isolation::kInProcess && impl_->options.crashes && impl_->options.crashes->held(key)) {
+    return fail(Errc::kQuarantined, fmt::format("{} is quarantined, so it cannot run action '{}'", key, action.name));
+  }
+  SLUICE_TRY(const auto loaded, impl_->action_plugin(key));
+  return run_detached(loaded, config, call, wait);
+}
+
+}  // namespace sluice::pipeline
