@@ -8,6 +8,7 @@ from urllib.parse import quote
 
 from selenium.webdriver.common.keys import Keys
 
+from tests.integration.actions.ledger import ledger
 from tests.integration.console.back_end import BackEnd
 from tests.integration.console.page import Page
 from tests.support import chromium
@@ -99,6 +100,29 @@ class Standalone(BrowserTest):
         page.press("Authorization", Keys.TAB, "Bearer s3cret-token")
         page.click("Create connector")
         page.find("h1", "billing")
+
+    def test_tables_show_their_problem_and_take_a_snapshot_request(self):
+        self.node.deploy("cdc", ledger("cdc", "source", held=markup("table")))
+        self.node.cli("reload")
+        self.addCleanup(self.node.cli, "reload")
+        self.addCleanup((self.node.root / "connectors.d/cdc.toml").unlink)
+        page.go("")
+        page.see("1 table held", ".alert.bad")
+        page.click("cdc")
+        page.see(markup("table"), "tbody tr:first-child")
+        page.see("a column is missing\nrun ALTER TABLE", "tbody tr:first-child")
+        self.assertEqual(page.count(".injected"), 0)
+        page.find("[aria-label='Filter tables']").send_keys("users")
+        page.click("Snapshot…")
+        page.see("public.users", "dialog")
+        self.assertEqual(self.node.post("connectors/cdc/actions/position")["snapshots"], 0)
+        page.click("Request snapshot")
+        page.see("250 of about 1,000", "tbody")
+        self.addCleanup(self.sign_in, KEYS["admin"])
+        self.sign_in(KEYS["read_only"])
+        page.click("cdc")
+        page.see("250 of about 1,000", "tbody")
+        self.assertEqual(page.count("tbody button"), 0)
 
     def test_create_a_job_diagnose_an_outage_and_repair_a_dead_letter(self):
         back_end = self.back_end()

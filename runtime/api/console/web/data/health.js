@@ -15,11 +15,14 @@ export const urgency = (tone) => ({ good: 0, idle: 0, warn: 1, bad: 2 })[tone];
  * @param {ConnectorState} connector
  * @returns {{tone: Tone, label: string, problem: string}}
  */
-export function healthOf({ state, last_error: error, conditions, config_rejected: rejected, unavailable }) {
+export function healthOf({ state, last_error: error, conditions, config_rejected: rejected, unavailable, held_tables: held }) {
   if (unavailable) return { tone: 'bad', label: 'unavailable', problem: unavailable };
   const tone = stateTone(state);
-  if (urgency(tone)) return { tone, label: state, problem: error?.text ?? rejected ?? 'No error has been reported yet.' };
-  const problem = conditions.find(({ severity }) => severity !== 'info')?.text ?? rejected ?? '';
+  const condition = conditions.find(({ severity }) => severity !== 'info')?.text;
+  const waitsForSink = state === 'stalled' ? conditions.find(({ code }) => code === 'pipeline.sink_behind')?.text : undefined;
+  if (urgency(tone)) return { tone, label: state, problem: waitsForSink ?? error?.text ?? rejected ?? 'No error has been reported yet.' };
+  if (held) return { tone: 'bad', label: `${held} ${held === 1 ? 'table' : 'tables'} held`, problem: condition ?? 'Open the connector to see the cause.' };
+  const problem = condition ?? rejected ?? '';
   return { tone: problem ? 'warn' : tone, label: problem && state === 'running' ? 'warning' : state, problem };
 }
 

@@ -21,6 +21,8 @@ interface ConnectorState {
   unavailable?: string;
   conditions: (Problem & { severity: string; subject: string })[];
   config_rejected: string | null;
+  /** A node of an older release omits this and `tables`. */
+  held_tables?: number;
   last_error: (Problem & { at: string }) | null;
   retries: Int64;
 }
@@ -33,17 +35,21 @@ interface Connector extends ConnectorState {
   lag_seconds: number;
 }
 
+interface TableStatus { name: string; state: string; rows_done: Int64; rows_total: Int64; lag_ms: Int64; text: string; hint: string }
+
 interface ConnectorDetail extends ConnectorState {
   plugin_version: string;
   last_success_at: string | null;
   restarts: Int64;
   possible_duplicates: Int64;
   bytes_out: Int64;
+  tables?: TableStatus[];
   source: { splits: { name: string; in: Int64; appended: Int64 }[] } | null;
   partitions: { topic: string; partition: number; committed_next: Int64; high_watermark: Int64; lag_records: Int64 }[];
 }
 
 interface Why extends ConnectorState {
+  tables?: TableStatus[];
   hint: string;
   next_retry_at: string | null;
   waiting: { topic: string; partition: number; head_offset: Int64; waiting_seconds: number }[];

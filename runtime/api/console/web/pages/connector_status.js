@@ -10,6 +10,7 @@ import { age, bytes, duration, exact, rate } from '../ui/format.js';
 import { recordLink, topicHref } from '../ui/links.js';
 import { monitored, polled } from '../ui/regions.js';
 import { card, facts, notice, prose, stack, stats, table } from '../ui/widgets.js';
+import { tableList } from './connector_tables.js';
 
 /** @param {Why} why */
 function blockedNotice(why) {
@@ -24,10 +25,12 @@ function blockedNotice(why) {
 
 /** @param {Why} why */
 function diagnosis(why) {
+  const inTableList = new Set(why.tables?.map(({ text }) => text));
   return [
     urgency(stateTone(why.state)) > 0 && blockedNotice(why),
     why.type && why.config_rejected && notice('warn', 'The latest change to the definition was rejected', why.config_rejected),
-    why.conditions.map(({ severity, text, subject, hint }) => notice(severity === 'info' ? 'idle' : 'warn', text, subject, prose(hint))),
+    why.conditions.filter(({ text }) => !inTableList.has(text))
+      .map(({ severity, text, subject, hint }) => notice(severity === 'info' ? 'idle' : 'warn', text, subject, prose(hint))),
   ];
 }
 
@@ -90,12 +93,19 @@ function details(detail) {
 
 /** @param {string} key @param {AbortSignal} signal */
 export function statusTab(key, signal) {
+  const tables = tableList(key);
   return stack(
-    polled(signal, async () => diagnosis(await api.get(`${connectorPath(key)}/why`))),
+    polled(signal, async () => {
+      /** @type {Why} */
+      const why = await api.get(`${connectorPath(key)}/why`);
+      await tables.show(why.tables ?? []);
+      return diagnosis(why);
+    }),
     monitored(signal, () => {
       const connector = monitor.connectors.get(key);
       return connector?.type && figures(connector);
     }),
+    tables.element,
     charts(key, signal),
     // The diagnosis above reports a connector that is missing or unreachable.
     polled(signal, () => api.get(connectorPath(key)).then(details, () => null)));
