@@ -76,3 +76,4 @@ configure_package_config_file(cmake/sluice-sdk-config.cmake.in ${CMAKE_CURRENT_B
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config-version.cmake VERSION ${SLUICE_VERSION} COMPATIBILITY AnyNewerVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config.cmake ${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config-version.cmake
   cmake/sluice_add_connector.cmake cmake/plugin.version DESTINATION ${package_dir} COMPONENT sdk)
+install(DIRECTORY blog DESTINATION share/sluice COMPONENT sdk USE_SOURCE_PERMISSIONS PATTERN __pycache__ EXCLUDE)

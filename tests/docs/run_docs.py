@@ -2,8 +2,9 @@
 """Runs every ```sh block of README.md, CONTRIBUTING.md and docs/**/*.md, except those whose preceding line is `<!-- not run: why -->`.
 
 The blocks of one file run in order, in one shell with `set -euo pipefail`, in the root of the tree, with build/release/bin first on PATH and
-$SCRATCH naming an empty directory that is deleted afterwards. The pages of docs/tutorials/ are played as their README.md says, on an
-installation of build/release. Usage: scripts/run-docs [FILE…]; exits 1 if a command failed, or printed anything else than a tutorial shows.
+$SCRATCH naming an empty directory that is deleted afterwards. The pages of docs/tutorials/ are checked by sdk/blog/check_post.py, on an
+installation of build/release. Usage: scripts/run-docs [--screenshots] [FILE…]; exits 1 if a command failed, or printed anything else than a
+tutorial shows. --screenshots also retakes the tutorials' pictures of the console.
 """
 import glob
 import os
@@ -12,6 +13,7 @@ import sys
 import tempfile
 import time
 
+from sdk.blog.check_post import Failed
 from tests.docs import tutorial
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../.."))
@@ -62,12 +64,12 @@ def run_file(path):
     return ran, skipped, ok
 
 
-def play(path):
+def play(path, screenshots):
     name = os.path.relpath(path, ROOT)
     started = time.monotonic()
     try:
-        ran, skipped = tutorial.play(path, os.path.join(ROOT, "build/release"))
-    except tutorial.Failed as failed:
+        ran, skipped = tutorial.play(path, os.path.join(ROOT, "build/release"), screenshots)
+    except Failed as failed:
         print(f"run-docs: {name}: FAILED: {failed}")
         return 0, 0, False
     print(f"run-docs: {name}: {ran} commands ran, {time.monotonic() - started:.0f} s")
@@ -79,13 +81,13 @@ def is_tutorial(path):
 
 
 def main():
-    files = [os.path.abspath(f) for f in sys.argv[1:]]
+    files = [os.path.abspath(f) for f in sys.argv[1:] if f != "--screenshots"]
     if not files:
         files = [os.path.join(ROOT, n) for n in ("README.md", "CONTRIBUTING.md")]
         files += sorted(glob.glob(os.path.join(ROOT, "docs/**/*.md"), recursive=True))
     failed, total, total_skipped = [], 0, 0
     for path in files:
-        ran, skipped, ok = play(path) if is_tutorial(path) else run_file(path)
+        ran, skipped, ok = play(path, "--screenshots" in sys.argv) if is_tutorial(path) else run_file(path)
         total, total_skipped = total + ran, total_skipped + skipped
         if not ok:
             failed.append(path)
