@@ -13,6 +13,9 @@ LANGUAGES = {".h": "c", ".hpp": "cpp", ".py": "python", ".txt": "text", "": "tex
 FENCE = re.compile(r"(^ *(`{3,})[^`\n]*\n.*?^ *\2 *$)", re.MULTILINE | re.DOTALL)
 # Also matches inline code and comments, so that a link inside them is skipped.
 LINK = re.compile(r"`[^`\n]*`|<!--.*?-->|(?<=\]\()(?P<path>[^):#\s]+)(?=[)#\s])", re.DOTALL)
+CODE = re.compile(r"`[^`\n]*`")
+# In a table row, GitHub needs a backslash before a bar even in inline code. Python-Markdown would show it.
+TABLE_ROW = re.compile(r"^\|.*", re.MULTILINE)
 BLOCK_AFTER_TEXT = re.compile(r"^((?![-*] |\d+\. |[ |>]).+\n)(?=[-*] |1\. |\|)", re.MULTILINE)
 
 # A page, or a titled section.
@@ -89,6 +92,7 @@ def for_mkdocs(page: Path) -> str:
         return link[0] + ".md" if link["path"] and target.is_file() and is_source(target) else link[0]
 
     def convert(prose: str) -> str:
+        prose = TABLE_ROW.sub(lambda row: CODE.sub(lambda code: code[0].replace("\\|", "|"), row[0]), prose)
         # Unlike GitHub, Python-Markdown needs a blank line before a list or table, and an attribute to read Markdown inside HTML.
         return BLOCK_AFTER_TEXT.sub(r"\1\n", LINK.sub(to_listing, prose)).replace("<details>", "<details markdown>")
 

@@ -11,7 +11,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PAGES = {
     "README.md": "# Home\n\n[Manual](docs/README.md)\n",
     "docs/README.md": "# Manual\n\n## Start\n\n[Guide](guide.md) and [a post](posts/a.md)\n\n## Posts\n\n[Posts](posts/README.md)\n",
-    "docs/guide.md": "# Guide\n\nSteps:\n- [Open](../job.toml)\n- [Go](#max_bytes-and-more)\n\n## `max_bytes` and more\n",
+    "docs/guide.md": "# Guide\n\nSteps:\n- [Open](../job.toml)\n- [Go](#max_bytes-and-more)\n\n## `max_bytes` and more\n\n| A |\n|---|\n| `a\\|b` |\n",
     "docs/posts/README.md": "# Posts\n\n1. [B](b.md)\n2. [A](a.md)\n",
     "docs/posts/a.md": "# Post A\n",
     "docs/posts/b.md": "# Post B\n",
@@ -45,6 +45,7 @@ class Site(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertEqual(re.search(r'<link rel="next" href="(.*?)"', self.page("docs/posts/b.html"))[1], "a.html")
         self.assertIn('<li><a href="../job.toml.html">Open</a></li>', self.page("docs/guide.html"))
+        self.assertIn("<td><code>a|b</code></td>", self.page("docs/guide.html"))
         self.assertIn("answer", self.page("job.toml.html"))
 
     def test_broken_link_fails(self):
