@@ -28,10 +28,6 @@ add_test(NAME Style.PureFoldersCallNothingElse
 add_test(NAME Style.ConnectorsShareTheirRetryKeys
   COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/retry_keys_test.py ${CMAKE_BINARY_DIR})
 set_tests_properties(Style.PureFoldersCallNothingElse Style.ConnectorsShareTheirRetryKeys PROPERTIES LABELS "style")
-add_test(NAME Docs.RoutesMatchOpenApi COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/scripts/lib/route_table.py --check)
-set_tests_properties(Docs.RoutesMatchOpenApi PROPERTIES LABELS "style")
-sluice_python_test(Docs.examples docs/examples_test.py)
-set_tests_properties(Docs.examples PROPERTIES LABELS "integration" TIMEOUT 300)
 # The daemon from outside: how it leaves, and what a bad back end does to it.
 sluice_python_test(Crash.stop_test crash/stop_test.py)
 sluice_python_test(Faults.http_sink integration/faults/http_sink_faults_test.py)

@@ -7,8 +7,13 @@ import subprocess
 import tempfile
 import unittest
 from pathlib import Path
+from urllib.parse import parse_qs, urlsplit
 
-from tests.support.command_line import PROGRAM, SOURCE, main
+from tests.support.command_line import BUILD, PROGRAM, SOURCE, main
+from tests.support.connector_files import connector
+from tests.support.daemon import Daemon
+from tests.support.quiet_server import QuietHandler, QuietServer
+from tests.support.waiting import wait_for
 
 PAYLOAD = {"id": 7, "card": "4111", "user": {"name": "ann"}, "at": 1000}
 RECORD = {"value": PAYLOAD, "key": None, "headers": {"trace": "1"}, "topic": "orders"}
@@ -82,6 +87,41 @@ class Manual(unittest.TestCase):
         codes = set(re.findall(r"`([a-z]+\.[a-z_]+)`", symptoms))
         self.assertIn("storage.locked", codes)
         self.assertEqual(codes - known, set())
+
+
+class OrdersSource(unittest.TestCase):
+    def test_the_page_shows_the_compiled_file(self):
+        code = page("tests/docs/orders_source.cpp").split("\n", 1)[1]
+        self.assertIn(f"```cpp\n{code}```", page("docs/reference/sdk-http.md"))
+
+    def test_reads_each_order_once_through_errors_and_a_crash(self):
+        ids = list(range(1, 251))
+        faults = [(200, "<html>maintenance</html>"), (429, ""), (200, '{"error": "busy"}')]
+
+        class Api(QuietHandler):
+            def do_GET(self):
+                query = {name: int(values[0]) for name, values in parse_qs(urlsplit(self.path).query).items()}
+                orders = [{"id": number} for number in ids if number > query.get("after", 0)][:query["limit"]]
+                status, body = faults.pop() if faults and "after" in query else (200, json.dumps({"orders": orders}))
+                self.send_response(status if self.headers["Authorization"] == "Bearer sesame" else 401)
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body.encode())
+
+        server = QuietServer(Api)
+        self.addCleanup(server.stop)
+        source = connector("orders", "orders_source", "shop/orders", config=f'url = "{server.url}"\ntoken = "sesame"\npoll_interval = "50ms"')
+        files = {"orders": source.replace('"orders_source"', f'"{BUILD}/tests/docs/orders_source.so"'),
+                 "drain": connector("drain", "null_sink", "shop/orders")}
+        daemon = self.enterContext(Daemon(BUILD, files)).start()
+        wait_for(lambda: daemon.delivered("drain") >= 250, "the first orders")
+        daemon.kill()
+        ids.extend(range(251, 261))
+        daemon.start()
+        wait_for(lambda: daemon.delivered("drain") >= 260, "the orders after the crash")
+        records = [json.loads(line) for line in daemon.command("consume", "shop/orders").splitlines()]
+        self.assertEqual([json.loads(record["payload"])["id"] for record in records], ids)
+        self.assertEqual(faults, [])
 
 
 if __name__ == "__main__":
