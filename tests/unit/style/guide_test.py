@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Holds docs/guides/production-connector.md: every row of a checklist names a test that exists, or says that a person has to look."""
+"""Holds docs/guides/production-connector.md: every rule has tests that exist in tests/docs/checklist.md, or says that a person has to look."""
 import glob
 import os
 import re
@@ -8,6 +8,7 @@ import sys
 
 ROOT = os.path.abspath(sys.argv[1] if len(sys.argv) > 1 else os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 GUIDE = "docs/guides/production-connector.md"
+TESTS = "tests/docs/checklist.md"
 FOLDERS = ("connectors", "templates", "tests")
 ROWS_MIN = 25
 
@@ -26,17 +27,20 @@ def cases():
     return out
 
 
+def rules(path):
+    """The two columns of the tables that are headed "Rule"."""
+    tables = re.findall(r"^\| Rule \|.*\n.*\n((?:\|.*\n)+)", open(os.path.join(ROOT, path), encoding="utf-8").read(), re.MULTILINE)
+    return dict(re.findall(r"^\| (.+) \| (.+) \|$", "".join(tables), re.MULTILINE))
+
+
 def main():
-    text = open(os.path.join(ROOT, GUIDE), encoding="utf-8").read()
-    known, rows, findings = cases(), 0, []
-    for number, line in enumerate(text.splitlines(), 1):
-        named = re.findall(r"`([A-Z]\w+\.[A-Z]\w+)`", line)
-        findings += [f"{GUIDE}:{number}: there is no test {case}" for case in named if case not in known]
-        cells = line.split(" | ")
-        if line.startswith("| ") and len(cells) == 3 and not line.startswith("| rule "):
-            rows += 1
-            if not named and "*review*" not in cells[2]:
-                findings.append(f"{GUIDE}:{number}: names no test and no review")
+    known, guide = cases(), rules(GUIDE)
+    tests = {rule: re.findall(r"`([A-Z]\w+\.[A-Z]\w+)`", cell) for rule, cell in rules(TESTS).items()}
+    rows = len(guide)
+    findings = [f"{TESTS}: there is no test {case}" for named in tests.values() for case in named if case not in known]
+    findings += [f"{TESTS}: the guide has no rule '{rule}'" for rule in tests if rule not in guide]
+    findings += [f"{GUIDE}: '{rule}' has no test in {TESTS} and no review" for rule, reason in guide.items()
+                 if not tests.get(rule) and "*review*" not in reason]
     if rows < ROWS_MIN:
         findings.append(f"{GUIDE}: only {rows} rows, at least {ROWS_MIN} are expected")
     for finding in findings:
