@@ -20,6 +20,7 @@ REQUIRED = ("docs/**/*.md", "connectors/sources/*/README.md", "connectors/sinks/
 # Material loads Mermaid from a CDN when a page has such a block.
 REMOTE = re.compile(r"""<(?:script|img|iframe|link|source|video)\b[^>]*\b(?:src|href)=["']?(?:https?:)?//[^>]*>|<pre class="mermaid">""")
 NOT_SEARCHED = "---\nsearch: {exclude: true}\n---\n"
+LISTING = "---\nsearch: {exclude: true}\nhide: [navigation, toc]\n---\n"
 # A match in a title counts 1000 times, so only a factor this small puts the developers' pages after the users'.
 SEARCHED_LAST = "---\nsearch: {boost: 0.001}\n---\n"
 
@@ -52,7 +53,7 @@ def copy_pages(listed: list[Path], directory: Path) -> None:
             target.write_text(front_matter(file, listed) + site_pages.for_mkdocs(file), encoding="utf-8")
             pending += site_pages.links(file, file.read_text(encoding="utf-8"))
         elif site_pages.is_source(file):
-            Path(f"{target}.md").write_text(NOT_SEARCHED + site_pages.listing(file), encoding="utf-8")
+            Path(f"{target}.md").write_text(LISTING + site_pages.listing(file), encoding="utf-8")
         else:
             shutil.copy(file, target)
 
