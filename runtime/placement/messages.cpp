@@ -64,11 +64,12 @@ ByteVector encode(const NodeReport& report) {
 
 ByteVector encode(const ForwardedRequest& forwarded) {
   const http::Request& request = forwarded.request;
-  return to_bytes({{"route", forwarded.route},
+  json::object out{{"route", forwarded.route},
                    {"query", json::value_from(request.query)},
                    {"parameters", json::value_from(request.parameters)},
-                   {"body", request.body},
-                   {"role", http::to_string(request.role)}});
+                   {"body", request.body}};
+  if (forwarded.route.ends_with(http::kRunActionRoute)) out["role"] = http::to_string(request.role);
+  return to_bytes(out);
 }
 
 ByteVector encode(const http::Response& response) {
@@ -95,7 +96,7 @@ std::optional<ForwardedRequest> decode_request(Bytes bytes) {
     read_field(from, "query", into.request.query);
     read_field(from, "parameters", into.request.parameters);
     read_field(from, "body", into.request.body);
-    // The sender has checked the route's role. An older release sends none.
+    // The sender has checked the route's role. Only an action's handler needs the caller's role.
     const json::value* const role = from.as_object().if_contains("role");
     const bool is_admin = role != nullptr && json::value_to<std::string>(*role) == http::to_string(http::Role::kAdmin);
     into.request.role = is_admin ? http::Role::kAdmin : http::Role::kReadOnly;
