@@ -8,6 +8,10 @@ namespace sluice::app {
 std::span<const ErrorInfo> outcome_codes() {
   using enum ErrorKind;
   static constexpr auto kTable = std::to_array<ErrorInfo>({
+      // Connector actions.
+      {"action.result_too_large", kGiveUp, "The action's result exceeds 8 MiB. Request less data at a time."},
+      {"action.unknown", kInvalidInput,
+       "The running connector lacks this action, although its plugin file has it. Run `sluice connector restart KEY` to load the file."},
       // The pipeline.
       {"config.rejected", kInvalidInput, "The connector file is invalid; the message gives the line. Fix it and run `sluice reload`."},
       {"pipeline.all_partitions_refused", kRetry, "All of the sink's partitions are offline. `sluice topic describe` shows why."},
