@@ -21,7 +21,8 @@ export function healthOf({ state, last_error: error, conditions, config_rejected
   const condition = conditions.find(({ severity }) => severity !== 'info')?.text;
   const waitsForSink = state === 'stalled' ? conditions.find(({ code }) => code === 'pipeline.sink_behind')?.text : undefined;
   if (urgency(tone)) return { tone, label: state, problem: waitsForSink ?? error?.text ?? rejected ?? 'No error has been reported yet.' };
-  if (held) return { tone: 'bad', label: `${held} ${held === 1 ? 'table' : 'tables'} held`, problem: condition ?? 'Open the connector to see the cause.' };
+  const heldLabel = `${held} ${held === 1 ? 'table' : 'tables'} held`;
+  if (held) return { tone: 'bad', label: heldLabel, problem: condition ?? 'Open the connector to see the cause.' };
   const problem = condition ?? rejected ?? '';
   return { tone: problem ? 'warn' : tone, label: problem && state === 'running' ? 'warning' : state, problem };
 }
