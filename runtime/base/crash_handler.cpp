@@ -9,7 +9,6 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
-#include <charconv>
 #include <csignal>
 #include <cstdint>
 #include <ctime>
@@ -18,6 +17,8 @@
 #include <utility>
 
 #include "core/base/assert.hpp"
+#include "runtime/base/signal_safe_line.hpp"
+#include "runtime/base/stack_trace.hpp"
 
 namespace sluice::crash {
 namespace {
@@ -29,6 +30,8 @@ struct Deadly {
 constexpr std::array kDeadly{Deadly{SIGSEGV, "SIGSEGV"}, Deadly{SIGBUS, "SIGBUS"}, Deadly{SIGILL, "SIGILL"}, Deadly{SIGFPE, "SIGFPE"},
                              Deadly{SIGABRT, "SIGABRT"}};
 constexpr std::size_t kHandlerStackBytes = 64 * 1024;
+
+constexpr unsigned kReportSecondsMax = 10;
 
 constexpr std::size_t kThreadNameMax = 15;  // of the kernel
 
@@ -42,27 +45,9 @@ struct Suspect {
 constinit std::atomic<Suspect*> suspects{nullptr};
 constinit thread_local const Suspect* blamed = nullptr;
 constinit std::atomic<int> journal_file{-1};
+constinit std::atomic<bool> reported{false};
 constinit std::atomic<Mend> mend{nullptr};
 constinit std::array<struct sigaction, kDeadly.size()> before{};
-
-class Line {
- public:
-  void add(std::string_view text) {
-    const std::size_t count = std::min(text.size(), bytes_.size() - size_);
-    std::copy_n(text.data(), count, bytes_.data() + size_);
-    size_ += count;
-  }
-  void add(std::int64_t number) {
-    const auto end = std::to_chars(bytes_.data() + size_, bytes_.data() + bytes_.size(), number);
-    if (end.ec == std::errc{}) size_ = static_cast<std::size_t>(end.ptr - bytes_.data());
-  }
-  // In one piece, or not at all as far as the reader is concerned.
-  void append_to(int file) const { (void)!::write(file, bytes_.data(), size_); }
-
- private:
-  std::array<char, 256> bytes_;
-  std::size_t size_ = 0;
-};
 
 const Suspect* suspect_of(const std::string& connector) {
   static std::mutex mutex;
@@ -105,6 +90,41 @@ void record(int file, const std::string& connector, std::string_view signal, std
   line.append_to(file);
 }
 
+void report(const Suspect* guilty, std::string_view signal, std::string_view call, const void* handler_return) {
+  // A blocked standard error or a held loader lock must not keep a crashed process alive.
+  ::alarm(kReportSecondsMax);
+  if (guilty != nullptr) {
+    Line line;
+    line.add("fatal: connector ");
+    line.add(guilty->connector);
+    line.add(" crashed with ");
+    line.add(signal);
+    if (call == kThreadOfPlugin) {
+      line.add(" in a thread of its plugin");
+    } else if (call == "-") {
+      line.add(" outside of a call into its plugin");
+    } else {
+      line.add(" in `");
+      line.add(call);
+      line.add("`");
+    }
+    line.add("; with isolation = \"process\" the daemon would keep running\n");
+    line.append_to(STDERR_FILENO);
+  }
+  print_stack_trace(signal, handler_return);
+  ::alarm(0);
+}
+
+// Returns the stack, or null if the thread already has one.
+std::unique_ptr<std::byte[]> make_handler_stack() {
+  stack_t current{};
+  if (::sigaltstack(nullptr, &current) != 0 || (current.ss_flags & SS_DISABLE) == 0) return nullptr;
+  auto bytes = std::make_unique_for_overwrite<std::byte[]>(kHandlerStackBytes);
+  const stack_t mine{.ss_sp = bytes.get(), .ss_flags = 0, .ss_size = kHandlerStackBytes};
+  ::sigaltstack(&mine, nullptr);
+  return bytes;
+}
+
 void on_crash(int signal, siginfo_t* info, void* /*context*/) {
   const int saved_errno = errno;
   const Mend mends = mend.load();
@@ -121,6 +141,7 @@ void on_crash(int signal, siginfo_t* info, void* /*context*/) {
     const int file = journal_file.exchange(-1);
     if (file >= 0) record(file, guilty->connector, deadly->name, call);
   }
+  if (!is_sent && !reported.exchange(true)) report(guilty, deadly->name, call, __builtin_return_address(0));
   ::sigaction(signal, &before[static_cast<std::size_t>(deadly - kDeadly.begin())], nullptr);
   // A fault comes again at once, where it was, and finds what was there before us; one that was raised has to be raised again.
   if (info->si_code <= 0) ::raise(signal);
@@ -130,6 +151,7 @@ void on_crash(int signal, siginfo_t* info, void* /*context*/) {
 void install() {
   static std::once_flag installed;
   std::call_once(installed, [] {
+    prepare_stack_traces();
     struct sigaction action{};
     action.sa_sigaction = on_crash;
     action.sa_flags = SA_SIGINFO | SA_ONSTACK;
@@ -146,12 +168,7 @@ void install() {
 Blame::Blame(const std::string& connector) {
   SLUICE_ASSERT(blamed == nullptr, "this thread works for {} already", blamed->connector);
   ::pthread_setname_np(::pthread_self(), connector.substr(0, kThreadNameMax).c_str());
-  stack_t current{};
-  if (::sigaltstack(nullptr, &current) == 0 && (current.ss_flags & SS_DISABLE) != 0) {
-    handler_stack_ = std::make_unique_for_overwrite<std::byte[]>(kHandlerStackBytes);
-    const stack_t mine{.ss_sp = handler_stack_.get(), .ss_flags = 0, .ss_size = kHandlerStackBytes};
-    ::sigaltstack(&mine, nullptr);
-  }
+  handler_stack_ = make_handler_stack();
   blamed = suspect_of(connector);
 }
 
@@ -164,6 +181,11 @@ Blame::~Blame() {
 
 void record_crashes(int journal) {
   journal_file = journal;
+  install();
+}
+
+void trace_crashes() {
+  [[maybe_unused]] static const auto stack = make_handler_stack();
   install();
 }
 

@@ -17,6 +17,8 @@
 #include "core/base/error.hpp"
 #include "runtime/base/crash_handler.hpp"
 #include "runtime/base/files.hpp"
+#include "runtime/base/logging.hpp"
+#include "runtime/base/time_format.hpp"
 
 namespace sluice::pipeline {
 namespace {
@@ -81,13 +83,15 @@ CrashVerdict judge_crashes(std::string_view journal, TimestampUs now) {
     if (line.signal == kReleased) {
       crashes.clear();
       verdict.held.erase(connector);
+      verdict.latest.erase(connector);
       continue;
     }
+    const Quarantine crash{.last = line.at, .signal = std::string(line.signal), .call = std::string(line.call == "-" ? "" : line.call)};
+    verdict.latest.insert_or_assign(connector, crash);
     crashes.push_back(line);
     if (crashes.size() > kQuarantineCrashes) crashes.pop_front();
     if (crashes.size() < kQuarantineCrashes || line.at.value() - crashes.front().at.value() > kSpanUs) continue;
-    verdict.held.insert_or_assign(
-        connector, Quarantine{.last = line.at, .signal = std::string(line.signal), .call = std::string(line.call == "-" ? "" : line.call)});
+    verdict.held.insert_or_assign(connector, crash);
   }
   for (const auto& [connector, crashes] : newest) {
     const bool is_held = verdict.held.contains(std::string(connector));
@@ -108,6 +112,10 @@ Result<std::shared_ptr<CrashJournal>> CrashJournal::open(const std::filesystem::
   if (std::filesystem::exists(file, missing)) {
     SLUICE_TRY(const std::string journal, files::read(file));
     verdict = judge_crashes(journal, clock.wall());
+    for (const auto& [connector, crash] : verdict.latest) {
+      logging::Logger(connector).warn("connector {} crashed the daemon at {} with {} {}; that run's standard error has the stack trace",
+                                      connector, format_rfc3339(crash.last), crash.signal, where_crashed(crash));
+    }
     if (verdict.kept != journal) SLUICE_CHECK(files::write_atomically(file, verdict.kept));
   }
   const int descriptor = ::open(file.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0644);

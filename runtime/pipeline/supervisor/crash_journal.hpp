@@ -32,7 +32,8 @@ struct Quarantine {
 // What follows from the lines of a journal (docs/reference/data-directory.md, "Crashes"). Lines that are none count for nothing.
 struct CrashVerdict {
   std::map<std::string, Quarantine> held;
-  std::string kept;  // the lines that still matter
+  std::map<std::string, Quarantine> latest;  // the last crash of each connector since its last release
+  std::string kept;                          // the lines that still matter
 };
 [[nodiscard]] CrashVerdict judge_crashes(std::string_view journal, TimestampUs now);
 

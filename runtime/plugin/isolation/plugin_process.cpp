@@ -23,6 +23,8 @@ extern "C" {
 #include <sluice/abi/conditions.h>
 #include <sluice/abi/tables.h>
 
+#include "runtime/base/stack_trace.hpp"
+
 namespace sluice::isolation {
 
 namespace {
@@ -202,6 +204,7 @@ plugin::Outcome PluginProcess::ended_during(CallKind kind) {
       out_of_memory ? fmt::format("ended during {}: it exceeded process.memory_max ({} bytes)", name_of(kind), options_.memory_bytes_max)
                     : fmt::format("{} during {}", plugin::how_it_ended(*exit_), name_of(kind));
   ended_ = lost(plugin::kProcessEndedCode, fmt::format("the plugin process {}; {}", how, plugin::last_words(stderr_tail_)));
+  if (has_stack_trace_) ended_->hint += " `sluice connector logs` shows the stack trace.";
   return *ended_;
 }
 
@@ -253,7 +256,13 @@ PluginProcess::Took PluginProcess::take_stderr() {
   if (got < 0) return errno == EAGAIN || errno == EINTR ? Took::kNothing : Took::kEnd;
   if (got == 0) return Took::kEnd;
   const std::string_view text(buffer.data(), static_cast<std::size_t>(got));
-  stderr_tail_ += text;
+  if (!has_stack_trace_) {
+    // The trace goes only to the log: it would push the plugin's own last output out of the error.
+    stderr_tail_ += text;
+    const std::size_t trace = stderr_tail_.find(crash::kStackTraceHeading);
+    has_stack_trace_ = trace != std::string::npos;
+    if (has_stack_trace_) stderr_tail_.erase(trace);
+  }
   if (stderr_tail_.size() > 2 * plugin::kHostStderrBytesKept) stderr_tail_.erase(0, stderr_tail_.size() - plugin::kHostStderrBytesKept);
   stderr_line_ += text;
   for (std::size_t end = 0; (end = stderr_line_.find('\n')) != std::string::npos || stderr_line_.size() > kStderrLineBytesMax;) {

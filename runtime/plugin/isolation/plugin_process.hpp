@@ -87,6 +87,7 @@ class PluginProcess {
   std::thread thread_;
   std::string stderr_tail_;  // the thread's, until it is joined
   std::string stderr_line_;
+  bool has_stack_trace_ = false;  // then stderr_tail_ ends before the trace
   std::optional<siginfo_t> exit_;
   std::optional<plugin::Outcome> ended_;
 };

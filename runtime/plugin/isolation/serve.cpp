@@ -20,6 +20,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/base/stack_trace.hpp"
 #include "runtime/plugin/host_table.hpp"
 #include "runtime/plugin/isolation/served.hpp"
 #include "runtime/plugin/isolation/shared_area.hpp"
@@ -238,6 +239,7 @@ class Server {
 
 int serve(const std::filesystem::path& file, std::uint64_t memory_bytes_max) {
   (void)::setpriority(PRIO_PROCESS, 0, kNice);
+  crash::trace_crashes();
   // Writable memory, not addresses: some runtimes reserve terabytes of those. Sanitizers map their shadow writable.
   if (std::string_view(SLUICE_ABI_SANITIZER_TAG).empty()) {
     const rlimit wanted{memory_bytes_max, memory_bytes_max};

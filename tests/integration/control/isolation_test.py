@@ -83,6 +83,7 @@ class IsolationTest(unittest.TestCase):
         self.assertEqual(self.delivered(daemon, "unruly"), 0)
         code, out, _ = daemon.run("connector", "why", "unruly")
         self.assertIn("SIGABRT", out)
+        self.assertRegex(daemon.run("connector", "logs", "unruly")[1], r"(?s)stack trace at SIGABRT:.*#\d+ unruly.so\+0x")
         for key in ("numbers", "drain"):
             self.assertEqual((self.connector(daemon, key)["state"], self.connector(daemon, key)["restarts"]), ("running", 0))
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))

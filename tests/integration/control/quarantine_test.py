@@ -66,6 +66,15 @@ class QuarantineTest(unittest.TestCase):
         wait_for(lambda: self.connector("bad")["state"] == "running", "released connector after the next start", 60)
         self.assertEqual(self.daemon.stop(), 0, self.daemon.read("daemon.log"))
 
+    def test_the_first_crash_is_named_with_a_stack_trace_and_again_at_the_next_start(self):
+        self.crash('do = "segfault"')
+        self.assertIn("fatal: connector bad crashed with SIGSEGV in `write`", self.daemon.log())
+        self.assertRegex(self.daemon.log(), r"(?s)stack trace at SIGSEGV:\n.*#\d+ unruly.so\+0x[0-9a-f]+ (misbehave|write_badly)")
+        self.daemon.write("connectors.d/bad.toml", bad_sink('do = "nothing"'))
+        self.daemon.start()
+        self.assertEqual(self.daemon.stop(), 0, self.daemon.log())
+        self.assertRegex(self.daemon.latest_log(), r"connector bad crashed the daemon at \S+ with SIGSEGV in `write`")
+
     def test_in_a_process_of_its_own_it_starts_again(self):
         for _ in range(3):
             self.crash('do = "segfault"')

@@ -60,7 +60,7 @@ int recurse(volatile int* above) {
 }
 
 TEST_F(CrashHandler, PutsAFaultDownToTheConnectorOfItsThread) {
-  EXPECT_DEATH(die_as("to_shop", write_to_nowhere), "");
+  EXPECT_DEATH(die_as("to_shop", write_to_nowhere), "connector to_shop crashed with SIGSEGV in `write`.*stack trace at SIGSEGV:\n  #0 ");
   EXPECT_EQ(recorded(), " to_shop SIGSEGV write\n");
 }
 
@@ -74,7 +74,7 @@ TEST_F(CrashHandler, HasAStackWhereTheThreadHasNone) {
     volatile int bottom = 0;
     (void)recurse(&bottom);
   };
-  EXPECT_DEATH(die_as("to_shop", overflow), "");
+  EXPECT_DEATH(die_as("to_shop", overflow), "stack trace at SIGSEGV:\n  #0 ");
   EXPECT_EQ(recorded(), " to_shop SIGSEGV write\n");
 }
 
