@@ -209,8 +209,12 @@ sluice_status PollWriter::on_set_state(void* self, sluice_bytes state) noexcept 
 void PollWriter::on_fail(void* self, const sluice_outcome* raw) noexcept {
   auto& writer = *static_cast<PollWriter*>(self);
   writer.outcome_ = read_outcome(raw, writer.secrets_);
-  if (writer.outcome_->scope == Scope::kRecord) {
-    (void)writer.blame(fmt::format("poll failed with scope record: {}", writer.outcome_->text));
+  Outcome& outcome = *writer.outcome_;
+  if (outcome.scope != Scope::kRecord) return;
+  // A failed poll has no record to blame. Plugins built with an earlier SDK pass such errors on unchanged.
+  outcome.scope = Scope::kConnector;
+  if (outcome.outcome_class == OutcomeClass::kPermanent || outcome.outcome_class == OutcomeClass::kAmbiguous) {
+    outcome.outcome_class = OutcomeClass::kTransient;
   }
 }
 

@@ -179,6 +179,18 @@ TEST_F(SourceInstanceTest, FailedPollGivesTheSourcesReasonAndNoState) {
   EXPECT_FALSE(report.state.has_value());
 }
 
+TEST_F(SourceInstanceTest, ARecordErrorFromPollIsRetried) {
+  script_.on_poll = [](const sluice_poll_request&, const sluice_source_writer& writer) {
+    const sluice_outcome html = abi_outcome(SLUICE_CLASS_PERMANENT, SLUICE_SCOPE_RECORD, "invalid JSON");
+    writer.fail(writer.host_data, &html);
+    return SLUICE_FAILED;
+  };
+  const PollReport report = source_->poll({}, records_, {});
+  EXPECT_EQ(report.failure->text, "invalid JSON");
+  EXPECT_EQ(report.failure->outcome_class, OutcomeClass::kTransient);
+  EXPECT_EQ(report.failure->scope, Scope::kConnector);
+}
+
 TEST_F(SourceInstanceTest, MigratedStateIsWhatTheSourceWrote) {
   script_.on_migrate = [](const sluice_source_state& from, const sluice_bytes_writer& out) {
     EXPECT_EQ(from.version, 1u);
