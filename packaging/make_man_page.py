@@ -23,6 +23,7 @@ class Help:
     usage: str
     options: dict[str, str]
     subcommands: list[str]
+    examples: list[str]
     footer: str
 
 
@@ -44,13 +45,15 @@ def read_help(command: list[str]) -> Help:
     text = subprocess.check_output([*command, "--help"], encoding="utf-8")
     head, *blocks = re.split(r"\n{2,}", text.strip())
     summary, usage = head.split("\nUsage: ")
-    result = Help(summary, usage, {}, [], "")
+    result = Help(summary, usage, {}, [], [], "")
     for block in blocks:
         title, *lines = block.splitlines()
-        if title == "Subcommands:":
-            result.subcommands = [names.split(",")[0] for names in parse_items(lines)]
+        if title.endswith("commands:"):
+            result.subcommands += [names.split(",")[0] for names in parse_items(lines)]
         elif title in ("Positionals:", "Options:"):
             result.options |= parse_items(lines)
+        elif title == "Examples:":
+            result.examples = lines
         else:
             result.footer += block + "\n"
     del result.options["-h, --help"]
@@ -62,11 +65,17 @@ def definitions(items: dict[str, str]) -> Iterator[str]:
         yield f".TP\n\\fB{escape(term)}\\fR\n{escape(description)}"
 
 
+def examples(lines: list[str]) -> Iterator[str]:
+    for line in lines:
+        yield f".IP\n$ {escape(line)}"
+
+
 def commands(prefix: list[str], parent: Help) -> Iterator[str]:
     for name in parent.subcommands:
         child = read_help([*prefix, name])
         yield f".SS {escape(child.usage)}\n{escape(child.summary)}"
         yield from definitions(child.options)
+        yield from examples(child.examples)
         if child.footer != parent.footer:
             yield f".PP\n{escape(child.footer)}"
         yield from commands([*prefix, name], child)
@@ -82,6 +91,8 @@ def page(program: str, version: str) -> Iterator[str]:
     yield from definitions(top.options)
     yield ".SH COMMANDS"
     yield from commands([program], top)
+    yield ".SH EXAMPLES"
+    yield from examples(top.examples)
     yield f".SH EXIT STATUS\n{escape(top.footer)}\n.SH FILES"
     yield from definitions(FILES)
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/console.hpp"
 
+#include <algorithm>
+#include <array>
 #include <cstdio>
 #include <utility>
 
@@ -76,6 +78,12 @@ Told told(const Error& error) {
   return out;
 }
 
+// These codes cover many situations, so their explanation adds nothing to the message.
+bool is_generic_hint(std::string_view hint) {
+  return std::ranges::any_of(std::array{Errc::kInvalidArgument, Errc::kNotFound, Errc::kLimit},
+                             [&](Errc code) { return hint == error_info(code).explanation; });
+}
+
 }  // namespace
 
 void Console::print(std::string_view text) const {
@@ -111,7 +119,7 @@ ExitCode Console::report(const Error& error) const {
       fmt::print(stderr, "  {}: {}\n", std::string_view(field.key()),
                  clean_text(std::string_view(field.value().as_string()), kShownBytesMax));
     }
-    if (!shown.hint.empty()) fmt::print(stderr, "  {}\n", printable(shown.hint));
+    if (!shown.hint.empty() && !is_generic_hint(shown.hint)) fmt::print(stderr, "  {}\n", printable(shown.hint));
   }
   return exit_code_of(error);
 }

@@ -69,8 +69,10 @@ const ErrorInfo* find_error(std::string_view name) {
 
 std::string_view nearest_error(std::string_view name) {
   const std::string_view bounded = name.substr(0, 64);
-  return (*std::ranges::min_element(error_catalog(), {}, [&](const ErrorInfo* info) { return config::edit_distance(bounded, info->name); }))
-      ->name;
+  const auto distance = [&](const ErrorInfo* info) { return config::edit_distance(bounded, info->name); };
+  const ErrorInfo* const nearest = *std::ranges::min_element(error_catalog(), {}, distance);
+  constexpr std::size_t kTypoDistanceMax = 2;
+  return distance(nearest) <= kTypoDistanceMax ? nearest->name : std::string_view();
 }
 
 }  // namespace sluice::app

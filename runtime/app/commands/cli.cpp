@@ -8,6 +8,7 @@
 #include <CLI/CLI.hpp>
 
 #include "runtime/app/commands/cli_commands.hpp"
+#include "runtime/app/commands/help.hpp"
 #include "runtime/app/version.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/suggest.hpp"
@@ -76,7 +77,8 @@ void use_decimal_integers(CLI::App& command) {
 }  // namespace
 
 void add_json_option(CLI::App& command, CommandLine& line) {
-  command.add_flag("--json", line.json, "Print JSON instead of tables");
+  const bool has_own_format = command.get_name() == "run" || command.get_name() == "consume";
+  command.add_flag("--json", line.json, has_own_format ? "Print errors as JSON" : "Print the result and errors as JSON");
 }
 
 int run_command_line(int argc, char** argv) {
@@ -85,6 +87,7 @@ int run_command_line(int argc, char** argv) {
   app.require_subcommand(1);
   app.failure_message(usage_error);
   app.footer(kExitCodes);
+  use_help_format(app);
   app.set_version_flag("--version", fmt::format("sluice {}", version()), "Print the version");
   add_offline_commands(app, line);
   add_online_commands(app, line);

@@ -7,17 +7,21 @@ from tests.support.command_line import PROGRAM
 
 
 def flag_facts(options):
-    for names, argument in re.findall(r"^ {2,4}(-[-\w,]+)(?: (\S.*?))?(?: {2}|$)", options, re.MULTILINE):
-        yield from names.split(",")
-        name = names.split(",")[-1]
-        if "REQUIRED" not in argument:
-            yield f"{name}:optional"
-        yield f"{name}:value" if re.match(r"[A-Z]{3,}\b", argument) else f"{name}:switch"
-        # CLI11 2.1 prints TYPE=default, and later versions TYPE [default]. An absolute path depends on the machine.
-        if default := re.search(r"(?:=| \[)([-\w.][-\w./]*)\]?(?: [A-Z]|$)", argument):
-            yield f"{name}:default={default[1]}"
-        for choices in re.findall(r"\{([-\w,]+)\}", argument):
-            yield from (f"{name}={choice}" for choice in choices.split(","))
+    for item in re.split(r"\n(?=  \S)", options):
+        if not (found := re.match(r"  (-[-\w,]+)( [A-Z]+(?=\s\s|\n| [A-Z]))?", item)):
+            continue
+        notes = "".join(re.findall(r"\(([^()]*)\)$", item.split("\n\n")[0].rstrip())).split("; ")
+        for name in found[1].split(","):
+            yield name
+            yield f"{name}:value" if found[2] else f"{name}:switch"
+            if "required" not in notes:
+                yield f"{name}:optional"
+            for note in notes:
+                # An absolute path depends on the machine.
+                if default := re.fullmatch(r"default: ([-\w.][-\w./]*)", note):
+                    yield f"{name}:default={default[1]}"
+                if note.startswith("one of: "):
+                    yield from (f"{name}={choice}" for choice in note.removeprefix("one of: ").split(", "))
 
 
 def positional_facts(usage):
@@ -32,8 +36,8 @@ def positional_facts(usage):
 
 def observe(facts, program=PROGRAM, words=()):
     text = subprocess.run([program, *words, "--help"], capture_output=True, text=True, timeout=120, check=True).stdout
-    options, _, subcommands = text.partition("\nSubcommands:\n")
+    subcommands = "\n".join(re.findall(r"^[\w ]*commands:\n(.*?)\n\n", text, re.MULTILINE | re.DOTALL))
     usage = re.search(r"^Usage: .*", text, re.MULTILINE)[0]
-    facts[" ".join(["flags: sluice", *words])] |= {*flag_facts(options), *positional_facts(usage)}
-    for name in re.findall(r"^  ([a-z][-\w]*)", subcommands.split("\n\n")[0], re.MULTILINE):
+    facts[" ".join(["flags: sluice", *words])] |= {*flag_facts(text), *positional_facts(usage)}
+    for name in re.findall(r"^  ([a-z][-\w]*)", subcommands, re.MULTILINE):
         observe(facts, program, (*words, name))

@@ -46,9 +46,10 @@ Result<ExitCode> explain(const Console& console, const std::string& code) {
   }
   const ErrorInfo* info = find_error(code);
   if (info == nullptr) {
-    return fail(Errc::kNotFound, fmt::format("unknown error code '{}'; did you mean '{}'? `sluice explain` lists all codes. For a "
-                                             "third-party connector's codes, see its README",
-                                             code, nearest_error(code)));
+    const std::string_view nearest = nearest_error(code);
+    const std::string advice = nearest.empty() ? "if a third-party connector reported it, see that connector's README."
+                                               : fmt::format("did you mean '{}'?", nearest);
+    return fail(Errc::kNotFound, fmt::format("unknown error code '{}'; {} `sluice explain` lists all codes", code, advice));
   }
   console.print_result(error_json(*info), fmt::format("{} ({})\n{}\n", info->name, to_string(info->kind), info->explanation));
   return ExitCode::kOk;

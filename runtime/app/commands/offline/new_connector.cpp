@@ -10,6 +10,7 @@
 
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/offline/scaffold.hpp"
+#include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/files.hpp"
 
 namespace sluice::app {
@@ -46,6 +47,13 @@ bool has_sdk(const fs::path& prefix) {
 }  // namespace
 
 Result<ExitCode> new_connector(const Console& console, const NewConnector& wanted) {
+  SLUICE_CHECK(judge_connector_name(wanted.name));
+  if (const auto installed = make_plugin_catalog({}, {})->resolve(wanted.name)) {
+    return fail(Errc::kInvalidArgument,
+                fmt::format("the plugin '{0}' is already installed as {1}, and installing the new one would replace "
+                            "it; choose another name, such as my_{0}",
+                            wanted.name, installed->string()));
+  }
   SLUICE_TRY(const fs::path program, files::own_program());
   const fs::path prefix = program.parent_path().parent_path();
   const fs::path from = prefix / "share" / "sluice" / "templates" / (wanted.kind + "_template");

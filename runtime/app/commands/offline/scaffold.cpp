@@ -32,6 +32,9 @@ constexpr auto kReserved = std::to_array<std::string_view>(
      "template", "test",     "testing",  "this",     "throw",   "time",   "true",     "try",       "typedef",   "typeid",   "typename",
      "union",    "unix",     "unsigned", "using",    "virtual", "void",   "volatile", "while",     "write",     "xor"});
 
+// The template's own targets and test files.
+constexpr auto kTemplateNames = std::to_array<std::string_view>({"conformance", "readme", "todo", "valid_config"});
+
 bool is_lower(char c) {
   return c >= 'a' && c <= 'z';
 }
@@ -88,7 +91,8 @@ Result<void> judge_connector_name(std::string_view name) {
   if (!is_lower(name.front()) || name.back() == '_' || name.find("__") != std::string_view::npos || !has_good_characters) {
     return refuse("use lower-case words of letters and digits with single underscores between them, such as acme_events");
   }
-  if (std::find(kReserved.begin(), kReserved.end(), name) != kReserved.end()) {
+  if (std::find(kReserved.begin(), kReserved.end(), name) != kReserved.end() ||
+      std::find(kTemplateNames.begin(), kTemplateNames.end(), name) != kTemplateNames.end()) {
     return refuse(fmt::format("it is reserved by C++, CMake or the template; try {}_io", name));
   }
   return {};

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <CLI/CLI.hpp>
+#include <sluice/duration.hpp>
 #include <sluice/size.hpp>
 
 #include "runtime/app/commands/cli_commands.hpp"
@@ -18,6 +19,8 @@
 namespace sluice::app {
 
 namespace {
+
+constexpr const char* kAgeInMillisecondsHelp = "Like --age, but a plain number means milliseconds";
 
 CLI::App* add_remote_command(CLI::App& parent, CommandLine& line, const std::string& name, const std::string& help,
                              std::function<Result<ExitCode>(const Console&)> run) {
@@ -89,6 +92,23 @@ std::string expand_size_unit(const std::string& text) {
   return size ? std::to_string(size->bytes) : text;
 }
 
+// CLI11 reads an empty value as an absent optional.
+std::string expand_size_limit(const std::string& text) {
+  return text == "unlimited" ? "" : expand_size_unit(text);
+}
+
+// Converts a duration to milliseconds.
+std::string expand_age_limit(const std::string& text) {
+  if (text == "unlimited") return "";
+  const auto age = parse_duration(text);
+  if (!age) throw CLI::ValidationError("'" + text + "' is invalid; use a duration such as 7d, or unlimited");
+  return std::to_string(age->count());
+}
+
+std::string with_millisecond_unit(const std::string& text) {
+  return !text.empty() && text.find_first_not_of("0123456789") == std::string::npos ? text + "ms" : text;
+}
+
 void add_topic_commands(CLI::App& app, CommandLine& line) {
   CLI::App& group = add_group(app, "topic", "Manage topics");
   auto& create = line.make<TopicCreate>();
@@ -102,12 +122,17 @@ void add_topic_commands(CLI::App& app, CommandLine& line) {
   command->add_option("--flush-interval-ms", create.flush_interval_ms, "Fsync interval with --no-fsync");
   command->add_option("--segment-bytes", create.segment_bytes, "Maximum size of a segment file, such as 64MiB")
       ->transform(expand_size_unit);
-  command->add_option("--retention-bytes", create.retention_bytes, "Retention size per partition, such as 10GiB; default unlimited")
-      ->transform(expand_size_unit);
-  command->add_option("--retention-age-ms", create.retention_age_ms, "Retention time; default unlimited");
-  command->add_flag("--wait-for-consumers", create.wait_for_consumers, "Retain records that a sink has not committed, up to --hard-bytes");
+  command->add_option("--bytes,--retention-bytes", create.retention_bytes, "Retention size per partition, such as 10GiB; default unlimited")
+      ->transform(expand_size_limit);
+  CLI::Option* age =
+      command->add_option("--age", create.retention_age_ms, "Retention time, such as 7d; default unlimited")->transform(expand_age_limit);
+  command->add_option("--retention-age-ms", create.retention_age_ms, kAgeInMillisecondsHelp)
+      ->transform([](const std::string& text) { return text.empty() ? text : expand_age_limit(with_millisecond_unit(text)); })
+      ->excludes(age);
+  command->add_flag("--wait-for-consumers", create.wait_for_consumers,
+                    "Retain records that a sink has not committed, up to --hard-bytes; off here, on for a topic that a connector creates");
   command->add_option("--hard-bytes", create.hard_bytes, "Partition size above which even uncommitted records are deleted")
-      ->transform(expand_size_unit);
+      ->transform(expand_size_limit);
   add_remote_command(group, line, "list", "List topics", [&](const Console& c) { return topic_list(c, line.server); });
   auto& name = line.make<std::string>();
   add_remote_command(group, line, "describe", "Show a topic's options and partitions",
@@ -118,8 +143,9 @@ void add_topic_commands(CLI::App& app, CommandLine& line) {
   command = add_remote_command(group, line, "retention", "Change a topic's retention; omitted settings are kept",
                                [&](const Console& c) { return topic_retention(c, line.server, retention); });
   command->add_option("TOPIC", retention.name, "stream/topic")->required();
-  command->add_option("--bytes", retention.bytes, "Retention size per partition, such as 10GiB, or unlimited");
-  command->add_option("--age", retention.age, "Retention time, such as 7d, or unlimited");
+  command->add_option("--bytes,--retention-bytes", retention.bytes, "Retention size per partition, such as 10GiB, or unlimited");
+  age = command->add_option("--age", retention.age, "Retention time, such as 7d, or unlimited");
+  command->add_option("--retention-age-ms", retention.age, kAgeInMillisecondsHelp)->transform(with_millisecond_unit)->excludes(age);
   command->add_option("--hard-bytes", retention.hard_bytes,
                       "Partition size above which even uncommitted records are deleted, or unlimited");
   command->add_option("--wait-for-consumers", retention.wait_for_consumers, "Retain records that a sink has not committed: true or false");

@@ -25,6 +25,7 @@ TEST(ErrorCatalog, FindsByNameAndSuggestsTheNearest) {
   EXPECT_EQ(find_error("base.timeout")->kind, ErrorKind::kRetry);
   EXPECT_EQ(find_error("base.timeuot"), nullptr);
   EXPECT_EQ(nearest_error("base.timeuot"), "base.timeout");
+  EXPECT_EQ(nearest_error("sqlite.failed"), "");
 }
 
 }  // namespace

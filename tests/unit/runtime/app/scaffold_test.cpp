@@ -36,7 +36,8 @@ TEST(ConnectorName, IsWordsWithUnderscores) {
 }
 
 TEST(ConnectorName, IsNothingThatWouldNotCompile) {
-  for (const char* bad : {"class", "std", "linux", "settings", "plugin", "test", "sluice"}) EXPECT_FALSE(judge_connector_name(bad)) << bad;
+  for (const char* bad : {"class", "std", "linux", "settings", "plugin", "test", "sluice", "todo", "readme"})
+    EXPECT_FALSE(judge_connector_name(bad)) << bad;
 }
 
 TEST_F(ScaffoldTest, RenamesContentsAndFiles) {
