@@ -18,3 +18,7 @@ set_tests_properties(Scaffold.APagedApiLosesNoItem PROPERTIES LABELS "integratio
 add_executable(field_reports_test field_reports_test.cpp)
 target_link_libraries(field_reports_test PRIVATE source_template_objects sluice::sdk_testing GTest::gmock GTest::gtest_main)
 gtest_discover_tests(field_reports_test DISCOVERY_MODE PRE_TEST PROPERTIES TIMEOUT 60 LABELS integration)
+
+sluice_python_test(Scaffold.SurvivesTheFirstEdits editing_test.py)
+sluice_python_test(Scaffold.HeaderExamplesCompile header_examples_test.py)
+set_tests_properties(Scaffold.SurvivesTheFirstEdits Scaffold.HeaderExamplesCompile PROPERTIES LABELS "integration" TIMEOUT 900)
