@@ -24,6 +24,15 @@ std::size_t stored_bytes(const RecordView& record) {
   return record.key.value_or(Bytes()).size() + record.payload.value_or(Bytes()).size() + record.headers.encoded().size();
 }
 
+// connectors/lib/cdc/README.md describes both kinds of record.
+bool is_change_marker(const RecordView& record) {
+  return !record.payload && record.headers.find("sluice.marker");
+}
+
+bool is_change_part(const RecordView& record) {
+  return record.format == SLUICE_FORMAT_RAW && record.headers.find("sluice.part") && record.headers.find("sluice.table");
+}
+
 // An unset id stays unset.
 U128 derived_id(U128 id, std::uint64_t position) {
   if (position == 0 || id == U128{}) return id;
@@ -84,6 +93,11 @@ class PlannedChain final : public Chain {
 
   void decode(const RecordView& record) {
     Event event{.source = &record, .source_topic = options_.topic, .tombstone = !record.payload, .builtin_input = plan_.builtin_input};
+    if (!plan_.is_identity && is_change_part(record)) {
+      const Error error(Errc::kDecode, R"(a part of a split change event cannot be transformed; set large_events = "hold" on the source)");
+      result_of(event).failure = Failure{"input_format", error};
+      return;
+    }
     if (record.payload && (!plan_.is_identity || options_.trace)) {
       const auto value = plan_.decoder->decode(record, arena_);
       if (!value) result_of(event).failure = Failure{"input_format", value.error()};
@@ -96,6 +110,7 @@ class PlannedChain final : public Chain {
   bool apply(const Stage& stage) {
     selected_.clear();
     for (Event& event : events_) {
+      if (stage.markers != MarkerRule::kRoute && is_change_marker(*event.source)) continue;
       if (!stage.when || (!arena_.over_limit() && stage.when->holds(event, arena_))) selected_.push_back(&event);
     }
     stage.step->prepare(selected_);
@@ -106,6 +121,12 @@ class PlannedChain final : public Chain {
       if (is_selected) ++pending;
       auto& failure = result_of(event).failure;
       if (failure) continue;
+      if (is_change_marker(*event.source)) {
+        // A route that needs the payload leaves the marker in its topic.
+        const bool routed = is_selected && stage.step->apply(event, arena_, next_);
+        if (!routed && stage.markers != MarkerRule::kDrop) next_.push_back(event);
+        continue;
+      }
       if (!is_selected) next_.push_back(event);
       const auto applied = is_selected ? stage.step->apply(event, arena_, next_) : check_skipped(stage, event);
       const auto within_limits = check_limits();

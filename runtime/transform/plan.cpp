@@ -59,6 +59,8 @@ Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& c
   const std::string_view type = options.text("type");
   plan.stages.push_back({fmt::format("transforms[{}] ({})", plan.stages.size(), options.text("name", type)),
                          Condition::read(options, "when"), make_step(type, options, chain)});
+  if (type == "route") plan.stages.back().markers = MarkerRule::kRoute;
+  if (type == "unwrap_envelope") plan.stages.back().markers = MarkerRule::kDrop;
   plan.routes = plan.routes || type == "route" || may_write_topic(table);
   return options.finish();
 }

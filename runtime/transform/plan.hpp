@@ -7,10 +7,14 @@
 
 namespace sluice::transform {
 
+// What a step does with a change source's markers, which a mirroring sink must receive in order with the events.
+enum class MarkerRule : std::uint8_t { kPass, kRoute, kDrop };
+
 struct Stage {
   std::string name{};
   std::optional<Condition> when{};
   StepPtr step{};
+  MarkerRule markers = MarkerRule::kPass;
 };
 
 struct Plan {

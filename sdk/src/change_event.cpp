@@ -67,6 +67,13 @@ bool AppliedChanges::advance(std::string_view generation, std::int64_t commit_ls
   return true;
 }
 
+bool AppliedChanges::rewind(std::string_view generation, std::int64_t commit_lsn) {
+  const auto last = last_.find(generation);
+  if (last == last_.end() || last->second.first < commit_lsn) return false;
+  last_.erase(last);
+  return true;
+}
+
 std::string AppliedChanges::to_json() const {
   std::string json = "{";
   for (const auto& [generation, position] : last_) {
@@ -110,6 +117,8 @@ const ChangeEvent* ChangeEventReader::read(const Record& record, AppliedChanges*
   event_.match.clear();
   event_.changes_key = !old_key.empty();
   event_.expect_new = op == "c" || op == "r";
+  event_.is_snapshot_row = op == "r";
+  event_.is_partial = false;
   event_.match_whole_row = !record.has_key();
   if (op == "t") {
     event_.operation = ChangeOperation::kTruncate;
@@ -137,6 +146,7 @@ void ChangeEventReader::read_row(const Record& record, std::string_view op, std:
   const std::size_t missing = std::erase_if(event_.values, [&](JsonValue value) {
     return unchanged.contains(value.key()) || (event_.source_columns.empty() && value.text() == cdc::kUnavailableValue);
   });
+  event_.is_partial = missing > 0;
   if (record.has_key()) {
     event_.operation = event_.changes_key || missing > 0 ? ChangeOperation::kUpdate : ChangeOperation::kUpsert;
   } else {

@@ -13,11 +13,13 @@
 
 namespace sluice::cdc {
 
+using Headers = std::vector<std::pair<std::string_view, std::string>>;
+
 // What the records of one table have in common.
 struct Destination {
   std::string topic = {};
   Route route = {};
-  std::vector<std::pair<std::string_view, std::string>> headers = {};
+  Headers headers = {};
 };
 
 struct Event {
@@ -25,7 +27,8 @@ struct Event {
   std::optional<std::string> key = {};
   std::optional<std::string> payload = {};
   std::int64_t timestamp_us = 0;
-  std::pair<std::string_view, std::string> header = {};  // an additional header, if it has a name
+  Headers headers = {};  // in addition to the destination's
+  Format format = Format::kJson;
 };
 
 // Holds events from the time they are read until the log acknowledges them. A nack or a lost connection therefore never makes the reader
@@ -89,12 +92,12 @@ class Outbox {
     if (!event.destination) return true;
     headers_.clear();
     for (const auto& [name, value] : event.destination->headers) headers_.emplace_back(name, value);
-    if (!event.header.first.empty()) headers_.emplace_back(event.header.first, event.header.second);
+    for (const auto& [name, value] : event.headers) headers_.emplace_back(name, value);
     const SourceRecord record{.key = event.key,
                               .payload = event.payload,
                               .headers = headers_,
                               .origin_timestamp_us = event.timestamp_us,
-                              .format = Format::kJson,
+                              .format = event.format,
                               .topic = event.destination->topic};
     return writer.append(record, event.destination->route) != AppendResult::kFull;
   }

@@ -4,7 +4,8 @@
 #include <poll.h>
 
 #include <algorithm>
-#include <array>
+#include <map>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -51,39 +52,82 @@ void Rows::check() const {
   throw SqlError(sqlstate, message, field(PG_DIAG_MESSAGE_HINT));
 }
 
-Connection::Connection(const ConnectionConfig& config, const Context& context, Kind kind) : context_(context) {
-  // Options before dbname are defaults for the connection string. Those after it override it, unless they are empty.
-  const auto options = std::to_array<std::pair<const char*, std::string>>({
-      {"fallback_application_name", fmt::format("sluice {}", context.connector_key())},
-      {"keepalives_idle", "30"},
-      {"keepalives_interval", "10"},
-      {"tcp_user_timeout", "60000"},
-      {"dbname", std::string(config.connection.reveal())},
-      {"password", std::string(config.password.reveal())},
-      {"client_encoding", "UTF8"},
-      {"replication", kind == Kind::kReplication ? "database" : "false"},
-  });
-  std::vector<const char*> names(options.size() + 1);
-  std::vector<const char*> values(options.size() + 1);
-  for (std::size_t i = 0; i < options.size(); ++i) {
-    names[i] = options[i].first;
-    values[i] = options[i].second.c_str();
-  }
-  connection_.reset(PQconnectStartParams(names.data(), values.data(), /*expand_dbname=*/1));
-  require(PQstatus(get()) != CONNECTION_BAD);
-  PQsetNoticeProcessor(get(), [](void*, const char*) {}, nullptr);
-  const std::uint64_t deadline = deadline_after(context, config.connect_timeout);
-  for (auto step = PGRES_POLLING_WRITING; step != PGRES_POLLING_OK; step = PQconnectPoll(get())) {
-    require(step != PGRES_POLLING_FAILED);
-    socket_ = PQsocket(get());
-    while (!wait(step == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline)) {
-      if (context.monotonic_ns() >= deadline)
-        throw_connection_error(fmt::format("timeout connecting to {}:{}", PQhost(get()), PQport(get())));
-    }
+Connection::Connection(const ConnectionConfig& config, const Context& context, Kind kind, Options options, std::stop_token stop)
+    : context_(context), stop_(std::move(stop)) {
+  // A pooler refuses the parameter even if it is false.
+  if (kind == Kind::kReplication) options.emplace_back("replication", "database");
+  while (!connect(config, options)) {
+    if (!skip_host(options)) throw_connection_error(fmt::format("timeout connecting to {}:{}", PQhost(get()), PQport(get())));
   }
   require(PQsetnonblocking(get(), 1) == 0);
   if (PQserverVersion(get()) < kOldestServer) throw ConfigError("/connection", "the server is older than PostgreSQL 13");
   query(kSessionSettings);
+}
+
+bool Connection::connect(const ConnectionConfig& config, const Options& options) {
+  // Options before dbname are defaults for the connection string. Those after it override it, unless they are empty.
+  Options all = {{"fallback_application_name", fmt::format("sluice {}", context_.connector_key())},
+                 {"keepalives_idle", "30"},
+                 {"keepalives_interval", "10"},
+                 {"tcp_user_timeout", "60000"},
+                 {"dbname", std::string(config.connection.reveal())},
+                 {"password", std::string(config.password.reveal())},
+                 {"client_encoding", "UTF8"}};
+  all.insert(all.end(), options.begin(), options.end());
+  std::vector<const char*> names(all.size() + 1);
+  std::vector<const char*> values(all.size() + 1);
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    names[i] = all[i].first.c_str();
+    values[i] = all[i].second.c_str();
+  }
+  connection_.reset(PQconnectStartParams(names.data(), values.data(), /*expand_dbname=*/1));
+  require(PQstatus(get()) != CONNECTION_BAD);
+  PQsetNoticeProcessor(get(), [](void*, const char*) {}, nullptr);
+  std::string host;
+  std::uint64_t deadline = 0;
+  for (auto step = PGRES_POLLING_WRITING; step != PGRES_POLLING_OK; step = PQconnectPoll(get())) {
+    require(step != PGRES_POLLING_FAILED);
+    socket_ = PQsocket(get());
+    if (const std::string current = fmt::format("{}:{}", PQhost(get()), PQport(get())); std::exchange(host, current) != current) {
+      deadline = deadline_after(context_, config.connect_timeout);
+    }
+    while (!wait(step == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline)) {
+      if (context_.monotonic_ns() >= deadline) return false;
+    }
+  }
+  return true;
+}
+
+// libpq's non-blocking interface cannot move on to the next host by itself.
+bool Connection::skip_host(Options& options) const {
+  std::map<std::string, std::vector<std::string>> lists = {{"host", {}}, {"hostaddr", {}}, {"port", {}}};
+  const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> effective(PQconninfo(get()), PQconninfoFree);
+  for (const PQconninfoOption* option = effective.get(); option != nullptr && option->keyword != nullptr; ++option) {
+    if (option->val == nullptr || *option->val == '\0' || !lists.contains(option->keyword)) continue;
+    std::vector<std::string>& list = lists[option->keyword];
+    list.emplace_back();
+    for (const char c : std::string_view(option->val)) c == ',' ? void(list.emplace_back()) : list.back().push_back(c);
+  }
+  const std::vector<std::string> hosts = lists[lists["host"].empty() ? "hostaddr" : "host"];
+  const std::vector<std::string> ports = lists["port"];
+  const auto is_current = [&](std::size_t i) {
+    return hosts[i] == PQhost(get()) && (ports.size() != hosts.size() || ports[i].empty() || ports[i] == PQport(get()));
+  };
+  std::size_t current = 0;
+  while (current < hosts.size() && !is_current(current)) ++current;
+  if (hosts.size() < 2 || current == hosts.size()) return false;
+  for (auto& [name, list] : lists) {
+    if (list.size() != hosts.size()) continue;
+    list.erase(list.begin() + static_cast<std::ptrdiff_t>(current));
+    // An empty value would not override the connection string's.
+    options.emplace_back(name, name == "port" && list == std::vector<std::string>{""} ? "5432" : fmt::to_string(fmt::join(list, ",")));
+  }
+  return true;
+}
+
+Connection::Options Connection::same_server() const {
+  const std::string port = PQport(get());
+  return {{"host", PQhost(get())}, {"hostaddr", PQhostaddr(get())}, {"port", port.empty() ? "5432" : port}};
 }
 
 void Connection::send(const std::string& sql, const Parameters& parameters) {
@@ -142,6 +186,7 @@ void Connection::flush() {
 
 bool Connection::wait(short events, std::uint64_t deadline_ns) const {
   context_.throw_if_cancelled();
+  if (stop_.stop_requested()) throw CancelledError();
   const std::uint64_t now = context_.monotonic_ns();
   const std::uint64_t timeout = deadline_ns <= now ? 0 : std::min(kCancelCheckMs, ((deadline_ns - now) / kNsPerMs) + 1);
   pollfd entry{.fd = socket_, .events = events, .revents = 0};

@@ -79,7 +79,15 @@ class Connection {
   enum class Kind : std::uint8_t { kSql, kReplication };
   using Parameters = std::vector<std::string>;
 
-  Connection(const ConnectionConfig& config, const Context& context, Kind kind = Kind::kSql);
+  // libpq options that override those of the connection string.
+  using Options = std::vector<std::pair<std::string, std::string>>;
+
+  // `stop` ends the waits too.
+  Connection(const ConnectionConfig& config, const Context& context, Kind kind = Kind::kSql, Options options = {},
+             std::stop_token stop = {});
+
+  // Options that lead another connection to the same one of several hosts.
+  [[nodiscard]] Options same_server() const;
 
   // Returns the last result. Without parameters, `sql` may hold several statements or a replication command.
   Rows query(const std::string& sql, const Parameters& parameters = {});
@@ -99,9 +107,14 @@ class Connection {
   [[nodiscard]] PGconn* get() const { return connection_.get(); }
 
  private:
+  // Returns false on a timeout.
+  [[nodiscard]] bool connect(const ConnectionConfig& config, const Options& options);
+  // Adds options that leave out the current host. Returns false if none is left.
+  [[nodiscard]] bool skip_host(Options& options) const;
   void send(const std::string& sql, const Parameters& parameters);
 
   const Context& context_;
+  std::stop_token stop_;
   std::unique_ptr<PGconn, void (*)(PGconn*)> connection_{nullptr, PQfinish};
   int socket_ = -1;
 };

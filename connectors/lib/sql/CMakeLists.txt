@@ -1,2 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_connector_library(sluice_sql)
+sluice_connector_library(sluice_sql sluice_cdc)
+file(GLOB mirror_sources CONFIGURE_DEPENDS mirror/*.cpp)
+target_sources(sluice_sql PRIVATE ${mirror_sources})

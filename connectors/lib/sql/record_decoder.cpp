@@ -37,6 +37,9 @@ RowChange* RecordDecoder::decode_event(const Record& record, AppliedChanges& app
   change_.match_whole_row = event->match_whole_row;
   change_.expect_new = event->expect_new;
   change_.changes_key = event->changes_key;
+  change_.is_snapshot_row = event->is_snapshot_row;
+  change_.is_partial = event->is_partial;
+  change_.row_may_be_missing = false;
   change_.source_columns = event->source_columns;
   for (const JsonValue member : event->values) change_.values.push_back({.name = member.key(), .value = member});
   for (const JsonValue member : event->match) change_.match.push_back({.name = member.key(), .value = member});

@@ -41,6 +41,9 @@ struct RowChange {
   bool match_whole_row = false;  // the table has no key
   bool expect_new = false;       // an upsert that should find no row
   bool changes_key = false;
+  bool is_snapshot_row = false;
+  bool is_partial = false;          // `values` lacks columns that did not change
+  bool row_may_be_missing = false;  // an update or delete that finds no row is not an error
   std::string_view source_columns;  // input for describe_columns; empty unless a database source wrote the record
 };
 

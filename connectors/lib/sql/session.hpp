@@ -34,6 +34,8 @@ struct Dialect {
   std::string_view offset_missing_hint = kSeekHint;
 };
 
+class MirrorTarget;
+
 // One connection to the target database, with the table definitions and statements cached for it. SqlSink destroys a session that throws
 // anything but a record fault.
 class Session {
@@ -42,6 +44,7 @@ class Session {
 
   virtual ~Session() = default;
 
+  // Writes the buffered records first.
   virtual Rows query(const std::string& statement) = 0;
   [[nodiscard]] virtual std::string literal(std::string_view text) const = 0;
   // Throws unless the server and the configured table are usable.
@@ -59,6 +62,8 @@ class Session {
   virtual void rollback(bool first_attempt) = 0;
   // Whether a record of the transaction caused this error. A RecordError is always a record fault.
   [[nodiscard]] virtual bool is_record_fault(const ConnectorError& /*error*/) const { return false; }
+  // The session's operations for `cdc` mode. Null if the database has no support for tracked tables.
+  [[nodiscard]] virtual MirrorTarget* mirror() { return nullptr; }
 };
 
 }  // namespace sluice::sql

@@ -24,6 +24,8 @@ struct SinkSettings {
   std::string offsets_table;
   bool ignore_unknown_fields = false;
   bool apply_truncates = true;
+  bool create_tables = false;
+  bool drop_columns = true;
 
   void validate_mode() const {
     if (mode == Mode::kCdc && !payload_column.empty()) throw ConfigError("/payload_column", "`payload_column` does not apply in cdc mode");

@@ -27,13 +27,44 @@ void SqlSink::open() {
 }
 
 void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
+  const std::scoped_lock lock(mutex_);
   auto session = take_session(dialect_.ping);
   for (std::size_t i = 0; i < parts.size(); ++i) {
-    OffsetRow row(*session, dialect_, offsets_table_, context_.connector_key(), parts[i]);
+    OffsetRow row(*session, dialect_, settings_.offsets_table, context_.connector_key(), parts[i]);
     resume_next[i] = row.committed();
     offsets_.insert_or_assign(PartitionId(parts[i].stream(), parts[i].topic(), parts[i].partition()), std::move(row));
   }
+  if (settings_.mode == Mode::kCdc) mirror_.assign(*session, parts);
   session_ = std::move(session);
+  if (settings_.mode == Mode::kCdc && !retrier_.joinable()) retrier_ = std::jthread(std::bind_front(&SqlSink::retry_held_tables, this));
+}
+
+void SqlSink::close() {
+  retrier_ = {};
+  session_.reset();
+}
+
+void SqlSink::retry_held_tables(const std::stop_token& stop) {
+  using namespace std::chrono_literals;
+  constexpr int kIdleShare = 5;  // failing retries take at most a sixth of the connection's time
+  std::condition_variable_any timer;
+  std::unique_lock lock(mutex_);
+  for (std::chrono::nanoseconds pause{0}; !timer.wait_for(lock, stop, pause, [&] { return stop.stop_requested(); });) {
+    const std::uint64_t start = context_.monotonic_ns();
+    bool more = false;
+    try {
+      mirror_.refresh_status();
+      for (const std::string& key : mirror_.held_keys()) {
+        auto session = take_session("BEGIN");
+        more = mirror_.retry(*session, key) || more;
+        session_ = std::move(session);
+      }
+    } catch (const std::exception& error) {
+      if (!context_.cancelled()) context_.log(LogLevel::kWarn, std::string("cannot retry the held tables: ") + error.what());
+    }
+    const std::chrono::nanoseconds spent(context_.monotonic_ns() - start);
+    pause = more ? 5ms : std::max<std::chrono::nanoseconds>(1s, spent * kIdleShare);
+  }
 }
 
 void SqlSink::revoke(std::span<const Assignment> parts) {
@@ -41,12 +72,18 @@ void SqlSink::revoke(std::span<const Assignment> parts) {
 }
 
 void SqlSink::write(const Batch& batch, WriteResult& result) {
+  const std::scoped_lock lock(mutex_);
   write_in_transactions(batch, result, std::bind_front(&SqlSink::transact, this));
 }
 
 std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt) {
   OffsetRow& offsets = offsets_.at(PartitionId(batch.stream(), batch.topic(), batch.partition()));
   auto session = take_session("BEGIN");
+  if (settings_.mode == Mode::kCdc && mirror_.accepts(*session, batch, begin, end)) {
+    auto fault = mirror_.write(*session, offsets, batch, begin, end);
+    session_ = std::move(session);
+    return fault;
+  }
   session->start_transaction();
   Progress progress = offsets.lock(*session);
   std::optional<Outcome> fault;

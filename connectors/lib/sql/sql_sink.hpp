@@ -1,37 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <condition_variable>
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <thread>
 #include <tuple>
 
 #include <sluice/plugin.hpp>
 #include <sluice/retry_call.hpp>
 
+#include "connectors/lib/sql/mirror/mirror.hpp"
 #include "connectors/lib/sql/offset_row.hpp"
 
 namespace sluice::sql {
 
-// Commits each batch together with its offset. If the database rejects a batch, halves it until the bad record is alone.
+// Commits each batch together with its offset. If the database rejects a batch, halves it until the bad record is alone. Change
+// events that describe their table go through Mirror instead, which holds the table.
 class SqlSink : public Sink {
  public:
   void open() override;
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
   void write(const Batch& batch, WriteResult& result) override;
   void revoke(std::span<const Assignment> parts) override;
-  void close() override { session_.reset(); }
+  void close() override;
 
  protected:
   // Writes through sessions of type `S`. `settings` derives from SinkSettings and has the retry keys `connect`.
   template <typename S, typename Settings>
   SqlSink(std::type_identity<S> /*session*/, const Dialect& dialect, const Settings& settings, Context& context)
-      : dialect_(dialect),
-        offsets_table_(settings.offsets_table),
-        connect_retry_(settings.connect),
-        context_(context),
-        connect_([settings, &context] { return std::make_unique<S>(settings, context); }) {}
+      : dialect_(dialect), settings_(settings), connect_retry_(settings.connect), context_(context), connect_([settings, &context] {
+          return std::make_unique<S>(settings, context);
+        }) {}
 
   static constexpr Descriptor describe(const char* id, const char* summary) {
     return {.id = id, .summary = summary, .own_positions = true, .parallel = true, .bulk = true};
@@ -44,14 +47,19 @@ class SqlSink : public Sink {
   [[nodiscard]] std::unique_ptr<Session> take_session(std::string_view statement);
   // Writes the records [begin, end) in one transaction. Returns the error if one of them is at fault.
   [[nodiscard]] std::optional<Outcome> transact(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt);
+  // The body of `retrier_`. A held table gets no write call when its cause is fixed.
+  void retry_held_tables(const std::stop_token& stop);
 
   const Dialect dialect_;
-  const std::string offsets_table_;
+  const SinkSettings settings_;
   const RetryKeys connect_retry_;
   Context& context_;
   const std::function<std::unique_ptr<Session>()> connect_;  // owns the settings that the session refers to
   std::unique_ptr<Session> session_;
   std::map<PartitionId, OffsetRow> offsets_;
+  Mirror mirror_{dialect_, settings_, context_};
+  std::mutex mutex_;  // guards session_ and mirror_
+  std::jthread retrier_;
 };
 
 }  // namespace sluice::sql

@@ -67,6 +67,8 @@ struct ChangeEvent {
   std::string_view source_columns;  // cdc::kColumnsHeader, if present
   JsonValue envelope;
   std::optional<ChangePosition> position = {};  // absent if the source gives none
+  bool is_snapshot_row = false;                 // the operation is `r`
+  bool is_partial = false;                      // `values` lacks unchanged TOAST values
 };
 
 // The last event of a partition that a sink has applied, per source generation. After a crash, a source repeats events at new offsets.
@@ -74,6 +76,8 @@ class AppliedChanges {
  public:
   // Returns false, and changes nothing, unless the position is beyond the last one.
   [[nodiscard]] bool advance(std::string_view generation, std::int64_t commit_lsn, std::int64_t index);
+  // Forgets the position if it is at or after `commit_lsn`, and returns whether it was. A failover can discard a source's last commits.
+  [[nodiscard]] bool rewind(std::string_view generation, std::int64_t commit_lsn);
   [[nodiscard]] std::string to_json() const;
   [[nodiscard]] static AppliedChanges from_json(std::string_view json);
 

@@ -45,10 +45,12 @@ class Init(unittest.TestCase):
         self.assertEqual([json.loads(line)["payload"] for line in lines], ["one", "two"])
 
     def test_a_sink_follows_the_tables_of_change_capture(self):
-        for name in ("postgres", "elasticsearch"):
+        for name, topics in (("postgres", {"topic": "capture"}), ("elasticsearch", {"topic_pattern": "public.*"})):
             self.init("postgres_cdc", name, "--topic", "shop/capture", "--dir", name)
             sink = tomllib.loads((self.root / name / f"connectors.d/{name}_sink.toml").read_text())
-            self.assertEqual((sink["streams"], sink["plugin_config"]["mode"]), ([{"stream": "shop", "topic_pattern": "public.*"}], "cdc"))
+            self.assertEqual((sink["streams"], sink["plugin_config"]["mode"]), ([{"stream": "shop", **topics}], "cdc"))
+            source = tomllib.loads((self.root / name / "connectors.d/postgres_cdc_source.toml").read_text())
+            self.assertEqual(source["plugin_config"].get("whole_transactions", False), name == "postgres")
 
     def test_mistakes_write_nothing(self):
         self.assertRegex(self.init("null_sink", "null", code=1), "not an installed source plugin; choose one of .*file_source")

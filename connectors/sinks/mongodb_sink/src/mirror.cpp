@@ -5,6 +5,8 @@
 
 #include <set>
 
+#include "connectors/lib/cdc/table_info.hpp"
+
 namespace sluice::mongodb_sink {
 namespace {
 
@@ -84,6 +86,8 @@ void Mirror::change_key(const Record& record, const ChangeEvent& event) {
   Document moved = with_fields(id_of(key_fields), event.values);
   std::set<std::string_view> unchanged;
   for (const JsonValue name : event.envelope["unchanged"]) unchanged.insert(name.text());
+  // During a snapshot the old document may be missing, and the source reads the moved row again.
+  if (cdc::row_may_be_missing(record)) unchanged.clear();
   if (!unchanged.empty()) {
     const Document old = pin_old_document(event_id(record, event), same_id(id_of(event.match)));
     bson_iter_t field;

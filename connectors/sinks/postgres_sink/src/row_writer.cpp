@@ -13,14 +13,14 @@ constexpr std::size_t kCopyChunkBytes = 16'384;
 
 }  // namespace
 
-void RowWriter::write(const Statement& statement, const Tuple& row, bool may_copy) {
+void RowWriter::write(const Statement& statement, const Tuple& row, bool may_copy, bool needs_row) {
   if (!may_copy || &statement != run_ || statement.copy_sql().empty()) {
     if (mode_ == Mode::kCopy) finish();
     run_ = &statement;
     run_length_ = 0;
   }
   if (++run_length_ <= kRunBeforeCopy) {
-    send_prepared(statement, row);
+    send_prepared(statement, row, needs_row);
     return;
   }
   if (mode_ != Mode::kCopy) {
@@ -32,7 +32,7 @@ void RowWriter::write(const Statement& statement, const Tuple& row, bool may_cop
   if (copy_data_.size() >= kCopyChunkBytes) send_copy_data();
 }
 
-void RowWriter::send_prepared(const Statement& statement, const Tuple& row) {
+void RowWriter::send_prepared(const Statement& statement, const Tuple& row, bool needs_row) {
   if (mode_ == Mode::kIdle) sql_.require(PQenterPipelineMode(sql_.get()) == 1);
   mode_ = Mode::kPipeline;
   std::string& name = prepared_[&statement];
@@ -46,7 +46,7 @@ void RowWriter::send_prepared(const Statement& statement, const Tuple& row) {
   for (std::size_t i = 0; i < row.size(); ++i)
     pointers_[i] = row[i].kind == Cell::Kind::kText ? values_[i].assign(row[i].text).c_str() : nullptr;
   sql_.require(PQsendQueryPrepared(sql_.get(), name.c_str(), static_cast<int>(row.size()), pointers_.data(), nullptr, nullptr, 0) == 1);
-  needs_row_.push_back(statement.needs_row());
+  needs_row_.push_back(needs_row);
 }
 
 void RowWriter::append_copy_row(const Tuple& row) {

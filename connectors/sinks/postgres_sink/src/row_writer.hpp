@@ -15,7 +15,8 @@ class RowWriter {
  public:
   explicit RowWriter(Connection& sql) : sql_(sql) {}
 
-  void write(const Statement& statement, const Tuple& row, bool may_copy);
+  // With `needs_row`, a statement that finds no row is an error.
+  void write(const Statement& statement, const Tuple& row, bool may_copy, bool needs_row);
   // Waits for everything written. The connection then takes ordinary queries again, even if a row failed.
   void finish();
   // Call after finish, before any statement is destroyed.
@@ -24,7 +25,7 @@ class RowWriter {
  private:
   enum class Mode : std::uint8_t { kIdle, kPipeline, kCopy };
 
-  void send_prepared(const Statement& statement, const Tuple& row);
+  void send_prepared(const Statement& statement, const Tuple& row, bool needs_row);
   void append_copy_row(const Tuple& row);
   void send_copy_data();
   void finish_pipeline();

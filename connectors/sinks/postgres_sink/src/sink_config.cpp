@@ -16,10 +16,14 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
       "Columns that identify a row. Defaults to the table's primary key. Not for `cdc` mode, which uses the record key.");
   b.optional<std::string>("payload_column", &SinkConfig::payload_column, "",
                           "Store the whole payload in this jsonb, text or bytea column instead of mapping fields to columns.");
-  b.optional("create_tables", &SinkConfig::create_tables, false, "Create missing schemas, tables and columns.");
+  b.optional<bool>("create_tables", &SinkConfig::create_tables, false,
+                   "Create missing schemas, tables and columns. In `cdc` mode, also follow the source's schema changes.");
+  b.optional<bool>("drop_columns", &SinkConfig::drop_columns, true,
+                   "With `create_tables` in `cdc` mode, drop a column that the source has dropped.");
+  b.optional("fire_triggers", &SinkConfig::fire_triggers, false, "In `cdc` mode, let the target's triggers and foreign keys act.");
   b.optional<bool>("ignore_unknown_fields", &SinkConfig::ignore_unknown_fields, false, "Drop fields that have no column.");
   b.optional<bool>("apply_truncates", &SinkConfig::apply_truncates, true,
-                   "Empty the target table on a truncate event. Every snapshot starts with one.");
+                   "Let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
   b.optional<std::string>("offsets_table", &SinkConfig::offsets_table, "sluice_offsets",
                           "Table on the search path that stores the sink's offsets. Created if missing.");
 }

@@ -12,7 +12,7 @@ using sql::Mode;
 
 struct SinkConfig : ConnectionConfig, sql::SinkSettings {
   std::string schema;
-  bool create_tables = false;
+  bool fire_triggers = false;
 
   static void bind(Binding<SinkConfig>& b);
   void validate() const;

@@ -2,27 +2,13 @@
 #include "sink_session.hpp"
 
 #include <algorithm>
-#include <set>
 
 #include <fmt/format.h>
 
 namespace sluice::postgres {
-namespace {
 
-constexpr std::size_t kCachedStatementsMax = 1024;
-constexpr std::size_t kColumnsMax = 1600;
-
-void check_fields(const std::vector<Field>& fields) {
-  if (fields.size() > kColumnsMax) reject_record("the record has more than 1600 fields, PostgreSQL's column limit");
-  std::set<std::string_view> seen;
-  for (const Field& field : fields) {
-    if (!seen.insert(field.name).second) reject_record(fmt::format("field {} appears twice", quote(field.name)));
-  }
-}
-
-}  // namespace
-
-SinkSession::SinkSession(const SinkConfig& config, const Context& context) : config_(config), sql_(config, context) {
+SinkSession::SinkSession(const SinkConfig& config, const Context& context)
+    : config_(config), sql_(config, context), mirror_(sql_, config, context, writer_) {
   // The timeout frees the locks of a frozen instance. A commit must be durable before its records are reported as delivered.
   sql_.query(
       "SET idle_in_transaction_session_timeout = '30s'; SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5;"
@@ -30,6 +16,7 @@ SinkSession::SinkSession(const SinkConfig& config, const Context& context) : con
 }
 
 sql::Session::Rows SinkSession::query(const std::string& statement) {
+  writer_.finish();
   const auto result = sql_.query(statement);
   Rows rows;
   for (int row = 0; row < result.size(); ++row) {
@@ -82,42 +69,23 @@ bool SinkSession::is_record_fault(const ConnectorError& error) const {
 }
 
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) {
-  if (statements_.size() >= kCachedStatementsMax) {
-    writer_.finish();
-    clear_caches();
-  }
   RowChange* const change = decoder_.decode(record, topic, applied);
   if (change == nullptr) return;
   if (!config_.schema.empty()) change->schema = config_.schema;
   if (!config_.payload_column.empty()) change->source_columns = {};
-  if (change->changes_key) {
-    // An identity column cannot be assigned even its own value.
-    for (const Field& old : change->match) {
-      std::erase_if(change->values, [&](const Field& field) { return field.name == old.name && field.value.text() == old.value.text(); });
-    }
-  }
-  if (change->operation == ChangeOperation::kTruncate) {
-    writer_.finish();
-    table(*change).truncate(*change, header_or_empty(record, kSlotHeader));
-    return;
+  if (const std::string_view header = header_or_empty(record, cdc::kTableHeader); config_.mode == Mode::kCdc && !header.empty()) {
+    const cdc::TableInfo info = cdc::TableInfo::decode(header);
+    change->row_may_be_missing = info.phase != cdc::Phase::kStreaming;
+    mirror_.check_is_not_source(mirror_.target_of(change->schema, change->table), info);
   }
   key_ = key_names(*change);  // a copy, because reloading the table's definition would invalidate the names
   for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1);
-  const Statement& chosen = statement(*change);
-  chosen.bind(*change, row_, scratch_);
-  writer_.write(chosen, row_, change->operation == ChangeOperation::kInsert || (first_attempt && change->expect_new));
-}
-
-TargetTable& SinkSession::table(const RowChange& change) {
-  const std::pair<std::string, std::string> name(change.schema, change.table);
-  if (const auto found = tables_.find(name); found != tables_.end()) return found->second;
-  writer_.finish();
-  return tables_.try_emplace(name, sql_, config_, change.schema, change.table).first->second;
+  writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader)});
 }
 
 const std::vector<std::string>& SinkSession::key_names(const RowChange& change) {
   if (config_.mode != Mode::kUpsert || !config_.key_columns.empty()) return config_.key_columns;
-  TargetTable& target = table(change);
+  TargetTable& target = writer_.table(change.schema, change.table);
   if (target.primary_key().empty()) {
     writer_.finish();
     target.adapt(change);
@@ -129,23 +97,6 @@ const std::vector<std::string>& SinkSession::key_names(const RowChange& change) 
   return target.primary_key();
 }
 
-const Statement& SinkSession::statement(const RowChange& change) {
-  // The separators never occur in UTF-8.
-  const bool fields_are_text = config_.mode == Mode::kCdc || !change.source_columns.empty();
-  shape_ = {static_cast<char>(change.operation), static_cast<char>(change.match_whole_row), static_cast<char>(change.changes_key),
-            static_cast<char>(fields_are_text)};
-  shape_.append(change.schema).append("\xFF").append(change.table);
-  for (const Field& field : change.values) shape_.append("\xFF").append(field.name);
-  for (const Field& field : change.match) shape_.append("\xFE").append(field.name);
-  if (const auto found = statements_.find(shape_); found != statements_.end()) return found->second;
-  check_fields(change.values);
-  check_fields(change.match);
-  writer_.finish();
-  TargetTable& target = table(change);
-  target.adapt(change);
-  return statements_.try_emplace(shape_, target, change, fields_are_text).first->second;
-}
-
 void SinkSession::rollback(bool /*first_attempt*/) {
   try {
     writer_.finish();
@@ -155,13 +106,7 @@ void SinkSession::rollback(bool /*first_attempt*/) {
     if (status != PQTRANS_INERROR && status != PQTRANS_INTRANS) throw;
   }
   sql_.query("ROLLBACK");
-  clear_caches();  // the transaction may have contained DDL
-}
-
-void SinkSession::clear_caches() {
-  writer_.forget_statements();
-  statements_.clear();
-  tables_.clear();
+  writer_.forget();  // the transaction may have contained DDL
 }
 
 }  // namespace sluice::postgres

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <map>
 #include <string>
-#include <unordered_map>
 
-#include "row_writer.hpp"
+#include "change_writer.hpp"
+#include "mirror_tables.hpp"
 
 namespace sluice::postgres {
 
@@ -28,30 +27,23 @@ class SinkSession final : public sql::Session {
   [[nodiscard]] std::string literal(std::string_view text) const override;
   void check() override;
   void create_offsets_table_if_missing() override;
+  void start_transaction() override { mirror_.start_transaction(); }
   // On the first attempt, rows that should be new are inserted without a conflict clause, which allows COPY.
   void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;
   void flush() override { writer_.finish(); }
   void rollback(bool first_attempt) override;
   [[nodiscard]] bool is_record_fault(const ConnectorError& error) const override;
+  [[nodiscard]] sql::MirrorTarget* mirror() override { return &mirror_; }
 
  private:
-  [[nodiscard]] TargetTable& table(const RowChange& change);
   [[nodiscard]] const std::vector<std::string>& key_names(const RowChange& change);
-  [[nodiscard]] const Statement& statement(const RowChange& change);
-  void clear_caches();
 
   const SinkConfig& config_;
   Connection sql_;
   sql::RecordDecoder decoder_{kDialect, config_};
-  RowWriter writer_{sql_};
-  std::map<std::pair<std::string, std::string>, TargetTable> tables_;
-  std::unordered_map<std::string, Statement> statements_;
-
-  // Buffers for the current record.
-  std::vector<std::string> key_;
-  std::string shape_;
-  Tuple row_;
-  std::vector<std::string> scratch_;
+  ChangeWriter writer_{sql_, config_};
+  MirrorTables mirror_;
+  std::vector<std::string> key_;  // of the current record
 };
 
 }  // namespace sluice::postgres

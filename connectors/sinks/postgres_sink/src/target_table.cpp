@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/sql/mirror/mirror_target.hpp"
+
 namespace sluice::postgres {
 namespace {
 
@@ -12,11 +14,6 @@ ColumnKind kind_of(std::string_view output_function) {
   if (output_function == "json_out" || output_function == "jsonb_out") return ColumnKind::kJson;
   if (output_function == "byteaout") return ColumnKind::kBinary;
   return output_function == "array_out" ? ColumnKind::kArray : ColumnKind::kOther;
-}
-
-std::string checked_name(std::string_view name) {
-  if (!is_identifier(name)) reject_record(fmt::format("{} is not a PostgreSQL name of 1 to 63 bytes", json_string(name)));
-  return quote(name);
 }
 
 std::string_view inferred_type(JsonValue value) {
@@ -35,13 +32,33 @@ std::string_view inferred_type(JsonValue value) {
 
 }  // namespace
 
+std::string checked_name(std::string_view name) {
+  if (!is_identifier(name)) reject_record(fmt::format("{} is not a PostgreSQL name of 1 to 63 bytes", json_string(name)));
+  return quote(name);
+}
+
+// Type names come from the server, never from the record.
+std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier) {
+  const bool built_in = !native_type.empty() && native_type.size() < 6 && native_type.find_first_not_of("0123456789") == std::string::npos;
+  const Rows known = sql.query(fmt::format("SELECT format_type(oid, $2) FROM pg_type WHERE typtype <> 'p' AND {} = $1",
+                                           built_in ? "oid" : "format('%s.%I', typnamespace::regnamespace, typname)"),
+                               {native_type, native_modifier});
+  return known.empty() ? "text" : known.text(0, 0);
+}
+
+void refuse_source_table(std::string_view sql_name) {
+  throw ConfigError("/connection", fmt::format("refusing to overwrite {}: it is a published table of the source database", sql_name),
+                    "Point the sink at another database, or set `schema`. If this database is a copy of the source, drop its publication.");
+}
+
 TargetTable::TargetTable(Connection& sql, const SinkConfig& config, std::string_view schema, std::string_view name)
     : sql_(sql),
       config_(config),
       schema_(schema.empty() ? sql.query("SELECT coalesce(current_schema(), 'public')").text(0, 0) : std::string(schema)),
       name_(name),
       sql_name_(checked_name(schema_) + '.' + checked_name(name)) {
-  if (schema_.starts_with("pg_") || schema_ == "information_schema" || name == config.offsets_table) {
+  if (schema_.starts_with("pg_") || schema_ == "information_schema" || name == config.offsets_table || name == sql::kTablesTable ||
+      name == sql::kHeldTable) {
     reject_record(fmt::format("records may not change the reserved table {}", sql_name_));
   }
   load();
@@ -83,15 +100,10 @@ void TargetTable::require_exists() const {
                        {.hint = "Create it, or set `create_tables = true`."});
 }
 
-// Type names come from the server, never from the record.
 std::string TargetTable::define(const Field& field, const std::vector<ColumnDescription>& source_columns) {
   std::string type(field.name == config_.payload_column ? "jsonb" : inferred_type(field.value));
   if (const auto source = std::ranges::find(source_columns, field.name, &ColumnDescription::name); source != source_columns.end()) {
-    const Rows known = sql_.query(
-        "SELECT format_type(oid, $2) FROM pg_type WHERE typtype <> 'p' AND $1 IN (oid::text, format('%s.%I', typnamespace::regnamespace, "
-        "typname))",
-        {source->native_type, source->native_modifier});
-    type = known.empty() ? "text" : known.view(0, 0);
+    type = resolve_type(sql_, source->native_type, source->native_modifier);
   }
   return fmt::format("{} {}", checked_name(field.name), type);
 }
@@ -144,7 +156,19 @@ void TargetTable::adapt(const RowChange& change) {
   }
 }
 
-void TargetTable::truncate(const RowChange& change, std::string_view source_slot) {
+void TargetTable::adapt_like(const TargetTable& model, const RowChange& change) {
+  std::string actions;
+  for (const auto& [name, wanted] : model.columns_) {
+    const auto used = [&](const std::vector<Field>& fields) { return std::ranges::count(fields, wanted.name, &Field::name) > 0; };
+    if (wanted.generated || column(name) != nullptr || !(used(change.values) || used(change.match))) continue;
+    append_item(actions, fmt::format("ADD COLUMN IF NOT EXISTS {} {}", wanted.quoted, wanted.type));
+  }
+  if (actions.empty()) return;
+  sql_.query(fmt::format("ALTER TABLE {} {}", sql_name_, actions));
+  load();
+}
+
+void TargetTable::truncate(const RowChange& change, std::string_view source_slot, bool atomic) {
   if (!exists_ && change.source_columns.empty()) return;  // nothing to empty, and nothing to create the table from
   adapt(change);
   const Rows facts = sql_.query(R"(
@@ -154,12 +178,9 @@ void TargetTable::truncate(const RowChange& change, std::string_view source_slot
         EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid) OR NOT has_table_privilege(c.oid, 'TRUNCATE')
       FROM pg_class c WHERE oid = $1::regclass)",
                                 {sql_name_, std::string(source_slot), schema_, name_});
-  if (facts.flag(0, 0)) {
-    throw ConfigError("/connection", fmt::format("refusing to overwrite {}: it is a published table of the source database", sql_name_),
-                      "Point the sink at another database, or set `schema`.");
-  }
+  if (facts.flag(0, 0)) refuse_source_table(sql_name_);
   if (!config_.apply_truncates) return;
-  sql_.query(fmt::format("{} {}", facts.flag(0, 1) ? "DELETE FROM" : "TRUNCATE", own_rows_));
+  sql_.query(fmt::format("{} {}", atomic || facts.flag(0, 1) ? "DELETE FROM" : "TRUNCATE", own_rows_));
   if (config_.create_tables && primary_key_.empty() && !change.source_columns.empty()) add_source_key(change);
 }
 

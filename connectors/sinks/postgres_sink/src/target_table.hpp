@@ -17,6 +17,12 @@ using sql::Column, sql::ColumnKind, sql::Field, sql::RowChange;
   throw RecordError("postgres.record", std::move(reason));
 }
 
+// The quoted name. Throws RecordError if PostgreSQL would shorten it.
+[[nodiscard]] std::string checked_name(std::string_view name);
+// The target's spelling of a source column's type, or text if the target has no such type.
+[[nodiscard]] std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier);
+[[noreturn]] void refuse_source_table(std::string_view sql_name);
+
 // The definition of one target table, and the DDL that adapts it to records.
 class TargetTable {
  public:
@@ -25,9 +31,11 @@ class TargetTable {
 
   // Creates the table or its missing columns if the configuration allows. Throws if the change still does not fit.
   void adapt(const RowChange& change);
+  // Adds the columns of `model` that the change needs and this table lacks.
+  void adapt_like(const TargetTable& model, const RowChange& change);
   void require_exists() const;
-  // `source_slot` is the value of kSlotHeader.
-  void truncate(const RowChange& change, std::string_view source_slot);
+  // `source_slot` is the value of kSlotHeader. With `atomic`, concurrent readers keep seeing the old rows until the commit.
+  void truncate(const RowChange& change, std::string_view source_slot, bool atomic);
 
   // Null if there is no such column.
   [[nodiscard]] const Column* column(std::string_view name) const;
@@ -35,6 +43,7 @@ class TargetTable {
   [[nodiscard]] const std::vector<std::string>& primary_key() const { return primary_key_; }
   // The name for UPDATE, DELETE and TRUNCATE. It covers partitions, but not tables that inherit from this one.
   [[nodiscard]] const std::string& own_rows() const { return own_rows_; }
+  [[nodiscard]] const std::map<std::string, Column, std::less<>>& columns() const { return columns_; }
   [[nodiscard]] bool supports_copy() const { return supports_copy_; }
 
  private:

@@ -1,62 +1,52 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <optional>
+#include <map>
 #include <set>
 #include <string>
-#include <vector>
 
-#include "cdc_config.hpp"
-#include "cdc_state.hpp"
+#include "table_describer.hpp"
 
 namespace sluice::postgres {
 
-struct TableName {
-  Oid oid = 0;
-  std::string schema;
-  std::string name;
-  std::string version = {};  // set by Catalog::publish
-
-  [[nodiscard]] std::string sql() const { return quote(schema) + '.' + quote(name); }
-  [[nodiscard]] std::string topic(const CdcConfig& config) const;
-  // Changes when the table is renamed or recreated, so that its topic gets a new snapshot.
-  [[nodiscard]] std::string id(const CdcConfig& config) const { return std::to_string(oid) + ':' + topic(config); }
-  friend bool operator==(const TableName&, const TableName&) = default;
+// The selected tables at one moment.
+struct Observation {
+  Visibility visibility;
+  Definitions tables;
+  std::set<Oid> existing;                   // also the tables that are not selected
+  std::map<std::string, Problem> warnings;  // about the settings and the publication, by subject
 };
 
-// Inspects and sets up the server's side of the capture: settings, publication and slot.
+// Finds the tables to capture, and adds them to the publication.
 class Catalog {
  public:
-  Catalog(const CdcConfig& config, const Context& context) : config_(config), context_(context), sql_(config, context) {}
+  Catalog(const CdcConfig& config, Connection& sql) : config_(config), sql_(sql), selection_(config) {}
 
-  // Throws if the capture cannot work, and sets conditions for lesser problems. Changes nothing on the server, since `doctor` runs it.
-  void check(const CdcState& state);
-  // Throws if the slot cannot deliver every change after the state's position.
-  void check_slot(const CdcState& state);
-  // Adds the configured tables to the publication and returns the tables to capture.
-  [[nodiscard]] std::vector<TableName> publish();
-  // Creates the slot if it is missing, and returns its confirmed LSN.
-  [[nodiscard]] std::uint64_t ensure_slot();
+  // Changes nothing on the server, since `doctor` runs it.
+  [[nodiscard]] Observation observe(const CdcState& state);
+  // Like observe, after publishing the selected tables that can be published.
+  [[nodiscard]] Observation publish(const CdcState& state);
+  // Throws if a first start could capture no table.
+  void require_usable(const Observation& observation);
+  // Whether the partition has never held a row that is still there. False if it is locked.
+  [[nodiscard]] bool is_empty(Oid partition);
 
-  // Changes when the table's key changes or it rejoins the publication. Either makes its snapshot obsolete.
-  [[nodiscard]] std::string version(Oid table);
-  [[nodiscard]] bool selects(Oid table) const { return config_.tables.empty() || selected_.contains(table); }
-  [[nodiscard]] std::string system_id();
-  [[nodiscard]] std::uint64_t wal_end();
-  [[nodiscard]] Connection& sql() { return sql_; }
+  [[nodiscard]] const TableSelection& selection() const { return selection_; }
 
  private:
-  [[nodiscard]] bool check_publication();
-  [[nodiscard]] std::vector<TableName> published();
-  [[nodiscard]] std::vector<TableName> unpublished();
-  void add_to_publication();
-  void check_table(const TableName& table, bool is_published);
-  [[nodiscard]] std::optional<std::uint64_t> slot_lsn();
+  void run_briefly(const std::string& statement);
 
   const CdcConfig& config_;
-  const Context& context_;
-  Connection sql_;
-  std::set<Oid> selected_;
+  Connection& sql_;
+  TableSelection selection_;
+  bool publication_exists_ = false;
 };
+
+// The SQL condition that the publication puts on the table's rows.
+[[nodiscard]] std::string row_filter(Connection& sql, const std::string& publication, Oid table);
+// Clears the timeouts that would end a long read, and makes a row security policy an error.
+void prepare_for_reading(Connection& sql);
+// A SQL_ASCII database can hold invalid text. Its sessions pass the bytes on, so that one row cannot fail the whole stream.
+[[nodiscard]] bool holds_unchecked_text(const Connection& sql);
 
 }  // namespace sluice::postgres

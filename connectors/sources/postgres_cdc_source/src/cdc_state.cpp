@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cdc_state.hpp"
 
+#include <algorithm>
+#include <charconv>
+
 #include <fmt/format.h>
 
+#include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
-
-#include "connectors/lib/postgres/row_format.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -20,30 +22,180 @@ std::uint64_t state_number(JsonValue value) {
   return static_cast<std::uint64_t>(number);
 }
 
+std::uint64_t optional_number(JsonValue value) {
+  return value.exists() ? state_number(value) : 0;
+}
+
 std::string state_text(JsonValue value) {
   if (value.kind() != JsonKind::kString) throw_corrupt_state();
   return std::string(value.text());
 }
 
+std::vector<JsonValue> state_items(JsonValue array, std::size_t count) {
+  std::vector<JsonValue> items;
+  for (const JsonValue item : array) items.push_back(item);
+  if (items.size() != count) throw_corrupt_state();
+  return items;
+}
+
+Numbers state_numbers(JsonValue array) {
+  Numbers numbers;
+  for (const JsonValue item : array) numbers.push_back(static_cast<std::int64_t>(state_number(item)));
+  return numbers;
+}
+
+std::int64_t leading_number(std::string_view text) {
+  std::int64_t number = 0;
+  if (std::from_chars(text.data(), text.data() + text.size(), number).ec != std::errc()) throw_corrupt_state();
+  return number;
+}
+
+// A key of a SQL_ASCII database need not be UTF-8.
+std::string encode_key(const Key& key) {
+  std::string list;
+  for (const std::string& value : key) append_item(list, '"' + base64_encode(value) + '"', ",");
+  return '[' + list + ']';
+}
+
+Key decode_key(JsonValue array) {
+  Key key;
+  for (const JsonValue item : array) {
+    const auto value = base64_decode(item.text());
+    if (!value) throw_corrupt_state();
+    key.push_back(*value);
+  }
+  return key;
+}
+
+// The state is written with every batch, so the shape is a short array that lists only the absent columns.
+std::string encode_shape(const Shape& shape) {
+  Numbers absent;
+  for (std::int64_t number = 1; number <= shape.attribute_count; ++number) {
+    if (!std::ranges::binary_search(shape.columns, number)) absent.push_back(number);
+  }
+  std::string excluded;
+  for (const auto& [number, entry] : shape.excluded) append_item(excluded, fmt::format(R"("{}":{})", number, json_string(entry)), ",");
+  return fmt::format("[{},[{}],[{}],{{{}}},{},{},{},{},{},{}]", shape.attribute_count, fmt::join(absent, ","), fmt::join(shape.key, ","),
+                     excluded, shape.signature, shape.basis, shape.attributes, shape.filenode, shape.newest_member, shape.members);
+}
+
+Shape decode_shape(JsonValue array) {
+  constexpr std::uint64_t kAttributesMax = 1600;
+  const auto items = state_items(array, 10);
+  Shape shape{.key = state_numbers(items[2]),
+              .attribute_count = static_cast<std::int64_t>(std::min(state_number(items[0]), kAttributesMax)),
+              .signature = state_number(items[4]),
+              .basis = state_number(items[5]),
+              .attributes = state_number(items[6]),
+              .filenode = static_cast<Oid>(state_number(items[7])),
+              .newest_member = static_cast<Oid>(state_number(items[8])),
+              .members = state_number(items[9])};
+  const Numbers absent = state_numbers(items[1]);
+  for (std::int64_t number = 1; number <= shape.attribute_count; ++number) {
+    if (!std::ranges::binary_search(absent, number)) shape.columns.push_back(number);
+  }
+  for (const JsonValue entry : items[3]) shape.excluded[leading_number(entry.key())] = state_text(entry);
+  return shape;
+}
+
+// Release 0.1 reads `lsn` and `version`, and takes a new snapshot if the version differs.
+std::string encode_table(const TableState& table) {
+  std::string out = fmt::format(R"({}:{{"lsn":{},"version":{})", json_string(fmt::format("{}:{}", table.name.oid, table.topic)),
+                                table.legacy_lsn, json_string(table.has_work() ? "" : table.legacy_version));
+  if (!table.shape) return out + '}';
+  out += fmt::format(R"(,"table":[{},{},{},{}],"shape":{})", json_string(table.name.schema), json_string(table.name.name),
+                     json_string(table.entry), table.version, encode_shape(*table.shape));
+  if (table.step != TableState::Step::kStreaming) {
+    out += fmt::format(R"(,"snapshot":[{},{},{},{},{},{}])", static_cast<int>(table.step), table.reload, table.drops,
+                       json_string(table.reason), encode_key(table.cursor), table.rows);
+  }
+  std::string keys;
+  for (const Key& key : table.keys) append_item(keys, encode_key(key), ",");
+  if (!keys.empty()) out += fmt::format(R"(,"keys":[{}])", keys);
+  if (!table.partitions.empty()) out += fmt::format(R"(,"partitions":[{}])", fmt::join(table.partitions, ","));
+  if (const Problem& trouble = table.trouble) {
+    out += fmt::format(R"(,"trouble":[{},{},{}])", json_string(trouble.code), json_string(trouble.text), json_string(trouble.hint));
+  }
+  return out + '}';
+}
+
+TableState decode_table(JsonValue entry) {
+  TableState table{.name = {.oid = static_cast<Oid>(leading_number(entry.key()))},
+                   .topic = std::string(entry.key().substr(entry.key().find(':') + 1)),
+                   .partitions = state_numbers(entry["partitions"]),
+                   .legacy_version = state_text(entry["version"]),
+                   .legacy_lsn = state_number(entry["lsn"])};
+  if (!entry["shape"].exists()) return table;
+  const auto names = state_items(entry["table"], 4);
+  table.name.schema = state_text(names[0]);
+  table.name.name = state_text(names[1]);
+  table.entry = state_text(names[2]);
+  table.version = state_number(names[3]);
+  table.shape = std::make_shared<Shape>(decode_shape(entry["shape"]));
+  if (entry["snapshot"].exists()) {
+    const auto snapshot = state_items(entry["snapshot"], 6);
+    if (state_number(snapshot[0]) > static_cast<std::uint64_t>(TableState::Step::kEnding)) throw_corrupt_state();
+    table.step = static_cast<TableState::Step>(state_number(snapshot[0]));
+    table.reload = snapshot[1].as_bool().value_or(true);
+    table.drops = snapshot[2].as_bool().value_or(true);
+    table.reason = state_text(snapshot[3]);
+    table.cursor = decode_key(snapshot[4]);
+    table.rows = state_number(snapshot[5]);
+  }
+  for (const JsonValue key : entry["keys"]) table.keys.push_back(decode_key(key));
+  if (entry["trouble"].exists()) {
+    const auto trouble = state_items(entry["trouble"], 3);
+    table.trouble = {.code = state_text(trouble[0]), .text = state_text(trouble[1]), .hint = state_text(trouble[2])};
+  }
+  return table;
+}
+
 }  // namespace
 
 Capture& CdcState::edit() {
-  const auto copy = capture ? std::make_shared<Capture>(*capture) : std::make_shared<Capture>();
+  // Without a queued event that refers to it, the capture can change in place.
+  const auto copy =
+      capture.use_count() == 1 ? std::const_pointer_cast<Capture>(capture) : std::make_shared<Capture>(capture ? *capture : Capture{});
   capture = copy;
+  ++copy->revision;
   return *copy;
 }
 
-std::string CdcState::encode() const {
-  std::string snapshots;
-  for (const auto& [table, done] : capture->snapshots) {
-    append_item(snapshots, fmt::format(R"({}:{{"lsn":{},"version":{}}})", json_string(table), done.lsn, json_string(done.version)), ",");
-  }
-  return fmt::format(R"({{"slot":{},"system_id":{},"generation":{},"lsn":{},"index":{},"last_snapshot_lsn":{},"snapshots":{{{}}}}})",
-                     json_string(capture->slot), json_string(capture->system_id), json_string(capture->generation), position.lsn,
-                     position.index, capture->last_snapshot_lsn, snapshots);
+std::shared_ptr<const TableState> CdcState::table(Oid oid) const {
+  if (!capture) return nullptr;
+  const auto found = capture->tables.find(oid);
+  return found == capture->tables.end() ? nullptr : found->second;
 }
 
-CdcState CdcState::decode(std::string_view text) {
+void CdcState::put(TableState table) {
+  table.encoded = encode_table(table);
+  const Oid oid = table.name.oid;
+  edit().tables[oid] = std::make_shared<TableState>(std::move(table));
+}
+
+void CdcState::update(Oid oid, const std::function<void(TableState&)>& change) {
+  TableState copy = *capture->tables.at(oid);
+  change(copy);
+  put(std::move(copy));
+}
+
+std::string CdcState::encode() const {
+  std::string tables;
+  for (const auto& [oid, table] : capture->tables) append_item(tables, table->encoded, ",");
+  std::string unseen;
+  for (const Transaction& t : latest->unseen) append_item(unseen, fmt::format("[{},{}]", t.xid, t.commit_lsn), ",");
+  Numbers requests;
+  for (const auto& [oid, revision] : latest->requests) {
+    if (revision > capture->revision) requests.push_back(oid);
+  }
+  return fmt::format(R"({{"slot":{},"system_id":{},"generation":{},"lsn":{},"index":{},"last_snapshot_lsn":0,"epoch":{},"fork":{},)"
+                     R"("timeline":[{},{}],"unseen":[{}],"requests":[{}],"snapshots":{{{}}}}})",
+                     json_string(capture->slot), json_string(capture->system_id), json_string(capture->generation), position.lsn,
+                     position.index, capture->epoch, capture->fork, latest->timeline.id, latest->timeline.start, unseen,
+                     fmt::join(requests, ","), tables);
+}
+
+CdcState CdcState::decode(std::string_view text, Latest& latest) {
   JsonDocument document;
   JsonValue root;
   try {
@@ -51,16 +203,23 @@ CdcState CdcState::decode(std::string_view text) {
   } catch (const RecordError&) {
     throw_corrupt_state();
   }
-  CdcState state;
-  state.position = {.lsn = state_number(root["lsn"]), .index = state_number(root["index"])};
+  CdcState state{.capture = {}, .position = {.lsn = state_number(root["lsn"]), .index = state_number(root["index"])}, .latest = &latest};
   Capture& stored = state.edit();
   stored.slot = state_text(root["slot"]);
   stored.system_id = state_text(root["system_id"]);
   stored.generation = state_text(root["generation"]);
-  stored.last_snapshot_lsn = state_number(root["last_snapshot_lsn"]);
-  for (const JsonValue table : root["snapshots"]) {
-    stored.snapshots[std::string(table.key())] = {.lsn = state_number(table["lsn"]), .version = state_text(table["version"])};
+  stored.epoch = optional_number(root["epoch"]);
+  stored.fork = optional_number(root["fork"]);
+  for (const JsonValue table : root["snapshots"]) state.put(decode_table(table));
+  if (root["timeline"].exists()) {
+    const auto timeline = state_items(root["timeline"], 2);
+    latest.timeline = {.id = state_number(timeline[0]), .start = state_number(timeline[1])};
   }
+  for (const JsonValue entry : root["unseen"]) {
+    const auto items = state_items(entry, 2);
+    latest.unseen.push_back({.xid = static_cast<std::uint32_t>(state_number(items[0])), .commit_lsn = state_number(items[1])});
+  }
+  for (const std::int64_t oid : state_numbers(root["requests"])) latest.requests[static_cast<Oid>(oid)] = UINT64_MAX;
   return state;
 }
 

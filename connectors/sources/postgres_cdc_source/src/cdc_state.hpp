@@ -3,10 +3,14 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+
+#include "table_definition.hpp"
+#include "visibility.hpp"
 
 namespace sluice::postgres {
 
@@ -18,9 +22,39 @@ struct Position {
   friend auto operator<=>(const Position&, const Position&) = default;
 };
 
-struct CompletedSnapshot {
-  std::uint64_t lsn = 0;
-  std::string version = {};  // see Catalog::version
+// The values of a row's key columns in the order of the index, in PostgreSQL's text format.
+using Key = std::vector<std::string>;
+
+struct TableState {
+  enum class Step : std::uint8_t {
+    kStreaming,
+    kWaiting,  // for a snapshot to begin
+    kReading,  // the snapshot's chunks
+    kEnding,   // only `keys` remain
+  };
+
+  TableName name = {};
+  std::string topic = {};
+  std::string entry = {};
+  std::shared_ptr<const Shape> shape = {};  // as of the position; null in a state of release 0.1
+  Step step = Step::kStreaming;
+  bool reload = false;        // consumers have rows of the table, so its snapshot ends with a marker
+  bool drops = false;         // while waiting, changes are dropped instead of sent
+  std::string reason = {};    // for the snapshot
+  std::uint64_t version = 0;  // the LSN at which the last snapshot began
+  Key cursor = {};            // the snapshot has sent the rows up to this key
+  std::uint64_t rows = 0;
+  std::vector<Key> keys = {};  // rows to read again
+  Numbers partitions = {};     // that had changes and are not part of `shape` yet
+  Problem trouble = {};        // consumers lack rows until the next snapshot
+
+  std::string legacy_version = {};
+  std::uint64_t legacy_lsn = 0;  // a snapshot of release 0.1 covers the earlier transactions
+
+  // Set by CdcState::put.
+  std::string encoded = {};
+
+  [[nodiscard]] bool has_work() const { return step != Step::kStreaming || !keys.empty(); }
 };
 
 // The part of the state that rarely changes.
@@ -28,19 +62,41 @@ struct Capture {
   std::string slot = {};
   std::string system_id = {};
   std::string generation = {};  // random; positions are comparable only within one generation
-  std::uint64_t last_snapshot_lsn = 0;
-  std::map<std::string, CompletedSnapshot> snapshots = {};  // by table id
+  std::uint64_t epoch = 0;      // grows with each connection, and orders the snapshot events of equal LSNs
+  std::uint64_t fork = 0;       // where the server's history left that of the last server
+  std::uint64_t revision = 0;   // grows with each edit; not stored
+  std::map<Oid, std::shared_ptr<const TableState>> tables = {};
+};
+
+struct Timeline {
+  std::uint64_t id = 0;  // 0 if unknown
+  std::uint64_t start = 0;
+
+  friend bool operator==(const Timeline&, const Timeline&) = default;
+};
+
+// Facts that are stored with their latest values, whichever queued event the state belongs to.
+struct Latest {
+  Timeline timeline;
+  std::vector<Transaction> unseen;        // were streamed, and may not be visible yet
+  std::map<Oid, std::uint64_t> requests;  // snapshots that were asked for, with the revision that includes each
 };
 
 struct CdcState {
   std::shared_ptr<const Capture> capture;  // null before the first start
   Position position;
+  const Latest* latest = nullptr;
 
   // Replaces `capture` with a copy and returns it for editing. Queued events keep the old one.
   Capture& edit();
+  // Null if the table is not captured.
+  [[nodiscard]] std::shared_ptr<const TableState> table(Oid oid) const;
+  void put(TableState table);
+  void update(Oid oid, const std::function<void(TableState&)>& change);
+
   [[nodiscard]] std::string encode() const;
   // Throws FatalError.
-  [[nodiscard]] static CdcState decode(std::string_view text);
+  [[nodiscard]] static CdcState decode(std::string_view text, Latest& latest);
 };
 
 [[nodiscard]] std::string format_lsn(std::uint64_t lsn);

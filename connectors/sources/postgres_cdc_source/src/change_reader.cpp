@@ -1,103 +1,127 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "change_reader.hpp"
 
+#include <algorithm>
+
 namespace sluice::postgres {
+namespace {
+
+void keep_cells(Tuple& row, const std::vector<std::size_t>& kept) {
+  if (row.empty() || row.size() == kept.size()) return;
+  for (std::size_t i = 0; i < kept.size(); ++i) row[i] = row[kept[i]];
+  row.resize(kept.size());
+}
+
+}  // namespace
 
 void ChangeReader::operator()(const pgoutput::Keepalive& keepalive) {
   if (in_transaction_) return;
   advance({.lsn = keepalive.sent_lsn});
   // A server that is shutting down waits until everything it sent is confirmed.
-  if (keepalive.reply_requested && outbox_.empty()) outbox_.checkpoint(state_);
+  if (keepalive.reply_requested && parts_.outbox.empty()) parts_.outbox.checkpoint(state_);
 }
 
 void ChangeReader::operator()(const pgoutput::Begin& begin) {
-  stamp_ = {.position = {.lsn = begin.commit_lsn}, .time_us = begin.commit_time_us, .xid = begin.xid};
+  advance({.lsn = begin.commit_lsn});
+  if (between_transactions()) {
+    parts_.tracker.advance();
+  } else {
+    parts_.events.resume_transaction();
+  }
+  stamp_ = {
+      .position = {.lsn = begin.commit_lsn}, .time_us = begin.commit_time_us, .xid = begin.xid, .atomic = parts_.config.whole_transactions};
+  parts_.latest.unseen.push_back({.xid = begin.xid, .commit_lsn = begin.commit_lsn});
+  lag_ms_ = std::max<std::int64_t>(0, (parts_.context.wall_us() - begin.commit_time_us) / 1000);
   in_transaction_ = true;
 }
 
 void ChangeReader::operator()(const pgoutput::Commit& commit) {
   in_transaction_ = false;
+  parts_.events.commit();
   advance({.lsn = commit.end_lsn});
 }
 
 void ChangeReader::operator()(const pgoutput::Relation& relation) {
-  Table& table = tables_[relation.oid];
-  if (!catalog_.selects(relation.oid)) return;
-  const TableName name{.oid = relation.oid, .schema = std::string(relation.schema), .name = std::string(relation.name)};
-  std::vector<SourceColumn> columns;
-  columns.reserve(relation.columns.size());
+  StreamedRelation streamed{.name = {.oid = relation.oid, .schema = std::string(relation.schema), .name = std::string(relation.name)},
+                            .full_identity = relation.full_identity,
+                            .columns = {}};
   for (const auto& column : relation.columns) {
-    columns.push_back({.name = std::string(column.name), .type = column.type, .modifier = column.modifier, .key = column.identity});
+    streamed.columns.push_back(
+        {.name = std::string(column.name), .type = column.type, .modifier = column.modifier, .key = column.identity});
   }
-  if (relation.full_identity) mark_key(columns, key_columns(catalog_.sql(), relation.oid));
-  table.envelope = std::make_unique<Envelope>(config_, *state_.capture, name, columns, catalog_.sql());
-  const auto snapshot = state_.capture->snapshots.find(name.id(config_));
-  table.is_new = snapshot == state_.capture->snapshots.end();
-  table.snapshot_lsn = table.is_new ? 0 : snapshot->second.lsn;
-  if (!table.is_new && snapshot->second.version != catalog_.version(relation.oid)) needs_snapshot_ = true;
+  tables_[relation.oid] = {.relation = std::move(streamed)};
+  last_relations_ = {last_relations_[1], relation.oid};
 }
 
 // Returns null if the change produces no event.
-const Envelope* ChangeReader::begin_change(Oid relation, std::uint64_t lsn) {
+ChangeReader::Table* ChangeReader::begin_change(Oid relation, std::uint64_t lsn) {
   const auto found = tables_.find(relation);
   if (found == tables_.end() || !in_transaction_) pgoutput::malformed("a change has no relation or transaction");
-  const Table& table = found->second;
+  Table& table = found->second;
   // Every change takes two indexes, captured or not, so a replay numbers it the same. A key change uses both.
   stamp_.position.index += 2;
   stamp_.lsn = lsn;
-  if (stamp_.position <= state_.position || stamp_.position.lsn < table.snapshot_lsn) return nullptr;
-  // An unlisted table that was written before the listing has since been dropped or renamed, and cannot be read any more.
-  if (config_.snapshot && table.is_new && stamp_.position.lsn >= listed_lsn_) needs_snapshot_ = true;
-  return needs_snapshot_ ? nullptr : table.envelope.get();
+  auto known = state_.table(relation);
+  if (stamp_.position <= state_.position || (known && stamp_.position.lsn < known->legacy_lsn)) return nullptr;
+  if (!table.mapping || table.shape != (known ? known->shape : nullptr)) {
+    table.mapping = parts_.tracker.resolve(table.relation, {.xid = stamp_.xid, .commit_lsn = stamp_.position.lsn});
+    known = state_.table(relation);
+    table.shape = known ? known->shape : nullptr;
+  }
+  if (!table.mapping->layout) return nullptr;
+  lags_ms_[relation] = lag_ms_;
+  return &table;
 }
 
-void ChangeReader::operator()(const pgoutput::Change& change) {
+void ChangeReader::operator()(pgoutput::Change& change) {
   using Kind = pgoutput::Change::Kind;
-  using Old = pgoutput::Change::Old;
-  const Envelope* const envelope = begin_change(change.relation, change.lsn);
-  if (envelope == nullptr) return;
-  const RowFormat& format = envelope->format();
-  if ((change.kind == Kind::kDelete ? change.before : change.after).size() != format.columns().size()) {
+  Table* const table = begin_change(change.relation, change.lsn);
+  // Before a partition's first change, the server describes the root and then the partition.
+  const auto [root, partition] = std::exchange(last_relations_, {});
+  if (root == change.relation && partition != root) parts_.tracker.saw_partition(root, partition);
+  if (table == nullptr) return;
+  if ((change.kind == Kind::kDelete ? change.before : change.after).size() != table->relation.columns.size()) {
     pgoutput::malformed("a row does not match its relation");
   }
-  RowImages rows{.before = change.old == Old::kNone ? nullptr : &change.before, .before_is_key = change.old == Old::kKey};
-  if (change.kind == Kind::kDelete) {
-    push_delete(envelope->event('d', stamp_, rows));
-  } else if (rows.before != nullptr && format.key(change.before) != format.key(change.after)) {
-    Stamp earlier = stamp_;
-    --earlier.position.index;
-    Event removal = envelope->event('d', earlier, rows);
-    Event creation = envelope->event('c', stamp_, {.after = &change.after});
-    removal.header = {cdc::kNewKeyHeader, creation.key.value_or("")};
-    creation.header = {cdc::kOldKeyHeader, removal.key.value_or("")};
-    push_delete(std::move(removal));
-    outbox_.push(std::move(creation), state_);
-  } else {
-    rows.after = &change.after;
-    outbox_.push(envelope->event(change.kind == Kind::kInsert ? 'c' : 'u', stamp_, rows), state_);
-  }
-  advance(stamp_.position);
+  keep_cells(change.before, table->mapping->kept);
+  keep_cells(change.after, table->mapping->kept);
+  send(*table, &change);
 }
 
 void ChangeReader::operator()(const pgoutput::Truncate& truncate) {
+  last_relations_ = {};
   for (const Oid relation : truncate.relations) {
-    const Envelope* const envelope = begin_change(relation, truncate.lsn);
-    if (envelope == nullptr || !config_.truncate_events) continue;
-    outbox_.push(envelope->truncate(stamp_), state_);
-    advance(stamp_.position);
+    Table* const table = begin_change(relation, truncate.lsn);
+    if (table == nullptr) continue;
+    parts_.tracker.saw_truncate(relation, {.xid = stamp_.xid});
+    send(*table, nullptr);
   }
 }
 
-void ChangeReader::push_delete(Event event) {
-  Event tombstone{.destination = event.destination, .key = event.key, .timestamp_us = event.timestamp_us};
-  outbox_.push(std::move(event), state_);
-  if (config_.tombstones && tombstone.key) outbox_.push(std::move(tombstone), state_);
+void ChangeReader::send(Table& table, const pgoutput::Change* change) {
+  TableLayout& layout = *table.mapping->layout;
+  const bool held_back = parts_.snapshots.intercept(layout.name.oid, change, stamp_, layout);
+  const auto known = state_.table(layout.name.oid);
+  if (held_back || (known && known->step == TableState::Step::kWaiting && known->drops)) return advance(stamp_.position);
+  const bool needs_identity = change != nullptr && change->kind != pgoutput::Change::Kind::kInsert;
+  if (table.mapping->withheld) {
+    parts_.events.marker(layout, cdc::Marker::Kind::kSchema, stamp_);
+  } else if (change == nullptr) {
+    parts_.events.truncate(layout, stamp_);
+  } else if (needs_identity && layout.column_ids && change->old != pgoutput::Change::Old::kRow &&
+             std::ranges::none_of(layout.format.columns(), &ColumnDescription::key)) {
+    parts_.events.report(layout.name, "postgres.replica_identity", "a change did not identify its row",
+                         "Give the table a primary key or REPLICA IDENTITY FULL.");
+  } else {
+    parts_.events.change(layout, *change, stamp_);
+  }
+  advance(stamp_.position);
 }
 
 void ChangeReader::advance(Position position) {
   if (position <= state_.position) return;
   state_.position = position;
-  if (outbox_.has_unsent()) outbox_.checkpoint(state_);
+  if (parts_.outbox.has_unsent()) parts_.outbox.checkpoint(state_);
 }
 
 }  // namespace sluice::postgres

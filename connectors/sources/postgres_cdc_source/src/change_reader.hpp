@@ -1,52 +1,61 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <memory>
+#include <array>
 #include <unordered_map>
 
-#include "envelope.hpp"
-#include "pgoutput.hpp"
+#include "snapshots.hpp"
 
 namespace sluice::postgres {
 
-// Turns the messages of one replication connection into events. It skips changes that the state or a table's snapshot already covers.
+// Turns the messages of one replication connection into events. It skips changes that the state already covers.
 class ChangeReader {
  public:
-  // `listed_lsn` is the end of WAL just before the publication's tables were listed.
-  ChangeReader(const CdcConfig& config, Catalog& catalog, CdcState& state, Outbox<CdcState>& outbox, std::uint64_t listed_lsn)
-      : config_(config), catalog_(catalog), state_(state), outbox_(outbox), listed_lsn_(listed_lsn) {}
+  struct Parts {
+    const CdcConfig& config;
+    const Context& context;
+    CdcState& state;
+    Latest& latest;
+    cdc::Outbox<CdcState>& outbox;
+    TableTracker& tracker;
+    Snapshots& snapshots;
+    EventWriter& events;
+  };
+
+  explicit ChangeReader(const Parts& parts) : parts_(parts), state_(parts.state) {}
 
   void operator()(const pgoutput::Ignored& /*message*/) {}
   void operator()(const pgoutput::Keepalive& keepalive);
   void operator()(const pgoutput::Begin& begin);
   void operator()(const pgoutput::Commit& commit);
   void operator()(const pgoutput::Relation& relation);
-  void operator()(const pgoutput::Change& change);
+  void operator()(pgoutput::Change& change);
   void operator()(const pgoutput::Truncate& truncate);
 
-  // True once the stream has reached a new or redefined table. The caller must stop and take a snapshot of it.
-  [[nodiscard]] bool needs_snapshot() const { return needs_snapshot_; }
+  // False in the middle of a transaction, also one that the server has yet to send again.
+  [[nodiscard]] bool between_transactions() const { return !in_transaction_ && state_.position.index == 0; }
+  // For each table with a change since the last call: the milliseconds from the commit of the last one to its arrival.
+  [[nodiscard]] std::map<Oid, std::int64_t> take_lags() { return std::exchange(lags_ms_, {}); }
 
  private:
   struct Table {
-    std::unique_ptr<Envelope> envelope;  // null: not captured
-    std::uint64_t snapshot_lsn = 0;
-    bool is_new = false;
+    StreamedRelation relation;
+    std::optional<RowMapping> mapping = {};
+    std::shared_ptr<const Shape> shape = {};  // from which `mapping` was made
   };
 
-  [[nodiscard]] const Envelope* begin_change(Oid relation, std::uint64_t lsn);
-  void push_delete(Event event);
+  [[nodiscard]] Table* begin_change(Oid relation, std::uint64_t lsn);
+  void send(Table& table, const pgoutput::Change* change);
   void advance(Position position);
 
-  const CdcConfig& config_;
-  Catalog& catalog_;
+  Parts parts_;
   CdcState& state_;
-  Outbox<CdcState>& outbox_;
-  std::uint64_t listed_lsn_;
   std::unordered_map<Oid, Table> tables_;
+  std::array<Oid, 2> last_relations_{};  // since the last change
+  std::map<Oid, std::int64_t> lags_ms_;
+  std::int64_t lag_ms_ = 0;  // of the current transaction
   Stamp stamp_;
   bool in_transaction_ = false;
-  bool needs_snapshot_ = false;
 };
 
 }  // namespace sluice::postgres

@@ -9,13 +9,16 @@
 
 #include <fmt/format.h>
 
-#include "cdc_state.hpp"
+#include "catalog.hpp"
 #include "pgoutput.hpp"
 
 namespace sluice::postgres {
 
-ReplicationStream::ReplicationStream(const CdcConfig& config, const Context& context, std::uint64_t start_lsn)
-    : context_(context), connection_(config, context, Connection::Kind::kReplication) {
+ReplicationStream::ReplicationStream(const CdcConfig& config, const Context& context, const Connection::Options& server,
+                                     std::uint64_t start_lsn)
+    : context_(context), connection_(config, context, Connection::Kind::kReplication, server) {
+  prepare_for_reading(connection_);
+  if (holds_unchecked_text(connection_)) connection_.query("SET client_encoding = SQL_ASCII");
   const Duration timeout(connection_.query("SELECT setting FROM pg_settings WHERE name = 'wal_sender_timeout'").number(0, 0));
   const Duration interval = std::clamp(timeout / 4, Duration(100), Duration(5'000));
   connection_.query(fmt::format("START_REPLICATION SLOT {} LOGICAL {} (proto_version '1', publication_names {})", quote(config.slot),
@@ -61,14 +64,20 @@ void ReplicationStream::confirm(std::uint64_t lsn) {
   send_status();
 }
 
+void ReplicationStream::request_position() {
+  const std::scoped_lock lock(mutex_);
+  send_status(/*request_reply=*/true);
+}
+
 // A failure here surfaces in the next read.
-void ReplicationStream::send_status() {
+void ReplicationStream::send_status(bool request_reply) {
   const std::uint64_t now = static_cast<std::uint64_t>(context_.wall_us()) - pgoutput::kPostgresEpochUs;
   std::array<char, 34> status{'r'};  // written, flushed and applied LSN, clock, reply flag
   std::size_t at = 1;
   for (const std::uint64_t field : {confirmed_, confirmed_, confirmed_, now}) {
     for (unsigned bits = 64; bits > 0; bits -= 8) status[at++] = static_cast<char>(field >> (bits - 8));
   }
+  status.back() = static_cast<char>(request_reply);
   if (PQputCopyData(connection_.get(), status.data(), static_cast<int>(status.size())) == 1) PQflush(connection_.get());
 }
 

@@ -15,16 +15,18 @@ namespace sluice::postgres {
 // The replication connection. A thread sends status updates, so that the server keeps the connection open while the daemon does not poll.
 class ReplicationStream {
  public:
-  ReplicationStream(const CdcConfig& config, const Context& context, std::uint64_t start_lsn);
+  ReplicationStream(const CdcConfig& config, const Context& context, const Connection::Options& server, std::uint64_t start_lsn);
 
   // The next message, valid until the next call. Nothing if none arrives before the deadline.
   [[nodiscard]] std::optional<std::string_view> read(std::uint64_t deadline_ns);
   // Lets the server discard the transactions that commit before `lsn`.
   void confirm(std::uint64_t lsn);
+  // Asks the server for a keepalive message, which tells how far it has read.
+  void request_position();
 
  private:
   [[nodiscard]] std::optional<std::string_view> try_read();
-  void send_status();
+  void send_status(bool request_reply = false);
 
   const Context& context_;
   std::mutex mutex_;  // guards libpq calls and confirmed_

@@ -39,9 +39,16 @@ int field_index(const std::vector<SourceColumn>& columns, const std::string& nam
   return static_cast<int>(found - columns.begin());
 }
 
+constexpr Oid kDate = 1082;
+
+// A value without a zone may be local time, which is up to 14 hours ahead of UTC.
+std::string latest_present_value(Oid type) {
+  if (type == kTimestampTz) return "statement_timestamp()";
+  return type == kTimestamp || type == kDate ? "statement_timestamp()::timestamp + interval '14 hours'" : "";
+}
+
 // A later transaction can get a value of such a type that has already been read.
 bool is_coarse_time(const SourceColumn& column) {
-  constexpr Oid kDate = 1082;
   constexpr int kFullPrecision = 6;
   const bool rounded = column.modifier >= 0 && column.modifier < kFullPrecision;
   return column.type == kDate || (rounded && (column.type == kTimestamp || column.type == kTimestampTz));
@@ -106,6 +113,7 @@ void PageReader::describe() {
     }
   }
   const SourceColumn& first = columns[static_cast<std::size_t>(cursor_fields_.front())];
+  present_ = latest_present_value(first.type);
   if (config_.query.empty() && is_coarse_time(first)) {
     context_.set_condition(
         {.code = "postgres.coarse_cursor",
@@ -133,11 +141,32 @@ std::string PageReader::rows_between(const Cursor& cursor, Connection::Parameter
   return sql;
 }
 
+void PageReader::report_future_values(const Cursor& cursor) {
+  const std::string column = quote(config_.cursor_columns.front());
+  const Rows future = sql_.query(fmt::format("SELECT EXISTS (SELECT FROM {0} source WHERE source.{1} > {2} + interval '1 minute'), "
+                                             "$1::timestamptz > {2} + interval '1 minute'",
+                                             relation_, column, present_),
+                                 {cursor.values.empty() ? "-infinity" : cursor.values.front()});
+  Condition condition{.code = "postgres.future_cursor"};
+  if (future.flag(0, 1)) {
+    condition.text = fmt::format("the stored value of cursor column {} is in the future, so new rows are skipped", column);
+    condition.hint = "Correct the row with that value, and give the connector a new key to read all rows again.";
+  } else if (future.flag(0, 0)) {
+    condition.text = fmt::format("cursor column {} has values in the future; those rows are not read until their time", column);
+    condition.hint = "Correct those values.";
+  }
+  condition.text.empty() ? context_.clear_condition(condition.code) : context_.set_condition(condition);
+}
+
+// A row from the future would move the cursor past rows that are yet to be written.
 bool PageReader::find_horizon(const Cursor& cursor) {
+  if (!present_.empty()) report_future_values(cursor);
+  const std::string is_past = present_.empty() ? "" : fmt::format("AND source.{} <= {}", quote(config_.cursor_columns.front()), present_);
   Connection::Parameters parameters;
   std::string order;
   for (std::size_t i = 1; i <= cursor_fields_.size(); ++i) append_item(order, fmt::format("{} DESC", i));
-  const std::string sql = fmt::format("SELECT {} {} ORDER BY {} LIMIT 1", cursor_list_, rows_between(cursor, parameters), order);
+  const std::string sql =
+      fmt::format("SELECT {} {} {} ORDER BY {} LIMIT 1", cursor_list_, rows_between(cursor, parameters), is_past, order);
   const Rows highest = sql_.query(sql, parameters);
   if (highest.empty()) return false;
   for (int i = 0; i < PQnfields(highest.get()); ++i) horizon_.push_back(highest.text(0, i));

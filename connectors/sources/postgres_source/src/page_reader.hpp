@@ -34,6 +34,7 @@ class PageReader {
  private:
   void describe();
   [[nodiscard]] bool find_horizon(const Cursor& cursor);
+  void report_future_values(const Cursor& cursor);
   [[nodiscard]] bool horizon_is_stable();
   [[nodiscard]] bool start_page(const Cursor& cursor);
   [[nodiscard]] std::string rows_between(const Cursor& cursor, Connection::Parameters& parameters) const;
@@ -44,6 +45,7 @@ class PageReader {
   std::string relation_;
   std::string select_list_;
   std::string cursor_list_;
+  std::string present_;  // SQL for the latest value of the first cursor column that is not in the future; empty unless it is a time
   std::vector<int> cursor_fields_;
   std::unique_ptr<RowFormat> format_;
   std::shared_ptr<const cdc::Destination> destination_;

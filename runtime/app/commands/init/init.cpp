@@ -99,7 +99,7 @@ Result<ExitCode> init_job(const Console& console, const InitOptions& options) {
   const fs::path root = options.dir == "." ? fs::path() : options.dir;
   const fs::path connectors = root / "connectors.d";
   const std::vector<JobFile> job{{root / "sluice.toml", daemon_file_text(options.plugin_path)},
-                                 {connectors / (source.key + ".toml"), source_file_text(source, topic)},
+                                 {connectors / (source.key + ".toml"), source_file_text(source, sink, topic)},
                                  {connectors / (sink.key + ".toml"), sink_file_text(sink, source, topic)}};
   std::vector<fs::path> directories{connectors};
   for (const JobConnector* connector : {&source, &sink}) {

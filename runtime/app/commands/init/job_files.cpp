@@ -50,6 +50,10 @@ std::string job_connector_text(const JobConnector& connector, const std::string&
   return out;
 }
 
+bool is_mirror_job(const JobConnector& source, const JobConnector& sink) {
+  return sink.preset.mirrors && !source.preset.for_mirror.empty();
+}
+
 }  // namespace
 
 std::string daemon_file_text(const std::vector<std::filesystem::path>& plugin_path) {
@@ -58,8 +62,10 @@ std::string daemon_file_text(const std::vector<std::filesystem::path>& plugin_pa
   return kDaemonTemplate + (directories.empty() ? "" : "\n[plugins]\n" + toml_assignment("path", directories));
 }
 
-std::string source_file_text(const JobConnector& source, const client::TopicName& topic) {
-  const char* purpose = source.preset.change_topics.empty()
+std::string source_file_text(JobConnector source, const JobConnector& sink, const client::TopicName& topic) {
+  const bool mirrors = is_mirror_job(source, sink);
+  for (const auto& member : mirrors ? source.preset.for_mirror : json::object()) source.preset.plugin_config[member.key()] = member.value();
+  const char* purpose = source.preset.change_topics.empty() || mirrors
                             ? "The topic that this source writes. It keeps all records unless you set a retention."
                             : "This topic holds the source's position. Each table gets its own topic in the same stream.";
   return job_connector_text(source, toml_comment(purpose) + "[[streams]]\n" + text_assignment("stream", topic.stream) +
@@ -71,6 +77,7 @@ std::string sink_file_text(JobConnector sink, const JobConnector& source, const 
   const std::string streams = "# The records that this sink reads.\n[[streams]]\n" + text_assignment("stream", topic.stream);
   if (source.preset.change_topics.empty()) return job_connector_text(sink, streams + text_assignment("topic", topic.topic));
   for (const auto& member : sink.preset.for_change_events) sink.preset.plugin_config[member.key()] = member.value();
+  if (is_mirror_job(source, sink)) return job_connector_text(sink, streams + text_assignment("topic", topic.topic));
   return job_connector_text(sink, streams + text_assignment("topic_pattern", source.preset.change_topics));
 }
 

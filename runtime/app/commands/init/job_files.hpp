@@ -20,7 +20,7 @@ struct JobConnector {
 };
 
 [[nodiscard]] std::string daemon_file_text(const std::vector<std::filesystem::path>& plugin_path);
-[[nodiscard]] std::string source_file_text(const JobConnector& source, const client::TopicName& topic);
+[[nodiscard]] std::string source_file_text(JobConnector source, const JobConnector& sink, const client::TopicName& topic);
 // The sink reads the topics that `source` writes.
 [[nodiscard]] std::string sink_file_text(JobConnector sink, const JobConnector& source, const client::TopicName& topic);
 

@@ -52,6 +52,8 @@ Result<Preset> find_preset(std::string_view connector) {
   return Preset{.plugin_config = without_references(value_field(found, "plugin_config")),
                 .batching = without_references(value_field(found, "batching")),
                 .for_change_events = without_references(value_field(found, "for_change_events")),
+                .for_mirror = without_references(value_field(found, "for_mirror")),
+                .mirrors = value_field(found, "mirrors") == true,
                 .change_topics = text("change_topics"),
                 .directory = text("directory"),
                 .ordering = text("ordering")};

@@ -15,6 +15,8 @@ struct Preset {
   boost::json::object plugin_config{};
   boost::json::object batching{};
   boost::json::object for_change_events{};  // sinks: added to plugin_config if the source has change_topics
+  boost::json::object for_mirror{};         // sources: added to plugin_config if the sink mirrors; all events then use one topic
+  bool mirrors = false;                     // sinks: applies whole transactions and follows schema changes
   std::string change_topics{};              // sources: glob of the topics that receive change events
   std::string directory{};                  // created beside sluice.toml
   std::string ordering{};

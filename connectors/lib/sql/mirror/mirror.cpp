@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/mirror/mirror.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include <fmt/format.h>
+
+namespace sluice::sql {
+namespace {
+
+constexpr std::uint64_t kOpenTransactionWarningNs = 30'000'000'000;
+
+}  // namespace
+
+void Mirror::assign(Session& sql, std::span<const Assignment> parts) {
+  if (sql.mirror() == nullptr) return;
+  tracking_ = sql.mirror()->prepare_tracking();
+  if (!tracking_) return;
+  std::set<std::string> topics;
+  for (const Assignment& part : parts) topics.insert(fmt::format("{}/{}", part.stream(), part.topic()));
+  for (const auto& [key, table] : TableStore(sql, dialect_, context_.connector_key()).list()) {
+    if (topics.contains(table.topic)) status_.show(key, table);
+  }
+}
+
+bool Mirror::accepts(Session& sql, const Batch& batch, std::uint32_t begin, std::uint32_t end) {
+  const auto tracked = [](const Record& record) {
+    return !header_or_empty(record, cdc::kTableHeader).empty() || !header_or_empty(record, cdc::kMarkerHeader).empty();
+  };
+  bool any = false;
+  for (std::uint32_t i = begin; i < end && !any; ++i) any = tracked(batch[i]);
+  // Redriven dead letters are in no particular order.
+  if (!any || batch[begin].is_redriven() || sql.mirror() == nullptr) return false;
+  if (!tracking_) {
+    context_.set_condition(
+        {.code = "mirror.untracked",
+         .text = fmt::format("the user may not create or write {} and {}, so the sink follows no schema changes, keeps no transactions "
+                             "whole, and dead-letters rejected rows",
+                             kTablesTable, kHeldTable),
+         .hint = "Grant CREATE, restart the connector, and check the tables with `sluice mirror verify`."});
+  }
+  return tracking_;
+}
+
+std::optional<Outcome> Mirror::attempt(Session& sql, Remedies& remedies,
+                                       const std::function<MirrorTransaction::Result(MirrorTransaction&)>& work) {
+  while (true) {
+    sql.start_transaction();
+    MirrorTransaction transaction(
+        {.sql = sql, .dialect = dialect_, .settings = settings_, .decoder = decoder_, .connector = context_.connector_key()}, remedies);
+    try {
+      MirrorTransaction::Result result = work(transaction);
+      for (const auto& [key, table] : result.tables) status_.show(key, table, result.event_times_us[key]);
+      return std::nullopt;
+    } catch (const OutcomeError& error) {
+      const bool again = transaction.remedy(error);
+      const auto* const failure = dynamic_cast<const ConnectorError*>(&error);
+      const bool rejected = dynamic_cast<const RecordError*>(&error) != nullptr || (failure != nullptr && sql.is_record_fault(*failure));
+      if (!again && (!rejected || transaction.blames_no_record())) {
+        if (failure == nullptr && rejected) throw ConnectorError(error.outcome().code, error.what());
+        throw;
+      }
+      sql.rollback(/*first_attempt=*/true);
+      if (!again) return RecordError(std::string(dialect_.record_error), error.what()).outcome();
+    }
+    sql.query("BEGIN");
+  }
+}
+
+std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin, std::uint32_t end) {
+  const std::string topic = fmt::format("{}/{}", batch.stream(), batch.topic());
+  // Records after the last commit marker wait in this queue, so that a source transaction can span batches and restarts.
+  const std::string open = fmt::format("open transaction of {}/{}/{}", topic, batch.partition(), batch.incarnation());
+  Remedies remedies;
+  return attempt(sql, remedies, [&](MirrorTransaction& transaction) {
+    Progress progress = offsets.lock(sql);
+    std::uint32_t first = begin;
+    while (first < end && batch[first].offset() < progress.next_offset) ++first;
+    std::uint32_t complete = end;
+    while (complete > first && !transaction.ends_transaction(batch[complete - 1])) --complete;
+    const auto apply = [&](const Record& record) { transaction.apply(record, topic, progress.applied); };
+    if (complete > first) transaction.queues().take(open, SIZE_MAX, apply);
+    for (std::uint32_t i = first; i < complete; ++i) apply(batch[i]);
+    for (std::uint32_t i = complete; i < end; ++i) transaction.queues().push(open, batch[i]);
+    MirrorTransaction::Result result = transaction.finish();
+    progress.next_offset = std::max(progress.next_offset, batch[end - 1].offset() + 1);
+    offsets.commit(sql, progress);
+    if (complete < end) {
+      open_since_ns_[topic] = context_.monotonic_ns();
+    } else if (open_since_ns_.erase(topic) > 0) {
+      context_.clear_condition("mirror.open_transaction", topic);
+    }
+    return result;
+  });
+}
+
+bool Mirror::retry(Session& sql, const std::string& key) {
+  Remedies remedies{.care = Remedies::Care::kFlushRuns};
+  bool held = true;
+  const auto fault = attempt(sql, remedies, [&](MirrorTransaction& transaction) {
+    transaction.retry(key);
+    MirrorTransaction::Result result = transaction.finish();
+    sql.query("COMMIT");
+    held = !result.tables.at(key).held.empty();
+    return result;
+  });
+  if (!held) context_.log(LogLevel::kInfo, fmt::format("table {} is no longer held", key));
+  return held && !fault && remedies.holds.empty();
+}
+
+void Mirror::refresh_status() {
+  status_.show_idle();
+  for (const auto& [topic, since] : open_since_ns_) {
+    if (context_.monotonic_ns() < since + kOpenTransactionWarningNs) continue;
+    context_.set_condition({.code = "mirror.open_transaction",
+                            .subject = topic,
+                            .text = fmt::format("the last transaction in {} is incomplete, so its changes are not applied yet", topic),
+                            .hint = "Check that the source is running."});
+  }
+}
+
+}  // namespace sluice::sql

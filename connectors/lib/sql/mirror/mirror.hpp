@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include <sluice/sink.hpp>
+
+#include "connectors/lib/sql/mirror/mirror_status.hpp"
+#include "connectors/lib/sql/mirror/mirror_transaction.hpp"
+#include "connectors/lib/sql/offset_row.hpp"
+
+namespace sluice::sql {
+
+// Writes change events with table tracking. It repeats a transaction until the tables that fail are held and the others commit.
+// A function that throws leaves the session unusable. One thread at a time.
+class Mirror {
+ public:
+  Mirror(const Dialect& dialect, const SinkSettings& settings, const Context& context)
+      : dialect_(dialect), settings_(settings), context_(context), decoder_(dialect, settings), status_(context) {}
+
+  // Prepares the tracking tables and shows the stored state of the partitions' tables.
+  void assign(Session& sql, std::span<const Assignment> parts);
+  // Whether write must handle these records.
+  [[nodiscard]] bool accepts(Session& sql, const Batch& batch, std::uint32_t begin, std::uint32_t end);
+  // Commits the records with their offset. Returns the error if a record without a table header is at fault. The session is in a
+  // transaction that has done nothing yet.
+  [[nodiscard]] std::optional<Outcome> write(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin, std::uint32_t end);
+
+  // Applies some queued events of a held table. Returns true if more can follow at once.
+  [[nodiscard]] bool retry(Session& sql, const std::string& key);
+  [[nodiscard]] std::vector<std::string> held_keys() const { return status_.held_keys(); }
+  // Updates the parts of the status that depend on time.
+  void refresh_status();
+
+ private:
+  // Runs `work`, which commits, until it succeeds or no table is to blame.
+  [[nodiscard]] std::optional<Outcome> attempt(Session& sql, Remedies& remedies,
+                                               const std::function<MirrorTransaction::Result(MirrorTransaction&)>& work);
+
+  const Dialect& dialect_;
+  const SinkSettings& settings_;
+  const Context& context_;
+  RecordDecoder decoder_;
+  MirrorStatus status_;
+  bool tracking_ = false;
+  std::map<std::string, std::uint64_t> open_since_ns_;  // by topic: when it last grew an unfinished source transaction
+};
+
+}  // namespace sluice::sql

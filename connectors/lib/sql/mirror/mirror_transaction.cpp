@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/mirror/mirror_transaction.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace sluice::sql {
+namespace {
+
+using MarkerKind = cdc::Marker::Kind;
+using Care = Remedies::Care;
+
+constexpr std::size_t kRetryBytes = 16U << 20U;
+
+// The ids of another source table mean nothing, so columns are matched by name.
+void match_columns_by_name(std::vector<TrackedColumn>& columns, const std::vector<TrackedColumn>& current) {
+  for (TrackedColumn& column : columns) {
+    const auto same = std::ranges::find(current, column.name, &TrackedColumn::name);
+    column.id = same == current.end() ? -1 : same->id;
+  }
+}
+
+}  // namespace
+
+MirrorTransaction::MirrorTransaction(const Parts& parts, Remedies& remedies)
+    : parts_(parts),
+      target_(*parts.sql.mirror()),
+      remedies_(remedies),
+      tables_(parts.sql, parts.dialect, parts.connector),
+      queues_(parts.sql, target_, parts.connector),
+      mirror_(target_, parts.settings, tables_, queues_, remedies.care == Care::kFast) {}
+
+const EventSource* MirrorTransaction::source_of(const Record& record) {
+  const std::string_view table = header_or_empty(record, cdc::kTableHeader);
+  if (table.empty()) return nullptr;
+  const std::string_view columns = header_or_empty(record, cdc::kColumnsHeader);
+  source_key_.assign(table).append(columns);
+  if (const auto found = sources_.find(source_key_); found != sources_.end()) return &found->second;
+  EventSource source;
+  std::vector<ColumnDescription> described;
+  try {
+    source.info = cdc::TableInfo::decode(table);
+    described = describe_columns(columns);
+  } catch (const RecordError&) {
+    has_untracked_record_ = true;
+    throw;
+  }
+  for (ColumnDescription& column : described) {
+    source.columns.push_back({.id = std::ssize(source.columns) + 1,
+                              .name = std::move(column.name),
+                              .type = std::move(column.native_type),
+                              .modifier = std::move(column.native_modifier),
+                              .key = column.key});
+  }
+  source.info.has_column_ids = source.info.has_column_ids && source.info.column_ids.size() == source.columns.size();
+  for (std::size_t i = 0; source.info.has_column_ids && i < source.columns.size(); ++i) source.columns[i].id = source.info.column_ids[i];
+  return &sources_.emplace(source_key_, std::move(source)).first->second;
+}
+
+bool MirrorTransaction::ends_transaction(const Record& record) {
+  if (const cdc::Part part = cdc::Part::of(record); part.index + 1 < part.count) return false;
+  const EventSource* const source = source_of(record);
+  return source == nullptr || !source->info.atomic;
+}
+
+void MirrorTransaction::apply(const Record& record, std::string_view topic, AppliedChanges& applied) {
+  ++number_;
+  if (const cdc::Part part = cdc::Part::of(record); part.count > 0) return assemble(record, part, topic, applied);
+  decode(record, topic, applied);
+}
+
+// After a crash the source repeats an event from its first part. An event that lacks a part fails to parse, and holds its table.
+void MirrorTransaction::assemble(const Record& record, cdc::Part part, std::string_view topic, AppliedChanges& applied) {
+  if (part.index != next_part_) assembled_.clear();
+  next_part_ = part.index + 1;
+  assembled_ += record.payload_or_empty();
+  if (next_part_ < part.count) return;
+  std::string packed;
+  pack_record(record, packed);
+  std::string_view bytes = packed;
+  UnpackedRecord whole;
+  if (!whole.read(bytes)) return;
+  whole.remove_header(cdc::kPartHeader);
+  whole.set_payload(assembled_);
+  decode(whole.record(), topic, applied);
+  assembled_ = {};
+  next_part_ = 0;
+}
+
+void MirrorTransaction::decode(const Record& record, std::string_view topic, AppliedChanges& applied) {
+  const EventSource* const source = source_of(record);
+  if (source == nullptr) {
+    if (record.is_tombstone()) return;
+    has_untracked_record_ = true;
+    if (!run_.key.empty()) start_run({.start = number_});
+    return parts_.sql.apply(record, topic, applied, remedies_.care == Care::kFast);
+  }
+  const cdc::TableInfo& info = source->info;
+  const cdc::Marker marker = cdc::Marker::of(record);
+  const std::string_view generation = header_or_empty(record, cdc::kGenerationHeader);
+  if (info.fork != 0 && !retrying_ && applied.advance(fmt::format("{}/fork", generation), info.fork, 0) &&
+      applied.rewind(generation, info.fork)) {
+    TrackedTable& table = tables_.lock(key_of(target_.target_of(info.schema, parts_.decoder.table_or(info.name)), info));
+    table.incomplete = "it has changes that the source lost in a failover";
+  }
+  Event event{.record = record, .topic = topic, .source = *source, .marker = marker.kind};
+  if (record.is_tombstone()) {
+    const bool known = marker.kind == MarkerKind::kEnd || marker.kind == MarkerKind::kSchema || marker.kind == MarkerKind::kGone;
+    if (!known || !applied.advance(generation, marker.commit, marker.index)) return;
+  } else {
+    try {
+      event.change = parts_.decoder.decode(record, topic, applied);
+      if (event.change == nullptr) return;
+    } catch (const RecordError& error) {
+      event.error = error.outcome();
+    }
+  }
+  route(event);
+}
+
+// Source tables that share a target are tracked and held separately.
+std::string MirrorTransaction::key_of(const TargetName& target, const cdc::TableInfo& info) const {
+  return parts_.settings.apply_truncates ? target.label() : fmt::format("{} from {}/{}", target.label(), info.origin, info.id);
+}
+
+void MirrorTransaction::route(const Event& event) {
+  const cdc::TableInfo& info = event.source.info;
+  const auto owned = [&](const TrackedTable& table) { return table.id == info.id && table.origin == info.origin; };
+  if (event.change == nullptr && !event.error) {
+    // A marker has no payload, so it does not show where a transform sends the table's events.
+    for (const auto& [key, listed] : tables_.current()) {
+      if (!owned(listed) || listed.retired || listed.topic != event.topic || (retrying_ && key != run_.key)) continue;
+      if (listed.refused && event.marker != MarkerKind::kGone) continue;
+      if (TrackedTable& table = tables_.lock(key); owned(table)) dispatch(key, table, nullptr, event);
+    }
+    return;
+  }
+  const TargetName target = event.change != nullptr ? target_.target_of(event.change->schema, event.change->table)
+                                                    : target_.target_of(info.schema, parts_.decoder.table_or(info.name));
+  const std::string key = key_of(target, info);
+  TrackedTable& table = tables_.lock(key);
+  const bool begins = event.marker == MarkerKind::kBegin;
+  if (owned(table) && !table.retired && !table.refused && !begins && info.version == table.version && table.topic == event.topic) {
+    return dispatch(key, table, nullptr, event);
+  }
+  const TrackedTable previous = table;
+  if (claim(table, target, event)) dispatch(key, table, &previous, event);
+}
+
+// Makes the event's table the owner of the target. Returns false if the event is to be skipped.
+bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, const Event& event) {
+  const cdc::TableInfo& info = event.source.info;
+  const bool begins = event.marker == MarkerKind::kBegin;
+  const bool same = table.id == info.id && table.origin == info.origin;
+  if (same && info.version < table.version && table.topic != event.topic) return false;  // a later snapshot has superseded the event
+  const bool vacant = table.id.empty() || table.retired;
+  if ((vacant || !same) && info.phase == cdc::Phase::kPending && mirror_.replaces(info)) return false;
+  const bool successor = table.source == info.label() && (table.origin == info.origin || table.topic == event.topic);
+  if (!vacant && !same && !successor) {
+    tables_.lock(fmt::format("{} from {}/{}", target.label(), info.origin, info.id)) = {
+        .target = target,
+        .connector = info.connector,
+        .origin = info.origin,
+        .id = info.id,
+        .source = info.label(),
+        .topic = std::string(event.topic),
+        .version = info.version,
+        .refused = true,
+        .incomplete = fmt::format("its target {} already mirrors {} from {}", target.label(), table.source, table.topic)};
+    return false;
+  }
+  if (!vacant && !begins && mirror_.replaces(info) && (!same || info.version > table.version)) {
+    table.incomplete = "the sink did not receive the start of its last snapshot";
+  }
+  if (!same) match_columns_by_name(table.columns, event.source.columns);
+  table.target = target;
+  table.connector = info.connector;
+  table.origin = info.origin;
+  table.id = info.id;
+  table.source = info.label();
+  table.topic = event.topic;
+  table.version = std::max(same ? table.version : 0, info.version);
+  table.retired = table.refused = false;
+  return true;
+}
+
+void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, const TrackedTable* previous, const Event& event) {
+  const cdc::TableInfo& info = event.source.info;
+  const bool begins = event.marker == MarkerKind::kBegin && previous != nullptr;
+  if ((begins || event.marker == MarkerKind::kGone) && !table.held.empty() && mirror_.replaces(info) && !retrying_) {
+    queues_.discard(key);
+    table.held = table.hint = {};
+    table.frozen = true;
+  }
+  // A table that will be replaced anyway stops taking changes rather than delay its reload.
+  const bool may_freeze = event.marker != MarkerKind::kBegin && event.marker != MarkerKind::kEnd && !table.frozen &&
+                          mirror_.replaces(info) && (info.phase == cdc::Phase::kPending || table.reloading);
+  const bool queued = !table.held.empty() && !retrying_;
+  if (!queued && (key != run_.key || may_freeze != run_.may_freeze || event.marker != MarkerKind::kNone)) {
+    start_run({.key = key, .start = number_, .may_freeze = may_freeze});
+  }
+  if (remedies_.freezes.contains(number_) && may_freeze) {
+    table.frozen = true;
+    run_.may_freeze = false;
+  }
+  if (const auto hold = remedies_.holds.find(number_); hold != remedies_.holds.end() && !queued) {
+    queues_.discard(key);  // an operator may have deleted only the table's state
+    table.held = hold->second.text;
+    table.hint = hold->second.hint;
+  }
+  if (!table.held.empty() && !retrying_) return queues_.push(key, event.record);
+  if (event.error) throw OutcomeError(*event.error);
+  result_.event_times_us[key] = event.record.origin_timestamp_us();
+  if (begins) return mirror_.begin(table, *previous, event.source);
+  if (event.marker == MarkerKind::kEnd) return mirror_.end(table, event.source);
+  if (event.marker != MarkerKind::kGone) return mirror_.apply(table, event.source, event.change);
+  mirror_.release(table);
+}
+
+void MirrorTransaction::start_run(Run run) {
+  if (remedies_.care != Care::kFast) parts_.sql.flush();
+  if (remedies_.care == Care::kCheckConstraints) target_.check_deferred_constraints();
+  run_ = std::move(run);
+}
+
+void MirrorTransaction::retry(const std::string& key) {
+  TrackedTable& table = tables_.lock(key);
+  if (table.held.empty()) return;
+  if (!remedies_.holds.empty()) {
+    table.held = remedies_.holds.begin()->second.text;
+    table.hint = remedies_.holds.begin()->second.hint;
+    return;
+  }
+  retrying_ = true;
+  target_.shorten_lock_waits();
+  const std::string topic = table.topic;
+  const bool emptied = queues_.take(key, kRetryBytes, [&](const Record& record) {
+    AppliedChanges unfiltered;  // repeated events were dropped before they were queued
+    if (run_.key.empty()) run_.key = key;
+    apply(record, topic, unfiltered);
+  });
+  if (emptied) table.held = table.hint = {};
+}
+
+MirrorTransaction::Result MirrorTransaction::finish() {
+  start_run({.start = number_ + 1});
+  parts_.sql.flush();
+  queues_.save();
+  result_.tables = tables_.save();
+  return std::move(result_);
+}
+
+bool MirrorTransaction::remedy(const OutcomeError& error) {
+  if (!target_.is_table_fault(error)) return false;
+  if (remedies_.care == Care::kFast) {
+    remedies_.care = Care::kFlushRuns;
+    return true;
+  }
+  if (run_.key.empty()) {
+    const bool at_commit = run_.start > number_;
+    return at_commit && std::exchange(remedies_.care, Care::kCheckConstraints) != Care::kCheckConstraints;
+  }
+  if (run_.may_freeze) return remedies_.freezes.insert(run_.start).second;
+  return remedies_.holds.emplace(run_.start, error.outcome()).second;
+}
+
+}  // namespace sluice::sql

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "connectors/lib/sql/mirror/record_pack.hpp"
+#include "connectors/lib/sql/mirror/table_mirror.hpp"
+
+namespace sluice::sql {
+
+// What the failed attempts at one transaction have shown. Records are numbered in the order in which the transaction is given them.
+struct Remedies {
+  enum class Care : std::uint8_t {
+    kFast,
+    kFlushRuns,        // wait for the results at the end of each run of records for one table
+    kCheckConstraints  // and check deferred constraints there
+  };
+  Care care = Care::kFast;
+  std::map<std::size_t, Outcome> holds = {};  // the table of this record is held from here on
+  std::set<std::size_t> freezes = {};         // it takes no changes from here until its reload ends
+};
+
+// One attempt at a target transaction in `cdc` mode. It decides for each record whether to apply, queue or skip it.
+class MirrorTransaction {
+ public:
+  struct Parts {
+    Session& sql;
+    const Dialect& dialect;
+    const SinkSettings& settings;
+    RecordDecoder& decoder;
+    std::string_view connector;
+  };
+  struct Result {
+    TrackedTables tables;                                // those that the transaction has touched
+    std::map<std::string, std::int64_t> event_times_us;  // of each table's last applied event
+  };
+
+  MirrorTransaction(const Parts& parts, Remedies& remedies);
+
+  // `topic` is stream/topic. Advances `applied`.
+  void apply(const Record& record, std::string_view topic, AppliedChanges& applied);
+  // Applies the oldest queued events of a held table, and releases the table after the last.
+  void retry(const std::string& key);
+  // Call before the commit.
+  [[nodiscard]] Result finish();
+  // Plans the next attempt after an error. Returns false if no table is to blame.
+  [[nodiscard]] bool remedy(const OutcomeError& error);
+  // False if the error may belong to a record without a table header, which can be dead-lettered.
+  [[nodiscard]] bool blames_no_record() const { return !has_untracked_record_; }
+
+  [[nodiscard]] RecordQueues& queues() { return queues_; }
+  // Whether the records up to this one form a state that the source had.
+  [[nodiscard]] bool ends_transaction(const Record& record);
+
+ private:
+  struct Run {
+    std::string key = {};  // empty for records without a table header
+    std::size_t start = 0;
+    bool may_freeze = false;
+  };
+  struct Event {
+    const Record& record;
+    std::string_view topic;
+    const EventSource& source;
+    cdc::Marker::Kind marker;
+    RowChange* change = nullptr;
+    std::optional<Outcome> error = {};  // the payload cannot be decoded
+  };
+
+  [[nodiscard]] const EventSource* source_of(const Record& record);
+  void assemble(const Record& record, cdc::Part part, std::string_view topic, AppliedChanges& applied);
+  void decode(const Record& record, std::string_view topic, AppliedChanges& applied);
+  void route(const Event& event);
+  [[nodiscard]] bool claim(TrackedTable& table, const TargetName& target, const Event& event);
+  void dispatch(const std::string& key, TrackedTable& table, const TrackedTable* previous, const Event& event);
+  [[nodiscard]] std::string key_of(const TargetName& target, const cdc::TableInfo& info) const;
+  void start_run(Run run);
+
+  Parts parts_;
+  MirrorTarget& target_;
+  Remedies& remedies_;
+  TableStore tables_;
+  RecordQueues queues_;
+  TableMirror mirror_;
+  std::map<std::string, EventSource, std::less<>> sources_;  // by the text of both headers
+  std::string source_key_;
+  std::size_t number_ = 0;  // of the current record
+  Run run_;
+  bool retrying_ = false;
+  bool has_untracked_record_ = false;
+  std::string assembled_;
+  std::int64_t next_part_ = 0;
+  Result result_;
+};
+
+}  // namespace sluice::sql

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/mirror/table_mirror.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace sluice::sql {
+
+using cdc::Phase;
+
+// Finds the target tables that the same source table had under earlier names.
+void TableMirror::take_over_old_name(TrackedTable& table) {
+  for (const auto& [key, listed] : tables_.current()) {
+    if (listed.id != table.id || listed.origin != table.origin || listed.retired) continue;
+    TrackedTable& old = tables_.lock(key);
+    if (&old == &table || old.id != table.id || (old.version >= table.version && !old.refused)) continue;
+    const bool movable = !old.refused && target_.inspect(table.target).identity.empty() && !target_.inspect(old.target).identity.empty();
+    if (movable && !settings_.create_tables) {
+      throw ConnectorError("mirror.renamed", fmt::format("the source renamed {} to {}", old.source, table.source),
+                           {.hint = fmt::format("Rename table {} to {}.", old.target.label(), table.target.label())});
+    }
+    stop_staging(old);
+    if (movable) {
+      target_.rename(old.target, table.target);
+      table.columns = old.columns;
+      table.identity = old.identity;
+    }
+    if (!old.held.empty()) queues_.discard(key);
+    followed_.erase(&old);
+    // Events of the old topic can still arrive. The retired row makes the sink skip them.
+    old = old.refused ? TrackedTable{}
+                      : TrackedTable{.target = old.target,
+                                     .origin = table.origin,
+                                     .id = table.id,
+                                     .topic = table.topic,
+                                     .version = table.version,
+                                     .retired = true};
+  }
+}
+
+void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const EventSource& source) {
+  if (!replaces(source.info)) {
+    follow(table, source, /*refills=*/false);
+    table.incomplete.clear();
+    return;
+  }
+  take_over_old_name(table);
+  stop_staging(table);
+  follow(table, source, /*refills=*/true);
+  table.incomplete.clear();
+  table.reloading = source.info.phase == Phase::kReload && !target_.is_empty(table.target);
+  // Changes are applied only to rows that were right before.
+  table.frozen = table.reloading && (previous.frozen || previous.retired || previous.id != table.id || !previous.held.empty());
+  if (table.reloading) {
+    target_.begin_staging(table);
+  } else if (source.info.phase != Phase::kReload) {
+    RowChange truncate{.operation = ChangeOperation::kTruncate, .schema = {}, .table = {}, .values = {}, .match = {}, .source_columns = {}};
+    write(table, source.info, truncate, /*staging=*/false);
+  }
+}
+
+void TableMirror::end(TrackedTable& table, const EventSource& source) {
+  if (!table.reloading) return;
+  follow(table, source, /*refills=*/false);
+  target_.finish_staging(table);
+  table.reloading = false;
+  table.frozen = false;
+  table.incomplete.clear();
+}
+
+void TableMirror::release(TrackedTable& table) {
+  stop_staging(table);
+  followed_.erase(&table);
+  table = {};
+}
+
+void TableMirror::stop_staging(TrackedTable& table) {
+  if (std::exchange(table.reloading, false)) target_.drop_staging(table.target);
+}
+
+void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChange* change) {
+  const cdc::TableInfo& info = source.info;
+  if (info.phase == Phase::kPending && replaces(info) && !info.has_column_ids) table.frozen = true;
+  if (info.phase == Phase::kStreaming && (table.frozen || table.reloading)) {
+    stop_staging(table);
+    table.frozen = false;
+    table.incomplete = "the sink did not receive the end of its last snapshot";
+  }
+  const bool staged = table.reloading && info.phase == Phase::kReload;
+  // Rows without a key cannot be matched with the old ones, so those tables change only when the reload ends.
+  const bool only_staged =
+      staged && change != nullptr && (change->is_snapshot_row || std::ranges::none_of(source.columns, &TrackedColumn::key));
+  const bool live = !table.frozen && !only_staged;
+  if (live || staged) follow(table, source, /*refills=*/false);
+  if (change == nullptr || (change->operation == ChangeOperation::kTruncate && !settings_.apply_truncates)) return;
+  change->row_may_be_missing = info.phase != Phase::kStreaming || !table.incomplete.empty();
+  if (live && staged) {
+    RowChange copy = *change;
+    write(table, info, copy, /*staging=*/false);
+  }
+  if (live || staged) write(table, info, *change, staged);
+}
+
+void TableMirror::write(const TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging) {
+  change.schema = table.target.schema;
+  change.table = table.target.table;
+  const MirrorTarget::WriteOptions options{.staging = staging, .optimistic = optimistic_, .atomic = info.atomic};
+  const bool filling = staging || (!table.reloading && (info.phase == Phase::kSnapshot || info.phase == Phase::kReload));
+  if (filling && change.changes_key && !change.is_partial) {
+    // The old row may be missing, and the snapshot may have passed the new key already.
+    RowChange removal = change;
+    removal.operation = ChangeOperation::kDelete;
+    removal.changes_key = change.changes_key = false;
+    removal.values.clear();
+    target_.write(table.target, removal, options);
+    change.operation = ChangeOperation::kUpsert;
+    for (Field& key : change.match) {
+      if (const auto value = std::ranges::find(change.values, key.name, &Field::name); value != change.values.end()) key = *value;
+    }
+  } else if (filling && change.operation == ChangeOperation::kUpsert && !change.expect_new) {
+    // The snapshot brings a missing row. Inserting it now would make the bulk load of its chunk fail.
+    change.operation = ChangeOperation::kUpdate;
+  }
+  target_.write(table.target, change, options);
+}
+
+void TableMirror::follow(TrackedTable& table, const EventSource& source, bool refills) {
+  const EventSource*& followed = followed_[&table];
+  if (followed == &source && !refills) return;
+  followed = &source;
+  const TargetState state = target_.inspect(table.target);
+  const bool replaced = state.identity != table.identity;
+  const bool same_columns = std::ranges::equal(table.columns, source.columns, &TrackedColumn::same_source);
+  if (!state.identity.empty()) target_.check_is_not_source(table.target, source.info);
+  if (!replaced && same_columns && state.revision == table.revision && !refills) return;
+
+  std::vector<TrackedColumn> before = table.columns;
+  std::vector<TrackedColumn> after = source.columns;
+  if (replaced) {
+    for (TrackedColumn& column : before) column.number = 0;
+  }
+  if (!source.info.has_column_ids) before.clear();
+  const std::string lost =
+      target_.follow({.target = table.target, .before = before, .after = after, .refills = refills, .shared = !settings_.apply_truncates});
+  target_.check_is_not_source(table.target, source.info);
+  if (!lost.empty() && !refills) table.incomplete = lost;
+  if (replaced && !refills && !table.identity.empty() && target_.is_empty(table.target)) {
+    table.incomplete = "the target table was dropped";
+  } else if (state.identity.empty() && !refills && source.info.version != 0 && replaces(source.info)) {
+    table.incomplete = "the sink did not receive its snapshot";
+  }
+  const TargetState now = target_.inspect(table.target);
+  if (source.info.has_column_ids) table.columns = std::move(after);
+  table.identity = now.identity;
+  table.revision = now.revision;
+}
+
+}  // namespace sluice::sql

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "connectors/lib/sql/mirror/record_queues.hpp"
+#include "connectors/lib/sql/mirror/table_store.hpp"
+
+namespace sluice::sql {
+
+// The headers of an event, decoded.
+struct EventSource {
+  cdc::TableInfo info;
+  std::vector<TrackedColumn> columns;  // with ids by position unless info.has_column_ids
+};
+
+// Applies events to target tables within one transaction, and keeps their TrackedTable in step.
+class TableMirror {
+ public:
+  TableMirror(MirrorTarget& target, const SinkSettings& settings, TableStore& tables, RecordQueues& queues, bool optimistic)
+      : target_(target), settings_(settings), tables_(tables), queues_(queues), optimistic_(optimistic) {}
+
+  // Whether a snapshot replaces the target's rows. If not, no event may be skipped in favour of one.
+  [[nodiscard]] bool replaces(const cdc::TableInfo& info) const { return settings_.apply_truncates && info.markers; }
+  // Handles the truncate event that begins a snapshot. `previous` is the table before this event took it over.
+  void begin(TrackedTable& table, const TrackedTable& previous, const EventSource& source);
+  void end(TrackedTable& table, const EventSource& source);
+  // The source no longer captures the table.
+  void release(TrackedTable& table);
+  // `change` is null for a schema marker.
+  void apply(TrackedTable& table, const EventSource& source, RowChange* change);
+
+ private:
+  void take_over_old_name(TrackedTable& table);
+  void follow(TrackedTable& table, const EventSource& source, bool refills);
+  void stop_staging(TrackedTable& table);
+  void write(const TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging);
+
+  MirrorTarget& target_;
+  const SinkSettings& settings_;
+  TableStore& tables_;
+  RecordQueues& queues_;
+  const bool optimistic_;
+  std::map<const TrackedTable*, const EventSource*> followed_;
+};
+
+}  // namespace sluice::sql

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace sluice::sql {
+
+struct TargetName {
+  std::string schema = {};  // empty if the database has none
+  std::string table = {};
+
+  [[nodiscard]] std::string label() const { return schema.empty() ? table : schema + '.' + table; }
+  friend auto operator<=>(const TargetName&, const TargetName&) = default;
+};
+
+// A source column, and the target column that holds its values.
+struct TrackedColumn {
+  std::int64_t id = 0;  // stays the same when the source renames the column
+  std::string name = {};
+  std::string type = {};  // ColumnDescription::native_type
+  std::string modifier = {};
+  bool key = false;
+  std::int64_t number = 0;  // identifies the target column; 0 if there is none
+
+  [[nodiscard]] bool same_source(const TrackedColumn& other) const {
+    return id == other.id && name == other.name && type == other.type && modifier == other.modifier && key == other.key;
+  }
+};
+
+// What the sink knows about one mirrored table. It is stored in the target, and changes in the same transaction as the rows.
+struct TrackedTable {
+  TargetName target = {};
+
+  // The source table. `id` is empty until the first event.
+  std::string connector = {};
+  std::string origin = {};
+  std::string id = {};
+  std::string source = {};  // schema.table
+  std::string topic = {};   // stream/topic
+  std::int64_t version = 0;
+  std::vector<TrackedColumn> columns = {};
+
+  // The target table, as of the last comparison with `columns`. See TargetState.
+  std::string identity = {};
+  std::string revision = {};
+
+  bool retired = false;         // the source table now has another name
+  bool refused = false;         // another source table owns the target
+  bool reloading = false;       // snapshot rows go to a staging table
+  bool frozen = false;          // the target table takes no changes until the reload ends
+  std::string incomplete = {};  // why the table differs from its source until a new snapshot
+  std::string held = {};        // the error for which its events wait in the queue
+  std::string hint = {};        // the cure for `held`
+
+  [[nodiscard]] std::string encode() const;
+  // Throws RecordError.
+  [[nodiscard]] static TrackedTable decode(std::string_view text);
+};
+
+}  // namespace sluice::sql

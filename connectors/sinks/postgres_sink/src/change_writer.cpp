@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "change_writer.hpp"
+
+#include <set>
+
+#include <fmt/format.h>
+
+namespace sluice::postgres {
+namespace {
+
+constexpr std::size_t kCachedStatementsMax = 1024;
+constexpr std::size_t kColumnsMax = 1600;
+
+void check_fields(const std::vector<Field>& fields) {
+  if (fields.size() > kColumnsMax) reject_record("the record has more than 1600 fields, PostgreSQL's column limit");
+  std::set<std::string_view> seen;
+  for (const Field& field : fields) {
+    if (!seen.insert(field.name).second) reject_record(fmt::format("field {} appears twice", quote(field.name)));
+  }
+}
+
+}  // namespace
+
+void ChangeWriter::write(RowChange& change, const Options& options) {
+  if (statements_.size() >= kCachedStatementsMax) {
+    finish();
+    forget();
+  }
+  if (change.changes_key) {
+    // An identity column cannot be assigned even its own value.
+    for (const Field& old : change.match) {
+      std::erase_if(change.values, [&](const Field& field) { return field.name == old.name && field.value.text() == old.value.text(); });
+    }
+  }
+  if (change.operation == ChangeOperation::kTruncate) {
+    finish();
+    if (options.staging.empty()) return table(change.schema, change.table).truncate(change, options.source_slot, options.atomic);
+    sql_.query("TRUNCATE " + table("", options.staging).sql_name());
+    return;
+  }
+  const Statement& chosen = statement(change, options.staging);
+  chosen.bind(change, row_, scratch_);
+  writer_.write(chosen, row_, change.operation == ChangeOperation::kInsert || (options.optimistic && change.expect_new),
+                chosen.needs_row() && !change.row_may_be_missing);
+}
+
+TargetTable& ChangeWriter::table(std::string_view schema, std::string_view name) {
+  const std::pair<std::string, std::string> key(schema, name);
+  if (const auto found = tables_.find(key); found != tables_.end()) return found->second;
+  finish();
+  return tables_.try_emplace(key, sql_, config_, schema, name).first->second;
+}
+
+const Statement& ChangeWriter::statement(const RowChange& change, std::string_view staging) {
+  // The separators never occur in UTF-8.
+  const bool fields_are_text = config_.mode == Mode::kCdc || !change.source_columns.empty();
+  shape_ = {static_cast<char>(change.operation), static_cast<char>(change.match_whole_row), static_cast<char>(change.changes_key),
+            static_cast<char>(fields_are_text), static_cast<char>(staging.empty())};
+  shape_.append(change.schema).append("\xFF").append(change.table);
+  for (const Field& field : change.values) shape_.append("\xFF").append(field.name);
+  for (const Field& field : change.match) shape_.append("\xFE").append(field.name);
+  if (const auto found = statements_.find(shape_); found != statements_.end()) return found->second;
+  check_fields(change.values);
+  check_fields(change.match);
+  finish();
+  TargetTable* target = &table(change.schema, change.table);
+  target->adapt(change);
+  if (!staging.empty()) {
+    TargetTable& staged = table("", staging);
+    staged.adapt_like(*target, change);
+    target = &staged;
+  }
+  return statements_.try_emplace(shape_, *target, change, fields_are_text).first->second;
+}
+
+void ChangeWriter::forget() {
+  writer_.forget_statements();
+  statements_.clear();
+  tables_.clear();
+}
+
+}  // namespace sluice::postgres

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+#include <unordered_map>
+
+#include "row_writer.hpp"
+
+namespace sluice::postgres {
+
+// Turns row changes into statements, and caches the statements and the table definitions of one connection.
+class ChangeWriter {
+ public:
+  struct Options {
+    bool optimistic = false;            // rows that should be new are inserted without a conflict clause, which allows COPY
+    std::string_view staging = {};      // write this table, in the current schema, instead of the change's
+    std::string_view source_slot = {};  // see TargetTable::truncate
+    bool atomic = false;
+  };
+
+  ChangeWriter(Connection& sql, const SinkConfig& config) : sql_(sql), config_(config) {}
+
+  // Errors surface in a later write or in finish.
+  void write(RowChange& change, const Options& options);
+  void finish() { writer_.finish(); }
+  // Valid until the next write or forget.
+  [[nodiscard]] TargetTable& table(std::string_view schema, std::string_view name);
+  // Call after finish, when a table's definition may have changed.
+  void forget();
+
+ private:
+  [[nodiscard]] const Statement& statement(const RowChange& change, std::string_view staging);
+
+  Connection& sql_;
+  const SinkConfig& config_;
+  RowWriter writer_{sql_};
+  std::map<std::pair<std::string, std::string>, TargetTable> tables_;
+  std::unordered_map<std::string, Statement> statements_;
+
+  // Buffers for the current change.
+  std::string shape_;
+  Tuple row_;
+  std::vector<std::string> scratch_;
+};
+
+}  // namespace sluice::postgres

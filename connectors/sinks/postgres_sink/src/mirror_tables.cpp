@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "mirror_tables.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "schema_follower.hpp"
+
+namespace sluice::postgres {
+namespace {
+
+std::string qualified(const TargetName& name) {
+  return checked_name(name.schema) + '.' + checked_name(name.table);
+}
+
+}  // namespace
+
+MirrorTables::MirrorTables(Connection& sql, const SinkConfig& config, const Context& context, ChangeWriter& writer)
+    : sql_(sql), config_(config), context_(context), writer_(writer) {
+  if (config.mode != Mode::kCdc) return;
+  // With row_security off, a policy causes an error instead of hiding rows. A table that stays locked is held.
+  const Rows facts = query(
+      "SET row_security = off; SET lock_timeout = '10s'; SET statement_timeout = 0;"
+      "SELECT coalesce(current_schema(), 'public'), system_identifier || '/' || current_database() FROM pg_control_system()");
+  current_schema_ = facts.text(0, 0);
+  origin_ = facts.text(0, 1);
+  try {
+    if (!config.fire_triggers) query("SET session_replication_role = replica");
+  } catch (const SqlError& error) {
+    if (error.sqlstate() != "42501") throw;
+  }
+  is_replica_ = query("SHOW session_replication_role").view(0, 0) == "replica";
+}
+
+Rows MirrorTables::query(const std::string& statement, const Connection::Parameters& parameters) {
+  writer_.finish();
+  return sql_.query(statement, parameters);
+}
+
+// The source checks a deferrable constraint after each statement at the earliest, and the sink applies one row at a time.
+void MirrorTables::start_transaction() {
+  if (config_.mode == Mode::kCdc && !is_replica_) query("SET CONSTRAINTS ALL DEFERRED");
+}
+
+bool MirrorTables::prepare_tracking() {
+  const Rows facts = query(
+      "SELECT bool_and(to_regclass(t) IS NOT NULL), "
+      "  bool_and(coalesce(has_table_privilege(to_regclass(t), p), has_schema_privilege(current_schema(), 'CREATE'))) "
+      "FROM unnest(ARRAY[$1, $2]) t, unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) p",
+      {std::string(sql::kTablesTable), std::string(sql::kHeldTable)});
+  if (!facts.flag(0, 1)) return false;
+  if (facts.flag(0, 0)) return true;
+  query(fmt::format(R"(
+      SELECT pg_advisory_xact_lock(hashtext('sluice_offsets'));
+      CREATE TABLE IF NOT EXISTS {} (connector text, target text, state jsonb NOT NULL, PRIMARY KEY (connector, target));
+      CREATE TABLE IF NOT EXISTS {} (connector text, queue text, seq bigint, records bytea NOT NULL, PRIMARY KEY (connector, queue, seq)))",
+                    sql::kTablesTable, sql::kHeldTable));
+  return true;
+}
+
+std::string MirrorTables::bytes_literal(std::string_view bytes) const {
+  std::string out = "'\\x";
+  sql::append_hex(bytes, out);
+  return out + '\'';
+}
+
+std::string MirrorTables::hex_of(std::string_view column) const {
+  return fmt::format("encode({}, 'hex')", column);
+}
+
+bool MirrorTables::is_table_fault(const OutcomeError& error) const {
+  const auto* const response = dynamic_cast<const SqlError*>(&error);
+  if (response == nullptr) {
+    const Outcome& outcome = error.outcome();
+    return outcome.scope == OutcomeScope::kRecord || outcome.code == "postgres.setup" || outcome.code == "mirror.renamed";
+  }
+  // Connection, transaction state and rollback, resources, operator intervention, system and internal errors concern every table.
+  constexpr auto kServerClasses = std::to_array<std::string_view>({"08", "25", "28", "40", "53", "57", "58", "XX"});
+  return std::ranges::none_of(kServerClasses, [&](std::string_view prefix) { return response->sqlstate().starts_with(prefix); });
+}
+
+TargetName MirrorTables::target_of(std::string_view schema, std::string_view table) {
+  const std::string_view chosen = !config_.schema.empty() ? config_.schema : schema.empty() ? current_schema_ : schema;
+  return {.schema = std::string(chosen), .table = std::string(table)};
+}
+
+sql::TargetState MirrorTables::inspect(const TargetName& target) {
+  const Rows rows = query(R"(
+      SELECT c.oid,
+        hashtextextended(concat(
+          (SELECT string_agg(concat_ws(' ', attnum, attname, atttypid, atttypmod, attgenerated, attidentity), ',' ORDER BY attnum)
+           FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0),
+          (SELECT string_agg(indexrelid::text, ',' ORDER BY indexrelid) FROM pg_index WHERE indrelid = c.oid AND indisunique)), 0),
+        (SELECT min(CASE WHEN tgisinternal THEN 'a foreign key' ELSE format('trigger %I', tgname) END)
+         FROM pg_trigger WHERE tgrelid = c.oid AND tgenabled = 'O' AND (NOT tgisinternal OR tgconstrrelid <> 0))
+      FROM pg_class c WHERE oid = to_regclass($1))",
+                          {qualified(target)});
+  sql::TargetState state;
+  if (!rows.empty()) state = {.identity = rows.text(0, 0), .revision = rows.text(0, 1)};
+  if (!is_replica_ && !config_.fire_triggers) warn_about_triggers(target, rows.empty() ? "" : rows.view(0, 2));
+  const std::string revision = state.identity + '/' + state.revision;
+  if (const auto [known, added] = revisions_.emplace(target, revision); !added && std::exchange(known->second, revision) != revision) {
+    writer_.forget();
+  }
+  return state;
+}
+
+void MirrorTables::warn_about_triggers(const TargetName& target, std::string_view trigger) {
+  if (trigger.empty()) return context_.clear_condition("postgres.triggers", target.label());
+  context_.set_condition(
+      {.code = "postgres.triggers",
+       .subject = target.label(),
+       .text = fmt::format("table {} has {}, which can change mirrored rows, and the user may not turn it off", target.label(), trigger),
+       .hint = fmt::format("Run GRANT SET ON PARAMETER session_replication_role TO {} (PostgreSQL 15 and later) or remove it, restart the "
+                           "connector, and run `sluice mirror verify --repair`. `fire_triggers = true` accepts its effects.",
+                           quote(PQuser(sql_.get())))});
+}
+
+bool MirrorTables::is_empty(const TargetName& target) {
+  return query(fmt::format("SELECT FROM {} LIMIT 1", table(target).own_rows())).empty();
+}
+
+void MirrorTables::check_is_not_source(const TargetName& target, const cdc::TableInfo& info) {
+  if (info.origin != origin_) return;
+  // The publication tells the source database from a physical copy of it. Writing any published table can feed the source its own output.
+  const Rows published = query("SELECT FROM pg_publication_tables WHERE pubname = $1 AND schemaname = $2 AND tablename = $3",
+                               {info.publication, target.schema, target.table});
+  if (!published.empty()) refuse_source_table(qualified(target));
+}
+
+std::string MirrorTables::follow(const sql::SchemaChange& change) {
+  static_cast<void>(table(change.target));  // rejects reserved names
+  writer_.finish();
+  std::string lost = SchemaFollower(sql_, config_, change).run();
+  writer_.forget();
+  return lost;
+}
+
+void MirrorTables::rename(const TargetName& from, const TargetName& to) {
+  TargetName now = from;
+  if (from.schema != to.schema) {
+    // The old name may be taken in the new schema, and the new name in the old schema.
+    now.table = sql::staging_table(from) + "_moving";
+    if (query("SELECT to_regnamespace($1)", {quote(to.schema)}).is_null(0, 0)) query("CREATE SCHEMA " + checked_name(to.schema));
+    query(fmt::format("ALTER TABLE {} RENAME TO {}; ALTER TABLE {} SET SCHEMA {}", qualified(from), quote(now.table), qualified(now),
+                      quote(to.schema)));
+    now.schema = to.schema;
+  }
+  query(fmt::format("ALTER TABLE {} RENAME TO {}", qualified(now), checked_name(to.table)));
+  writer_.forget();
+}
+
+std::string MirrorTables::staging_name(const TargetName& target) const {
+  return qualified({.schema = current_schema_, .table = sql::staging_table(target)});
+}
+
+// The other columns are added when an event has them, so that columns which only the target has keep their defaults.
+void MirrorTables::begin_staging(const sql::TrackedTable& tracked) {
+  std::string key;
+  for (const sql::TrackedColumn& column : tracked.columns) {
+    if (column.key) append_item(key, checked_name(column.name));
+  }
+  drop_staging(tracked.target);
+  query(fmt::format("CREATE TABLE {0} AS SELECT {1} FROM {2} WITH NO DATA; ALTER TABLE {0} {3}", staging_name(tracked.target), key,
+                    qualified(tracked.target), key.empty() ? "REPLICA IDENTITY FULL" : fmt::format("ADD PRIMARY KEY ({})", key)));
+}
+
+void MirrorTables::finish_staging(const sql::TrackedTable& tracked) {
+  const TargetTable& staged = writer_.table("", sql::staging_table(tracked.target));
+  const TargetTable& live = table(tracked.target);
+  staged.require_exists();
+  std::string names;
+  std::string old_values;
+  std::string new_values;
+  std::string assignments;
+  for (const auto& [name, column] : staged.columns()) {
+    const Column* const target = live.column(name);
+    if (target != nullptr && target->generated) continue;
+    append_item(names, column.quoted);
+    append_item(old_values, "t." + column.quoted);
+    append_item(new_values, "s." + column.quoted);
+    if (target == nullptr || !target->identity_always) append_item(assignments, fmt::format("{0} = s.{0}", column.quoted));
+  }
+  std::string same_key;
+  for (const std::string& name : staged.primary_key()) append_item(same_key, fmt::format("t.{0} = s.{0}", quote(name)), " AND ");
+  // Rows are compared as text, because some types have no equality and 1.0 must not match 1.00.
+  const std::string same_values = fmt::format("ROW({})::text = ROW({})::text", old_values, new_values);
+  const std::string& source = staged.sql_name();
+  query("ANALYZE " + source);
+  if (same_key.empty()) {
+    query("DELETE FROM " + live.own_rows());
+  } else {
+    // Replacing a changed row avoids conflicts in other unique indexes, but would fire ON DELETE actions.
+    query(fmt::format("DELETE FROM {} t WHERE NOT EXISTS (SELECT FROM {} s WHERE {} AND {})", live.own_rows(), source, same_key,
+                      is_replica_ ? same_values : "true"));
+    if (!is_replica_ && !assignments.empty()) {
+      query(fmt::format("UPDATE {} t SET {} FROM {} s WHERE {} AND NOT {}", live.own_rows(), assignments, source, same_key, same_values));
+    }
+  }
+  if (!names.empty()) {
+    query(fmt::format("INSERT INTO {} ({}) OVERRIDING SYSTEM VALUE SELECT {} FROM {} s WHERE NOT EXISTS (SELECT FROM {} t WHERE {})",
+                      live.sql_name(), names, new_values, source, live.own_rows(), same_key.empty() ? "false" : same_key));
+  }
+  drop_staging(tracked.target);
+}
+
+void MirrorTables::drop_staging(const TargetName& target) {
+  query("DROP TABLE IF EXISTS " + staging_name(target));
+  writer_.forget();
+}
+
+void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptions options) {
+  const std::string staging = options.staging ? sql::staging_table(target) : "";
+  writer_.write(change, {.optimistic = options.optimistic, .staging = staging, .atomic = options.atomic});
+}
+
+}  // namespace sluice::postgres

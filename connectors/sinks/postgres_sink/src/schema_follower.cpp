@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "schema_follower.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <set>
+
+#include <fmt/format.h>
+
+#include "type_fit.hpp"
+
+namespace sluice::postgres {
+namespace {
+
+std::string key_list(const std::vector<sql::TrackedColumn>& columns) {
+  std::string list;
+  for (const sql::TrackedColumn& column : columns) {
+    if (column.key) append_item(list, checked_name(column.name));
+  }
+  return list;
+}
+
+}  // namespace
+
+SchemaFollower::SchemaFollower(Connection& sql, const SinkConfig& config, const sql::SchemaChange& change)
+    : sql_(sql),
+      config_(config),
+      change_(change),
+      table_(checked_name(change.target.schema) + '.' + checked_name(change.target.table)),
+      before_(change.before) {}
+
+std::string SchemaFollower::run() {
+  if (!load()) {
+    create();
+    before_.clear();
+  }
+  // After the target was restored or migrated, its columns are found by name.
+  const bool renumber = std::ranges::none_of(before_, &Tracked::number);
+  for (Tracked& column : before_) {
+    if (renumber && attributes_.contains(column.name)) column.number = attributes_[column.name].number;
+  }
+  drop_columns();
+  rename_columns();
+  add_columns();
+  for (Tracked& column : change_.after) {
+    const auto found = attributes_.find(column.name);
+    column.number = found == attributes_.end() ? 0 : found->second.number;
+    if (column.number == 0 || found->second.generated) continue;
+    if (const Tracked* const old = previous(column); old != nullptr && old->number != column.number && !(renumber && old->number == 0)) {
+      lost_ = fmt::format("column {} was added to the target without its values", quote(column.name));
+    }
+    retype_column(column);
+  }
+  follow_key();
+  return lost_;
+}
+
+bool SchemaFollower::load() {
+  const Rows table = sql_.query("SELECT oid, relkind = 'r' FROM pg_class WHERE oid = to_regclass($1)", {table_});
+  if (table.empty()) return false;
+  own_rows_ = (table.flag(0, 1) ? "ONLY " : "") + table_;
+  const Rows rows = sql_.query(R"(
+      WITH RECURSIVE base AS (
+        SELECT attnum, atttypid AS type, atttypmod AS modifier, 0 AS depth FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped
+        UNION ALL
+        SELECT attnum, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod), depth + 1
+        FROM base JOIN pg_type ON oid = type WHERE typtype = 'd' OR typoutput = 'array_out'::regproc)
+      SELECT DISTINCT ON (attnum) attname, attnum, format_type(atttypid, atttypmod), type, modifier, attgenerated <> '', attidentity <> ''
+      FROM base JOIN pg_attribute USING (attnum) WHERE attrelid = $1 ORDER BY attnum, depth DESC)",
+                               {table.text(0, 0)});
+  attributes_.clear();
+  for (int i = 0; i < rows.size(); ++i) {
+    attributes_[rows.text(i, 0)] = {.number = std::stoll(rows.text(i, 1)),
+                                    .type = rows.text(i, 2),
+                                    .base_type = static_cast<Oid>(rows.number(i, 3)),
+                                    .modifier = std::stoi(rows.text(i, 4)),
+                                    .generated = rows.flag(i, 5),
+                                    .identity = rows.flag(i, 6)};
+  }
+  return true;
+}
+
+void SchemaFollower::create() {
+  if (!config_.create_tables) {
+    throw ConnectorError("postgres.setup", fmt::format("table {} does not exist", table_),
+                         {.hint = "Create it, or set `create_tables = true`."});
+  }
+  std::string columns;
+  for (const Tracked& column : change_.after) {
+    append_item(columns, checked_name(column.name) + ' ' + resolve_type(sql_, column.type, column.modifier));
+  }
+  if (const std::string key = key_list(change_.after); !key.empty()) append_item(columns, fmt::format("PRIMARY KEY ({})", key));
+  // Workers that race to create a schema would get a unique violation.
+  sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
+  const std::string schema = quote(change_.target.schema);
+  if (sql_.query("SELECT to_regnamespace($1)", {schema}).is_null(0, 0)) sql_.query("CREATE SCHEMA IF NOT EXISTS " + schema);
+  sql_.query(fmt::format("CREATE TABLE IF NOT EXISTS {} ({})", table_, columns));
+  static_cast<void>(load());
+}
+
+const SchemaFollower::Tracked* SchemaFollower::previous(const Tracked& column) const {
+  const auto found = std::ranges::find(before_, column.id, &Tracked::id);
+  return found == before_.end() ? nullptr : &*found;
+}
+
+std::string SchemaFollower::name_at_target(const Tracked& previous) const {
+  const auto found = std::ranges::find(attributes_, previous.number, [](const auto& entry) { return entry.second.number; });
+  return found == attributes_.end() ? "" : found->first;
+}
+
+void SchemaFollower::alter(const std::string& action) {
+  sql_.query(fmt::format("ALTER TABLE {} {}", table_, action));
+  static_cast<void>(load());
+}
+
+void SchemaFollower::alter_or_empty(const std::string& action, const std::string& action_when_empty) {
+  if (!change_.refills || change_.shared) return alter(action);
+  sql_.query("SAVEPOINT sluice_alter");
+  try {
+    alter(action);
+  } catch (const SqlError& error) {
+    // A bad value, a constraint violation, or no cast.
+    if (!error.sqlstate().starts_with("22") && !error.sqlstate().starts_with("23") && error.sqlstate() != "42846") throw;
+    sql_.query(fmt::format("ROLLBACK TO sluice_alter; DELETE FROM {}", own_rows_));
+    alter(action_when_empty);
+  }
+  sql_.query("RELEASE sluice_alter");
+}
+
+void SchemaFollower::demand(const std::string& reason, const std::string& action) const {
+  throw ConnectorError("postgres.setup", reason,
+                       {.hint = fmt::format("Run ALTER TABLE {} {} on the target, or set `create_tables = true`.", table_, action)});
+}
+
+void SchemaFollower::drop_columns() {
+  for (const Tracked& old : before_) {
+    const std::string name = name_at_target(old);
+    if (!config_.create_tables || name.empty() || std::ranges::count(change_.after, old.id, &Tracked::id) > 0) continue;
+    if (config_.drop_columns && !change_.shared) {
+      alter("DROP COLUMN " + quote(name));
+    } else if (!old.key && !attributes_[name].identity) {
+      alter(fmt::format("ALTER {} DROP NOT NULL", quote(name)));
+    }
+  }
+}
+
+void SchemaFollower::rename_columns() {
+  std::vector<std::pair<std::string, std::string>> renames;
+  for (const Tracked& column : change_.after) {
+    const Tracked* const old = previous(column);
+    const std::string name = old == nullptr ? "" : name_at_target(*old);
+    if (name.empty() || name == column.name || old->name == column.name) continue;
+    if (!config_.create_tables || change_.shared) {
+      if (change_.refills && attributes_.contains(column.name)) continue;
+      demand(fmt::format("the source renamed column {} to {}", quote(old->name), quote(column.name)),
+             fmt::format("RENAME {} TO {}", quote(name), quote(column.name)));
+    }
+    renames.emplace_back(name, column.name);
+  }
+  // Temporary names let columns exchange theirs.
+  for (std::size_t i = 0; i < renames.size(); ++i) alter(fmt::format("RENAME {} TO sluice_renamed_{}", quote(renames[i].first), i));
+  for (std::size_t i = 0; i < renames.size(); ++i) alter(fmt::format("RENAME sluice_renamed_{} TO {}", i, checked_name(renames[i].second)));
+}
+
+void SchemaFollower::add_columns() {
+  for (const Tracked& column : change_.after) {
+    if (attributes_.contains(column.name)) continue;
+    const std::string action = fmt::format("ADD {} {}", checked_name(column.name), resolve_type(sql_, column.type, column.modifier));
+    if (config_.create_tables) {
+      alter(action);
+    } else if (!before_.empty() && previous(column) == nullptr && !config_.ignore_unknown_fields) {
+      demand(fmt::format("table {} has no column {}", table_, quote(column.name)), action);
+    }
+  }
+}
+
+void SchemaFollower::retype_column(const Tracked& column) {
+  const Attribute target = attributes_[column.name];
+  const std::string wanted = resolve_type(sql_, column.type, column.modifier);
+  if (wanted == target.type) return;
+  const Tracked* const old = previous(column);
+  // A type that the target's owner chose is kept as long as it stores the values exactly.
+  const bool followed = old != nullptr && !change_.shared && (old->type != column.type || old->modifier != column.modifier) &&
+                        resolve_type(sql_, old->type, old->modifier) == target.type;
+  const Rows source = sql_.query(
+      "SELECT CASE WHEN typoutput = 'array_out'::regproc THEN typelem ELSE oid END FROM pg_type WHERE oid = to_regtype($1)", {wanted});
+  int modifier = -1;
+  std::from_chars(column.modifier.data(), column.modifier.data() + column.modifier.size(), modifier);
+  const bool rounds = rounds_silently({.type = static_cast<Oid>(source.number(0, 0)), .modifier = modifier},
+                                      {.type = target.base_type, .modifier = target.modifier});
+  if (!followed && !rounds) return;
+  const std::string action = fmt::format("ALTER {} TYPE {}", quote(column.name), wanted);
+  if (!config_.create_tables) {
+    demand(fmt::format("column {} is {} at the source, but {} in table {}", quote(column.name), wanted, target.type, table_), action);
+  }
+  if (!followed) lost_ = fmt::format("column {} was {} at the target, which rounds the source's values", quote(column.name), target.type);
+  alter_or_empty(fmt::format("{} USING {}::{}", action, quote(column.name), wanted), action + " USING NULL");
+}
+
+void SchemaFollower::follow_key() {
+  std::set<std::int64_t> key;
+  std::set<std::int64_t> old_key;
+  for (const Tracked& column : change_.after) {
+    if (column.key && column.number == 0) demand(fmt::format("table {} has no column {}", table_, quote(column.name)), "ADD COLUMN");
+    if (column.key) key.insert(column.number);
+  }
+  for (const Tracked& column : before_) {
+    if (column.key) old_key.insert(column.number);
+  }
+  const Rows indexes = sql_.query(R"(
+      SELECT (SELECT string_agg(n::text, ',' ORDER BY n) FROM unnest((indkey::int2[])[0:indnkeyatts - 1]) n), indimmediate, conname
+      FROM pg_index LEFT JOIN pg_constraint ON conindid = indexrelid AND contype = 'p'
+      WHERE indrelid = $1::regclass AND indisunique AND indisvalid AND indpred IS NULL)",
+                                  {table_});
+  bool has_key = key.empty();
+  bool has_primary_key = false;
+  const bool may_alter = config_.create_tables && change_.refills && !change_.shared;
+  for (int i = 0; i < indexes.size(); ++i) {
+    const auto covers = [&](const std::set<std::int64_t>& numbers) {
+      return indexes.view(i, 0) == fmt::to_string(fmt::join(numbers, ","));
+    };
+    has_key = has_key || (covers(key) && indexes.flag(i, 1));
+    if (indexes.is_null(i, 2)) continue;
+    has_primary_key = !may_alter || key == old_key || !covers(old_key);
+    if (has_primary_key) continue;
+    alter("DROP CONSTRAINT " + quote(indexes.view(i, 2)));
+    for (const Tracked& column : before_) {
+      const std::string name = name_at_target(column);
+      if (column.key && !name.empty() && !attributes_[name].identity) alter(fmt::format("ALTER {} DROP NOT NULL", quote(name)));
+    }
+  }
+  if (has_key) return;
+  const std::string action = fmt::format("ADD {} ({})", has_primary_key ? "UNIQUE" : "PRIMARY KEY", key_list(change_.after));
+  if (!config_.create_tables || (!change_.refills && !before_.empty())) {
+    throw ConnectorError("postgres.setup",
+                         fmt::format("the source's key is ({}), but table {} has no unique index on it that is not deferrable",
+                                     key_list(change_.after), table_),
+                         {.hint = fmt::format("Run ALTER TABLE {} {} on the target.", table_, action)});
+  }
+  alter_or_empty(action, action);
+}
+
+}  // namespace sluice::postgres

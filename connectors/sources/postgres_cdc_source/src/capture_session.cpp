@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "capture_session.hpp"
+
+#include <algorithm>
+#include <random>
+
+#include <fmt/format.h>
+
+namespace sluice::postgres {
+namespace {
+
+constexpr Duration kBacklogWait{2'000};
+constexpr Duration kSnapshotPollInterval{2};
+constexpr Duration kHurryInterval{20};
+constexpr Duration kStatusInterval{1'000};
+constexpr std::uint64_t kCheckSpacingNs = 100'000'000;
+constexpr std::string_view kUndefinedObject = "42704";
+
+}  // namespace
+
+CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, CaptureProgress& progress, CaptureStatus& status)
+    : config_(config),
+      context_(context),
+      progress_(progress),
+      state_(progress.state),
+      status_(status),
+      sql_(config, context),
+      slot_(config, context, sql_),
+      catalog_(config, sql_),
+      events_(config, context, state_, progress.outbox, sql_),
+      tracker_(config, context, sql_, catalog_, state_, events_),
+      snapshots_(config, context, sql_, state_, tracker_, events_),
+      reader_({.config = config,
+               .context = context,
+               .state = state_,
+               .latest = progress.latest,
+               .outbox = progress.outbox,
+               .tracker = tracker_,
+               .snapshots = snapshots_,
+               .events = events_}) {
+  prepare_for_reading(sql_);
+  const std::uint64_t fork = slot_.check(state_);
+  // Before the slot: pgoutput fails on changes that are older than the publication.
+  if (!state_.capture || progress.lost_publication) static_cast<void>(catalog_.publish(state_));
+  const std::uint64_t start = state_.capture ? 0 : slot_.ensure();
+  slot_.enable_failover();
+  backlog_end_ = slot_.wal_end();
+  // Its markers must follow the whole backlog.
+  Observation first = catalog_.publish(state_);
+  const Timeline timeline = slot_.timeline();
+
+  // Nothing below fails, so the state never records a part of it.
+  const bool first_start = !state_.capture;
+  Capture& capture = state_.edit();
+  if (first_start) {
+    std::random_device entropy;
+    capture.slot = config_.slot;
+    capture.system_id = slot_.system_id();
+    capture.generation = fmt::format("{:08x}{:08x}", entropy(), entropy());
+    state_.position.lsn = start;
+  }
+  ++capture.epoch;
+  if (fork != 0) capture.fork = fork;
+  progress.latest.timeline = timeline;
+  tracker_.start(std::move(first), progress.starts_over);
+  const bool skips = std::exchange(progress.lost_publication, false);
+  if (skips) state_.position = std::max(state_.position, Position{.lsn = backlog_end_});
+  const auto tables = state_.capture->tables;
+  for (const auto& [oid, table] : tables) {
+    if (skips) tracker_.reread(oid, "its publication was dropped", /*requested=*/false, /*drops=*/true);
+    const auto request = progress.latest.requests.find(oid);
+    if (request != progress.latest.requests.end() && request->second == UINT64_MAX)
+      tracker_.reread(oid, "it was requested", /*requested=*/true);
+  }
+  progress.latest.requests.clear();
+  // The generation and the epoch must be stored before any event carries them. A deposed instance cannot store state, so its snapshot
+  // events never follow its successor's.
+  progress.outbox.checkpoint(state_);
+  checkpoint_revision_ = state_.capture->revision;
+  next_idle_ns_ = deadline_after(context_, config_.idle_interval);
+  show_status();
+}
+
+void CaptureSession::start_stream() {
+  stream_.emplace(config_, context_, sql_.same_server(), state_.position.lsn);
+  // The server silently starts later than requested if the slot has moved. Nobody else can move it from here on.
+  slot_.check(state_);
+  stream_->confirm(progress_.stored.position.lsn);
+  context_.log(LogLevel::kInfo, fmt::format("streaming from slot {} at {}", config_.slot, format_lsn(state_.position.lsn)));
+}
+
+void CaptureSession::fill(const PollRequest& request) {
+  events_.limit_records(request.max_record_bytes);
+  const Position before = state_.position;
+  try {
+    if (!stream_) start_stream();
+    read_stream(request);
+  } catch (const SqlError& error) {
+    progress_.lost_publication =
+        error.sqlstate() == kUndefinedObject && std::string_view(error.what()).find(config_.publication) != std::string::npos;
+    throw;
+  }
+  if (std::vector<Transaction>& unseen = progress_.latest.unseen; !unseen.empty()) {
+    const Visibility now = Visibility::now(sql_, slot_.standby());
+    std::erase_if(unseen, [&](Transaction transaction) { return now.sees(transaction); });
+  }
+  if (state_.position != before) progress_.latest.timeline = slot_.timeline();
+  const std::uint64_t stored_lsn = progress_.stored.position.lsn;
+  bool checkpoint = state_.capture->revision != checkpoint_revision_ || (stored_lsn < wanted_lsn_ && state_.position.lsn >= wanted_lsn_);
+  if (state_.position.lsn >= wanted_lsn_) wanted_lsn_ = 0;
+  if (context_.monotonic_ns() >= next_idle_ns_) {
+    next_idle_ns_ = deadline_after(context_, config_.idle_interval);
+    checkpoint = checkpoint || state_.position > progress_.stored.position;
+    lag_bytes_ = std::max(slot_.wal_end(), stored_lsn) - stored_lsn;
+    check_catalog();
+  } else if ((tracker_.wants_check() || snapshots_.wants_check()) && context_.monotonic_ns() >= checked_at_ns_ + kCheckSpacingNs) {
+    check_catalog();
+  }
+  if (checkpoint || state_.capture->revision != checkpoint_revision_) progress_.outbox.checkpoint(state_);
+  checkpoint_revision_ = state_.capture->revision;
+  show_status();
+}
+
+void CaptureSession::check_catalog() {
+  snapshots_.checked();
+  tracker_.check();
+  checked_at_ns_ = context_.monotonic_ns();
+  shown_revisions_ = {};
+}
+
+void CaptureSession::read_stream(const PollRequest& request) {
+  cdc::Outbox<CdcState>& outbox = progress_.outbox;
+  const std::uint64_t backlog_deadline = deadline_after(context_, kBacklogWait);
+  // Skipped changes never fill a batch.
+  while (!outbox.fills(request) && context_.monotonic_ns() < backlog_deadline) {
+    context_.throw_if_cancelled();
+    if (reader_.between_transactions() && work_between_transactions()) continue;
+    const bool has_news =
+        !outbox.empty() || state_.capture->revision != checkpoint_revision_ || (wanted_lsn_ != 0 && state_.position.lsn >= wanted_lsn_);
+    std::uint64_t deadline = has_news ? 0 : request.wait_until_ns;
+    // More is certain to follow during the initial backlog, so wait for a full batch.
+    if (state_.position.lsn < backlog_end_ && !outbox.in_flight()) deadline = backlog_deadline;
+    const bool behind = state_.position.lsn < awaited_lsn();
+    std::uint64_t wake = deadline;
+    if (snapshots_.active() || behind)
+      wake = std::min(deadline, deadline_after(context_, snapshots_.active() ? kSnapshotPollInterval : kHurryInterval));
+    if (reader_.between_transactions() && snapshots_.pauses_stream()) {
+      context_.wait_until_ns(wake);
+    } else if (const auto bytes = stream_->read(wake)) {
+      pgoutput::Message message = pgoutput::decode(*bytes);
+      std::visit(reader_, message);
+      continue;
+    } else if (behind) {
+      hurry_stream();
+    }
+    if (context_.monotonic_ns() >= deadline) break;
+  }
+  // The reader threads do not wake the host.
+  if (snapshots_.active()) context_.wake();
+}
+
+bool CaptureSession::work_between_transactions() {
+  // Events of an earlier connection can lie anywhere in the backlog, and sinks skip an event that does not follow them.
+  if (state_.position.lsn < backlog_end_) return false;
+  tracker_.advance();
+  return snapshots_.step(progress_.stored.capture->revision);
+}
+
+std::uint64_t CaptureSession::awaited_lsn() const {
+  return std::max({tracker_.awaited_lsn(), snapshots_.awaited_lsn(), wanted_lsn_});
+}
+
+void CaptureSession::hurry_stream() {
+  if (context_.monotonic_ns() < next_hurry_ns_) return;
+  next_hurry_ns_ = deadline_after(context_, kHurryInterval);
+  stream_->request_position();
+  // The stream has only flushed WAL. An idle server flushes the rest after a commit, even an empty one.
+  const std::uint64_t needed = awaited_lsn();
+  if (needed <= flushed_for_lsn_ || slot_.wal_end() >= needed) return;
+  flushed_for_lsn_ = needed;
+  sql_.query("SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_xact_id() END");
+}
+
+std::uint64_t CaptureSession::catch_up() {
+  if (context_.monotonic_ns() >= checked_at_ns_ + kCheckSpacingNs) check_catalog();
+  const std::uint64_t lsn = Visibility::now(sql_, slot_.standby()).horizon();
+  if (wanted_lsn_ == 0 && progress_.stored.position.lsn < lsn) wanted_lsn_ = lsn;
+  show_status();
+  return lsn;
+}
+
+void CaptureSession::on_stored() {
+  if (stream_) stream_->confirm(progress_.stored.position.lsn);
+  show_status();
+}
+
+void CaptureSession::show_status() {
+  const std::pair revisions(state_.capture->revision, progress_.stored.capture ? progress_.stored.capture->revision : 0);
+  const bool due = context_.monotonic_ns() >= next_status_ns_;
+  if (!due && revisions == shown_revisions_) return;
+  shown_revisions_ = revisions;
+  if (due) {
+    next_status_ns_ = deadline_after(context_, kStatusInterval);
+    lags_ms_ = reader_.take_lags();
+  }
+  status_.show(
+      {.observation = tracker_.latest(), .state = state_, .stored = progress_.stored, .snapshots = &snapshots_, .lags_ms = lags_ms_});
+}
+
+}  // namespace sluice::postgres

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+
+#include "capture_status.hpp"
+#include "change_reader.hpp"
+#include "replication_stream.hpp"
+#include "slot.hpp"
+
+namespace sluice::postgres {
+
+// What a capture keeps from one connection to the next.
+struct CaptureProgress {
+  Latest latest;
+  CdcState state{.capture = {}, .position = {}, .latest = &latest};  // as of the last event read
+  CdcState stored = state;                                           // as of the last event in the log
+  cdc::Outbox<CdcState> outbox;
+  bool starts_over = false;       // consumers have the rows of an earlier slot
+  bool lost_publication = false;  // the slot cannot decode past the time when the publication did not exist
+};
+
+// One connected run of a capture. It interleaves the stream with snapshots and catalog checks. After an exception it is unusable.
+class CaptureSession {
+ public:
+  // Sets up the publication and the slot, and queues a checkpoint. The log must have that before `fill` is called.
+  CaptureSession(const CdcConfig& config, const Context& context, CaptureProgress& progress, CaptureStatus& status);
+
+  void fill(const PollRequest& request);
+  void on_stored();
+  void show_status();
+  // Makes the stream reach the present end of the WAL, and returns that LSN.
+  [[nodiscard]] std::uint64_t catch_up();
+  [[nodiscard]] std::uint64_t lag_bytes() const { return lag_bytes_; }
+
+  [[nodiscard]] TableTracker& tracker() { return tracker_; }
+  [[nodiscard]] Connection& sql() { return sql_; }
+
+ private:
+  void start_stream();
+  void read_stream(const PollRequest& request);
+  [[nodiscard]] bool work_between_transactions();
+  [[nodiscard]] std::uint64_t awaited_lsn() const;
+  void hurry_stream();
+  void check_catalog();
+
+  const CdcConfig& config_;
+  const Context& context_;
+  CaptureProgress& progress_;
+  CdcState& state_;
+  CaptureStatus& status_;
+  Connection sql_;
+  Slot slot_;
+  Catalog catalog_;
+  EventWriter events_;
+  TableTracker tracker_;
+  Snapshots snapshots_;
+  ChangeReader reader_;
+  std::optional<ReplicationStream> stream_;
+
+  std::uint64_t backlog_end_ = 0;  // the end of the WAL at the start
+  std::uint64_t wanted_lsn_ = 0;   // see catch_up
+  std::uint64_t flushed_for_lsn_ = 0;
+  std::uint64_t checkpoint_revision_ = 0;
+  std::uint64_t lag_bytes_ = 0;
+  std::uint64_t checked_at_ns_ = 0;
+  std::uint64_t next_idle_ns_ = 0;
+  std::uint64_t next_hurry_ns_ = 0;
+  std::uint64_t next_status_ns_ = 0;
+  std::pair<std::uint64_t, std::uint64_t> shown_revisions_;
+  std::map<Oid, std::int64_t> lags_ms_;
+};
+
+}  // namespace sluice::postgres

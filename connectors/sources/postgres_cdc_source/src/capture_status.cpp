@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "capture_status.hpp"
+
+#include <set>
+#include <tuple>
+
+#include <fmt/format.h>
+
+namespace sluice::postgres {
+namespace {
+
+auto status_fields(const TableStatus& s) {
+  return std::tie(s.state, s.rows_done, s.rows_total, s.lag_ms, s.text, s.hint);
+}
+
+}  // namespace
+
+TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& conditions) const {
+  const auto found = view.observation.tables.find(oid);
+  const TableDefinition* const table = found == view.observation.tables.end() ? nullptr : found->second.get();
+  auto known = view.state.table(oid);
+  if (known && !known->shape) known = nullptr;
+  // A snapshot is complete only once the log has its last rows.
+  if (const auto stored = view.stored.table(oid); known && !known->has_work() && stored && stored->has_work()) known = stored;
+  const TableName& name = table != nullptr ? table->name : view.state.table(oid)->name;
+  const auto add = [&](const Problem& problem, Severity severity) {
+    conditions[{problem.code, name.sql()}] = {
+        .code = problem.code, .subject = name.sql(), .severity = severity, .text = problem.text, .hint = problem.hint};
+  };
+  const bool needs_read = known ? known->has_work() : config_.snapshot && !view.state.table(oid);
+  TableStatus status{.name = name.label(), .state = "streaming", .lag_ms = 0};
+  if (const auto lag = view.lags_ms.find(oid); lag != view.lags_ms.end()) status.lag_ms = lag->second;
+  if (needs_read) {
+    status.state = known && known->step != TableState::Step::kWaiting ? "snapshot" : "waiting";
+    status.rows_done = known ? known->rows : 0;
+    status.rows_total = table == nullptr || table->rows_estimate == 0 ? 0 : std::max(table->rows_estimate, status.rows_done);
+    status.text = known ? known->reason : "";
+  }
+  Problem problem = known && known->step != TableState::Step::kWaiting ? known->trouble : Problem();
+  if (const Outcome* const failure = view.snapshots == nullptr || !needs_read ? nullptr : view.snapshots->failure(oid)) {
+    problem = {"postgres.snapshot", fmt::format("the snapshot of table {} cannot go on: {}", name.sql(), failure->text),
+               failure->hint.empty() ? "The connector retries." : failure->hint};
+  }
+  if (table != nullptr && needs_read && table->unreadable) problem = table->unreadable;
+  if (table != nullptr && table->blocked) problem = table->blocked;
+  if (table != nullptr && table->warning) add(table->warning, Severity::kWarning);
+  if (problem) {
+    add(problem, Severity::kError);
+    status.state = "held";
+    status.text = problem.text;
+    status.hint = problem.hint;
+  } else if (known && known->step != TableState::Step::kStreaming && !known->reason.empty()) {
+    add({"postgres.snapshot", fmt::format("table {} gets a new snapshot: {}", name.sql(), known->reason)}, Severity::kInfo);
+  } else if (known && known->step == TableState::Step::kReading) {
+    add({"postgres.snapshot", fmt::format("reading the snapshot of {}", name.sql())}, Severity::kInfo);
+  }
+  return status;
+}
+
+void CaptureStatus::show(const View& view) {
+  Conditions conditions;
+  for (const auto& [subject, problem] : view.observation.warnings) {
+    conditions[{problem.code, subject}] = {.code = problem.code, .subject = subject, .text = problem.text, .hint = problem.hint};
+  }
+  std::map<std::string, TableStatus> tables;
+  const auto add_table = [&](Oid oid) {
+    TableStatus status = describe(view, oid, conditions);
+    tables.try_emplace(std::string(status.name), std::move(status));
+  };
+  for (const auto& [oid, table] : view.observation.tables) add_table(oid);
+  if (view.state.capture) {
+    for (const auto& [oid, table] : view.state.capture->tables) {
+      if (table->shape && !view.observation.tables.contains(oid)) add_table(oid);
+    }
+  }
+  for (const auto& [key, condition] : conditions_) {
+    if (!conditions.contains(key)) context_.clear_condition(key.first, key.second);
+  }
+  for (const auto& [key, condition] : conditions) {
+    if (const auto shown = conditions_.find(key); shown != conditions_.end() && shown->second.text == condition.text) continue;
+    context_.set_condition(condition);
+  }
+  for (const auto& [name, status] : tables_) {
+    if (!tables.contains(name)) context_.remove_table(name);
+  }
+  for (const auto& [name, status] : tables) {
+    const auto shown = tables_.find(name);
+    if (shown == tables_.end() || status_fields(shown->second) != status_fields(status)) context_.set_table(status);
+  }
+  conditions_ = std::move(conditions);
+  tables_ = std::move(tables);
+}
+
+std::string CaptureStatus::state_of(const std::string& label) const {
+  const auto found = tables_.find(label);
+  return found == tables_.end() ? "" : found->second.state;
+}
+
+}  // namespace sluice::postgres

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "snapshots.hpp"
+
+namespace sluice::postgres {
+
+// Shows the tables' states and problems in the connector's status. It outlives connections, so that a problem stays visible during an
+// outage.
+class CaptureStatus {
+ public:
+  struct View {
+    const Observation& observation;
+    const CdcState& state;
+    const CdcState& stored;
+    const Snapshots* snapshots = nullptr;
+    std::map<Oid, std::int64_t> lags_ms = {};  // of the tables that have had changes lately
+  };
+
+  CaptureStatus(const CdcConfig& config, const Context& context) : config_(config), context_(context) {}
+
+  void show(const View& view);
+  // Empty if the table is not shown.
+  [[nodiscard]] std::string state_of(const std::string& label) const;
+
+ private:
+  using Conditions = std::map<std::pair<std::string, std::string>, Condition>;
+
+  [[nodiscard]] TableStatus describe(const View& view, Oid oid, Conditions& conditions) const;
+
+  const CdcConfig& config_;
+  const Context& context_;
+  Conditions conditions_;
+  std::map<std::string, TableStatus> tables_;
+};
+
+}  // namespace sluice::postgres

@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "chunk_reader.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "catalog.hpp"
+
+namespace sluice::postgres {
+namespace {
+
+constexpr std::size_t kRangeBytesMax = 6U << 20U;
+constexpr std::size_t kBlockBytes = 1U << 20U;
+constexpr std::size_t kQueuedBlocksMax = 3;
+
+// Reads one chunk.
+class ChunkQuery {
+ public:
+  ChunkQuery(const CdcConfig& config, const Context& context, Connection& sql, Chunk& chunk, const std::stop_token& stop)
+      : config_(config), context_(context), sql_(sql), chunk_(chunk), table_(*chunk.table), stop_(stop) {
+    for (std::size_t i = 0; i < table_.columns.size(); ++i) {
+      if (table_.shape.excluded.contains(table_.shape.columns[i])) continue;
+      append_item(select_list_, quote(table_.columns[i].name));
+      selected_.push_back(i);
+    }
+    for (const std::size_t position : key_) append_item(key_list_, quote(table_.columns[selected_[position]].name));
+    from_ = (table_.partitioned ? "" : "ONLY ") + table_.name.sql();
+  }
+
+  // Returns false if the connection is left in the middle of a result.
+  bool run() {
+    Visibility visibility = begin();
+    lock_table();
+    std::string condition = fmt::format("({})", row_filter(sql_, config_.publication, table_.name.oid));
+    Key last;
+    std::vector<Key> normal_keys;
+    if (chunk_.kind == Chunk::Kind::kRange) condition += range(last);
+    if (chunk_.kind == Chunk::Kind::kKeys) condition += listed_keys(normal_keys);
+    {
+      const std::scoped_lock lock(chunk_.mutex);
+      chunk_.visibility = std::move(visibility);
+      chunk_.last = std::move(last);
+      chunk_.normal_keys = std::move(normal_keys);
+    }
+    const std::string order = chunk_.kind == Chunk::Kind::kRange ? "ORDER BY " + key_list_ : "";
+    sql_.stream(fmt::format("SELECT {} FROM {} WHERE {} {}", select_list_, from_, condition, order), parameters_);
+    if (!read_rows()) return false;
+    sql_.query("COMMIT");
+    return true;
+  }
+
+ private:
+  // Rows without a key cannot be corrected afterwards, and on a standby only a new slot ties a snapshot exactly to an LSN.
+  Visibility begin() {
+    if (chunk_.kind != Chunk::Kind::kTable || !sql_.query("SELECT pg_is_in_recovery()").flag(0, 0)) return Visibility::begin(sql_);
+    Connection exporter(config_, context_, Connection::Kind::kReplication, sql_.same_server(), stop_);
+    const Rows slot = exporter.query(
+        fmt::format("CREATE_REPLICATION_SLOT sluice_snapshot_{} TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT", PQbackendPID(exporter.get())));
+    sql_.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT " + quote(slot.view(0, 2), '\''));
+    return Visibility::before(sql_.query("SELECT $1::pg_lsn - '0/0'", {slot.text(0, 1)}).number(0, 0));
+  }
+
+  // A migration can commit between the snapshot and the lock. Names then refer to other objects, and a rewritten table looks empty.
+  void lock_table() {
+    const Rows shape = sql_.query(fmt::format("SELECT {} FROM {} LIMIT 0", select_list_, from_));
+    bool changed = false;
+    for (std::size_t i = 0; i < selected_.size(); ++i) {
+      const int field = static_cast<int>(i);
+      changed = changed || PQftable(shape.get(), field) != table_.name.oid ||
+                PQftablecol(shape.get(), field) != table_.shape.columns[selected_[i]];
+    }
+    // The key's comparison operators may belong to an extension outside the search path.
+    const Rows facts = sql_.query(R"(
+        SELECT EXISTS (SELECT FROM pg_class WHERE oid IN (SELECT $1::oid UNION SELECT relid::oid FROM pg_partition_tree($1::oid))
+                       AND relfilenode <> pg_relation_filenode(oid)),
+          set_config('search_path', concat_ws(', ', 'pg_catalog', (
+            SELECT string_agg(DISTINCT opcnamespace::regnamespace::text, ', ') FROM pg_index JOIN pg_opclass o ON o.oid = ANY (indclass::oid[])
+            WHERE indrelid = $1::oid AND (indisprimary OR indisreplident))), true))",
+                                  {std::to_string(table_.name.oid)});
+    if (changed || facts.flag(0, 0)) throw ConnectorError("postgres.snapshot", "the table was altered or rewritten during the read");
+  }
+
+  std::string key_value(const Key& key) {
+    if (key_types_.empty()) {
+      for (const std::size_t position : key_) {
+        const SourceColumn& column = table_.columns[selected_[position]];
+        key_types_.push_back(
+            sql_.query("SELECT format_type($1, $2)", {std::to_string(column.type), std::to_string(column.modifier)}).text(0, 0));
+      }
+    }
+    std::string list;
+    for (std::size_t i = 0; i < key_.size(); ++i) {
+      parameters_.push_back(key.at(i));
+      append_item(list, fmt::format("${}::{}", parameters_.size(), key_types_[i]));
+    }
+    return '(' + list + ')';
+  }
+
+  static Key key_at(const Rows& rows, int row) {
+    Key key;
+    for (int i = 0; i < PQnfields(rows.get()); ++i) key.push_back(rows.text(row, i));
+    return key;
+  }
+
+  // The end of the range comes from the index first, so that another connection can start on the next range.
+  std::string range(Key& last) {
+    std::string condition = chunk_.after.empty() ? "" : fmt::format(" AND ({}) > {}", key_list_, key_value(chunk_.after));
+    const Rows end = sql_.query(
+        fmt::format("SELECT {0} FROM {1} WHERE true{2} ORDER BY {0} OFFSET {3} LIMIT 1", key_list_, from_, condition, chunk_.rows_max - 1),
+        parameters_);
+    if (end.empty()) return condition;
+    last = key_at(end, 0);
+    return condition + fmt::format(" AND ({}) <= {}", key_list_, key_value(last));
+  }
+
+  std::string listed_keys(std::vector<Key>& normal_keys) {
+    std::string values;
+    for (const Key& key : chunk_.keys) append_item(values, key_value(key));
+    const Rows normal = sql_.query("VALUES " + values, parameters_);
+    for (int i = 0; i < normal.size(); ++i) normal_keys.push_back(key_at(normal, i));
+    return fmt::format(" AND ({}) IN (VALUES {})", key_list_, values);
+  }
+
+  bool read_rows() {
+    RowBlock block;
+    Tuple tuple;
+    while (const Rows row = sql_.next_row()) {
+      read_tuple(row, tuple);
+      block.add(tuple);
+      if (chunk_.kind == Chunk::Kind::kRange && block.bytes() >= kRangeBytesMax) {
+        const std::scoped_lock lock(chunk_.mutex);
+        chunk_.last = key_of(tuple, key_);
+        chunk_.cut_short = chunk_.done = true;
+        chunk_.blocks.push_back(std::move(block));
+        return false;
+      }
+      if (chunk_.kind == Chunk::Kind::kKeys && block.bytes() >= kRangeBytesMax && chunk_.keys.size() > 1) {
+        throw ConnectorError("postgres.snapshot", "the rows are too large to read together");
+      }
+      if (chunk_.kind != Chunk::Kind::kTable || block.bytes() < kBlockBytes) continue;
+      std::unique_lock lock(chunk_.mutex);
+      chunk_.consumed.wait(lock, stop_, [this] { return chunk_.abandoned || chunk_.blocks.size() < kQueuedBlocksMax; });
+      if (chunk_.abandoned || stop_.stop_requested()) return false;
+      chunk_.blocks.push_back(std::exchange(block, {}));
+    }
+    const std::scoped_lock lock(chunk_.mutex);
+    chunk_.blocks.push_back(std::move(block));
+    chunk_.done = true;
+    return true;
+  }
+
+  const CdcConfig& config_;
+  const Context& context_;
+  Connection& sql_;
+  Chunk& chunk_;
+  const TableDefinition& table_;
+  const std::stop_token& stop_;
+  const std::vector<std::size_t> key_ = key_positions(table_);
+  std::vector<std::size_t> selected_;  // positions in table_.columns
+  std::string select_list_;
+  std::string key_list_;
+  std::string from_;
+  std::vector<std::string> key_types_;
+  Connection::Parameters parameters_;
+};
+
+}  // namespace
+
+void RowBlock::add(const Tuple& row) {
+  for (const Cell& cell : row) {
+    if (cell.kind == Cell::Kind::kText) text_ += cell.text;
+    cells_.push_back({.end = text_.size(), .kind = cell.kind});
+  }
+  ++rows_;
+}
+
+void RowBlock::read(std::size_t index, Tuple& row) const {
+  const std::size_t width = cells_.size() / rows_;
+  row.clear();
+  for (std::size_t i = index * width; i < (index + 1) * width; ++i) {
+    const std::size_t start = i == 0 ? 0 : cells_[i - 1].end;
+    row.push_back({.kind = cells_[i].kind, .text = std::string_view(text_).substr(start, cells_[i].end - start)});
+  }
+}
+
+void Chunk::abandon() {
+  const std::scoped_lock lock(mutex);
+  abandoned = true;
+  consumed.notify_all();
+}
+
+ChunkReaders::ChunkReaders(const CdcConfig& config, const Context& context, Connection::Options server)
+    : config_(config), context_(context), server_(std::move(server)) {
+  for (std::int64_t i = 0; i < config.snapshot_readers; ++i) threads_.emplace_back(std::bind_front(&ChunkReaders::serve, this));
+}
+
+void ChunkReaders::submit(std::shared_ptr<Chunk> chunk) {
+  const std::scoped_lock lock(mutex_);
+  queue_.push_back(std::move(chunk));
+  submitted_.notify_one();
+}
+
+void ChunkReaders::serve(const std::stop_token& stop) {
+  std::optional<Connection> sql;
+  while (true) {
+    std::unique_lock lock(mutex_);
+    if (!submitted_.wait(lock, stop, [this] { return !queue_.empty(); }) || stop.stop_requested()) return;
+    const std::shared_ptr<Chunk> chunk = std::move(queue_.front());
+    queue_.pop_front();
+    lock.unlock();
+    if (const std::scoped_lock chunk_lock(chunk->mutex); chunk->abandoned) continue;
+    try {
+      if (!sql) {
+        prepare_for_reading(sql.emplace(config_, context_, Connection::Kind::kSql, server_, stop));
+        // A table that a migration has locked gives its turn to the others.
+        sql->query(holds_unchecked_text(*sql) ? "SET lock_timeout = '2s'; SET client_encoding = SQL_ASCII" : "SET lock_timeout = '2s'");
+      }
+      if (!ChunkQuery(config_, context_, *sql, *chunk, stop).run()) sql.reset();
+    } catch (const std::exception& error) {
+      sql.reset();
+      const auto* const known = dynamic_cast<const OutcomeError*>(&error);
+      const std::scoped_lock chunk_lock(chunk->mutex);
+      chunk->error = known != nullptr ? known->outcome() : Outcome{.text = error.what()};
+    }
+  }
+}
+
+std::vector<std::size_t> key_positions(const TableDefinition& table) {
+  Numbers selected = table.shape.columns;
+  std::erase_if(selected, [&](std::int64_t number) { return table.shape.excluded.contains(number); });
+  std::vector<std::size_t> positions;
+  positions.reserve(table.key_order.size());
+  for (const std::int64_t number : table.key_order) {
+    positions.push_back(static_cast<std::size_t>(std::ranges::find(selected, number) - selected.begin()));
+  }
+  return positions;
+}
+
+Key key_of(const Tuple& row, const std::vector<std::size_t>& positions) {
+  Key key;
+  key.reserve(positions.size());
+  for (const std::size_t position : positions) key.emplace_back(row.at(position).text);
+  return key;
+}
+
+}  // namespace sluice::postgres

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <condition_variable>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <thread>
+
+#include "cdc_state.hpp"
+
+namespace sluice::postgres {
+
+// Rows that own their values.
+class RowBlock {
+ public:
+  void add(const Tuple& row);
+  // Points `row` at the values of one row. They stay valid while the block is unchanged and not moved.
+  void read(std::size_t index, Tuple& row) const;
+  [[nodiscard]] std::size_t size() const { return rows_; }
+  [[nodiscard]] std::size_t bytes() const { return text_.size() + (cells_.size() * sizeof(Stored)); }
+
+ private:
+  struct Stored {
+    std::size_t end;
+    Cell::Kind kind;
+  };
+  std::string text_;
+  std::vector<Stored> cells_;
+  std::size_t rows_ = 0;
+};
+
+// One read of a table, in a transaction of its own. A reader thread fills it while the connector's thread consumes it.
+struct Chunk {
+  enum class Kind : std::uint8_t {
+    kRange,  // up to `rows_max` rows after the key `after`
+    kKeys,
+    kTable,  // all rows of a table without a key, in several blocks
+  };
+  Kind kind = Kind::kRange;
+  std::shared_ptr<const TableDefinition> table;
+  Key after;  // empty at the start of the table
+  std::size_t rows_max = 0;
+  std::vector<Key> keys;
+
+  std::mutex mutex;  // guards the rest
+  std::condition_variable_any consumed;
+  std::optional<Visibility> visibility;  // set together with `last`
+  Key last;                              // the range's last key; empty if it reaches the end of the table
+  bool cut_short = false;                // the rows were too large, so `last` has moved back
+  std::vector<Key> normal_keys;          // `keys` as the server writes them
+  std::deque<RowBlock> blocks;
+  bool done = false;
+  std::optional<Outcome> error;
+  bool abandoned = false;
+
+  void abandon();
+};
+
+// Reads chunks on several connections.
+class ChunkReaders {
+ public:
+  ChunkReaders(const CdcConfig& config, const Context& context, Connection::Options server);
+
+  void submit(std::shared_ptr<Chunk> chunk);
+
+ private:
+  void serve(const std::stop_token& stop);
+
+  const CdcConfig& config_;
+  const Context& context_;
+  const Connection::Options server_;
+  std::mutex mutex_;
+  std::condition_variable_any submitted_;
+  std::deque<std::shared_ptr<Chunk>> queue_;
+  std::vector<std::jthread> threads_;
+};
+
+// The positions of the key's columns in a snapshot row, in the order of the index.
+[[nodiscard]] std::vector<std::size_t> key_positions(const TableDefinition& table);
+[[nodiscard]] Key key_of(const Tuple& row, const std::vector<std::size_t>& positions);
+
+}  // namespace sluice::postgres

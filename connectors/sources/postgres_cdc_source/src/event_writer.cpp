@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "event_writer.hpp"
+
+#include <fmt/format.h>
+
+#include <sluice/utf8.hpp>
+
+#include "catalog.hpp"
+
+namespace sluice::postgres {
+namespace {
+
+constexpr std::uint64_t kDefaultRecordBytesMax = 8U << 20U;
+constexpr std::size_t kPartBytesMax = 1U << 20U;
+constexpr std::size_t kSplitEventBytesMax = 512U << 20U;
+constexpr std::size_t kHeaderOverheadBytes = 48;  // generous enough to cover the part header too
+
+cdc::Phase phase_of(const TableState* table) {
+  using Step = TableState::Step;
+  if (table == nullptr || table->step == Step::kWaiting) return cdc::Phase::kPending;
+  if (table->step != Step::kStreaming && table->reload) return cdc::Phase::kReload;
+  return table->has_work() || table->trouble ? cdc::Phase::kSnapshot : cdc::Phase::kStreaming;
+}
+
+std::size_t header_bytes(const cdc::Headers& headers) {
+  std::size_t bytes = 0;
+  for (const auto& [name, value] : headers) bytes += name.size() + value.size() + kHeaderOverheadBytes;
+  return bytes;
+}
+
+}  // namespace
+
+TableLayout layout_of(const TableDefinition& table, Connection& catalog) {
+  std::vector<SourceColumn> columns;
+  Numbers ids;
+  for (std::size_t i = 0; i < table.columns.size(); ++i) {
+    if (table.shape.excluded.contains(table.shape.columns[i])) continue;
+    columns.push_back(table.columns[i]);
+    ids.push_back(table.shape.columns[i]);
+  }
+  return {.name = table.name, .format = RowFormat(columns, catalog), .column_ids = std::move(ids)};
+}
+
+EventWriter::EventWriter(const CdcConfig& config, const Context& context, CdcState& state, cdc::Outbox<CdcState>& outbox,
+                         const Connection& catalog)
+    : config_(config),
+      context_(context),
+      state_(state),
+      outbox_(outbox),
+      database_(PQdb(catalog.get())),
+      checks_text_(holds_unchecked_text(catalog)),
+      commits_(std::make_shared<cdc::Destination>(cdc::Destination{.route = {.partition = 0}})) {}
+
+const std::shared_ptr<const cdc::Destination>& EventWriter::destination(TableLayout& table, bool atomic) {
+  auto now = state_.table(table.name.oid);
+  if (table.destination && table.destination_state == now && table.destination_atomic == atomic) return table.destination;
+  const Capture& capture = *state_.capture;
+  const cdc::TableInfo info{.connector = std::string(context_.connector_key()),
+                            .origin = capture.system_id + '/' + database_,
+                            .id = std::to_string(table.name.oid),
+                            .schema = table.name.schema,
+                            .name = table.name.name,
+                            .publication = config_.publication,
+                            .version = now ? static_cast<std::int64_t>(now->version) : 0,
+                            .phase = now || config_.snapshot ? phase_of(now.get()) : cdc::Phase::kStreaming,
+                            .has_column_ids = table.column_ids.has_value(),
+                            .column_ids = table.column_ids.value_or(Numbers()),
+                            .markers = config_.truncate_events,
+                            .atomic = atomic,
+                            .fork = static_cast<std::int64_t>(capture.fork)};
+  table.source = fmt::format(R"("connector":"postgresql","name":{},"db":{},"schema":{},"table":{})", json_string(config_.slot),
+                             json_string(database_), json_string(table.name.schema), json_string(table.name.name));
+  table.destination_state = std::move(now);
+  table.destination_atomic = atomic;
+  // One partition, because truncates and key changes must stay in order with every other event of the table.
+  return table.destination =
+             std::make_shared<cdc::Destination>(cdc::Destination{.topic = config_.whole_transactions ? "" : table.name.topic(config_),
+                                                                 .route = {.partition = 0},
+                                                                 .headers = {{cdc::kColumnsHeader, table.format.header()},
+                                                                             {cdc::kGenerationHeader, capture.generation},
+                                                                             {cdc::kTableHeader, info.encode()}}});
+}
+
+cdc::Event EventWriter::event(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
+  transaction_open_ = transaction_open_ || stamp.atomic;
+  return cdc::make_event(destination(table, stamp.atomic), table.format, op, stamp.time_us, rows, [&](std::string& out) {
+    out += table.source;
+    if (stamp.xid == 0) {
+      out += R"(,"snapshot":"true","txId":null)";
+    } else {
+      cdc::append_number(out, R"(,"snapshot":"false","txId":)", stamp.xid);
+    }
+    cdc::append_number(out, R"(,"ts_ms":)", stamp.time_us / 1000);
+    cdc::append_number(out, R"(,"lsn":)", stamp.lsn);
+    cdc::append_number(out, R"(,"commit_lsn":)", stamp.position.lsn);
+    cdc::append_number(out, R"(,"index":)", stamp.position.index);
+  });
+}
+
+void EventWriter::change(TableLayout& table, const pgoutput::Change& change, const Stamp& stamp) {
+  using Kind = pgoutput::Change::Kind;
+  using Old = pgoutput::Change::Old;
+  cdc::RowImages rows{.before = change.old == Old::kNone ? nullptr : &change.before, .before_is_key = change.old == Old::kKey};
+  if (change.kind == Kind::kDelete) return push_delete(table, event(table, 'd', stamp, rows));
+  if (rows.before != nullptr && table.format.key(change.before) != table.format.key(change.after)) {
+    Stamp earlier = stamp;
+    --earlier.position.index;
+    cdc::Event removal = event(table, 'd', earlier, rows);
+    cdc::Event creation = event(table, 'c', stamp, {.after = &change.after});
+    removal.headers = {{cdc::kNewKeyHeader, creation.key.value_or("")}};
+    creation.headers = {{cdc::kOldKeyHeader, removal.key.value_or("")}};
+    push_delete(table, std::move(removal));
+    return push(table, std::move(creation));
+  }
+  rows.after = &change.after;
+  push(table, event(table, change.kind == Kind::kInsert ? 'c' : 'u', stamp, rows));
+}
+
+void EventWriter::truncate(TableLayout& table, const Stamp& stamp) {
+  if (!config_.truncate_events) return;
+  cdc::Event out = event(table, 't', stamp, {});
+  out.headers = {{kSlotHeader, state_.capture->system_id + '/' + config_.slot}};
+  if (stamp.xid == 0) out.headers.emplace_back(cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode());
+  push(table, std::move(out));
+}
+
+void EventWriter::commit() {
+  if (!std::exchange(transaction_open_, false)) return;
+  const cdc::Marker marker{.kind = cdc::Marker::Kind::kCommit, .commit = static_cast<std::int64_t>(state_.position.lsn)};
+  outbox_.push({.destination = commits_, .headers = {{cdc::kMarkerHeader, marker.encode()}}}, state_);
+}
+
+void EventWriter::marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp& stamp) {
+  if (!config_.truncate_events) return;
+  transaction_open_ = transaction_open_ || stamp.atomic;
+  const cdc::Marker marker{
+      .kind = kind, .commit = static_cast<std::int64_t>(stamp.position.lsn), .index = static_cast<std::int64_t>(stamp.position.index)};
+  outbox_.push(
+      {.destination = destination(table, stamp.atomic), .timestamp_us = stamp.time_us, .headers = {{cdc::kMarkerHeader, marker.encode()}}},
+      state_);
+}
+
+// No transaction commits at an odd LSN. Each stamp takes two indexes, as a change does.
+Stamp EventWriter::next_stamp() {
+  const std::uint64_t lsn = state_.position.lsn;
+  if (last_stamp_.lsn != lsn - 1) last_stamp_ = {.lsn = lsn - 1, .index = state_.capture->epoch << 32U};
+  last_stamp_.index += 2;
+  return {.position = last_stamp_, .lsn = lsn, .time_us = context_.wall_us()};
+}
+
+void EventWriter::begin_snapshot(TableLayout& table) {
+  truncate(table, next_stamp());
+}
+
+void EventWriter::row(TableLayout& table, const Tuple& row) {
+  push(table, event(table, 'r', next_stamp(), {.after = &row}));
+}
+
+void EventWriter::absent_row(TableLayout& table, const Tuple& key) {
+  push_delete(table, event(table, 'd', next_stamp(), {.before = &key, .before_is_key = true}));
+}
+
+void EventWriter::push_delete(const TableLayout& table, cdc::Event event) {
+  cdc::Event tombstone{.destination = event.destination, .key = event.key, .timestamp_us = event.timestamp_us};
+  push(table, std::move(event));
+  if (config_.tombstones && tombstone.key) outbox_.push(std::move(tombstone), state_);
+}
+
+void EventWriter::push(const TableLayout& table, cdc::Event event) {
+  const std::string& payload = *event.payload;
+  const auto row_name = [&] { return event.key && is_utf8(*event.key) ? "the row " + *event.key : "a row"; };
+  if (checks_text_ && !is_utf8(payload)) {
+    return report(table.name, "postgres.invalid_text", row_name() + " has text that is not UTF-8",
+                  "Correct the value or exclude its column.");
+  }
+  const std::uint64_t limit = record_bytes_max_ == 0 ? kDefaultRecordBytesMax : record_bytes_max_;
+  const std::size_t overhead = (event.key ? event.key->size() : 0) + header_bytes(event.destination->headers) + header_bytes(event.headers);
+  if (overhead + payload.size() <= limit) return outbox_.push(std::move(event), state_);
+  const bool splittable = overhead < limit && payload.size() <= kSplitEventBytesMax;
+  if (config_.large_events != LargeEvents::kSplit || !splittable) {
+    return report(table.name, "postgres.large_event",
+                  fmt::format("{} makes an event of {} bytes, above the limit of {}", row_name(), overhead + payload.size(),
+                              payload.size() > kSplitEventBytesMax ? kSplitEventBytesMax : limit),
+                  splittable ? R"(Set `large_events = "split"`, or exclude the large column.)" : "Exclude the large column.");
+  }
+  const std::size_t size = std::min<std::size_t>(limit - overhead, kPartBytesMax);
+  for (cdc::Part part{.count = static_cast<std::int64_t>((payload.size() + size - 1) / size)}; part.index < part.count; ++part.index) {
+    cdc::Event slice{.destination = event.destination,
+                     .key = event.key,
+                     .payload = payload.substr(static_cast<std::size_t>(part.index) * size, size),
+                     .timestamp_us = event.timestamp_us,
+                     .headers = event.headers,
+                     .format = Format::kRaw};
+    slice.headers.emplace_back(cdc::kPartHeader, part.encode());
+    outbox_.push(std::move(slice), state_);
+  }
+}
+
+void EventWriter::report(const TableName& table, std::string code, std::string_view cause, std::string_view cure) {
+  const auto known = state_.table(table.oid);
+  if (!known || known->trouble) return;
+  const std::string command = cdc::snapshot_command(context_.connector_key(), known->name.label());
+  state_.update(table.oid, [&](TableState& t) {
+    t.trouble = {.code = std::move(code),
+                 .text = fmt::format("copies of table {} are incomplete: {}", table.label(), cause),
+                 .hint = cure.empty() ? fmt::format("Run {}.", command) : fmt::format("{} Then run {}.", cure, command)};
+  });
+}
+
+}  // namespace sluice::postgres

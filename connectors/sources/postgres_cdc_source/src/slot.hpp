@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "cdc_state.hpp"
+
+namespace sluice::postgres {
+
+// The replication slot, and the history of the server that has it.
+class Slot {
+ public:
+  // Throws if the server cannot decode its WAL for this user.
+  Slot(const CdcConfig& config, const Context& context, Connection& sql);
+
+  // Throws if the slot cannot deliver exactly the changes after the state's position. Returns the LSN at which the server left the stored
+  // timeline, or 0 if it has not.
+  std::uint64_t check(const CdcState& state);
+  // Creates the slot if it is missing, and returns its confirmed LSN.
+  [[nodiscard]] std::uint64_t ensure();
+  void enable_failover();
+
+  // A standby can change its timeline at any moment, so it is asked again.
+  [[nodiscard]] Timeline timeline();
+  [[nodiscard]] const std::string& system_id() const { return system_id_; }
+  [[nodiscard]] bool standby() const { return standby_; }
+  [[nodiscard]] std::uint64_t wal_end();
+
+ private:
+  [[nodiscard]] Connection& replication();
+  void identify();
+  [[nodiscard]] std::optional<std::uint64_t> confirmed_lsn();
+  [[nodiscard]] bool wants_failover() const;
+
+  const CdcConfig& config_;
+  const Context& context_;
+  Connection& sql_;
+  std::optional<Connection> replication_;  // stays open only on a standby
+  bool standby_ = false;
+  std::string system_id_;
+  Timeline timeline_;
+  std::vector<std::pair<Timeline, std::uint64_t>> ancestors_;  // each with its end
+};
+
+}  // namespace sluice::postgres

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "snapshots.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace sluice::postgres {
+namespace {
+
+constexpr Duration kScanInterval{20};
+constexpr Duration kFirstRetryDelay{100};
+constexpr Duration kRetryDelayMax{10'000};
+constexpr int kFailuresBeforeReport = 2;
+
+}  // namespace
+
+bool Snapshots::step(std::uint64_t stored_revision) {
+  std::size_t chunks = 0;
+  for (auto next = running_.begin(); next != running_.end();) {
+    const auto& [oid, snapshot] = *next++;
+    chunks += snapshot->chunks();
+    if (snapshot->overflowed()) exclusive_.insert(oid);
+    if (snapshot->overflowed() || !snapshot->is_current()) interrupt(oid);
+  }
+  start_due(stored_revision);
+  for (std::size_t left = running_.size(); left > 0 && !running_.empty(); --left) {
+    const auto turn = running_.upper_bound(last_served_);
+    const Oid oid = last_served_ = (turn == running_.end() ? running_.begin() : turn)->first;
+    try {
+      const TableSnapshot::Progress progress = running_.at(oid)->step(std::cmp_less_equal(chunks, config_.snapshot_readers));
+      if (progress == TableSnapshot::Progress::kWaiting) continue;
+      if (progress == TableSnapshot::Progress::kFinished) running_.erase(oid);
+      failures_.erase(oid);
+      return true;
+    } catch (const OutcomeError& error) {
+      context_.throw_if_cancelled();
+      Failure& failure = failures_[oid];
+      failure.outcome = error.outcome();
+      failure.retry_at_ns = deadline_after(context_, std::min(kRetryDelayMax, kFirstRetryDelay * (1 << std::min(failure.count++, 10))));
+      wants_check_ = true;
+      interrupt(oid);
+    }
+  }
+  return false;
+}
+
+void Snapshots::interrupt(Oid table) {
+  running_.erase(table);
+  const auto known = state_.table(table);
+  if (known && known->step == TableState::Step::kReading && known->shape->key.empty()) {
+    tracker_.reread(table, known->reason, /*requested=*/true, /*drops=*/true);
+  }
+}
+
+void Snapshots::start_due(std::uint64_t stored_revision) {
+  const std::uint64_t now = context_.monotonic_ns();
+  if (scanned_revision_ == stored_revision && now < next_scan_ns_) return;
+  scanned_revision_ = stored_revision;
+  next_scan_ns_ = deadline_after(context_, kScanInterval);
+  bool any_work = false;
+  for (const auto& [oid, table] : state_.capture->tables) {
+    if (!table->has_work()) continue;
+    auto definition = tracker_.definition(oid);
+    if (definition && (definition->blocked || definition->unreadable)) continue;
+    any_work = true;
+    const auto failure = failures_.find(oid);
+    // Consumers empty the table when its snapshot begins, so a restart must know that one is due.
+    const bool due = definition && tracker_.required_revision(oid) <= stored_revision &&
+                     (failure == failures_.end() || now >= failure->second.retry_at_ns);
+    // A few rows need not wait for whole tables.
+    const bool has_turn = std::cmp_less(running_.size(), config_.snapshot_readers) || table->step == TableState::Step::kStreaming;
+    if (!due || !has_turn || running_.contains(oid)) continue;
+    if (!readers_) readers_.emplace(config_, context_, sql_.same_server());
+    // A reader of whole transactions must not see the other tables advance without this one.
+    const bool exclusive = exclusive_.contains(oid) || (config_.whole_transactions && table->reload);
+    TableLayout layout = layout_of(*definition, sql_);
+    running_[oid] = std::make_unique<TableSnapshot>(
+        TableSnapshot::Parts{
+            .config = config_, .context = context_, .state = state_, .tracker = tracker_, .events = events_, .readers = *readers_},
+        std::move(definition), std::move(layout), exclusive);
+  }
+  if (!any_work && running_.empty()) readers_.reset();
+}
+
+bool Snapshots::intercept(Oid table, const pgoutput::Change* change, const Stamp& stamp, const TableLayout& layout) {
+  if (change != nullptr && has_unchanged_value(change->after)) queue_incomplete_row(table, *change, layout);
+  const auto running = running_.find(table);
+  if (running == running_.end()) return false;
+  if (running->second->is_current()) return running->second->intercept(change, stamp);
+  interrupt(table);
+  return false;
+}
+
+// An unchanged TOAST value is lost if the row is new to consumers: it has entered the row filter, or has left a key that they may lack.
+void Snapshots::queue_incomplete_row(Oid table, const pgoutput::Change& change, const TableLayout& layout) {
+  const auto known = state_.table(table);
+  if (!known || !layout.column_ids) return;
+  const bool moved = change.old != pgoutput::Change::Old::kNone && layout.format.key(change.before) != layout.format.key(change.after);
+  if (change.kind != pgoutput::Change::Kind::kInsert && !(moved && known->has_work())) return;
+  const auto definition = tracker_.latest().tables.find(table);
+  if (known->shape->key.empty() || definition == tracker_.latest().tables.end() || definition->second->shape.key != known->shape->key) {
+    return tracker_.reread(table, "a change lacked a TOAST value");
+  }
+  std::vector<std::size_t> positions;
+  for (const std::int64_t number : definition->second->key_order) {
+    positions.push_back(static_cast<std::size_t>(std::ranges::find(*layout.column_ids, number) - layout.column_ids->begin()));
+  }
+  tracker_.reread_rows(table, {key_of(change.after, positions)});
+}
+
+bool Snapshots::pauses_stream() const {
+  return std::ranges::any_of(running_, [](const auto& entry) { return entry.second->is_current() && entry.second->pauses_stream(); });
+}
+
+std::uint64_t Snapshots::awaited_lsn() const {
+  std::uint64_t lsn = 0;
+  for (const auto& [oid, snapshot] : running_) lsn = std::max(lsn, snapshot->awaited_lsn());
+  return lsn;
+}
+
+const Outcome* Snapshots::failure(Oid table) const {
+  const auto found = failures_.find(table);
+  return found == failures_.end() || found->second.count < kFailuresBeforeReport ? nullptr : &found->second.outcome;
+}
+
+}  // namespace sluice::postgres

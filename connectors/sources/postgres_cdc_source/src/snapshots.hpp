@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+
+#include "table_snapshot.hpp"
+
+namespace sluice::postgres {
+
+// Runs the snapshots that the state asks for, a few tables at a time. A table whose read fails is tried again later.
+class Snapshots {
+ public:
+  Snapshots(const CdcConfig& config, const Context& context, Connection& sql, CdcState& state, TableTracker& tracker, EventWriter& events)
+      : config_(config), context_(context), sql_(sql), state_(state), tracker_(tracker), events_(events) {}
+
+  // Starts snapshots and sends a block of rows, if one is due. Call between transactions. Returns whether it sent any.
+  bool step(std::uint64_t stored_revision);
+  // See TableSnapshot::intercept. Also queues the rows whose values this change leaves unknown to consumers.
+  [[nodiscard]] bool intercept(Oid table, const pgoutput::Change* change, const Stamp& stamp, const TableLayout& layout);
+
+  [[nodiscard]] bool active() const { return !running_.empty(); }
+  [[nodiscard]] bool pauses_stream() const;
+  [[nodiscard]] std::uint64_t awaited_lsn() const;
+  // Why the table's reads fail, or null.
+  [[nodiscard]] const Outcome* failure(Oid table) const;
+  // A failed read often means that the table has changed.
+  [[nodiscard]] bool wants_check() const { return wants_check_; }
+  void checked() { wants_check_ = false; }
+
+ private:
+  struct Failure {
+    Outcome outcome;
+    int count = 0;
+    std::uint64_t retry_at_ns = 0;
+  };
+
+  void start_due(std::uint64_t stored_revision);
+  void interrupt(Oid table);
+  void queue_incomplete_row(Oid table, const pgoutput::Change& change, const TableLayout& layout);
+
+  const CdcConfig& config_;
+  const Context& context_;
+  Connection& sql_;
+  CdcState& state_;
+  TableTracker& tracker_;
+  EventWriter& events_;
+  std::optional<ChunkReaders> readers_;
+  std::map<Oid, std::unique_ptr<TableSnapshot>> running_;
+  std::map<Oid, Failure> failures_;
+  std::set<Oid> exclusive_;  // tables without a key whose changes did not fit in memory during a read
+  Oid last_served_ = 0;
+  std::uint64_t scanned_revision_ = 0;
+  std::uint64_t next_scan_ns_ = 0;
+  bool wants_check_ = false;
+};
+
+}  // namespace sluice::postgres

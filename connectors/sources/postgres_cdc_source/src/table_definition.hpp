@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cdc_config.hpp"
+#include "connectors/lib/postgres/row_format.hpp"
+
+namespace sluice::postgres {
+
+using Numbers = std::vector<std::int64_t>;
+
+struct Problem {
+  std::string code = {};  // empty if there is none
+  std::string text = {};
+  std::string hint = {};
+
+  explicit operator bool() const { return !code.empty(); }
+  friend bool operator==(const Problem&, const Problem&) = default;
+};
+
+struct TableName {
+  Oid oid = 0;
+  std::string schema = {};
+  std::string name = {};
+
+  [[nodiscard]] std::string label() const { return schema + '.' + name; }
+  [[nodiscard]] std::string sql() const { return quote(schema) + '.' + quote(name); }
+  [[nodiscard]] std::string topic(const CdcConfig& config) const;
+  friend bool operator==(const TableName&, const TableName&) = default;
+};
+
+// The summary of a table's definition that the state keeps. Comparing two shows whether the WAL carries the whole difference.
+struct Shape {
+  Numbers columns = {};                               // the attnums that pgoutput sends, ascending
+  Numbers key = {};                                   // ascending
+  std::map<std::int64_t, std::string> excluded = {};  // by attnum: the entry of `exclude_columns` that once matched
+  std::int64_t attribute_count = 0;                   // includes dropped columns
+  std::uint64_t signature = 0;                        // of the names and types of `columns`
+  std::uint64_t basis = 0;                            // of the table's names, its publication entries and its key's order
+  std::uint64_t attributes = 0;                       // changes with every ALTER of a column
+  Oid filenode = 0;
+  Oid newest_member = 0;
+  std::uint64_t members = 0;  // of the members up to `newest_member`
+
+  friend bool operator==(const Shape&, const Shape&) = default;
+};
+
+[[nodiscard]] std::uint64_t signature_of(const std::vector<SourceColumn>& columns);
+
+// A table as the catalog describes it at one moment.
+struct TableDefinition {
+  // A partition, enum label or composite type. Changing one changes rows without a WAL record for them.
+  struct Member {
+    Oid oid = 0;
+    std::string state;
+    bool new_is_harmless = true;  // it brought no rows
+    std::string partition = {};   // its name, if it is one
+  };
+
+  TableName name;
+  std::string entry;  // of `tables`, if that names the table itself
+  bool partitioned = false;
+  bool published = false;
+  bool stays_logged = false;      // the server refuses to make it UNLOGGED
+  bool partial_identity = false;  // the publication omits a column of the replica identity
+  std::uint32_t class_xmin = 0;
+  std::uint64_t rows_estimate = 0;
+  std::vector<SourceColumn> columns;  // parallel to shape.columns
+  Numbers key_order;                  // the key's attnums, as in its index
+  Numbers dropped;
+  Numbers with_default_for_old_rows;
+  std::vector<Member> members;
+  Shape shape;
+  std::string legacy_version;  // release 0.1 compares it, so it is stored for a rollback
+
+  Problem blocked;     // its changes are missing or cannot identify their rows
+  Problem unreadable;  // a snapshot cannot read it
+  Problem warning;
+
+  [[nodiscard]] std::uint64_t fingerprint_of_members(Oid newest) const;
+  // Why the changes in the WAL do not lead from `before` to this definition. Empty if they do. `truncated_by` is the transaction of the
+  // table's last TRUNCATE in the stream.
+  [[nodiscard]] std::string unlogged_change(const Shape& before, std::uint32_t truncated_by) const;
+  // The attnums of a row with `count` columns that was written between `before` and this definition, if they are certain.
+  // unlogged_change must be empty.
+  [[nodiscard]] std::optional<Numbers> columns_between(const Shape& before, std::size_t count) const;
+};
+
+using Definitions = std::map<Oid, std::shared_ptr<const TableDefinition>>;
+
+}  // namespace sluice::postgres

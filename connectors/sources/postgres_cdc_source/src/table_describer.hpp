@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "table_selection.hpp"
+
+namespace sluice::postgres {
+
+// Derives a selected table's definition and problems from the catalog listing.
+struct TableDescriber {
+  const CdcConfig& config;
+  const TableSelection& selection;
+  const CatalogListing& listing;
+  std::string user;  // quoted
+  int server_version = 0;
+
+  // `known` is the table's stored state, or null. An unpublished table that is not `blocked` can be added to the publication.
+  [[nodiscard]] TableDefinition describe(const ListedTable& table, const std::vector<ListedColumn>& columns,
+                                         std::vector<TableDefinition::Member> type_members, const TableState* known) const;
+
+ private:
+  void describe_columns(const ListedTable& table, const std::vector<ListedColumn>& columns, const TableState* known,
+                        TableDefinition& out) const;
+  [[nodiscard]] bool publishes(const ListedTable& table, const ListedColumn& column) const;
+  [[nodiscard]] Problem publishing_problem(const ListedTable& table) const;
+  // Why PostgreSQL rejects UPDATE and DELETE on the table while it is published.
+  [[nodiscard]] Problem harm_of_publishing(const ListedTable& table, const std::vector<ListedColumn>& columns) const;
+  [[nodiscard]] Problem identity_problem(const ListedTable& table, const std::vector<ListedColumn>& columns) const;
+  [[nodiscard]] Problem reading_problem(const ListedTable& table, const std::vector<ListedColumn>& columns, const Shape& shape) const;
+};
+
+inline constexpr int kGeneratedColumnsVersion = 180000;
+
+}  // namespace sluice::postgres

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "table_selection.hpp"
+
+#include <strings.h>
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace sluice::postgres {
+namespace {
+
+constexpr std::string_view kOnlyKeyword = "only ";
+
+// A mirror's own bookkeeping must not be mirrored further.
+bool is_sink_table(const TableName& table) {
+  return table.name == "sluice_offsets" || table.name == "sluice_tables" || table.name == "sluice_held" ||
+         table.name.starts_with("sluice_reload_");
+}
+
+bool is_table(const ListedTable& table) {
+  return table.kind == 'r' || table.kind == 'p';
+}
+
+bool matches_table(const cdc::NamePattern& pattern, const TableName& name) {
+  return pattern.matches({name.schema, name.name}) && (pattern.size() > 1 || name.schema == "public");
+}
+
+void select_heirs(const CatalogListing& listing, const ListedTable& table, std::map<Oid, std::string>& selected) {
+  if (table.kind != 'r') return;
+  for (const Oid child : table.children) {
+    selected.try_emplace(child);
+    select_heirs(listing, listing.tables.at(child), selected);
+  }
+}
+
+}  // namespace
+
+TableSelection::TableSelection(const CdcConfig& config) : config_(config) {
+  for (const std::string& entry : config.exclude_tables) excluded_tables_.push_back(*cdc::NamePattern::parse(entry));
+  for (const std::string& entry : config.exclude_columns) excluded_columns_.push_back(*cdc::NamePattern::parse(entry));
+}
+
+bool TableSelection::excludes(const TableName& name) const {
+  return std::ranges::any_of(excluded_tables_, [&](const cdc::NamePattern& p) { return p.matches({name.schema, name.name}); });
+}
+
+const std::string* TableSelection::excluding(const TableName& table, std::string_view column) const {
+  for (std::size_t i = 0; i < excluded_columns_.size(); ++i) {
+    if (excluded_columns_[i].matches({table.schema, table.name, column})) return &config_.exclude_columns[i];
+  }
+  return nullptr;
+}
+
+bool TableSelection::selects_name(const TableName& name) const {
+  const auto matches = [&](const std::string& entry) { return matches_table(*cdc::NamePattern::parse(entry), name); };
+  return !excludes(name) && !is_sink_table(name) && (config_.tables.empty() || std::ranges::any_of(config_.tables, matches));
+}
+
+TableSelection::Result TableSelection::select(Connection& sql, const CatalogListing& listing, const CdcState& state) const {
+  Result result;
+  for (const std::string& entry : config_.tables) select_entry(sql, listing, state, entry, result);
+  if (config_.tables.empty()) {
+    for (const auto& [oid, table] : listing.tables) {
+      const bool left = state.table(oid) != nullptr && table.partition_of == 0;
+      if ((listing.publishes(table) || left) && !is_sink_table(table.name)) result.tables.try_emplace(oid);
+    }
+  }
+  std::erase_if(result.tables, [&](const auto& entry) { return excludes(listing.tables.at(entry.first).name); });
+  return result;
+}
+
+void TableSelection::select_entry(Connection& sql, const CatalogListing& listing, const CdcState& state, const std::string& entry,
+                                  Result& result) const {
+  if (const auto pattern = cdc::NamePattern::parse(entry); pattern->has_wildcard()) {
+    bool any = false;
+    for (const auto& [oid, table] : listing.tables) {
+      if (!is_table(table) || table.partition_of != 0 || is_sink_table(table.name) || !matches_table(*pattern, table.name)) continue;
+      result.tables.try_emplace(oid);
+      any = true;
+    }
+    if (!any) result.unmatched[entry] = {"postgres.no_table", fmt::format("the pattern {} matches no table", entry), "Check `tables`."};
+    return;
+  }
+  const bool only = strncasecmp(entry.c_str(), kOnlyKeyword.data(), kOnlyKeyword.size()) == 0;
+  const Rows named = sql.query("SELECT coalesce(to_regclass($1)::oid, 0)", {entry.substr(only ? kOnlyKeyword.size() : 0)});
+  auto found = listing.tables.find(static_cast<Oid>(named.number(0, 0)));
+  if (found == listing.tables.end()) {
+    Problem& problem = result.unmatched[entry] = {"postgres.no_table", fmt::format("table {} does not exist", entry),
+                                                  "Check `tables`. Names with capitals need double quotes, as in SQL."};
+    found = std::ranges::find_if(listing.tables, [&](const auto& listed) {
+      const auto known = state.table(listed.first);
+      return known && known->entry == entry;
+    });
+    if (found == listing.tables.end()) return;
+    problem.text = fmt::format("table {} was renamed to {}, and is captured under that name", entry, found->second.name.label());
+    problem.hint = "Put the new name in `tables`.";
+  }
+  if (!is_table(found->second)) {
+    result.unmatched[entry] = {"postgres.no_table",
+                               fmt::format("{} is a view or a foreign table, whose changes PostgreSQL does not log", entry),
+                               "Capture the tables behind it, or poll it with postgres_source."};
+    return;
+  }
+  result.tables[found->first] = entry;
+  if (!only) select_heirs(listing, found->second, result.tables);
+}
+
+}  // namespace sluice::postgres

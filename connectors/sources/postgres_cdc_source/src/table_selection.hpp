@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "catalog_listing.hpp"
+#include "cdc_state.hpp"
+#include "connectors/lib/cdc/name_pattern.hpp"
+
+namespace sluice::postgres {
+
+// Applies the settings `tables`, `exclude_tables` and `exclude_columns`.
+class TableSelection {
+ public:
+  struct Result {
+    std::map<Oid, std::string> tables;         // each with the entry of `tables` that names it, if any
+    std::map<std::string, Problem> unmatched;  // by entry
+  };
+
+  explicit TableSelection(const CdcConfig& config);
+
+  // A captured table stays selected when it is renamed or leaves the publication.
+  [[nodiscard]] Result select(Connection& sql, const CatalogListing& listing, const CdcState& state) const;
+  // Whether a table of this name would be captured. For tables that no longer exist.
+  [[nodiscard]] bool selects_name(const TableName& name) const;
+  // The entry of `exclude_columns` that matches, or null.
+  [[nodiscard]] const std::string* excluding(const TableName& table, std::string_view column) const;
+
+ private:
+  [[nodiscard]] bool excludes(const TableName& name) const;
+  void select_entry(Connection& sql, const CatalogListing& listing, const CdcState& state, const std::string& entry, Result& result) const;
+
+  const CdcConfig& config_;
+  std::vector<cdc::NamePattern> excluded_tables_;
+  std::vector<cdc::NamePattern> excluded_columns_;
+};
+
+}  // namespace sluice::postgres

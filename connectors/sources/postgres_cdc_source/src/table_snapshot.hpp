@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <deque>
+#include <memory>
+
+#include "recent_changes.hpp"
+#include "table_tracker.hpp"
+
+namespace sluice::postgres {
+
+// Sends one table's rows between the transactions of the stream. A chunk is sent once the stream has passed every transaction that the
+// chunk saw, and is first corrected by the streamed changes that it did not see. Each row is therefore exact at its place in the stream.
+//
+// A table without a key cannot be corrected row by row. It is read in one chunk, and the changes that this did not see follow its rows.
+class TableSnapshot {
+ public:
+  struct Parts {
+    const CdcConfig& config;
+    const Context& context;
+    CdcState& state;
+    TableTracker& tracker;
+    EventWriter& events;
+    ChunkReaders& readers;
+  };
+  enum class Progress : std::uint8_t { kWaiting, kSent, kFinished };
+
+  // With `exclusive`, the stream pauses while a table without a key is sent.
+  TableSnapshot(const Parts& parts, std::shared_ptr<const TableDefinition> table, TableLayout layout, bool exclusive);
+  TableSnapshot(const TableSnapshot&) = delete;
+  TableSnapshot& operator=(const TableSnapshot&) = delete;
+  ~TableSnapshot() { abandon_chunks(); }
+
+  // Sends at most one block of rows. Call between transactions. Throws OutcomeError if the read failed, and is then unusable.
+  [[nodiscard]] Progress step(bool may_read_ahead);
+  // Takes note of a change; null is a truncate. Returns true if the caller must not send it, because it follows the rows.
+  [[nodiscard]] bool intercept(const pgoutput::Change* change, const Stamp& stamp);
+
+  // False once the table's definition or snapshot has been replaced.
+  [[nodiscard]] bool is_current() const;
+  [[nodiscard]] bool overflowed() const { return overflowed_; }
+  [[nodiscard]] bool pauses_stream() const;
+  // The LSN that the stream must reach before the next chunk can be sent, or 0.
+  [[nodiscard]] std::uint64_t awaited_lsn() const { return visibility_ ? visibility_->horizon() : 0; }
+  [[nodiscard]] std::size_t chunks() const { return chunks_.size(); }
+
+ private:
+  void begin();
+  void finish();
+  void submit_next();
+  void start_over_from_cursor();
+  void abandon_chunks();
+  [[nodiscard]] bool front_is_due();
+  [[nodiscard]] Progress step_keyed();
+  [[nodiscard]] Progress step_keyless();
+  void send_range(const Chunk& chunk);
+  void send_keys(const Chunk& chunk);
+  [[nodiscard]] const TableState& stored() const { return *parts_.state.capture->tables.at(oid_); }
+
+  Parts parts_;
+  const std::shared_ptr<const TableDefinition> table_;
+  const Oid oid_;
+  const std::vector<std::size_t> key_;
+  const std::uint64_t revision_;
+  const bool exclusive_;
+  TableLayout layout_;
+  std::vector<Transaction> required_;  // streamed before `recent_` began, so a chunk must see them
+  RecentChanges recent_;
+  bool overflowed_ = false;
+  std::deque<std::shared_ptr<Chunk>> chunks_;
+  std::optional<Visibility> visibility_;  // of the first chunk
+  std::size_t chunk_rows_;
+  std::uint64_t retry_at_ns_ = 0;
+};
+
+}  // namespace sluice::postgres

@@ -1,0 +1,317 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "table_tracker.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace sluice::postgres {
+namespace {
+
+using Step = TableState::Step;
+
+constexpr std::size_t kQueuedKeysMax = 1000;
+constexpr std::size_t kQueuedKeyBytesMax = 64U << 10U;
+constexpr Duration kVisibilityWait{1'000};
+
+bool has_key(const StreamedRelation& relation, const Numbers& ids, const Shape& shape) {
+  Numbers key;
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    if (relation.columns[i].key) key.push_back(ids[i]);
+  }
+  return relation.full_identity || key == shape.key;
+}
+
+bool describes(const StreamedRelation& relation, const TableState& table) {
+  const Shape& shape = *table.shape;
+  return relation.name == table.name && relation.columns.size() == shape.columns.size() &&
+         signature_of(relation.columns) == shape.signature && has_key(relation, shape.columns, shape);
+}
+
+bool has_member(const TableDefinition& table, std::int64_t oid) {
+  return std::ranges::binary_search(table.members, static_cast<Oid>(oid), {}, &TableDefinition::Member::oid);
+}
+
+}  // namespace
+
+void TableTracker::start(Observation first, bool reloads) {
+  reloads_ = reloads;
+  inherited_ = state_.latest->unseen;
+  announces_fork_ = state_.capture->fork != 0;
+  receive(std::move(first));
+  waiting_ = latest_;
+  reloads_ = false;
+  const auto tables = state_.capture->tables;
+  for (const auto& [oid, table] : tables) {
+    facts_[oid].required_revision = state_.capture->revision;
+    if (!table->shape) {
+      state_.edit().tables.erase(oid);
+    } else if (table->step == Step::kReading && table->shape->key.empty()) {
+      // The changes that were held back during the interrupted read are gone.
+      reread(oid, table->reason, /*requested=*/true, /*drops=*/true);
+    }
+  }
+}
+
+void TableTracker::check() {
+  wants_check_ = waiting_ != nullptr;
+  receive(catalog_.publish(state_));
+  if (!waiting_) waiting_ = latest_;
+}
+
+void TableTracker::receive(Observation observation) {
+  latest_ = std::make_shared<const Observation>(std::move(observation));
+  for (const auto& [oid, table] : latest_->tables) {
+    const auto known = state_.table(oid);
+    if (!known || !known->shape) add_table(table, *latest_);
+  }
+}
+
+void TableTracker::add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from) {
+  const Oid oid = table->name.oid;
+  const auto legacy = state_.table(oid);
+  const bool complete = legacy && legacy->legacy_version == table->legacy_version && legacy->topic == table->name.topic(config_);
+  // A table that takes another's name replaces that one's rows at the consumers.
+  const auto same_name = [&](const auto& entry) { return entry.second->name.sql() == table->name.sql(); };
+  const bool reload = reloads_ || legacy || std::ranges::any_of(state_.capture->tables, same_name);
+  state_.put({.name = table->name, .legacy_lsn = complete ? legacy->legacy_lsn : 0});
+  adopt(table, from);
+  if (complete && config_.whole_transactions) reread(oid, "`whole_transactions` changed");
+  if (complete || !config_.snapshot) return;
+  state_.update(oid, [&](TableState& t) {
+    t.step = Step::kWaiting;
+    t.reload = reload;
+    t.drops = true;
+  });
+  facts_[oid].required_revision = state_.capture->revision;
+}
+
+void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, const Observation& from) {
+  const Oid oid = table->name.oid;
+  Facts& facts = facts_[oid];
+  const auto known = state_.table(oid);
+  const bool same = known->shape && *known->shape == table->shape && known->name == table->name;
+  if (!same || !facts.definition) facts.valid_from = from.visibility.horizon();
+  facts.definition = table;
+  if (same && known->entry == table->entry && known->legacy_version == table->legacy_version && known->partitions.empty()) return;
+  state_.update(oid, [&](TableState& t) {
+    t.name = table->name;
+    t.topic = table->name.topic(config_);
+    t.entry = table->entry;
+    t.shape = std::make_shared<Shape>(table->shape);
+    t.legacy_version = table->legacy_version;
+    t.partitions.clear();
+  });
+}
+
+void TableTracker::advance() {
+  if (!waiting_ || state_.position.lsn < waiting_->visibility.horizon()) return;
+  const auto observation = std::exchange(waiting_, nullptr);
+  if (observation->visibility.sees_all(inherited_)) {
+    inherited_.clear();
+    apply(*observation);
+  } else {
+    wants_check_ = true;
+  }
+}
+
+void TableTracker::apply(const Observation& observation) {
+  const auto tables = state_.capture->tables;
+  for (const auto& [oid, known] : tables) {
+    const Facts& facts = facts_[oid];
+    // The stream, or a later observation, knows more about the table than this one.
+    if (facts.valid_from > observation.visibility.horizon() ||
+        (facts.last_relation && !observation.visibility.sees(*facts.last_relation))) {
+      wants_check_ = true;
+    } else if (const auto table = observation.tables.find(oid); table != observation.tables.end()) {
+      compare(*known, table->second, observation);
+    } else if (!latest_->tables.contains(oid)) {
+      release(*known);
+    }
+  }
+  announces_fork_ = false;
+}
+
+void TableTracker::compare(const TableState& known, const std::shared_ptr<const TableDefinition>& table, const Observation& from) {
+  const Oid oid = known.name.oid;
+  const std::string reason = unlogged_change(known, *table);
+  const bool altered = known.shape->signature != table->shape.signature || known.shape->columns != table->shape.columns;
+  adopt(table, from);
+  if (!reason.empty()) {
+    reread(oid, reason);
+  } else if (altered && known.step != Step::kStreaming) {
+    reread(oid, known.reason, /*requested=*/true);
+  } else if ((altered || announces_fork_) && known.step != Step::kWaiting && !table->blocked) {
+    TableLayout layout = layout_of(*table, sql_);
+    events_.marker(layout, cdc::Marker::Kind::kSchema, events_.next_stamp());
+  }
+}
+
+std::string TableTracker::unlogged_change(const TableState& known, const TableDefinition& table) {
+  if (known.name != table.name) return fmt::format("it was renamed from {}", known.name.label());
+  if (!std::ranges::all_of(known.partitions, [&](std::int64_t oid) { return has_member(table, oid); })) return "it lost a partition";
+  const auto is_suspect = [&](const TableDefinition::Member& m) { return m.oid > known.shape->newest_member && !m.new_is_harmless; };
+  const std::uint32_t truncated_by = facts_[known.name.oid].truncated_by;
+  if (std::ranges::none_of(table.members, is_suspect)) return table.unlogged_change(*known.shape, truncated_by);
+  // Partition managers create an empty table and attach it.
+  TableDefinition checked = table;
+  for (TableDefinition::Member& member : checked.members) {
+    if (is_suspect(member) && std::ranges::count(known.partitions, member.oid) == 0) member.new_is_harmless = catalog_.is_empty(member.oid);
+  }
+  return checked.unlogged_change(*known.shape, truncated_by);
+}
+
+void TableTracker::release(const TableState& table) {
+  context_.log(LogLevel::kInfo, fmt::format("table {} is no longer captured", table.name.label()));
+  if (table.version != 0 || table.step == Step::kStreaming) {
+    TableLayout layout{.name = table.name, .format = RowFormat({}, sql_), .column_ids = {}};
+    events_.marker(layout, cdc::Marker::Kind::kGone, events_.next_stamp());
+  }
+  facts_.erase(table.name.oid);
+  state_.edit().tables.erase(table.name.oid);
+}
+
+const Observation& TableTracker::observe_after(Transaction transaction) {
+  const std::uint64_t deadline = deadline_after(context_, kVisibilityWait);
+  for (int attempt = 0; !latest_->visibility.sees(transaction) && context_.monotonic_ns() < deadline; ++attempt) {
+    if (attempt > 0) context_.wait_until_ns(deadline_after(context_, Duration(10)));
+    receive(catalog_.observe(state_));
+  }
+  return *latest_;
+}
+
+// `shape` receives the key and the exclusions that apply to the returned attnums.
+std::optional<Numbers> TableTracker::identify_columns(const StreamedRelation& relation, Transaction transaction, Shape& shape) {
+  const Oid oid = relation.name.oid;
+  auto known = state_.table(oid);
+  shape = *known->shape;
+  if (describes(relation, *known)) return shape.columns;
+  const Observation& observation = observe_after(transaction);
+  wants_check_ = true;
+  const auto found = observation.tables.find(oid);
+  std::string reason = "its columns changed in a way that cannot be traced";
+  if (found != observation.tables.end()) {
+    const TableDefinition& table = *found->second;
+    shape.excluded.insert(table.shape.excluded.begin(), table.shape.excluded.end());
+    const std::string unlogged = unlogged_change(*known, table);
+    auto ids = unlogged.empty() ? table.columns_between(*known->shape, relation.columns.size()) : std::nullopt;
+    if (ids && relation.name == known->name && (table.partial_identity || has_key(relation, *ids, shape))) {
+      const bool altered = signature_of(relation.columns) != known->shape->signature;
+      if (!altered || known->step == Step::kStreaming) {
+        // A read of single rows must wait for the new definition.
+        if (altered) facts_[oid].definition = nullptr;
+        return ids;
+      }
+      // A snapshot has one set of columns.
+      adopt(found->second, observation);
+      reread(oid, known->reason, /*requested=*/true);
+      return ids;
+    }
+    if (!unlogged.empty()) reason = unlogged;
+    if (relation.name != table.name && unlogged.empty()) reason = fmt::format("it was written under the name {}", relation.name.label());
+    adopt(found->second, observation);
+  }
+  reread(oid, reason);
+  known = state_.table(oid);
+  if (!describes(relation, *known)) return std::nullopt;
+  shape = *known->shape;
+  return shape.columns;
+}
+
+RowMapping TableTracker::resolve(const StreamedRelation& relation, Transaction transaction) {
+  const Oid oid = relation.name.oid;
+  const TableSelection& selection = catalog_.selection();
+  if (!state_.table(oid)) {
+    // A table that has been dropped since cannot be read any more, but its changes are still sent.
+    const bool dropped = !observe_after(transaction).existing.contains(oid);
+    if (!state_.table(oid) && !(dropped && selection.selects_name(relation.name))) return {};
+  }
+  Shape shape;
+  std::optional<Numbers> ids;
+  if (state_.table(oid)) {
+    facts_[oid].last_relation = transaction;
+    ids = identify_columns(relation, transaction, shape);
+    const auto latest = latest_->tables.find(oid);
+    if (latest != latest_->tables.end() && latest->second->blocked && state_.table(oid)->step == Step::kWaiting) ids.reset();
+  }
+  RowMapping mapping{.layout = {}, .kept = {}, .withheld = !ids && !shape.excluded.empty()};
+  std::vector<SourceColumn> columns;
+  Numbers kept_ids;
+  for (std::size_t i = 0; i < relation.columns.size(); ++i) {
+    SourceColumn column = relation.columns[i];
+    const bool excluded = ids && shape.excluded.contains((*ids)[i]);
+    if (excluded || selection.excluding(relation.name, column.name) != nullptr) {
+      mapping.withheld = mapping.withheld || (!excluded && state_.table(oid));
+      continue;
+    }
+    if (ids) kept_ids.push_back((*ids)[i]);
+    column.key = ids ? std::ranges::binary_search(shape.key, kept_ids.back()) : column.key && !relation.full_identity;
+    columns.push_back(std::move(column));
+    mapping.kept.push_back(i);
+  }
+  if (!ids && relation.full_identity) mark_key(columns, key_columns(sql_, oid));
+  if (mapping.withheld) reread(oid, "its excluded columns changed");
+  mapping.layout = {.name = relation.name,
+                    .format = RowFormat(columns, sql_),
+                    .column_ids = ids && !mapping.withheld ? std::optional(kept_ids) : std::nullopt};
+  return mapping;
+}
+
+// The partition could be gone again before the next observation.
+void TableTracker::saw_partition(Oid table, Oid partition) {
+  const auto known = state_.table(table);
+  if (!known || std::ranges::count(known->partitions, partition) > 0) return;
+  const auto latest = latest_->tables.find(table);
+  const bool in_shape = latest != latest_->tables.end() && partition <= known->shape->newest_member &&
+                        has_member(*latest->second, partition) &&
+                        latest->second->fingerprint_of_members(known->shape->newest_member) == known->shape->members;
+  if (!in_shape) state_.update(table, [&](TableState& t) { t.partitions.push_back(partition); });
+}
+
+void TableTracker::reread(Oid table, const std::string& reason, bool requested, bool drops) {
+  const auto known = state_.table(table);
+  if (!config_.snapshot && !requested && known->step == Step::kStreaming) {
+    return events_.report(known->name, "postgres.snapshot_needed", reason + ", and `snapshot` is off", "");
+  }
+  if (known->step != Step::kWaiting || (drops && !known->drops)) {
+    if (known->step == Step::kStreaming)
+      context_.log(LogLevel::kInfo, fmt::format("table {} needs a snapshot: {}", known->name.label(), reason));
+    state_.update(table, [&](TableState& t) {
+      t.reload = t.reload || t.step == Step::kStreaming;
+      t.drops = drops || !t.reload;
+      t.step = Step::kWaiting;
+      t.reason = reason;
+      t.cursor.clear();
+      t.rows = 0;
+      t.keys.clear();
+    });
+  } else {
+    state_.edit();
+  }
+  facts_[table].required_revision = state_.capture->revision;
+}
+
+void TableTracker::reread_rows(Oid table, std::vector<Key> keys, bool requested) {
+  const auto known = state_.table(table);
+  if (!known || known->step == Step::kWaiting) return;
+  keys.insert(keys.begin(), known->keys.begin(), known->keys.end());
+  std::size_t bytes = 0;
+  for (const Key& key : keys) {
+    for (const std::string& value : key) bytes += value.size();
+  }
+  if (keys.size() > kQueuedKeysMax || bytes > kQueuedKeyBytesMax)
+    return reread(table, "too many of its rows must be read again", requested);
+  state_.update(table, [&](TableState& t) { t.keys = std::move(keys); });
+}
+
+std::shared_ptr<const TableDefinition> TableTracker::definition(Oid table) const {
+  const auto facts = facts_.find(table);
+  return facts == facts_.end() || state_.position.lsn < facts->second.valid_from ? nullptr : facts->second.definition;
+}
+
+std::uint64_t TableTracker::required_revision(Oid table) const {
+  const auto facts = facts_.find(table);
+  return facts == facts_.end() ? 0 : facts->second.required_revision;
+}
+
+}  // namespace sluice::postgres

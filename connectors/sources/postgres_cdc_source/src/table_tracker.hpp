@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "catalog.hpp"
+#include "event_writer.hpp"
+
+namespace sluice::postgres {
+
+// A Relation message, which describes a table as it was when the following changes were written.
+struct StreamedRelation {
+  TableName name;
+  bool full_identity = false;
+  std::vector<SourceColumn> columns;
+};
+
+// How the rows of a StreamedRelation become events.
+struct RowMapping {
+  std::optional<TableLayout> layout;  // absent if the table is not captured
+  std::vector<std::size_t> kept;      // the positions of the layout's columns in a row
+  bool withheld = false;              // an excluded column cannot be told from the others, so no row may be sent
+};
+
+// Keeps each table's Shape in step with the stream, and decides when a table needs a snapshot. It lasts for one connection.
+//
+// The catalog shows a table's present definition, and the stream may be far behind. An observation of the catalog therefore takes effect
+// when the stream reaches the LSN at which it was made.
+class TableTracker {
+ public:
+  TableTracker(const CdcConfig& config, const Context& context, Connection& sql, Catalog& catalog, CdcState& state, EventWriter& events)
+      : config_(config), context_(context), sql_(sql), catalog_(catalog), state_(state), events_(events) {}
+
+  // Takes the connection's first observation. With `reloads`, consumers may have rows of the tables that are new to the state.
+  void start(Observation first, bool reloads);
+  // Observes the catalog, unless an earlier observation is still waiting for the stream.
+  void check();
+  [[nodiscard]] bool wants_check() const { return wants_check_ && !waiting_; }
+  // Call between transactions.
+  void advance();
+  // The LSN at which `advance` has work, or 0.
+  [[nodiscard]] std::uint64_t awaited_lsn() const { return waiting_ ? waiting_->visibility.horizon() : 0; }
+
+  [[nodiscard]] RowMapping resolve(const StreamedRelation& relation, Transaction transaction);
+  void saw_partition(Oid table, Oid partition);
+  void saw_truncate(Oid table, Transaction transaction) { facts_[table].truncated_by = transaction.xid; }
+
+  // Schedules a snapshot, or reports the need for one if `snapshot` is off and the user has not `requested` it. With `drops`, the table's
+  // changes are not sent until it begins.
+  void reread(Oid table, const std::string& reason, bool requested = false, bool drops = false);
+  // Schedules a read of single rows.
+  void reread_rows(Oid table, std::vector<Key> keys, bool requested = false);
+
+  // The definition that the table's Shape was made from. Null until the stream has reached it.
+  [[nodiscard]] std::shared_ptr<const TableDefinition> definition(Oid table) const;
+  // The state must be stored up to this revision before the table's snapshot begins. It changes when the snapshot must start again.
+  [[nodiscard]] std::uint64_t required_revision(Oid table) const;
+  [[nodiscard]] const Observation& latest() const { return *latest_; }
+
+ private:
+  struct Facts {
+    std::shared_ptr<const TableDefinition> definition;
+    std::uint64_t valid_from = 0;  // an LSN
+    std::uint64_t required_revision = 0;
+    std::optional<Transaction> last_relation;
+    std::uint32_t truncated_by = 0;
+  };
+
+  void receive(Observation observation);
+  [[nodiscard]] const Observation& observe_after(Transaction transaction);
+  void add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from);
+  void apply(const Observation& observation);
+  void compare(const TableState& known, const std::shared_ptr<const TableDefinition>& table, const Observation& from);
+  [[nodiscard]] std::string unlogged_change(const TableState& known, const TableDefinition& table);
+  void adopt(const std::shared_ptr<const TableDefinition>& table, const Observation& from);
+  void release(const TableState& table);
+  [[nodiscard]] std::optional<Numbers> identify_columns(const StreamedRelation& relation, Transaction transaction, Shape& shape);
+
+  const CdcConfig& config_;
+  const Context& context_;
+  Connection& sql_;
+  Catalog& catalog_;
+  CdcState& state_;
+  EventWriter& events_;
+  std::shared_ptr<const Observation> latest_;
+  std::shared_ptr<const Observation> waiting_;
+  std::vector<Transaction> inherited_;  // streamed by an earlier connection, and perhaps not visible yet
+  std::map<Oid, Facts> facts_;
+  bool wants_check_ = false;
+  bool reloads_ = false;
+  bool announces_fork_ = false;
+};
+
+}  // namespace sluice::postgres
