@@ -1,0 +1,219 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Snapshots in chunks: resuming, streaming meanwhile, requests, and migrations that need none."""
+import itertools
+import random
+
+from tests.integration.postgres.database import TOASTED, repeating
+from tests.integration.postgres.mirror_case import ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase, both_ways
+from tests.support.command_line import main
+from tests.support.daemon import ApiError
+
+ROWS = 3000
+FILL = f"INSERT INTO items SELECT n, 'row ' || n FROM generate_series(1, {ROWS}) n;"
+KEYLESS = "CREATE TABLE items (id int, v text); ALTER TABLE items REPLICA IDENTITY FULL;"
+
+
+def limit(rate):
+    return f"rate_limit.records_per_second = {rate}\nbatching.max_records = 100"
+
+
+class SnapshotCase(MirrorCase):
+    def slow_job(self, schema, rate=1500):
+        job = self.job(schema, snapshot_chunk_rows=50)
+        job.capture_options = limit(rate)
+        return job
+
+    def wait_for_rows(self, job, rows):
+        """Waits until the running snapshot of `items` has read this many rows."""
+        def progress():
+            table = job.tables("capture").get("public.items")
+            return table and table["state"] == "snapshot" and table["rows_done"] >= rows and table
+
+        return job.wait(progress, f"{rows} rows of the snapshot")
+
+    def finish(self, job):
+        job.capture_options = ""
+        job.reload()
+        job.converges("items")
+
+
+@both_ways
+class FirstSnapshot(SnapshotCase):
+    def test_resumes_after_kills(self):
+        job = self.slow_job(ITEMS + FILL + "ANALYZE items", rate=600).start()
+        for rows in (900, 1800):
+            self.assertEqual(self.wait_for_rows(job, rows)["rows_total"], ROWS)
+            job.crash()
+        self.finish(job)
+        self.assertLess(job.records(), ROWS + 900)
+
+    def test_tables_stream_meanwhile(self):
+        job = self.slow_job(ITEMS + FILL, rate=200).start()
+        self.wait_for_rows(job, 100)
+        job.others_flow()
+        job.source("INSERT INTO items VALUES (0, 'streamed')")
+        job.wait(lambda: job.target.columns("items") and job.target("SELECT FROM items WHERE id = 0"), "the streamed row")
+        self.assertEqual(job.state("capture", "items"), "snapshot")
+        self.finish(job)
+
+    def test_other_tables_stream_while_a_table_without_a_key_is_read(self):
+        job = self.slow_job(KEYLESS + FILL, rate=200).start()
+        self.wait_for_rows(job, 100)
+        job.others_flow()
+        self.assertEqual(job.state("capture", "items"), "snapshot")
+        self.finish(job)
+
+    def interrupted_by(self, *statements):
+        job = self.slow_job(ITEMS + FILL).start()
+        self.wait_for_rows(job, 100)
+        job.source(*statements)
+        job.converges("items")
+
+    def test_truncate(self):
+        self.interrupted_by("TRUNCATE items", "INSERT INTO items VALUES (1, 'new'), (2999, 'new')")
+
+    def test_migration(self):
+        self.interrupted_by("ALTER TABLE items RENAME id TO number; ALTER TABLE items ADD priority int DEFAULT 5")
+
+    def test_rewrite_that_reverses_the_keys(self):
+        self.interrupted_by(f"ALTER TABLE items ALTER id TYPE bigint USING {ROWS} - id")
+
+
+@both_ways
+class UnderLoad(SnapshotCase):
+    DOCUMENTS = f"""CREATE TABLE items (id int PRIMARY KEY, v text, body text); {FILL}
+                    UPDATE items SET body = id || {TOASTED} WHERE id % 10 = 0;"""
+
+    def changes_to_documents(self):
+        """Updates that leave the TOAST value out of the WAL, and key changes across the snapshot's position in both directions."""
+        for number in itertools.count(1):
+            row = number * 370 % ROWS
+            yield f"UPDATE items SET v = 'changed {number}' WHERE id = {(row + 1500) % ROWS}"
+            yield f"UPDATE items SET id = {-number if number % 2 else ROWS + number} WHERE id = {row}"
+            yield f"DELETE FROM items WHERE id = {row + 1}; INSERT INTO items VALUES ({row + 1}, 'replaced {number}')"
+
+    def changes_without_a_key(self):
+        chance = random.Random(1)
+        for number in itertools.count():
+            one_row = f"ctid = (SELECT ctid FROM items WHERE id = {chance.randrange(ROWS)} LIMIT 1)"
+            yield chance.choice([f"INSERT INTO items VALUES ({number % 5}, 'twin')", f"DELETE FROM items WHERE {one_row}",
+                                 f"UPDATE items SET id = {number % 5}, v = 'twin' WHERE {one_row}"])
+
+    def read_under_load(self, schema, changes, again=False, kill=False):
+        job = self.slow_job(schema)
+        if again:
+            self.finish(job.start())
+            job.capture_options = limit(1500)
+            job.reload()
+        with repeating(job.source, lambda: next(changes)):
+            if again:
+                job.snapshot("items")
+            else:
+                job.start()
+            self.wait_for_rows(job, 500)
+            if kill:
+                job.crash()
+            job.settle()
+        job.converges("items")
+
+    def test_toast_values_and_key_changes(self):
+        self.read_under_load(self.DOCUMENTS, self.changes_to_documents())
+
+    def test_toast_values_and_key_changes_in_a_requested_snapshot_with_a_kill(self):
+        self.read_under_load(self.DOCUMENTS, self.changes_to_documents(), again=True, kill=True)
+
+    def test_table_without_a_key(self):
+        self.read_under_load(KEYLESS + FILL, self.changes_without_a_key())
+
+    def test_table_without_a_key_in_a_requested_snapshot_with_a_kill(self):
+        self.read_under_load(KEYLESS + FILL, self.changes_without_a_key(), again=True, kill=True)
+
+
+@both_ways
+class Requested(SnapshotCase):
+    def repairs_without_emptying(self, schema):
+        job = self.mirror(schema + FILL, snapshot_chunk_rows=200)
+        job.target("UPDATE items SET v = 'damaged' WHERE id = 7; UPDATE items SET id = -1 WHERE id = 8")
+        job.sink_options = "batching.max_records = 100"
+        job.reload()
+        with repeating(job.target, lambda: "SELECT count(*) FROM items", interval=0.002) as counts:
+            self.assertEqual(job.snapshot("items"), {"tables": ["public.items"]})
+            job.converges("items")
+        self.assertEqual({count for [(count,)] in counts}, {ROWS})
+        self.assertEqual(job.target("SELECT tablename FROM pg_tables WHERE tablename ~ '^sluice_reload'"), [])
+
+    def test_target_is_never_empty(self):
+        self.repairs_without_emptying(ITEMS)
+
+    def test_target_without_a_key_is_never_empty(self):
+        self.repairs_without_emptying(KEYLESS)
+
+    def test_request_survives_a_kill(self):
+        job = self.mirror(THREE_ITEMS)
+        job.target("DELETE FROM items")
+        job.snapshot("items")
+        job.crash()
+        job.converges("items")
+
+    def test_single_rows(self):
+        job = self.mirror(ITEMS + FILL)
+        job.target("UPDATE items SET v = 'damaged' WHERE id = 7; UPDATE items SET id = -1 WHERE id = 8")
+        job.snapshot("items", keys=[{"id": 7}, {"id": "8"}, {"id": -1}])
+        job.converges("items")
+        self.assertLess(job.records(), ROWS + 100)
+
+    def test_bad_requests_are_refused(self):
+        job = self.mirror(THREE_ITEMS)
+        for arguments in ({}, {"table": "public.absent"}, {"table": "public.items", "keys": [{"v": "a"}]},
+                          {"table": "public.items", "keys": [{"id": number} for number in range(1001)]}):
+            with self.subTest(str(arguments)[:60]), self.assertRaises(ApiError) as refusal:
+                job.act("snapshot", **arguments)
+            self.assertEqual(refusal.exception.status, 400)
+        job.others_flow()
+
+
+class NotNeeded(MirrorCase):
+    whole_transactions = True
+
+    def causes_no_snapshot(self, schema, *statements):
+        job = self.mirror(schema + "INSERT INTO items SELECT generate_series(1, 500)", ["public.*"])
+        before = job.records()
+        # The new table arrives only after the source has looked at the catalog again.
+        job.source(*statements, "INSERT INTO items VALUES (0)", "CREATE TABLE marker (id int PRIMARY KEY)")
+        job.converges("items", "marker")
+        self.assertLess(job.records() - before, 400)
+
+    def test_new_empty_partition(self):
+        self.causes_no_snapshot(PARTITIONS, "CREATE TABLE high PARTITION OF items FOR VALUES FROM (2000) TO (3000)")
+
+    def test_new_partition_that_is_written_at_once(self):
+        self.causes_no_snapshot(PARTITIONS, "CREATE TABLE high PARTITION OF items DEFAULT", "INSERT INTO items VALUES (2001)")
+
+    def test_truncate(self):
+        job = self.mirror(THREE_ITEMS, ["public.*"])
+        before = job.records()
+        job.source("TRUNCATE items; INSERT INTO items SELECT generate_series(1, 500)", "CREATE TABLE marker (id int PRIMARY KEY)")
+        job.converges("items", "marker")
+        self.assertLess(job.records() - before, 900)
+
+    def test_vacuum_full(self):
+        self.causes_no_snapshot(ITEMS, "VACUUM FULL items")
+
+    def test_vacuum_full_of_a_partition(self):
+        self.causes_no_snapshot(PARTITIONS, "VACUUM FULL low")
+
+    def test_added_column(self):
+        self.causes_no_snapshot(ITEMS, "ALTER TABLE items ADD extra int")
+
+    def test_dropped_column(self):
+        self.causes_no_snapshot(ITEMS, "ALTER TABLE items DROP v")
+
+    def test_renamed_column(self):
+        self.causes_no_snapshot(ITEMS, "ALTER TABLE items RENAME v TO w")
+
+    def test_index_grant_and_statistics(self):
+        self.causes_no_snapshot(ITEMS, "CREATE INDEX ON items (v)", "GRANT SELECT ON items TO PUBLIC", "REINDEX TABLE items", "ANALYZE items")
+
+
+if __name__ == "__main__":
+    main()
