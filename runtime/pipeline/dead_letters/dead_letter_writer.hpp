@@ -14,7 +14,7 @@
 namespace sluice::pipeline {
 
 // Where all instances of a connector write their dead letters, in one tenure of the dead letter partition: whoever wrote there before is
-// refused from then on. docs/reference/dead-letters.md, "Who may write". Thread-safe; outlived by the client.
+// refused from then on. docs/internals/partition-format.md, "Dead letters". Thread-safe; outlived by the client.
 class DeadLetterWriter : public std::enable_shared_from_this<DeadLetterWriter> {
  public:
   DeadLetterWriter(const store::Store* store, const config::ConnectorConfig& connector, Epoch placement)

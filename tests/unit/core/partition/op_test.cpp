@@ -107,7 +107,7 @@ TEST(StateEnvelope, RoundTripsAndRefusesEveryTruncation) {
   for (std::size_t size = 0; size < whole.size(); ++size) EXPECT_FALSE(decode_envelope(Bytes(whole).first(size)).has_value()) << size;
 }
 
-// The worked example of docs/reference/dead-letters.md.
+// The worked example of docs/internals/partition-format.md.
 TEST(StateEnvelope, ThatOfDeadLettersHasTheDocumentedBytes) {
   std::string expected =
       "01 00 02 00 00 00 00 00 00 00 0b 00 00 00 6f 72 64 65 72 73 5f 68 74 74 70 00 00 00 00 00 00 00 00 05 00 00 00 00 00 00 00";
