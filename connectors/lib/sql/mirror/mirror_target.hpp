@@ -46,6 +46,9 @@ class MirrorTarget {
   // Whether the error concerns only the table that was being written, so that the other tables can go on.
   [[nodiscard]] virtual bool is_table_fault(const OutcomeError& error) const = 0;
 
+  // A cure for such an error, if it has no hint.
+  [[nodiscard]] virtual std::string cure(const OutcomeError& /*error*/) const { return ""; }
+
   // `table` is the configured table, or else the event's. Accepts any name; inspect rejects the bad ones.
   [[nodiscard]] virtual TargetName target_of(std::string_view schema, std::string_view table) = 0;
   // Also discards cached definitions that are out of date.

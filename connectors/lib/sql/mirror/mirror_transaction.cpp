@@ -262,7 +262,9 @@ bool MirrorTransaction::remedy(const OutcomeError& error) {
     return at_commit && std::exchange(remedies_.care, Care::kCheckConstraints) != Care::kCheckConstraints;
   }
   if (run_.may_freeze) return remedies_.freezes.insert(run_.start).second;
-  return remedies_.holds.emplace(run_.start, error.outcome()).second;
+  Outcome fault = error.outcome();
+  if (fault.hint.empty()) fault.hint = target_.cure(error);
+  return remedies_.holds.emplace(run_.start, std::move(fault)).second;
 }
 
 }  // namespace sluice::sql

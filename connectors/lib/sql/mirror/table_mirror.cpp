@@ -27,15 +27,11 @@ void TableMirror::take_over_old_name(TrackedTable& table) {
       table.identity = old.identity;
     }
     if (!old.held.empty()) queues_.discard(key);
-    followed_.erase(&old);
+    if (movable) old.columns.clear();
     // Events of the old topic can still arrive. The retired row makes the sink skip them.
-    old = old.refused ? TrackedTable{}
-                      : TrackedTable{.target = old.target,
-                                     .origin = table.origin,
-                                     .id = table.id,
-                                     .topic = table.topic,
-                                     .version = table.version,
-                                     .retired = true};
+    release(old);
+    old.topic = table.topic;
+    old.version = table.version;
   }
 }
 
@@ -72,7 +68,11 @@ void TableMirror::end(TrackedTable& table, const EventSource& source) {
 void TableMirror::release(TrackedTable& table) {
   stop_staging(table);
   followed_.erase(&table);
-  table = {};
+  if (table.refused) table.id.clear();
+  // The columns stay known, for a table that takes over the target.
+  table.retired = true;
+  table.frozen = false;
+  table.incomplete = table.held = table.hint = {};
 }
 
 void TableMirror::stop_staging(TrackedTable& table) {
@@ -105,6 +105,14 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
 void TableMirror::write(const TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging) {
   change.schema = table.target.schema;
   change.table = table.target.table;
+  if (std::ranges::any_of(table.columns, [](const TrackedColumn& column) { return !column.alias.empty(); })) {
+    for (auto* fields : {&change.values, &change.match}) {
+      for (Field& field : *fields) {
+        const auto column = std::ranges::find(table.columns, field.name, &TrackedColumn::name);
+        if (column != table.columns.end()) field.name = column->target_name();
+      }
+    }
+  }
   const MirrorTarget::WriteOptions options{.staging = staging, .optimistic = optimistic_, .atomic = info.atomic};
   const bool filling = staging || (!table.reloading && (info.phase == Phase::kSnapshot || info.phase == Phase::kReload));
   if (filling && change.changes_key && !change.is_partial) {

@@ -38,8 +38,8 @@ std::string TrackedTable::encode() const {
   std::string list;
   for (const TrackedColumn& c : columns) {
     append_item(list,
-                fmt::format(R"({{"id":{},"name":{},"type":{},"modifier":{},"key":{},"number":{}}})", c.id, json_quote(c.name),
-                            json_quote(c.type), json_quote(c.modifier), c.key, c.number),
+                fmt::format(R"({{"id":{},"name":{},"type":{},"modifier":{},"key":{},"number":{},"alias":{}}})", c.id, json_quote(c.name),
+                            json_quote(c.type), json_quote(c.modifier), c.key, c.number, json_quote(c.alias)),
                 ",");
   }
   std::string out = fmt::format(R"({{"schema":{},"table":{},"version":{},"columns":[{}])", json_quote(target.schema),
@@ -66,7 +66,8 @@ TrackedTable TrackedTable::decode(std::string_view text) {
                              .type = std::string(column["type"].text()),
                              .modifier = std::string(column["modifier"].text()),
                              .key = column["key"].as_bool().value_or(false),
-                             .number = column["number"].as_int64().value_or(0)});
+                             .number = column["number"].as_int64().value_or(0),
+                             .alias = std::string(column["alias"].text())});
   }
   return table;
 }

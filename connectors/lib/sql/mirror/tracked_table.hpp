@@ -24,6 +24,9 @@ struct TrackedColumn {
   std::string modifier = {};
   bool key = false;
   std::int64_t number = 0;  // identifies the target column; 0 if there is none
+  std::string alias = {};   // the target column's name, if the target's owner has renamed it
+
+  [[nodiscard]] const std::string& target_name() const { return alias.empty() ? name : alias; }
 
   [[nodiscard]] bool same_source(const TrackedColumn& other) const {
     return id == other.id && name == other.name && type == other.type && modifier == other.modifier && key == other.key;
@@ -47,7 +50,7 @@ struct TrackedTable {
   std::string identity = {};
   std::string revision = {};
 
-  bool retired = false;         // the source table now has another name
+  bool retired = false;         // the source table has another name now, or is no longer captured
   bool refused = false;         // another source table owns the target
   bool reloading = false;       // snapshot rows go to a staging table
   bool frozen = false;          // the target table takes no changes until the reload ends

@@ -70,7 +70,7 @@ const Statement& ChangeWriter::statement(const RowChange& change, std::string_vi
     staged.adapt_like(*target, change);
     target = &staged;
   }
-  return statements_.try_emplace(shape_, *target, change, fields_are_text).first->second;
+  return statements_.try_emplace(shape_, *target, change, fields_are_text, config_.mode == Mode::kCdc).first->second;
 }
 
 void ChangeWriter::forget() {

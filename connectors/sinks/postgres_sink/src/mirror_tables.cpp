@@ -81,6 +81,17 @@ bool MirrorTables::is_table_fault(const OutcomeError& error) const {
   return std::ranges::none_of(kServerClasses, [&](std::string_view prefix) { return response->sqlstate().starts_with(prefix); });
 }
 
+std::string MirrorTables::cure(const OutcomeError& error) const {
+  const auto* const response = dynamic_cast<const SqlError*>(&error);
+  if (response == nullptr) return "";
+  const std::string user = quote(PQuser(sql_.get()));
+  if (response->sqlstate() == "55P03") return "End the transaction that has locked the target table.";
+  if (response->sqlstate() != "42501") return "";
+  return std::string_view(error.what()).find("row-level") != std::string_view::npos
+             ? fmt::format("Run ALTER ROLE {} BYPASSRLS on the target.", user)
+             : fmt::format("Give {} that privilege on the target with GRANT. Following a migration needs the table's ownership.", user);
+}
+
 TargetName MirrorTables::target_of(std::string_view schema, std::string_view table) {
   const std::string_view chosen = !config_.schema.empty() ? config_.schema : schema.empty() ? current_schema_ : schema;
   return {.schema = std::string(chosen), .table = std::string(table)};
@@ -160,7 +171,7 @@ std::string MirrorTables::staging_name(const TargetName& target) const {
 void MirrorTables::begin_staging(const sql::TrackedTable& tracked) {
   std::string key;
   for (const sql::TrackedColumn& column : tracked.columns) {
-    if (column.key) append_item(key, checked_name(column.name));
+    if (column.key) append_item(key, checked_name(column.target_name()));
   }
   drop_staging(tracked.target);
   query(fmt::format("CREATE TABLE {0} AS SELECT {1} FROM {2} WITH NO DATA; ALTER TABLE {0} {3}", staging_name(tracked.target), key,

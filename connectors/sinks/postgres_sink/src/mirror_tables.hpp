@@ -25,6 +25,7 @@ class MirrorTables final : public sql::MirrorTarget {
   void shorten_lock_waits() override { query("SET LOCAL lock_timeout = '200ms'"); }
   void check_deferred_constraints() override { query("SET CONSTRAINTS ALL IMMEDIATE; SET CONSTRAINTS ALL DEFERRED"); }
   [[nodiscard]] bool is_table_fault(const OutcomeError& error) const override;
+  [[nodiscard]] std::string cure(const OutcomeError& error) const override;
 
   [[nodiscard]] TargetName target_of(std::string_view schema, std::string_view table) override;
   [[nodiscard]] sql::TargetState inspect(const TargetName& target) override;

@@ -15,7 +15,7 @@ namespace {
 std::string key_list(const std::vector<sql::TrackedColumn>& columns) {
   std::string list;
   for (const sql::TrackedColumn& column : columns) {
-    if (column.key) append_item(list, checked_name(column.name));
+    if (column.key) append_item(list, checked_name(column.target_name()));
   }
   return list;
 }
@@ -37,13 +37,13 @@ std::string SchemaFollower::run() {
   // After the target was restored or migrated, its columns are found by name.
   const bool renumber = std::ranges::none_of(before_, &Tracked::number);
   for (Tracked& column : before_) {
-    if (renumber && attributes_.contains(column.name)) column.number = attributes_[column.name].number;
+    if (renumber && attributes_.contains(column.target_name())) column.number = attributes_[column.target_name()].number;
   }
   drop_columns();
   rename_columns();
   add_columns();
   for (Tracked& column : change_.after) {
-    const auto found = attributes_.find(column.name);
+    const auto found = attributes_.find(column.target_name());
     column.number = found == attributes_.end() ? 0 : found->second.number;
     if (column.number == 0 || found->second.generated) continue;
     if (const Tracked* const old = previous(column); old != nullptr && old->number != column.number && !(renumber && old->number == 0)) {
@@ -146,10 +146,15 @@ void SchemaFollower::drop_columns() {
 
 void SchemaFollower::rename_columns() {
   std::vector<std::pair<std::string, std::string>> renames;
-  for (const Tracked& column : change_.after) {
+  for (Tracked& column : change_.after) {
     const Tracked* const old = previous(column);
     const std::string name = old == nullptr ? "" : name_at_target(*old);
-    if (name.empty() || name == column.name || old->name == column.name) continue;
+    if (name.empty() || name == column.name) continue;
+    // The target's migration can be ahead of the events.
+    if (old->name == column.name || (name != old->name && !config_.create_tables)) {
+      column.alias = name;
+      continue;
+    }
     if (!config_.create_tables || change_.shared) {
       if (change_.refills && attributes_.contains(column.name)) continue;
       demand(fmt::format("the source renamed column {} to {}", quote(old->name), quote(column.name)),
@@ -164,7 +169,7 @@ void SchemaFollower::rename_columns() {
 
 void SchemaFollower::add_columns() {
   for (const Tracked& column : change_.after) {
-    if (attributes_.contains(column.name)) continue;
+    if (attributes_.contains(column.target_name())) continue;
     const std::string action = fmt::format("ADD {} {}", checked_name(column.name), resolve_type(sql_, column.type, column.modifier));
     if (config_.create_tables) {
       alter(action);
@@ -175,7 +180,7 @@ void SchemaFollower::add_columns() {
 }
 
 void SchemaFollower::retype_column(const Tracked& column) {
-  const Attribute target = attributes_[column.name];
+  const Attribute target = attributes_[column.target_name()];
   const std::string wanted = resolve_type(sql_, column.type, column.modifier);
   if (wanted == target.type) return;
   const Tracked* const old = previous(column);
@@ -189,12 +194,14 @@ void SchemaFollower::retype_column(const Tracked& column) {
   const bool rounds = rounds_silently({.type = static_cast<Oid>(source.number(0, 0)), .modifier = modifier},
                                       {.type = target.base_type, .modifier = target.modifier});
   if (!followed && !rounds) return;
-  const std::string action = fmt::format("ALTER {} TYPE {}", quote(column.name), wanted);
+  const std::string action = fmt::format("ALTER {} TYPE {}", quote(column.target_name()), wanted);
   if (!config_.create_tables) {
-    demand(fmt::format("column {} is {} at the source, but {} in table {}", quote(column.name), wanted, target.type, table_), action);
+    demand(fmt::format("column {} is {} at the source, but {} in table {}", quote(column.target_name()), wanted, target.type, table_),
+           action);
   }
-  if (!followed) lost_ = fmt::format("column {} was {} at the target, which rounds the source's values", quote(column.name), target.type);
-  alter_or_empty(fmt::format("{} USING {}::{}", action, quote(column.name), wanted), action + " USING NULL");
+  if (!followed)
+    lost_ = fmt::format("column {} was {} at the target, which rounds the source's values", quote(column.target_name()), target.type);
+  alter_or_empty(fmt::format("{} USING {}::{}", action, quote(column.target_name()), wanted), action + " USING NULL");
 }
 
 void SchemaFollower::follow_key() {
@@ -208,7 +215,7 @@ void SchemaFollower::follow_key() {
     if (column.key) old_key.insert(column.number);
   }
   const Rows indexes = sql_.query(R"(
-      SELECT (SELECT string_agg(n::text, ',' ORDER BY n) FROM unnest((indkey::int2[])[0:indnkeyatts - 1]) n), indimmediate, conname
+      SELECT (SELECT string_agg(n::text, ',' ORDER BY n) FROM unnest((indkey::int2[])[0:indnkeyatts - 1]) n), conname
       FROM pg_index LEFT JOIN pg_constraint ON conindid = indexrelid AND contype = 'p'
       WHERE indrelid = $1::regclass AND indisunique AND indisvalid AND indpred IS NULL)",
                                   {table_});
@@ -219,11 +226,11 @@ void SchemaFollower::follow_key() {
     const auto covers = [&](const std::set<std::int64_t>& numbers) {
       return indexes.view(i, 0) == fmt::to_string(fmt::join(numbers, ","));
     };
-    has_key = has_key || (covers(key) && indexes.flag(i, 1));
-    if (indexes.is_null(i, 2)) continue;
+    has_key = has_key || covers(key);
+    if (indexes.is_null(i, 1)) continue;
     has_primary_key = !may_alter || key == old_key || !covers(old_key);
     if (has_primary_key) continue;
-    alter("DROP CONSTRAINT " + quote(indexes.view(i, 2)));
+    alter("DROP CONSTRAINT " + quote(indexes.view(i, 1)));
     for (const Tracked& column : before_) {
       const std::string name = name_at_target(column);
       if (column.key && !name.empty() && !attributes_[name].identity) alter(fmt::format("ALTER {} DROP NOT NULL", quote(name)));
@@ -233,8 +240,7 @@ void SchemaFollower::follow_key() {
   const std::string action = fmt::format("ADD {} ({})", has_primary_key ? "UNIQUE" : "PRIMARY KEY", key_list(change_.after));
   if (!config_.create_tables || (!change_.refills && !before_.empty())) {
     throw ConnectorError("postgres.setup",
-                         fmt::format("the source's key is ({}), but table {} has no unique index on it that is not deferrable",
-                                     key_list(change_.after), table_),
+                         fmt::format("the source's key is ({}), but table {} has no unique index on it", key_list(change_.after), table_),
                          {.hint = fmt::format("Run ALTER TABLE {} {} on the target.", table_, action)});
   }
   alter_or_empty(action, action);

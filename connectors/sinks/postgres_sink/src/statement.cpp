@@ -58,10 +58,28 @@ const Column* writable_column(const TargetTable& table, const Field& field) {
   return column == nullptr || column->generated ? nullptr : column;
 }
 
+bool may_change_identity(const TargetTable& table, const RowChange& change, const Field& field) {
+  const Column* const column = table.column(field.name);
+  const bool is_fixed_key =
+      !change.changes_key && !change.match_whole_row && std::ranges::count(change.match, field.name, &Field::name) > 0;
+  return column != nullptr && column->identity_always && !is_fixed_key;
+}
+
+// UPDATE cannot assign a GENERATED ALWAYS identity column, and ON CONFLICT cannot use a deferrable key.
+bool needs_merge(const TargetTable& table, const RowChange& change) {
+  const bool upsert = change.operation == ChangeOperation::kUpsert;
+  if (!upsert && change.operation != ChangeOperation::kUpdate) return false;
+  return (upsert && table.has_deferrable_key()) ||
+         std::ranges::any_of(change.values, [&](const Field& field) { return may_change_identity(table, change, field); });
+}
+
 }  // namespace
 
-Statement::Statement(const TargetTable& table, const RowChange& change, bool fields_are_text) : fields_are_text_(fields_are_text) {
-  if (change.operation == ChangeOperation::kDelete) {
+Statement::Statement(const TargetTable& table, const RowChange& change, bool fields_are_text, bool mirrors)
+    : fields_are_text_(fields_are_text) {
+  if (mirrors && needs_merge(table, change)) {
+    build_merge(table, change);
+  } else if (change.operation == ChangeOperation::kDelete) {
     sql_ = fmt::format("DELETE FROM {} WHERE {}", table.own_rows(), condition(table, change));
     needs_row_ = change.match_whole_row;
   } else if (change.operation == ChangeOperation::kUpdate) {
@@ -100,12 +118,44 @@ void Statement::build_insert(const TargetTable& table, const RowChange& change) 
   sql_ += fmt::format(" ON CONFLICT ({}) DO {}{}", key, updates.empty() ? "NOTHING" : "UPDATE SET ", updates);
 }
 
+// The parts see the same rows, and at most one of them acts. A row whose identity changes is replaced.
+void Statement::build_merge(const TargetTable& table, const RowChange& change) {
+  std::string same_identity = "true";
+  std::string set;
+  std::string names;
+  std::string values;
+  for (std::size_t i = 0; i < change.values.size(); ++i) {
+    const Column* const column = writable_column(table, change.values[i]);
+    if (column == nullptr) continue;
+    append_item(names, column->quoted);
+    append_item(values, parameter(/*from_match=*/false, i, *column));
+    if (may_change_identity(table, change, change.values[i]))
+      same_identity += fmt::format(" AND {} = ${}", column->quoted, parameters_.size());
+    if (!column->identity_always) append_item(set, fmt::format("{} = ${}", column->quoted, parameters_.size()));
+  }
+  std::string all_names = names;
+  std::string all_values = values;
+  for (const auto& [name, column] : table.columns()) {
+    if (column.generated || std::ranges::count(change.values, name, &Field::name) > 0) continue;
+    append_item(all_names, column.quoted);
+    append_item(all_values, "removed." + column.quoted);
+  }
+  const std::string row = condition(table, change);
+  const std::string insert = fmt::format("INSERT INTO {}", table.sql_name());
+  sql_ = fmt::format("WITH removed AS (DELETE FROM {} WHERE {} AND NOT ({}) RETURNING *), ", table.own_rows(), row, same_identity);
+  sql_ += fmt::format("replaced AS ({} ({}) OVERRIDING SYSTEM VALUE SELECT {} FROM removed)", insert, all_names, all_values);
+  if (!set.empty()) sql_ += fmt::format(", updated AS (UPDATE {} SET {} WHERE {} AND {})", table.own_rows(), set, row, same_identity);
+  const std::string find = fmt::format("SELECT FROM {} WHERE {}", table.own_rows(), row);
+  needs_row_ = change.operation == ChangeOperation::kUpdate;
+  sql_ += needs_row_ ? ' ' + find
+                     : fmt::format(" {} ({}) OVERRIDING SYSTEM VALUE SELECT {} WHERE NOT EXISTS ({})", insert, names, values, find);
+}
+
 std::string Statement::assignments(const TargetTable& table, const RowChange& change) {
   std::string list;
   for (std::size_t i = 0; i < change.values.size(); ++i) {
     const Column* const column = writable_column(table, change.values[i]);
-    const bool new_key = change.changes_key && std::ranges::count(change.match, change.values[i].name, &Field::name) > 0;
-    if (column == nullptr || (column->identity_always && !new_key)) continue;
+    if (column == nullptr || column->identity_always) continue;
     append_item(list, fmt::format("{} = {}", column->quoted, parameter(/*from_match=*/false, i, *column)));
   }
   return list;

@@ -12,7 +12,8 @@ namespace sluice::postgres {
 class Statement {
  public:
   // With `fields_are_text`, a JSON string holds PostgreSQL's text format even for a json column.
-  Statement(const TargetTable& table, const RowChange& change, bool fields_are_text);
+  // With `mirrors`, identity columns and deferrable keys take the change's values too.
+  Statement(const TargetTable& table, const RowChange& change, bool fields_are_text, bool mirrors);
 
   // Points `row` at the change's parameter values. `scratch` holds those that need conversion.
   void bind(const RowChange& change, Tuple& row, std::vector<std::string>& scratch) const;
@@ -31,6 +32,7 @@ class Statement {
 
   [[nodiscard]] std::string parameter(bool from_match, std::size_t field, const Column& column);
   void build_insert(const TargetTable& table, const RowChange& change);
+  void build_merge(const TargetTable& table, const RowChange& change);
   [[nodiscard]] std::string assignments(const TargetTable& table, const RowChange& change);
   [[nodiscard]] std::string condition(const TargetTable& table, const RowChange& change);
 

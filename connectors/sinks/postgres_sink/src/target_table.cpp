@@ -66,13 +66,14 @@ TargetTable::TargetTable(Connection& sql, const SinkConfig& config, std::string_
 
 void TargetTable::load() {
   const Rows table = sql_.query(
-      "SELECT oid, relkind IN ('r', 'p') AND NOT relrowsecurity AND NOT relhasrules, relkind = 'r' FROM pg_class WHERE oid = "
-      "to_regclass($1)",
+      "SELECT oid, relkind IN ('r', 'p') AND NOT relrowsecurity AND NOT relhasrules, relkind = 'r', "
+      "  EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indimmediate) FROM pg_class c WHERE oid = to_regclass($1)",
       {sql_name_});
   exists_ = !table.empty();
   if (!exists_) return;
   own_rows_ = (table.flag(0, 2) ? "ONLY " : "") + sql_name_;
   supports_copy_ = table.flag(0, 1);
+  has_deferrable_key_ = table.flag(0, 3);
   primary_key_ = key_columns(sql_, static_cast<Oid>(table.number(0, 0)));
   const Rows rows = sql_.query(R"(
       SELECT attname, format_type(atttypid, atttypmod), typoutput::text, attgenerated <> '', attidentity = 'a'

@@ -44,6 +44,7 @@ class TargetTable {
   // The name for UPDATE, DELETE and TRUNCATE. It covers partitions, but not tables that inherit from this one.
   [[nodiscard]] const std::string& own_rows() const { return own_rows_; }
   [[nodiscard]] const std::map<std::string, Column, std::less<>>& columns() const { return columns_; }
+  [[nodiscard]] bool has_deferrable_key() const { return has_deferrable_key_; }
   [[nodiscard]] bool supports_copy() const { return supports_copy_; }
 
  private:
@@ -60,6 +61,7 @@ class TargetTable {
   std::string own_rows_;
   bool exists_ = false;
   bool supports_copy_ = false;
+  bool has_deferrable_key_ = false;
   std::map<std::string, Column, std::less<>> columns_;
   std::vector<std::string> primary_key_;
 };

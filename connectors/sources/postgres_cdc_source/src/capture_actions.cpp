@@ -49,6 +49,7 @@ std::vector<Key> requested_keys(const TableDefinition& table, JsonValue list) {
       key.emplace_back(value.text());
     }
   }
+  if (keys.size() > kQueuedKeysMax) reject_action(fmt::format("`keys` has more than {} keys", kQueuedKeysMax), "Leave `keys` out.");
   return keys;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "capture_status.hpp"
 
-#include <set>
+#include <algorithm>
 #include <tuple>
 
 #include <fmt/format.h>
@@ -28,7 +28,9 @@ TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& condi
         .code = problem.code, .subject = name.sql(), .severity = severity, .text = problem.text, .hint = problem.hint};
   };
   const bool needs_read = known ? known->has_work() : config_.snapshot && !view.state.table(oid);
-  TableStatus status{.name = name.label(), .state = "streaming", .lag_ms = 0};
+  // Changes are captured only once the slot exists.
+  const bool started = view.state.table(oid) != nullptr;
+  TableStatus status{.name = name.label(), .state = started ? "streaming" : "waiting", .lag_ms = 0};
   if (const auto lag = view.lags_ms.find(oid); lag != view.lags_ms.end()) status.lag_ms = lag->second;
   if (needs_read) {
     status.state = known && known->step != TableState::Step::kWaiting ? "snapshot" : "waiting";
@@ -72,6 +74,14 @@ void CaptureStatus::show(const View& view) {
     for (const auto& [oid, table] : view.state.capture->tables) {
       if (table->shape && !view.observation.tables.contains(oid)) add_table(oid);
     }
+  }
+  for (const auto& [entry, problem] : view.observation.warnings) {
+    const auto selected = [&](const auto& table) { return table.second->entry == entry; };
+    if (problem.code != "postgres.no_table" || cdc::NamePattern::parse(entry)->has_wildcard() ||
+        std::ranges::any_of(view.observation.tables, selected))
+      continue;
+    const std::string name = entry.find('.') == std::string::npos ? "public." + entry : entry;
+    tables.try_emplace(name, TableStatus{.name = name, .state = "held", .text = problem.text, .hint = problem.hint});
   }
   for (const auto& [key, condition] : conditions_) {
     if (!conditions.contains(key)) context_.clear_condition(key.first, key.second);

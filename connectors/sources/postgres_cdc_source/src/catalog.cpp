@@ -126,6 +126,18 @@ bool Catalog::is_empty(Oid partition) {
   }
 }
 
+bool Catalog::has_row_before(const std::string& sql_name, Oid table, std::uint32_t xid) {
+  try {
+    const Rows rows = sql_.query(fmt::format("SET LOCAL lock_timeout = '200ms'; SELECT xmin, tableoid FROM ONLY {} LIMIT 100", sql_name));
+    for (int i = 0; i < rows.size(); ++i) {
+      if (rows.number(i, 1) == table && static_cast<std::int32_t>(static_cast<std::uint32_t>(rows.number(i, 0)) - xid) < 0) return true;
+    }
+    return false;
+  } catch (const SqlError&) {
+    return false;
+  }
+}
+
 std::string row_filter(Connection& sql, const std::string& publication, Oid table) {
   if (PQserverVersion(sql.get()) < kRowFiltersVersion) return "true";
   // Publishing the table's schema overrides its filter.

@@ -30,6 +30,9 @@ class Catalog {
   void require_usable(const Observation& observation);
   // Whether the partition has never held a row that is still there. False if it is locked.
   [[nodiscard]] bool is_empty(Oid partition);
+  // Whether the table has a row that is older than the transaction `xid`. Only VACUUM FULL and CLUSTER keep such rows when they rewrite
+  // a table. It looks at the first rows only.
+  [[nodiscard]] bool has_row_before(const std::string& sql_name, Oid table, std::uint32_t xid);
 
   [[nodiscard]] const TableSelection& selection() const { return selection_; }
 

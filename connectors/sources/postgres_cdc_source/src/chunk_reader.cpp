@@ -138,7 +138,7 @@ class ChunkQuery {
       if (chunk_.kind == Chunk::Kind::kKeys && block.bytes() >= kRangeBytesMax && chunk_.keys.size() > 1) {
         throw ConnectorError("postgres.snapshot", "the rows are too large to read together");
       }
-      if (chunk_.kind != Chunk::Kind::kTable || block.bytes() < kBlockBytes) continue;
+      if (chunk_.kind != Chunk::Kind::kTable || (block.bytes() < kBlockBytes && block.size() < chunk_.rows_max)) continue;
       std::unique_lock lock(chunk_.mutex);
       chunk_.consumed.wait(lock, stop_, [this] { return chunk_.abandoned || chunk_.blocks.size() < kQueuedBlocksMax; });
       if (chunk_.abandoned || stop_.stop_requested()) return false;

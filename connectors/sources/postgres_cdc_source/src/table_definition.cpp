@@ -35,7 +35,7 @@ std::uint64_t signature_of(const std::vector<SourceColumn>& columns) {
 std::uint64_t TableDefinition::fingerprint_of_members(Oid newest) const {
   cdc::Fingerprint print;
   for (const Member& member : members) {
-    if (member.oid <= newest) print.add(member.oid).add(member.state);
+    if (member.oid <= newest) print.add(member.oid).add(member.state).add(member.filenode);
   }
   return print.value();
 }

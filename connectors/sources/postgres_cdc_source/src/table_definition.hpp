@@ -59,6 +59,7 @@ struct TableDefinition {
   struct Member {
     Oid oid = 0;
     std::string state;
+    Oid filenode = 0;
     bool new_is_harmless = true;  // it brought no rows
     std::string partition = {};   // its name, if it is one
   };

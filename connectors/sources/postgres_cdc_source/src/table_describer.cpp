@@ -22,6 +22,10 @@ bool has_identity(const ListedTable& table) {
   return table.identity == 'f' || has_identity_key(table);
 }
 
+std::string describe_level(const ListedTable& table, const ListedTable& level) {
+  return &level == &table ? "table " + table.name.sql() : fmt::format("partition {} of table {}", level.name.sql(), table.name.sql());
+}
+
 }  // namespace
 
 TableDefinition TableDescriber::describe(const ListedTable& table, const std::vector<ListedColumn>& columns,
@@ -42,7 +46,8 @@ TableDefinition TableDescriber::describe(const ListedTable& table, const std::ve
     const bool never_rewritten = partition->filenode == partition->name.oid;
     out.members.push_back(
         {.oid = partition->name.oid,
-         .state = fmt::format("{} {} {}", partition->attachment, partition->filenode, partition->identity),
+         .state = fmt::format("{} {}", partition->attachment, partition->identity),
+         .filenode = partition->filenode,
          .new_is_harmless = partition->kind == 'p' ? partition->born_as_partition : partition->born_as_partition && never_rewritten,
          .partition = partition->name.sql()});
   }
@@ -121,8 +126,9 @@ Problem TableDescriber::publishing_problem(const ListedTable& table) const {
   levels.push_back(&table);
   for (const ListedTable* const level : levels) {
     if (level->logged && level->kind != 'f') continue;
-    const std::string subject = level == &table ? "table " + name : fmt::format("partition {} of table {}", level->name.sql(), name);
-    return {"postgres.table", fmt::format("{} is UNLOGGED or foreign, so PostgreSQL does not log its changes", subject),
+
+    return {"postgres.table",
+            fmt::format("{} is UNLOGGED or foreign, so PostgreSQL does not log its changes", describe_level(table, *level)),
             fmt::format("Run ALTER TABLE {} SET LOGGED, or add {} to `exclude_tables`.", level->name.sql(), name)};
   }
   if (listing.publishes(table)) return {};
@@ -151,7 +157,8 @@ Problem TableDescriber::harm_of_publishing(const ListedTable& table, const std::
     const std::string name = level->name.sql();
     if (!has_identity(*level)) {
       return {"postgres.replica_identity",
-              fmt::format("table {} has no replica identity; PostgreSQL rejects UPDATE and DELETE on it while it is published", name),
+              fmt::format("{} has no replica identity; PostgreSQL rejects UPDATE and DELETE on it while it is published",
+                          describe_level(table, *level)),
               fmt::format("Add a primary key, or run ALTER TABLE {} REPLICA IDENTITY FULL.", name)};
     }
     for (const ListedColumn& column : columns) {
@@ -179,9 +186,8 @@ Problem TableDescriber::identity_problem(const ListedTable& table, const std::ve
     return {"postgres.replica_identity",
             fmt::format("the changes of table {} cannot identify their rows, because its partition {} has another replica identity", name,
                         partition->name.sql()),
-            fmt::format("Give {} a primary key and the default replica identity, or run ALTER TABLE ... REPLICA IDENTITY FULL on it and "
-                        "on each partition.",
-                        name)};
+            fmt::format("Run ALTER TABLE {} REPLICA IDENTITY FULL. A table and all its partitions need that, or one primary key.",
+                        has_identity(table) ? partition->name.sql() : name)};
   }
   for (const ListedColumn& column : columns) {
     if (column.generated == 0 || !has_identity_key(table) || !has_number(table.key, column.number) || publishes(table, column)) continue;

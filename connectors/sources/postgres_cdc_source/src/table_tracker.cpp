@@ -10,7 +10,6 @@ namespace {
 
 using Step = TableState::Step;
 
-constexpr std::size_t kQueuedKeysMax = 1000;
 constexpr std::size_t kQueuedKeyBytesMax = 64U << 10U;
 constexpr Duration kVisibilityWait{1'000};
 
@@ -93,6 +92,7 @@ void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, co
   const bool same = known->shape && *known->shape == table->shape && known->name == table->name;
   if (!same || !facts.definition) facts.valid_from = from.visibility.horizon();
   facts.definition = table;
+  facts.observed_xmin = from.visibility.xmin();
   if (same && known->entry == table->entry && known->legacy_version == table->legacy_version && known->partitions.empty()) return;
   state_.update(oid, [&](TableState& t) {
     t.name = table->name;
@@ -152,13 +152,28 @@ std::string TableTracker::unlogged_change(const TableState& known, const TableDe
   if (!std::ranges::all_of(known.partitions, [&](std::int64_t oid) { return has_member(table, oid); })) return "it lost a partition";
   const auto is_suspect = [&](const TableDefinition::Member& m) { return m.oid > known.shape->newest_member && !m.new_is_harmless; };
   const std::uint32_t truncated_by = facts_[known.name.oid].truncated_by;
-  if (std::ranges::none_of(table.members, is_suspect)) return table.unlogged_change(*known.shape, truncated_by);
+  if (table.unlogged_change(*known.shape, truncated_by).empty()) return "";
   // Partition managers create an empty table and attach it.
   TableDefinition checked = table;
   for (TableDefinition::Member& member : checked.members) {
     if (is_suspect(member) && std::ranges::count(known.partitions, member.oid) == 0) member.new_is_harmless = catalog_.is_empty(member.oid);
   }
+  excuse_vacuums(facts_[known.name.oid], checked);
   return checked.unlogged_change(*known.shape, truncated_by);
+}
+
+// Restores the old filenodes where the rewrite has demonstrably kept the rows.
+void TableTracker::excuse_vacuums(const Facts& facts, TableDefinition& table) {
+  if (!facts.definition) return;
+  const TableDefinition& before = *facts.definition;
+  if (table.shape.filenode != before.shape.filenode && catalog_.has_row_before(table.name.sql(), table.name.oid, facts.observed_xmin)) {
+    table.shape.filenode = before.shape.filenode;
+  }
+  for (TableDefinition::Member& member : table.members) {
+    const auto old = std::ranges::lower_bound(before.members, member.oid, {}, &TableDefinition::Member::oid);
+    if (old == before.members.end() || old->oid != member.oid || old->filenode == member.filenode) continue;
+    if (catalog_.has_row_before(member.partition, member.oid, facts.observed_xmin)) member.filenode = old->filenode;
+  }
 }
 
 void TableTracker::release(const TableState& table) {

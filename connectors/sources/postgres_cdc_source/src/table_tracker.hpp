@@ -10,6 +10,8 @@
 
 namespace sluice::postgres {
 
+inline constexpr std::size_t kQueuedKeysMax = 1000;
+
 // A Relation message, which describes a table as it was when the following changes were written.
 struct StreamedRelation {
   TableName name;
@@ -62,7 +64,8 @@ class TableTracker {
  private:
   struct Facts {
     std::shared_ptr<const TableDefinition> definition;
-    std::uint64_t valid_from = 0;  // an LSN
+    std::uint64_t valid_from = 0;     // an LSN
+    std::uint32_t observed_xmin = 0;  // of the last observation that showed `definition`
     std::uint64_t required_revision = 0;
     std::optional<Transaction> last_relation;
     std::uint32_t truncated_by = 0;
@@ -74,6 +77,7 @@ class TableTracker {
   void apply(const Observation& observation);
   void compare(const TableState& known, const std::shared_ptr<const TableDefinition>& table, const Observation& from);
   [[nodiscard]] std::string unlogged_change(const TableState& known, const TableDefinition& table);
+  void excuse_vacuums(const Facts& facts, TableDefinition& table);
   void adopt(const std::shared_ptr<const TableDefinition>& table, const Observation& from);
   void release(const TableState& table);
   [[nodiscard]] std::optional<Numbers> identify_columns(const StreamedRelation& relation, Transaction transaction, Shape& shape);

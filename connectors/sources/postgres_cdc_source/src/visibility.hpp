@@ -28,6 +28,8 @@ class Visibility {
 
   [[nodiscard]] bool sees(Transaction transaction) const;
   [[nodiscard]] bool sees_all(const std::vector<Transaction>& transactions) const;
+  // Every transaction that ends later has this id or a newer one.
+  [[nodiscard]] std::uint32_t xmin() const { return xmin_; }
   // Every visible transaction commits before this LSN.
   [[nodiscard]] std::uint64_t horizon() const { return horizon_; }
 
@@ -36,6 +38,7 @@ class Visibility {
 
   std::uint64_t replayed_ = 0;  // set on a standby, whose snapshots do not list the running transactions
   std::uint64_t horizon_ = 0;
+  std::uint32_t xmin_ = 0;
   std::uint32_t xmax_ = 0;
   std::vector<std::uint32_t> running_;
 };
