@@ -181,6 +181,8 @@ std::span<const ErrorInfo> outcome_codes() {
       {"http.item", kInvalidInput, "The back end rejected one record of a batch. The message gives its reason."},
       {"http.no_payload", kInvalidInput, "A record without payload cannot be sent in this mode."},
       {"http.unreadable_items", kRetry, "The per-item results in the response could not be parsed as configured."},
+      {"mirror.compare", kInvalidInput,
+       "`sluice mirror` cannot read a table, or the action's arguments are invalid. The message says why."},
       {"mirror.header", kInvalidInput, "A change event's sluice.table header cannot be read. Check that no transform changes it."},
       {"mirror.held", kRetry, "The target rejects a table's changes. They wait in sluice_held and are retried; the other tables go on."},
       {"mirror.incomplete", kRetry, "A mirrored table lacks rows or values. Run `sluice connector snapshot` for it."},

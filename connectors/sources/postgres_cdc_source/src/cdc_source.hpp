@@ -7,6 +7,7 @@
 #include <sluice/plugin.hpp>
 
 #include "capture_session.hpp"
+#include "connectors/lib/compare/actions.hpp"
 
 namespace sluice::postgres {
 
@@ -23,6 +24,10 @@ class CdcSource final : public Source {
       {"snapshot", "Reads a table, or some of its rows, again.", ActionKind::kInstance, true},
       {"position", "Tells how far the log has the server's transactions.", ActionKind::kInstance, false},
       {"tables", "Lists the captured tables and their columns.", ActionKind::kInstance, false},
+      compare::kDescribe,
+      compare::kScan,
+      compare::kFind,
+      compare::kSequences,
   });
 
   CdcSource(Config config, Context& context);
@@ -34,6 +39,7 @@ class CdcSource final : public Source {
   void pause() override { disconnect(); }
   void close() override { disconnect(); }
   std::string act(const ActionRequest& request);
+  static std::string act_detached(const Config& given, Context& context, const ActionRequest& request);
 
  private:
   void check_server();
