@@ -9,6 +9,7 @@
 
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/cluster.hpp"
+#include "runtime/app/commands/mirror/mirror.hpp"
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/app/commands/online/online_definitions.hpp"
 #include "runtime/app/commands/online/online_reload.hpp"
@@ -320,6 +321,25 @@ void add_reload_commands(CLI::App& app, CommandLine& line) {
   purge->add_flag("--yes", confirmed, "Delete them; without this flag they are only listed");
 }
 
+void add_mirror_commands(CLI::App& app, CommandLine& line) {
+  CLI::App& group = add_group(app, "mirror", "Verify, repair and cut over to a database mirror");
+  auto& mirror = line.make<MirrorOptions>();
+  CLI::App* verify =
+      add_remote_command(group, line, "verify", "Compare mirrored tables with their source; exit with 1 unless all are equal",
+                         [&](const Console& c) { return mirror_verify(c, line.server, mirror); });
+  CLI::App* sequences = add_remote_command(group, line, "sequences", "Advance the target's sequences to the source's",
+                                           [&](const Console& c) { return mirror_sequences(c, line.server, mirror); });
+  for (CLI::App* command : {verify, sequences}) {
+    command->add_option("SOURCE", mirror.source, "The source connector's key")->required();
+    command->add_option("SINK", mirror.sink, "The sink connector's key")->required();
+    command->add_option("TABLE", mirror.tables, "Source tables, as SCHEMA.TABLE or TABLE; default all");
+  }
+  verify->add_flag("--repair", mirror.repair, "Copy the differing rows again, then verify again");
+  verify->add_option("--timeout", mirror.timeout_seconds, "Seconds to wait for a mirror that is behind and makes no progress")
+      ->capture_default_str()
+      ->check(CLI::Range(1, 86'400));
+}
+
 }  // namespace
 
 void add_online_commands(CLI::App& app, CommandLine& line) {
@@ -331,6 +351,7 @@ void add_online_commands(CLI::App& app, CommandLine& line) {
   add_definition_commands(*app.get_subcommand("connector"), line);
   add_dead_letter_commands(app, line);
   add_reload_commands(app, line);
+  add_mirror_commands(app, line);
 }
 
 }  // namespace sluice::app

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "runtime/api/http/errc.hpp"
+#include "runtime/app/commands/mirror/remote_mirror.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/app/commands/table.hpp"
+
+namespace sluice::app {
+
+namespace json = boost::json;
+
+namespace {
+
+Result<void> advance_sequences(const RemoteMirror& mirror, const MirroredTable& table, json::array& changes) {
+  SLUICE_TRY(const auto source, mirror.act(mirror::Side::kSource, "sequences", table.arguments()));
+  const json::array& sequences = array_field(source, "sequences");
+  if (sequences.empty()) return {};
+  json::object arguments = table.arguments();
+  arguments["sequences"] = sequences;
+  SLUICE_TRY(const auto target, mirror.act(mirror::Side::kTarget, "set_sequences", arguments));
+  const json::array& results = array_field(target, "sequences");
+  if (results.size() != sequences.size()) return fail(http::Errc::kProtocol, "the response to action set_sequences is incomplete");
+  for (std::size_t i = 0; i < sequences.size(); ++i) {
+    json::object change{{"table", table.label()}, {"source", value_field(sequences[i], "last_value")}};
+    for (const char* name : {"column", "name", "result", "before", "after", "problem"}) change[name] = value_field(results[i], name);
+    changes.push_back(std::move(change));
+  }
+  return {};
+}
+
+std::string sequences_text(const json::array& changes) {
+  if (changes.empty()) return "No mirrored column has a sequence.\n";
+  Table table({"TABLE", "COLUMN", "SOURCE", "TARGET BEFORE", "TARGET NOW", "RESULT"});
+  for (const json::value& change : changes) {
+    const std::string result = text_field(change, "result");
+    table.add({text_field(change, "table"), text_field(change, "column"), text_field(change, "source"), text_field(change, "before"),
+               text_field(change, "after"), result == "failed" ? "failed: " + text_field(change, "problem") : result});
+  }
+  return table.text();
+}
+
+}  // namespace
+
+Result<ExitCode> mirror_sequences(const Console& console, const ServerOptions& server, const MirrorOptions& options) {
+  SLUICE_TRY(const RemoteMirror mirror, RemoteMirror::open(server, options));
+  SLUICE_TRY(const auto tables, mirror.tables());
+  json::array changes;
+  for (const MirroredTable& table : tables) {
+    if (const Result<void> done = advance_sequences(mirror, table, changes); !done) {
+      changes.push_back(json::object{{"table", table.label()}, {"result", "failed"}, {"problem", done.error().message()}});
+    }
+  }
+  const bool ok = std::ranges::none_of(changes, [](const json::value& change) { return raw_field(change, "result") == "failed"; });
+  const std::string text = sequences_text(changes);
+  console.print_result(json::object{{"source", options.source}, {"sink", options.sink}, {"ok", ok}, {"sequences", std::move(changes)}},
+                       text);
+  return ok ? ExitCode::kOk : ExitCode::kFailure;
+}
+
+}  // namespace sluice::app
