@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cdc_source.hpp"
 
+#include <thread>
+
 #include <sluice/json_document.hpp>
 
 #include "database.hpp"
@@ -98,23 +100,55 @@ class Cdc : public ::testing::Test {
   std::optional<std::string> state_;
 };
 
-TEST_F(Cdc, AnInterruptedSnapshotRestartsOnlyTheUnfinishedTable) {
-  db_("CREATE TABLE u AS TABLE t; ALTER TABLE u REPLICA IDENTITY FULL; CREATE PUBLICATION p FOR TABLE t, u");
-  ASSERT_EQ(open(kPublished), "");
-  EXPECT_EQ(take(5).back(), R"(public.u r {"n":1})");
-  db_("INSERT INTO t VALUES (3); INSERT INTO u VALUES (3); DELETE FROM u WHERE n = 1");
-  ASSERT_EQ(open(kPublished), "");
-  EXPECT_EQ(take(1), Lines{"public.u t null"});
-  db_("INSERT INTO u VALUES (4)");
-  EXPECT_EQ(take(4), (Lines{R"(public.u r {"n":2})", R"(public.u r {"n":3})", R"(public.t c {"n":3})", R"(public.u c {"n":4})"}));
+TEST_F(Cdc, AnInterruptedSnapshotResumesAfterItsLastChunk) {
+  db_("INSERT INTO t VALUES (3), (4), (5)");
+  const std::string in_pairs = fmt::format(R"({}, "snapshot_chunk_rows": 2)", kTableT);
+  ASSERT_EQ(open(in_pairs), "");
+  EXPECT_EQ(take(4).back(), R"(public.t r {"n":3})");
+  db_("DELETE FROM t WHERE n = 4");
+  ASSERT_EQ(open(in_pairs), "");
+  EXPECT_EQ(take(4), (Lines{"public.t d null", "public.t tombstone null", R"(public.t r {"n":3})", R"(public.t r {"n":5})"}));
 }
 
-TEST_F(Cdc, ATableRewrittenDuringTheSnapshotIsReadAgain) {
+TEST_F(Cdc, AnInterruptedTableWithoutAKeyStartsAgain) {
+  db_("ALTER TABLE t DROP CONSTRAINT t_pkey, REPLICA IDENTITY FULL");
   ASSERT_EQ(open(), "");
-  take_until([&](const Lines&) { return state_.has_value(); });
-  db_("ALTER TABLE t ALTER n TYPE bigint");
-  EXPECT_THAT(problem(source().poll().failure), HasSubstr("rewritten"));
-  EXPECT_EQ(take(3).back(), R"(public.t r {"n":2})");
+  take(2);
+  db_("INSERT INTO t VALUES (3); DELETE FROM t WHERE n = 1");
+  ASSERT_EQ(open(), "");
+  EXPECT_EQ(take(3), (Lines{"public.t t null", R"(public.t r {"n":2})", R"(public.t r {"n":3})"}));
+  EXPECT_EQ(catch_up(), Lines{});
+}
+
+TEST_F(Cdc, ARewrittenTableIsReadAgainAndEndsWithAMarker) {
+  ASSERT_EQ(open(), "");
+  take(3);
+  db_("ALTER TABLE t ALTER n TYPE bigint USING n * 10");
+  EXPECT_EQ(take(4), (Lines{"public.t t null", R"(public.t r {"n":10})", R"(public.t r {"n":20})", "public.t tombstone null"}));
+}
+
+// The commit is in the stream, but no snapshot sees it until the missing standby is given up.
+TEST_F(Cdc, ASnapshotWaitsForAStreamedTransactionThatIsNotVisibleYet) {
+  const auto set_standby = [&](const char* name) {
+    db_(fmt::format("ALTER SYSTEM SET synchronous_standby_names = '{}'", name));
+    db_("SELECT pg_reload_conf()");
+    db_.await(fmt::format("current_setting('synchronous_standby_names') = '{}'", name));
+  };
+  ASSERT_EQ(open(), "");
+  take(3);
+  set_standby("absent");
+  // The checkpointer applies the setting a moment after the sessions do.
+  db_("CHECKPOINT");
+  std::jthread writer([] { Client()("DELETE FROM t WHERE n = 1"); });
+  EXPECT_EQ(take(2).front(), "public.t d null");
+  ASSERT_EQ(open(), "");
+  EXPECT_EQ(problem(source().act("snapshot", R"({"table": "public.t"})").failure), "");
+  int polls = 0;
+  EXPECT_THAT(take_until([&](const Lines&) { return ++polls > 30; }), ::testing::Each("public.t t null"));
+  set_standby("");
+  const Lines events = take_until([](const Lines& taken) { return !taken.empty() && taken.back() == "public.t tombstone null"; });
+  EXPECT_THAT(events, ::testing::Contains(R"(public.t r {"n":2})"));
+  EXPECT_THAT(events, ::testing::Not(::testing::Contains(R"(public.t r {"n":1})")));
 }
 
 TEST_F(Cdc, ANewTableGetsASnapshotWithItsRowFilterAndColumnList) {
@@ -123,7 +157,7 @@ TEST_F(Cdc, ANewTableGetsASnapshotWithItsRowFilterAndColumnList) {
   take(3);
   db_("CREATE TABLE u (n int PRIMARY KEY, hidden text); INSERT INTO u TABLE t; ALTER PUBLICATION p ADD TABLE u (n) WHERE (n > 1)");
   db_("INSERT INTO u VALUES (3); INSERT INTO t VALUES (3)");
-  EXPECT_EQ(take(4), (Lines{"public.u t null", R"(public.u r {"n":2})", R"(public.u r {"n":3})", R"(public.t c {"n":3})"}));
+  EXPECT_EQ(take(4), (Lines{R"(public.t c {"n":3})", "public.u t null", R"(public.u r {"n":2})", R"(public.u r {"n":3})"}));
 }
 
 TEST_F(Cdc, AKeyChangeIsADeleteATombstoneAndACreate) {

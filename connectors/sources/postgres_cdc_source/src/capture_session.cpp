@@ -13,6 +13,7 @@ constexpr Duration kBacklogWait{2'000};
 constexpr Duration kSnapshotPollInterval{2};
 constexpr Duration kHurryInterval{20};
 constexpr Duration kStatusInterval{1'000};
+constexpr std::size_t kStreamShareMessages = 30'000;
 constexpr std::uint64_t kCheckSpacingNs = 100'000'000;
 constexpr std::string_view kUndefinedObject = "42704";
 
@@ -134,26 +135,30 @@ void CaptureSession::read_stream(const PollRequest& request) {
   // Skipped changes never fill a batch.
   while (!outbox.fills(request) && context_.monotonic_ns() < backlog_deadline) {
     context_.throw_if_cancelled();
-    if (reader_.between_transactions() && work_between_transactions()) continue;
+    if (reader_.between_transactions() && work_between_transactions()) {
+      stream_share_ = kStreamShareMessages;
+      continue;
+    }
     const bool has_news =
         !outbox.empty() || state_.capture->revision != checkpoint_revision_ || (wanted_lsn_ != 0 && state_.position.lsn >= wanted_lsn_);
     std::uint64_t deadline = has_news ? 0 : request.wait_until_ns;
     // More is certain to follow during the initial backlog, so wait for a full batch.
     if (state_.position.lsn < backlog_end_ && !outbox.in_flight()) deadline = backlog_deadline;
     const bool behind = state_.position.lsn < awaited_lsn();
-    std::uint64_t wake = deadline;
+    std::uint64_t wake = stream_share_ > 0 ? 0 : deadline;
     if (snapshots_.active() || behind)
-      wake = std::min(deadline, deadline_after(context_, snapshots_.active() ? kSnapshotPollInterval : kHurryInterval));
+      wake = std::min(wake, deadline_after(context_, snapshots_.active() ? kSnapshotPollInterval : kHurryInterval));
     if (reader_.between_transactions() && snapshots_.pauses_stream()) {
       context_.wait_until_ns(wake);
     } else if (const auto bytes = stream_->read(wake)) {
       pgoutput::Message message = pgoutput::decode(*bytes);
       std::visit(reader_, message);
+      if (stream_share_ > 0) --stream_share_;
       continue;
     } else if (behind) {
       hurry_stream();
     }
-    if (context_.monotonic_ns() >= deadline) break;
+    if (std::exchange(stream_share_, 0) == 0 && context_.monotonic_ns() >= deadline) break;
   }
   // The reader threads do not wake the host.
   if (snapshots_.active()) context_.wake();
@@ -163,7 +168,7 @@ bool CaptureSession::work_between_transactions() {
   // Events of an earlier connection can lie anywhere in the backlog, and sinks skip an event that does not follow them.
   if (state_.position.lsn < backlog_end_) return false;
   tracker_.advance();
-  return snapshots_.step(progress_.stored.capture->revision);
+  return stream_share_ == 0 && snapshots_.step(progress_.stored.capture->revision);
 }
 
 std::uint64_t CaptureSession::awaited_lsn() const {

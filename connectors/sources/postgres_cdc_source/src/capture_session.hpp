@@ -58,6 +58,7 @@ class CaptureSession {
   ChangeReader reader_;
   std::optional<ReplicationStream> stream_;
 
+  std::size_t stream_share_ = 0;   // how many waiting messages are read before the next block of a snapshot
   std::uint64_t backlog_end_ = 0;  // the end of the WAL at the start
   std::uint64_t wanted_lsn_ = 0;   // see catch_up
   std::uint64_t flushed_for_lsn_ = 0;

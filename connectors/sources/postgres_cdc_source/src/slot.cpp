@@ -51,7 +51,9 @@ Connection& Slot::replication() {
     // Managed services grant replication through roles of their own, so pg_roles cannot tell.
     return replication_ ? *replication_ : replication_.emplace(config_, context_, Connection::Kind::kReplication, sql_.same_server());
   } catch (const ConnectorError& error) {
-    throw_server_setup(error.what(), fmt::format("Run ALTER ROLE {} REPLICATION, and check max_wal_senders.", quote(PQuser(sql_.get()))));
+    throw_server_setup(error.what(),
+                       fmt::format("Run ALTER ROLE {} REPLICATION, and check max_wal_senders. Connect directly, not through a pooler.",
+                                   quote(PQuser(sql_.get()))));
   }
 }
 

@@ -49,7 +49,7 @@ void Snapshots::interrupt(Oid table) {
   running_.erase(table);
   const auto known = state_.table(table);
   if (known && known->step == TableState::Step::kReading && known->shape->key.empty()) {
-    tracker_.reread(table, known->reason, /*requested=*/true, /*drops=*/true);
+    tracker_.restart_keyless(table);
   }
 }
 

@@ -46,8 +46,7 @@ void TableTracker::start(Observation first, bool reloads) {
     if (!table->shape) {
       state_.edit().tables.erase(oid);
     } else if (table->step == Step::kReading && table->shape->key.empty()) {
-      // The changes that were held back during the interrupted read are gone.
-      reread(oid, table->reason, /*requested=*/true, /*drops=*/true);
+      restart_keyless(oid);
     }
   }
 }
@@ -304,6 +303,13 @@ void TableTracker::reread(Oid table, const std::string& reason, bool requested, 
     state_.edit();
   }
   facts_[table].required_revision = state_.capture->revision;
+}
+
+// The changes that were held back during the read are gone, so later ones would not find their rows. With whole transactions the stream
+// has paused instead, and the mirror's old rows must keep up with the other tables.
+void TableTracker::restart_keyless(Oid table) {
+  const auto known = state_.table(table);
+  reread(table, known->reason, /*requested=*/true, /*drops=*/!(config_.whole_transactions && known->reload));
 }
 
 void TableTracker::reread_rows(Oid table, std::vector<Key> keys, bool requested) {

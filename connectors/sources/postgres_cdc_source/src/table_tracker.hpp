@@ -52,6 +52,8 @@ class TableTracker {
   // Schedules a snapshot, or reports the need for one if `snapshot` is off and the user has not `requested` it. With `drops`, the table's
   // changes are not sent until it begins.
   void reread(Oid table, const std::string& reason, bool requested = false, bool drops = false);
+  // Schedules the interrupted snapshot of a table without a key again.
+  void restart_keyless(Oid table);
   // Schedules a read of single rows.
   void reread_rows(Oid table, std::vector<Key> keys, bool requested = false);
 
