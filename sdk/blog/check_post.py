@@ -23,7 +23,7 @@ from pathlib import Path
 COMMAND_TIMEOUT_S = 300
 END_OF_COMMAND = "=end-of-command="
 TERMINALS = "/tmp/.terminals"
-BLOCK_MARKS = ("file", "edit", "excerpt", "settles", "exit", "quiet", "terminal", "varies like", "varies", "not run")
+BLOCK_MARKS = ("file", "edit", "excerpt", "settles", "exit", "quiet", "terminal", "varies like", "varies", "optional", "not run")
 HIDDEN_STEPS = ("run", "wait", "ctrl-c", "screenshot", "note")
 COMMENT = re.compile(rf"<!--\s*({'|'.join(BLOCK_MARKS + HIDDEN_STEPS)})(?::\s*|\s+|(?=-->))(.*?)\s*-->", re.DOTALL)
 TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?Z?")
@@ -149,6 +149,8 @@ def mask_named(lines: list[str], name: str) -> list[str]:
 
 def normalize(lines: list[str], marks: dict[str, str]) -> list[str]:
     """Masks what differs between runs, and collapses runs of spaces."""
+    if "optional" in marks:
+        lines = [line for line in lines if not re.search(marks["optional"], line)]
     for name in filter(None, marks.get("varies", "").split(",")):
         lines = mask_named(lines, name.strip())
     if "varies like" in marks:

@@ -32,6 +32,8 @@ class Comparison(unittest.TestCase):
             (table, [table[0], "a  no route  6", "", "retries  3"], {"varies": "LAST ERROR, retries"}, False),
             (["id 1f, 3 rows"], ["id e0, 3 rows"], {"varies like": r"id \w+"}, True),
             (["id 1f, 3 rows"], ["id e0, 4 rows"], {"varies like": r"id \w+"}, False),
+            (["done"], ["10%", "done"], {"optional": "%$"}, True),
+            (["done"], ["10%", "failed", "done"], {"optional": "%$"}, False),
             (["b", "a"], ["a", "b", "c"], {"terminal": "t"}, True),
             (["b", "d"], ["a", "b", "c"], {"terminal": "t"}, False),
         ]:
