@@ -37,14 +37,16 @@ std::vector<ColumnDescription> describe_columns(std::string_view source_columns)
   std::vector<ColumnDescription> columns;
   JsonDocument document;
   for (const JsonValue entry : source_columns.empty() ? JsonValue() : document.parse(source_columns)) {
-    std::vector<JsonValue> items;  // type, modifier, is key
+    std::vector<JsonValue> items;  // type, modifier, is key, base type, base modifier
     for (const JsonValue item : entry) items.push_back(item);
-    items.resize(3);
+    items.resize(5);
     columns.push_back({.name = std::string(entry.key()),
                        .type = postgres_column_type(items[0].text()),
                        .key = items[2].as_int64() == 1,
                        .native_type = std::string(items[0].text()),
-                       .native_modifier = std::string(items[1].text())});
+                       .native_modifier = std::string(items[1].text()),
+                       .base_type = std::string(items[3].text()),
+                       .base_modifier = std::string(items[4].text())});
   }
   return columns;
 }

@@ -30,18 +30,34 @@ void append_value(ColumnType type, std::string_view text, std::string& out) {
   }
 }
 
+// The header's items for the built-in type under a domain or an array of domains. Empty for other types.
+std::string base_type_items(Connection& catalog, Oid type) {
+  const Rows base = catalog.query(R"(
+      WITH RECURSIVE base AS (
+        SELECT $1::oid AS oid, -1 AS modifier, false AS in_array
+        UNION ALL
+        SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod), in_array OR typtype <> 'd'
+        FROM base JOIN pg_type USING (oid) WHERE oid >= $2 AND (typtype = 'd' OR typoutput = 'array_out'::regproc))
+      SELECT CASE WHEN in_array THEN typarray ELSE oid END, modifier
+      FROM base JOIN pg_type USING (oid) WHERE oid < $2 AND (typarray <> 0 OR NOT in_array))",
+                                  {std::to_string(type), std::to_string(kFirstUnstableOid)});
+  return base.empty() ? "" : fmt::format(",{},{}", base.view(0, 0), base.view(0, 1));
+}
+
 }  // namespace
 
 RowFormat::RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog) {
   std::string entries;
   for (const SourceColumn& column : columns) {
     std::string type = std::to_string(column.type);
+    std::string base;
     if (column.type >= kFirstUnstableOid) {
+      base = base_type_items(catalog, column.type);
       const Rows name = catalog.query("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1", {type});
       type = json_string(name.empty() ? "text" : name.view(0, 0));
     }
     labels_.push_back(json_string(column.name) + ':');
-    append_item(entries, fmt::format("{}[{},{},{:d}]", labels_.back(), type, column.modifier, column.key), ",");
+    append_item(entries, fmt::format("{}[{},{},{:d}{}]", labels_.back(), type, column.modifier, column.key, base), ",");
     has_key_ = has_key_ || column.key;
   }
   header_ = fmt::format("{{{}}}", entries);

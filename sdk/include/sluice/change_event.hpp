@@ -49,6 +49,9 @@ struct ColumnDescription {
   // The exact type, for a sink of the same database system. PostgreSQL gives a built-in OID or a qualified name, and atttypmod.
   std::string native_type = {};
   std::string native_modifier = {};
+  // For a domain over a built-in type, or an array of one: the built-in type that has the same values. Empty otherwise.
+  std::string base_type = {};
+  std::string base_modifier = {};
 };
 
 // Decodes ChangeEvent::source_columns. Returns no columns for an empty text. Throws RecordError if the text is not JSON.

@@ -51,7 +51,9 @@ const EventSource* MirrorTransaction::source_of(const Record& record) {
                               .name = std::move(column.name),
                               .type = std::move(column.native_type),
                               .modifier = std::move(column.native_modifier),
-                              .key = column.key});
+                              .key = column.key,
+                              .base_type = std::move(column.base_type),
+                              .base_modifier = std::move(column.base_modifier)});
   }
   source.info.has_column_ids = source.info.has_column_ids && source.info.column_ids.size() == source.columns.size();
   for (std::size_t i = 0; source.info.has_column_ids && i < source.columns.size(); ++i) source.columns[i].id = source.info.column_ids[i];

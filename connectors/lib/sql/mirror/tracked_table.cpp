@@ -37,9 +37,12 @@ constexpr auto kTrackedFlags = std::to_array<std::pair<std::string_view, bool Tr
 std::string TrackedTable::encode() const {
   std::string list;
   for (const TrackedColumn& c : columns) {
+    const std::string base =
+        c.base_type.empty() ? ""
+                            : fmt::format(R"(,"base_type":{},"base_modifier":{})", json_quote(c.base_type), json_quote(c.base_modifier));
     append_item(list,
-                fmt::format(R"({{"id":{},"name":{},"type":{},"modifier":{},"key":{},"number":{},"alias":{}}})", c.id, json_quote(c.name),
-                            json_quote(c.type), json_quote(c.modifier), c.key, c.number, json_quote(c.alias)),
+                fmt::format(R"({{"id":{},"name":{},"type":{},"modifier":{},"key":{},"number":{},"alias":{}{}}})", c.id, json_quote(c.name),
+                            json_quote(c.type), json_quote(c.modifier), c.key, c.number, json_quote(c.alias), base),
                 ",");
   }
   std::string out = fmt::format(R"({{"schema":{},"table":{},"version":{},"columns":[{}])", json_quote(target.schema),
@@ -67,7 +70,9 @@ TrackedTable TrackedTable::decode(std::string_view text) {
                              .modifier = std::string(column["modifier"].text()),
                              .key = column["key"].as_bool().value_or(false),
                              .number = column["number"].as_int64().value_or(0),
-                             .alias = std::string(column["alias"].text())});
+                             .alias = std::string(column["alias"].text()),
+                             .base_type = std::string(column["base_type"].text()),
+                             .base_modifier = std::string(column["base_modifier"].text())});
   }
   return table;
 }

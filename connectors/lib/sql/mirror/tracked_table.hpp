@@ -23,8 +23,10 @@ struct TrackedColumn {
   std::string type = {};  // ColumnDescription::native_type
   std::string modifier = {};
   bool key = false;
-  std::int64_t number = 0;  // identifies the target column; 0 if there is none
-  std::string alias = {};   // the target column's name, if the target's owner has renamed it
+  std::int64_t number = 0;     // identifies the target column; 0 if there is none
+  std::string alias = {};      // the target column's name, if the target's owner has renamed it
+  std::string base_type = {};  // of a domain
+  std::string base_modifier = {};
 
   [[nodiscard]] const std::string& target_name() const { return alias.empty() ? name : alias; }
 

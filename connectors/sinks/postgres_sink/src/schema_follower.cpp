@@ -12,6 +12,10 @@
 namespace sluice::postgres {
 namespace {
 
+std::string type_of(Connection& sql, const sql::TrackedColumn& column) {
+  return resolve_type(sql, column.type, column.modifier, column.base_type, column.base_modifier);
+}
+
 std::string key_list(const std::vector<sql::TrackedColumn>& columns) {
   std::string list;
   for (const sql::TrackedColumn& column : columns) {
@@ -87,7 +91,7 @@ void SchemaFollower::create() {
   }
   std::string columns;
   for (const Tracked& column : change_.after) {
-    append_item(columns, checked_name(column.name) + ' ' + resolve_type(sql_, column.type, column.modifier));
+    append_item(columns, checked_name(column.name) + ' ' + type_of(sql_, column));
   }
   if (const std::string key = key_list(change_.after); !key.empty()) append_item(columns, fmt::format("PRIMARY KEY ({})", key));
   // Workers that race to create a schema would get a unique violation.
@@ -170,7 +174,7 @@ void SchemaFollower::rename_columns() {
 void SchemaFollower::add_columns() {
   for (const Tracked& column : change_.after) {
     if (attributes_.contains(column.target_name())) continue;
-    const std::string action = fmt::format("ADD {} {}", checked_name(column.name), resolve_type(sql_, column.type, column.modifier));
+    const std::string action = fmt::format("ADD {} {}", checked_name(column.name), type_of(sql_, column));
     if (config_.create_tables) {
       alter(action);
     } else if (!before_.empty() && previous(column) == nullptr && !config_.ignore_unknown_fields) {
@@ -181,16 +185,17 @@ void SchemaFollower::add_columns() {
 
 void SchemaFollower::retype_column(const Tracked& column) {
   const Attribute target = attributes_[column.target_name()];
-  const std::string wanted = resolve_type(sql_, column.type, column.modifier);
+  const std::string wanted = type_of(sql_, column);
   if (wanted == target.type) return;
   const Tracked* const old = previous(column);
   // A type that the target's owner chose is kept as long as it stores the values exactly.
   const bool followed = old != nullptr && !change_.shared && (old->type != column.type || old->modifier != column.modifier) &&
-                        resolve_type(sql_, old->type, old->modifier) == target.type;
+                        type_of(sql_, *old) == target.type;
   const Rows source = sql_.query(
       "SELECT CASE WHEN typoutput = 'array_out'::regproc THEN typelem ELSE oid END FROM pg_type WHERE oid = to_regtype($1)", {wanted});
   int modifier = -1;
-  std::from_chars(column.modifier.data(), column.modifier.data() + column.modifier.size(), modifier);
+  const std::string& digits = column.base_type.empty() ? column.modifier : column.base_modifier;
+  std::from_chars(digits.data(), digits.data() + digits.size(), modifier);
   const bool rounds = rounds_silently({.type = static_cast<Oid>(source.number(0, 0)), .modifier = modifier},
                                       {.type = target.base_type, .modifier = target.modifier});
   if (!followed && !rounds) return;

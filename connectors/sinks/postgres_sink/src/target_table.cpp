@@ -38,12 +38,14 @@ std::string checked_name(std::string_view name) {
 }
 
 // Type names come from the server, never from the record.
-std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier) {
+std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier, const std::string& base_type,
+                         const std::string& base_modifier) {
   const bool built_in = !native_type.empty() && native_type.size() < 6 && native_type.find_first_not_of("0123456789") == std::string::npos;
   const Rows known = sql.query(fmt::format("SELECT format_type(oid, $2) FROM pg_type WHERE typtype <> 'p' AND {} = $1",
                                            built_in ? "oid" : "format('%s.%I', typnamespace::regnamespace, typname)"),
                                {native_type, native_modifier});
-  return known.empty() ? "text" : known.text(0, 0);
+  if (!known.empty()) return known.text(0, 0);
+  return base_type.empty() ? "text" : resolve_type(sql, base_type, base_modifier);
 }
 
 void refuse_source_table(std::string_view sql_name) {
@@ -104,7 +106,7 @@ void TargetTable::require_exists() const {
 std::string TargetTable::define(const Field& field, const std::vector<ColumnDescription>& source_columns) {
   std::string type(field.name == config_.payload_column ? "jsonb" : inferred_type(field.value));
   if (const auto source = std::ranges::find(source_columns, field.name, &ColumnDescription::name); source != source_columns.end()) {
-    type = resolve_type(sql_, source->native_type, source->native_modifier);
+    type = resolve_type(sql_, source->native_type, source->native_modifier, source->base_type, source->base_modifier);
   }
   return fmt::format("{} {}", checked_name(field.name), type);
 }

@@ -20,7 +20,8 @@ using sql::Column, sql::ColumnKind, sql::Field, sql::RowChange;
 // The quoted name. Throws RecordError if PostgreSQL would shorten it.
 [[nodiscard]] std::string checked_name(std::string_view name);
 // The target's spelling of a source column's type, or text if the target has no such type.
-[[nodiscard]] std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier);
+[[nodiscard]] std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier,
+                                       const std::string& base_type = {}, const std::string& base_modifier = {});
 [[noreturn]] void refuse_source_table(std::string_view sql_name);
 
 // The definition of one target table, and the DDL that adapts it to records.
