@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <bit>
 #include <cerrno>
 #include <chrono>
 
@@ -60,10 +61,11 @@ Connection::Connection(const ConnectionConfig& settings, const Context& context,
     throw_error();
   }
   interrupt_.emplace(context.stop(), mysql_get_socket(handle_.get()));
-  // A server can ignore the character set of the handshake. wait_timeout frees the locks of a frozen instance.
+  // A server can ignore the character set of the handshake.
   query(
       "SET NAMES utf8mb4, sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00', "
-      "autocommit = 1, completion_type = 0, sql_safe_updates = 0, wait_timeout = 60");
+      "autocommit = 1, completion_type = 0, sql_safe_updates = 0, wait_timeout = " +
+      std::to_string(kIdleSeconds));
   max_statement_bytes_ = std::stoull(query("SELECT @@max_allowed_packet").at(0).at(0)) - kPacketOverhead;
 }
 
@@ -100,13 +102,17 @@ void Connection::throw_error() const {
   const std::string text = fmt::format("{} (error {})", mysql_error(handle_.get()), code);
   if (is_record_fault_ != nullptr && is_record_fault_(code, mysql_sqlstate(handle_.get()))) reject_record(text);
   if (code >= CR_MIN_ERROR && code <= CR_MAX_ERROR) throw ConnectorError("mysql.connection", text);
-  throw ConnectorError("mysql.server", text);
+  throw ServerError(text, code, mysql_sqlstate(handle_.get()));
 }
 
 Connection::Rows Connection::query(std::string_view sql) {
   context_.throw_if_cancelled();
-  if (sql.size() > max_statement_bytes_)
-    reject_record(fmt::format("a row of {} bytes exceeds the server's max_allowed_packet", sql.size()));
+  if (sql.size() > max_statement_bytes_) {
+    refused_statement_ = true;
+    throw RecordError(
+        "mysql.record", fmt::format("a row of {} bytes exceeds the server's max_allowed_packet", sql.size()),
+        {.hint = fmt::format("Run SET GLOBAL max_allowed_packet = {} on the target.", std::bit_ceil(sql.size() + kPacketOverhead))});
+  }
   const CancellableCall call(context_);
   if (mysql_real_query(handle_.get(), sql.data(), sql.size()) != 0) throw_error();
   Rows rows;
@@ -119,6 +125,10 @@ Connection::Rows Connection::query(std::string_view sql) {
     for (unsigned i = 0; i < mysql_num_fields(result.get()); ++i) row.emplace_back(cells[i] != nullptr ? cells[i] : "", lengths[i]);
   }
   return rows;
+}
+
+bool Connection::needs_larger_packets() {
+  return refused_statement_ && !query("SELECT 1 FROM DUAL WHERE @@global.max_allowed_packet > @@session.max_allowed_packet").empty();
 }
 
 void Connection::append_literal(std::string_view text, std::string& sql) const {

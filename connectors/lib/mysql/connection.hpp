@@ -51,6 +51,23 @@ struct ConnectionConfig {
   }
 };
 
+// The server closes a connection that is idle for longer, which frees the locks of a frozen instance.
+inline constexpr int kIdleSeconds = 60;
+
+// An error response of the server.
+class ServerError : public ConnectorError {
+ public:
+  ServerError(std::string text, unsigned number, std::string sqlstate)
+      : ConnectorError("mysql.server", std::move(text)), number_(number), sqlstate_(std::move(sqlstate)) {}
+
+  [[nodiscard]] unsigned number() const { return number_; }
+  [[nodiscard]] std::string_view sqlstate() const { return sqlstate_; }
+
+ private:
+  unsigned number_;
+  std::string sqlstate_;
+};
+
 // A session in utf8mb4, UTC and strict mode. Cancellation interrupts every wait except a DNS lookup and a login over TLS.
 class Connection {
  public:
@@ -63,6 +80,8 @@ class Connection {
   Rows query(std::string_view sql);
   [[nodiscard]] std::uint64_t matched_rows() const { return mysql_affected_rows(handle_.get()); }
   [[nodiscard]] std::size_t max_statement_bytes() const { return max_statement_bytes_; }
+  // Whether a statement has been too large and the server's limit has been raised since. Only a new connection gets that limit.
+  [[nodiscard]] bool needs_larger_packets();
 
   // Escapes any bytes as a string literal.
   void append_literal(std::string_view text, std::string& sql) const;
@@ -94,6 +113,7 @@ class Connection {
   std::unique_ptr<MYSQL, Close> handle_;
   std::optional<std::stop_callback<Interrupt>> interrupt_;
   std::size_t max_statement_bytes_ = SIZE_MAX;
+  bool refused_statement_ = false;
 };
 
 [[nodiscard]] inline std::string quote_name(std::string_view name) {

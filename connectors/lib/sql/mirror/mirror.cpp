@@ -52,7 +52,10 @@ std::optional<Outcome> Mirror::attempt(Session& sql, Remedies& remedies,
     try {
       MirrorTransaction::Result result = work(transaction);
       for (const auto& [key, table] : result.tables) status_.show(key, table, result.event_times_us[key]);
-      return std::nullopt;
+      break;
+    } catch (const CommitFirst&) {
+      transaction.cut();
+      sql.rollback(/*first_attempt=*/true);
     } catch (const OutcomeError& error) {
       const bool again = transaction.remedy(error);
       const auto* const failure = dynamic_cast<const ConnectorError*>(&error);
@@ -66,25 +69,38 @@ std::optional<Outcome> Mirror::attempt(Session& sql, Remedies& remedies,
     }
     sql.query("BEGIN");
   }
+  sql.mirror()->committed();
+  return std::nullopt;
 }
 
 std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin, std::uint32_t end) {
+  while (true) {
+    Remedies remedies;
+    auto fault = write_until_cut(sql, offsets, batch, begin, end, remedies);
+    if (fault || remedies.cut == SIZE_MAX) return fault;
+    sql.query("BEGIN");
+  }
+}
+
+std::optional<Outcome> Mirror::write_until_cut(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin, std::uint32_t end,
+                                               Remedies& remedies) {
   const std::string topic = fmt::format("{}/{}", batch.stream(), batch.topic());
   // Records after the last commit marker wait in this queue, so that a source transaction can span batches and restarts.
   const std::string open = fmt::format("open transaction of {}/{}/{}", topic, batch.partition(), batch.incarnation());
-  Remedies remedies;
   return attempt(sql, remedies, [&](MirrorTransaction& transaction) {
     Progress progress = offsets.lock(sql);
     std::uint32_t first = begin;
     while (first < end && batch[first].offset() < progress.next_offset) ++first;
     std::uint32_t complete = end;
     while (complete > first && !transaction.ends_transaction(batch[complete - 1])) --complete;
-    const auto apply = [&](const Record& record) { transaction.apply(record, topic, progress.applied); };
+    const auto apply = [&](const Record& record) { return transaction.apply(record, topic, progress.applied); };
     if (complete > first) transaction.queues().take(open, SIZE_MAX, apply);
-    for (std::uint32_t i = first; i < complete; ++i) apply(batch[i]);
-    for (std::uint32_t i = complete; i < end; ++i) transaction.queues().push(open, batch[i]);
+    std::uint32_t next = first;
+    while (next < complete && apply(batch[next])) ++next;
+    const bool is_cut = next < complete;
+    for (; !is_cut && next < end; ++next) transaction.queues().push(open, batch[next]);
     MirrorTransaction::Result result = transaction.finish();
-    progress.next_offset = std::max(progress.next_offset, batch[end - 1].offset() + 1);
+    progress.next_offset = std::max(progress.next_offset, is_cut ? batch[next].offset() : batch[end - 1].offset() + 1);
     offsets.commit(sql, progress);
     if (complete < end) {
       open_since_ns_[topic] = context_.monotonic_ns();

@@ -36,6 +36,9 @@ class Mirror {
   void refresh_status();
 
  private:
+  // Like write, but stops at Remedies::cut.
+  [[nodiscard]] std::optional<Outcome> write_until_cut(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin,
+                                                       std::uint32_t end, Remedies& remedies);
   // Runs `work`, which commits, until it succeeds or no table is to blame.
   [[nodiscard]] std::optional<Outcome> attempt(Session& sql, Remedies& remedies,
                                                const std::function<MirrorTransaction::Result(MirrorTransaction&)>& work);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <exception>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +14,12 @@ namespace sluice::sql {
 
 inline constexpr std::string_view kTablesTable = "sluice_tables";
 inline constexpr std::string_view kHeldTable = "sluice_held";
+// The code of an error that holds a table whose existing rows have lost values. The table then needs a snapshot.
+inline constexpr std::string_view kValuesLost = "mirror.values_lost";
+
+// Thrown by a target without transactional DDL, if it must alter a table that earlier records of the transaction have used. The caller
+// rolls back, commits those records alone, and goes on.
+struct CommitFirst : std::exception {};
 
 struct TargetState {
   std::string identity;  // changes when the table is dropped and created again; empty if it does not exist
@@ -26,6 +33,9 @@ struct SchemaChange {
   std::vector<TrackedColumn>& after;         // follow() sets `number`
   bool refills = false;                      // a snapshot follows, so values and rows may be discarded
   bool shared = false;                       // other source tables write the same target, so nothing may be dropped
+  // For a target without transactional DDL, which sees a change again if the transaction is repeated.
+  std::string_view revision = {};  // the target's, as of `before`
+  bool had_snapshot = false;       // a table that is created now lacks rows
 };
 
 // What mirroring needs from a database. Every function runs in the session's transaction, after the buffered rows have been written.
@@ -39,6 +49,12 @@ class MirrorTarget {
   // An expression for these bytes, and one that gives a column's bytes as hexadecimal digits.
   [[nodiscard]] virtual std::string bytes_literal(std::string_view bytes) const = 0;
   [[nodiscard]] virtual std::string hex_of(std::string_view column) const = 0;
+  // The most bytes that these expressions can carry.
+  [[nodiscard]] virtual std::size_t bytes_max() const { return SIZE_MAX; }
+  // Runs before each record.
+  virtual void next_record() {}
+  // Runs after each commit, outside a transaction.
+  virtual void committed() {}
   // Makes the current transaction give up quickly on a locked table.
   virtual void shorten_lock_waits() = 0;
   // Raises the errors that would otherwise wait for the commit.

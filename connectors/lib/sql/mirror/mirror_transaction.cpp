@@ -66,10 +66,25 @@ bool MirrorTransaction::ends_transaction(const Record& record) {
   return source == nullptr || !source->info.atomic;
 }
 
-void MirrorTransaction::apply(const Record& record, std::string_view topic, AppliedChanges& applied) {
+bool MirrorTransaction::apply(const Record& record, std::string_view topic, AppliedChanges& applied) {
+  if (number_ + 1 >= remedies_.cut) return false;
   ++number_;
-  if (const cdc::Part part = cdc::Part::of(record); part.count > 0) return assemble(record, part, topic, applied);
-  decode(record, topic, applied);
+  target_.next_record();
+  const cdc::Part part = cdc::Part::of(record);
+  if (part.index == 0) event_start_ = number_;
+  if (part.count > 0) {
+    assemble(record, part, topic, applied);
+  } else {
+    decode(record, topic, applied);
+  }
+  if (ends_transaction(record)) transaction_start_ = number_ + 1;
+  return true;
+}
+
+// A source transaction is divided only if it has itself used the table before altering it.
+void MirrorTransaction::cut() {
+  remedies_.cut = transaction_start_ > 1 ? transaction_start_ : event_start_;
+  if (remedies_.cut <= 1) throw ConnectorError("mirror.state", "the target cannot alter a table that the same event has written");
 }
 
 // After a crash the source repeats an event from its first part. An event that lacks a part fails to parse, and holds its table.
@@ -210,6 +225,7 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
     queues_.discard(key);  // an operator may have deleted only the table's state
     table.held = hold->second.text;
     table.hint = hold->second.hint;
+    if (hold->second.code == kValuesLost) table.incomplete = table.held;
   }
   if (!table.held.empty() && !retrying_) return queues_.push(key, event.record);
   if (event.error) throw OutcomeError(*event.error);
@@ -240,7 +256,7 @@ void MirrorTransaction::retry(const std::string& key) {
   const bool emptied = queues_.take(key, kRetryBytes, [&](const Record& record) {
     AppliedChanges unfiltered;  // repeated events were dropped before they were queued
     if (run_.key.empty()) run_.key = key;
-    apply(record, topic, unfiltered);
+    return apply(record, topic, unfiltered);
   });
   if (emptied) table.held = table.hint = {};
 }

@@ -21,6 +21,7 @@ struct Remedies {
   Care care = Care::kFast;
   std::map<std::size_t, Outcome> holds = {};  // the table of this record is held from here on
   std::set<std::size_t> freezes = {};         // it takes no changes from here until its reload ends
+  std::size_t cut = SIZE_MAX;                 // this record and the later ones are left for the next transaction
 };
 
 // One attempt at a target transaction in `cdc` mode. It decides for each record whether to apply, queue or skip it.
@@ -40,14 +41,16 @@ class MirrorTransaction {
 
   MirrorTransaction(const Parts& parts, Remedies& remedies);
 
-  // `topic` is stream/topic. Advances `applied`.
-  void apply(const Record& record, std::string_view topic, AppliedChanges& applied);
+  // `topic` is stream/topic. Advances `applied`. Returns false, and does nothing, from Remedies::cut on.
+  [[nodiscard]] bool apply(const Record& record, std::string_view topic, AppliedChanges& applied);
   // Applies the oldest queued events of a held table, and releases the table after the last.
   void retry(const std::string& key);
   // Call before the commit.
   [[nodiscard]] Result finish();
   // Plans the next attempt after an error. Returns false if no table is to blame.
   [[nodiscard]] bool remedy(const OutcomeError& error);
+  // Plans the next attempt after CommitFirst.
+  void cut();
   // False if the error may belong to a record without a table header, which can be dead-lettered.
   [[nodiscard]] bool blames_no_record() const { return !has_untracked_record_; }
 
@@ -87,7 +90,9 @@ class MirrorTransaction {
   TableMirror mirror_;
   std::map<std::string, EventSource, std::less<>> sources_;  // by the text of both headers
   std::string source_key_;
-  std::size_t number_ = 0;  // of the current record
+  std::size_t number_ = 0;             // of the current record
+  std::size_t event_start_ = 0;        // the first part of the current event
+  std::size_t transaction_start_ = 1;  // the first record of its source transaction
   Run run_;
   bool retrying_ = false;
   bool has_untracked_record_ = false;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/sql/mirror/record_queues.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "connectors/lib/sql/mirror/record_pack.hpp"
@@ -31,18 +33,19 @@ void RecordQueues::push(const std::string& queue, const Record& record) {
 }
 
 void RecordQueues::save() {
+  const std::size_t row_bytes = std::min(kQueueRowBytes, target_.bytes_max());
   for (const auto& [queue, bytes] : std::exchange(pushed_, {})) {
     const auto last = sql_.query(fmt::format("SELECT seq FROM {} {} ORDER BY seq DESC LIMIT 1", kHeldTable, where(queue)));
     std::uint64_t seq = last.empty() ? 0 : std::stoull(last[0][0]);
-    for (std::size_t at = 0; at < bytes.size(); at += kQueueRowBytes) {
+    for (std::size_t at = 0; at < bytes.size(); at += row_bytes) {
       sql_.query(fmt::format("INSERT INTO {} (connector, queue, seq, records) VALUES ({}, {}, {}, {})", kHeldTable, connector_,
-                             sql_.literal(queue), ++seq, target_.bytes_literal(std::string_view(bytes).substr(at, kQueueRowBytes))));
+                             sql_.literal(queue), ++seq, target_.bytes_literal(std::string_view(bytes).substr(at, row_bytes))));
     }
   }
   pushed_bytes_ = 0;
 }
 
-bool RecordQueues::take(const std::string& queue, std::size_t bytes_max, const std::function<void(const Record&)>& receive) {
+bool RecordQueues::take(const std::string& queue, std::size_t bytes_max, const std::function<bool(const Record&)>& receive) {
   std::string seq = "0";
   std::string buffer;
   std::size_t taken = 0;
@@ -57,7 +60,11 @@ bool RecordQueues::take(const std::string& queue, std::size_t bytes_max, const s
       append_unhexed(row[1], buffer);
       taken += row[1].size() / 2;
       std::string_view rest = buffer;
-      while (unpacked.read(rest)) receive(unpacked.record());
+      for (std::size_t unread = rest.size(); unpacked.read(rest); unread = rest.size()) {
+        if (receive(unpacked.record())) continue;
+        remove_front(queue, taken - unread);
+        return false;
+      }
       buffer.erase(0, buffer.size() - rest.size());
       if (taken >= bytes_max && buffer.empty()) break;
     }
@@ -68,6 +75,19 @@ bool RecordQueues::take(const std::string& queue, std::size_t bytes_max, const s
   }
   if (taken > 0) sql_.query(fmt::format("DELETE FROM {} {} AND seq <= {}", kHeldTable, where(queue), seq));
   return emptied;
+}
+
+void RecordQueues::remove_front(const std::string& queue, std::size_t bytes) {
+  for (const auto& row : sql_.query(fmt::format("SELECT seq, octet_length(records) FROM {} {} ORDER BY seq", kHeldTable, where(queue)))) {
+    if (const std::size_t length = std::stoull(row[1]); length <= bytes) {
+      bytes -= length;
+      continue;
+    }
+    sql_.query(fmt::format("DELETE FROM {} {} AND seq < {}", kHeldTable, where(queue), row[0]));
+    sql_.query(
+        fmt::format("UPDATE {} SET records = substring(records FROM {}) {} AND seq = {}", kHeldTable, bytes + 1, where(queue), row[0]));
+    return;
+  }
 }
 
 void RecordQueues::discard(const std::string& queue) {

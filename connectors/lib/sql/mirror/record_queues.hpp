@@ -17,14 +17,17 @@ class RecordQueues {
       : sql_(sql), target_(target), connector_(sql.literal(connector)) {}
 
   void push(const std::string& queue, const Record& record);
-  // Passes the oldest records to `receive` and removes them. Stops soon after `bytes_max`. Returns true if the queue is now empty.
-  bool take(const std::string& queue, std::size_t bytes_max, const std::function<void(const Record&)>& receive);
+  // Passes the oldest records to `receive` and removes them. Stops soon after `bytes_max`, or before a record for which `receive` returns
+  // false. Returns true if the queue is now empty.
+  bool take(const std::string& queue, std::size_t bytes_max, const std::function<bool(const Record&)>& receive);
   void discard(const std::string& queue);
   // Stores the pushed records.
   void save();
 
  private:
   [[nodiscard]] std::string where(const std::string& queue) const;
+  // Removes the queue's first bytes.
+  void remove_front(const std::string& queue, std::size_t bytes);
 
   Session& sql_;
   MirrorTarget& target_;

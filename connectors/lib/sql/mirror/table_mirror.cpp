@@ -21,8 +21,11 @@ void TableMirror::take_over_old_name(TrackedTable& table) {
                            {.hint = fmt::format("Rename table {} to {}.", old.target.label(), table.target.label())});
     }
     stop_staging(old);
-    if (movable) {
-      target_.rename(old.target, table.target);
+    if (movable) target_.rename(old.target, table.target);
+    // An operator, or an attempt that did not commit, may have renamed the table already.
+    if (movable ||
+        (!old.refused && target_.inspect(old.target).identity.empty() && target_.inspect(table.target).identity == old.identity)) {
+      table.revision = old.revision;
       table.columns = old.columns;
       table.identity = old.identity;
     }
@@ -149,8 +152,13 @@ void TableMirror::follow(TrackedTable& table, const EventSource& source, bool re
     for (TrackedColumn& column : before) column.number = 0;
   }
   if (!source.info.has_column_ids) before.clear();
-  const std::string lost =
-      target_.follow({.target = table.target, .before = before, .after = after, .refills = refills, .shared = !settings_.apply_truncates});
+  const std::string lost = target_.follow({.target = table.target,
+                                           .before = before,
+                                           .after = after,
+                                           .refills = refills,
+                                           .shared = !settings_.apply_truncates,
+                                           .revision = table.revision,
+                                           .had_snapshot = source.info.version != 0 && replaces(source.info)});
   target_.check_is_not_source(table.target, source.info);
   if (!lost.empty() && !refills) table.incomplete = lost;
   if (replaced && !refills && !table.identity.empty() && target_.is_empty(table.target)) {

@@ -22,17 +22,27 @@ Table::Key distinct_columns(const std::vector<Field>& cells) {
   return columns;
 }
 
+}  // namespace
+
+bool RowWriter::compares_bytes(const Table& table, const Column& column) const {
+  return !exact_collation_.empty() && table.equates_texts(column, exact_collation_);
+}
+
 // ON DUPLICATE KEY fires for any unique index, so it could overwrite an unrelated row. An expression cannot raise an error directly; this
 // one overflows unless the row has the record's key.
-std::string same_key_guard(const std::vector<Field>& key) {
+std::string RowWriter::same_key_guard(const Table& table, const std::vector<Field>& key) const {
   std::string same = "TRUE";
-  for (const Field& cell : key) same += fmt::format(" AND {0} <=> VALUES({0})", cell.column->quoted);
+  for (const Field& cell : key) {
+    const std::string_view test =
+        compares_bytes(table, *cell.column) ? " AND CAST({0} AS BINARY) <=> CAST(VALUES({0}) AS BINARY)" : " AND {0} <=> VALUES({0})";
+    same += fmt::format(fmt::runtime(test), cell.column->quoted);
+  }
   return fmt::format("{0} = IF(EXP(IF({1}, 0, 1000)), {0}, NULL),", key.front().column->quoted, same);
 }
 
-}  // namespace
-
-void RowWriter::write(const Table& table, const RowChange& change) {
+void RowWriter::write(const Table& table, const RowChange& change, std::string_view exact_collation) {
+  if (exact_collation != exact_collation_) flush();
+  exact_collation_ = exact_collation;
   if (change.operation == ChangeOperation::kInsert || change.operation == ChangeOperation::kUpsert) return insert(table, change);
   flush();
   const bool update = change.operation == ChangeOperation::kUpdate;
@@ -43,13 +53,14 @@ void RowWriter::write(const Table& table, const RowChange& change) {
     statement.append(&cell == change.values.data() ? " SET " : ", ").append(cell.column->quoted).append(" = ");
     append_value(sql_, change, cell, statement);
   }
-  if (change.operation != ChangeOperation::kTruncate) append_where(change, statement);
+  if (change.operation != ChangeOperation::kTruncate) append_where(table, change, statement);
   sql_.query(statement);
   const bool needs_row = update || (change.operation == ChangeOperation::kDelete && change.match_whole_row);
-  if (needs_row && sql_.matched_rows() == 0) reject_record(fmt::format("the old row is not in table {}", table.quoted()));
+  if (needs_row && !change.row_may_be_missing && sql_.matched_rows() == 0)
+    reject_record(fmt::format("the old row is not in table {}", table.quoted()));
 }
 
-void RowWriter::append_where(const RowChange& change, std::string& statement) const {
+void RowWriter::append_where(const Table& table, const RowChange& change, std::string& statement) const {
   if (change.match.empty()) reject_record("the event has no column that identifies the old row");
   for (const Field& cell : change.match) {
     const ColumnKind kind = cell.column->kind;
@@ -59,7 +70,7 @@ void RowWriter::append_where(const RowChange& change, std::string& statement) co
     if (kind == ColumnKind::kChar) value = fmt::format("RTRIM({})", value);
     statement += fmt::format(" {} {} <=> {}", &cell == change.match.data() ? "WHERE" : "AND", cell.column->quoted, value);
     // The column's collation may equate different rows.
-    if (change.match_whole_row && (kind == ColumnKind::kText || kind == ColumnKind::kChar)) {
+    if (change.match_whole_row ? kind == ColumnKind::kText || kind == ColumnKind::kChar : compares_bytes(table, *cell.column)) {
       statement += fmt::format(" AND CAST(CONVERT({} USING utf8mb4) AS BINARY) <=> {}", cell.column->quoted, value);
     }
   }
@@ -97,7 +108,8 @@ void RowWriter::begin_insert(const Table& table, const RowChange& change) {
   const Table::Key key = distinct_columns(change.match);
   table.require_unique(key);
   suffix_ = " ON DUPLICATE KEY UPDATE ";
-  if (table.has_several_unique_indexes()) suffix_ += same_key_guard(change.match);
+  const bool loose_key = std::ranges::any_of(key, [&](const Column* column) { return compares_bytes(table, *column); });
+  if (loose_key || table.has_several_unique_indexes()) suffix_ += same_key_guard(table, change.match);
   for (const Field& cell : change.values) suffix_ += fmt::format("{0} = VALUES({0}),", cell.column->quoted);
   suffix_.pop_back();
 }
@@ -108,9 +120,21 @@ void RowWriter::flush() {
     sql_.query(statement_ += suffix_);
   } catch (const RecordError& error) {
     if (error.outcome().text.find("'exp(if(") == std::string::npos) throw;
-    reject_record(fmt::format("a row of {} with another key has the same value in a unique index", table_->quoted()));
+    reject_collision();
   }
   discard();
+}
+
+void RowWriter::reject_collision() const {
+  const std::string text = fmt::format("a row of {} with another key has the same value in a unique index", table_->quoted());
+  for (const Field& cell : shape_.match) {
+    if (!compares_bytes(*table_, *cell.column)) continue;
+    const Table::Definition& key = *table_->definition(cell.column->name);
+    throw RecordError("mysql.record", fmt::format("{}; the key column {} has the collation {}", text, key.column.quoted, key.collation),
+                      {.hint = fmt::format("Run ALTER TABLE {} MODIFY {} {} COLLATE {} NOT NULL on the target.", table_->quoted(),
+                                           key.column.quoted, key.type.name, exact_collation_)});
+  }
+  reject_record(text);
 }
 
 }  // namespace sluice::mysql_sink

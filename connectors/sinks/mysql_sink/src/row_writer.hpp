@@ -12,15 +12,18 @@ class RowWriter {
  public:
   explicit RowWriter(Connection& sql) : sql_(sql) {}
 
-  // Every field of `change` must have its column.
-  void write(const Table& table, const RowChange& change);
+  // Every field of `change` must have its column. With an `exact_collation`, keys in any other collation match only if their bytes do.
+  void write(const Table& table, const RowChange& change, std::string_view exact_collation);
   void flush();
   void discard() { statement_.clear(); }
 
  private:
   void insert(const Table& table, const RowChange& change);
   void begin_insert(const Table& table, const RowChange& change);
-  void append_where(const RowChange& change, std::string& statement) const;
+  void append_where(const Table& table, const RowChange& change, std::string& statement) const;
+  [[nodiscard]] bool compares_bytes(const Table& table, const Column& column) const;
+  [[nodiscard]] std::string same_key_guard(const Table& table, const std::vector<Field>& key) const;
+  [[noreturn]] void reject_collision() const;
 
   Connection& sql_;
   std::string statement_;  // the pending INSERT
@@ -28,6 +31,7 @@ class RowWriter {
   const Table* table_ = nullptr;
   RowChange shape_;  // its first row; only the columns stay valid
   std::string row_;
+  std::string_view exact_collation_;
 };
 
 }  // namespace sluice::mysql_sink

@@ -31,13 +31,15 @@ bool is_mirror_value_error(unsigned code, std::string_view sqlstate) {
 SinkSession::SinkSession(const Settings& settings, const Context& context)
     : settings_(settings),
       context_(context),
-      sql_(settings, context, settings.mode == Mode::kCdc ? is_mirror_value_error : is_value_error) {
-  // The tables of a mirror advance independently, and the source has its own events for cascaded changes.
-  if (settings.mode == Mode::kCdc) sql_.query("SET foreign_key_checks = 0");
+      sql_(settings, context, settings.mode == Mode::kCdc ? is_mirror_value_error : is_value_error) {}
+
+sql::Session::Rows SinkSession::query(const std::string& statement) {
+  writer_.flush();
+  return sql_.query(statement);
 }
 
 void SinkSession::check() {
-  if (!settings_.table.empty()) {
+  if (!settings_.table.empty() && !settings_.create_tables) {
     const Table table(sql_, settings_.table);
     if (!settings_.payload_column.empty()) std::ignore = table.require(settings_.payload_column);
   }
@@ -61,77 +63,38 @@ void SinkSession::create_offsets_table_if_missing() {
 }
 
 void SinkSession::start_transaction() {
+  mirror_.start_transaction();
   if (context_.monotonic_ns() < tables_expire_ns_) return;
-  tables_.clear();
+  writer_.forget();
   tables_expire_ns_ = context_.monotonic_ns() + kTableLifetimeNs;
 }
 
 void SinkSession::rollback(bool first_attempt) {
   writer_.discard();
   sql_.query("ROLLBACK");
-  if (first_attempt) tables_.clear();
+  if (first_attempt) writer_.forget();
 }
 
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool /*first_attempt*/) {
   const bool mirrors = settings_.mode == Mode::kCdc;
   // The table comes first, so that no record is dead-lettered while the table is missing.
-  if (!mirrors) select_table(decoder_.table_or(topic));
+  const Table* table = mirrors ? nullptr : &writer_.table(decoder_.table_or(topic));
   RowChange* const change = decoder_.decode(record, topic, applied);
   if (change == nullptr || (change->operation == ChangeOperation::kTruncate && !settings_.apply_truncates)) return;
-  if (mirrors) select_event_table(*change);
-  find_columns(change->values);
-  if (change->match_whole_row) {
-    find_columns(change->match);
-  } else {
-    for (Field& field : change->match) field.column = &table_->require(field.name);
+  if (mirrors) {
+    table = &writer_.table(writer_.target_name(change->schema, change->table));
+    change->row_may_be_missing = cdc::row_may_be_missing(record);
   }
-  if (settings_.mode == Mode::kUpsert) add_upsert_key(record);
-  // Records whose fields differ only in order can then share a statement.
-  std::ranges::sort(change->values, {}, &Field::column);
-  writer_.write(*table_, *change);
+  writer_.prepare(*table, *change);
+  if (settings_.mode == Mode::kUpsert) add_upsert_key(*table, record);
+  writer_.write(*table, *change);
 }
 
-bool SinkSession::select_table(std::string_view name) {
-  auto found = tables_.find(name);
-  const bool unknown = found == tables_.end();
-  if (unknown) {
-    if (name.empty() || name == settings_.offsets_table || name.find('\0') != name.npos) {
-      reject_record(fmt::format("{} cannot be a target table", quote_name(name)));
-    }
-    found = tables_.try_emplace(std::string(name), sql_, name).first;
-  }
-  table_ = &found->second;
-  return unknown;
-}
-
-void SinkSession::select_event_table(const RowChange& change) {
-  const bool qualified = settings_.table.empty() && !change.schema.empty() && change.schema != "public";
-  if (!(qualified ? select_table(fmt::format("{}_{}", change.schema, change.table)) : select_table(change.table))) return;
-  const std::string& table = table_->quoted();
-  if (change.source_columns.empty() || !table_->has_case_insensitive_key()) return context_.clear_condition("mysql.collation", table);
-  context_.set_condition({.code = "mysql.collation",
-                          .subject = table,
-                          .text = fmt::format("a key of table {} ignores case, so different source rows can collide", table),
-                          .hint = "Use the collation utf8mb4_nopad_bin (MariaDB) or utf8mb4_0900_bin (MySQL)."});
-}
-
-void SinkSession::find_columns(std::vector<Field>& fields) const {
-  for (Field& field : fields) {
-    field.column = field.is_payload ? &table_->require(field.name) : table_->find(field.name);
-    if (field.column != nullptr || settings_.ignore_unknown_fields) continue;
-    const std::string text = fmt::format("table {} has no column {}", table_->quoted(), quote_name(field.name));
-    // A column that was added at the source is in every later event, so a mirror waits.
-    if (settings_.mode != Mode::kCdc) reject_record(text);
-    throw ConnectorError("mysql.setup", text, {.hint = "Add the column, or set `ignore_unknown_fields`."});
-  }
-  std::erase_if(fields, [](const Field& field) { return field.column == nullptr || (field.column->generated && !field.is_payload); });
-}
-
-void SinkSession::add_upsert_key(const Record& record) {
+void SinkSession::add_upsert_key(const Table& table, const Record& record) {
   const auto add = [&](const Column& column, std::size_t key_size) { decoder_.add_key(record, column.name, key_size == 1, &column); };
-  for (const std::string& name : settings_.key_columns) add(table_->require(name), settings_.key_columns.size());
+  for (const std::string& name : settings_.key_columns) add(table.require(name), settings_.key_columns.size());
   if (!settings_.key_columns.empty()) return;
-  const Table::Key& key = table_->primary_key();
+  const Table::Key& key = table.primary_key();
   for (const Column* column : key) add(*column, key.size());
 }
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <map>
 #include <string>
 
-#include "row_writer.hpp"
+#include "change_writer.hpp"
+#include "mirror_tables.hpp"
 #include "settings.hpp"
 
 namespace sluice::mysql_sink {
@@ -18,7 +18,7 @@ inline constexpr sql::Dialect kDialect{
     .partition_column = "partition_id",
     .now = "NOW(6)",
     .nothing_applied = "'{}'",
-    .keep_existing = "ON DUPLICATE KEY UPDATE topic = topic",
+    .keep_existing = "ON DUPLICATE KEY UPDATE connector = connector",
     .offset_error = "mysql.offsets",
     .offset_went_back = "the database lost committed records: its offset for {stream}/{topic} was {committed} and is now {stored}",
     .offset_missing = "the database lost committed records: its offset for {stream}/{topic} was {committed} and is now missing"};
@@ -27,7 +27,7 @@ class SinkSession final : public sql::Session {
  public:
   SinkSession(const Settings& settings, const Context& context);
 
-  Rows query(const std::string& statement) override { return sql_.query(statement); }
+  Rows query(const std::string& statement) override;
   [[nodiscard]] std::string literal(std::string_view text) const override { return sql_.literal(text); }
   void check() override;
   void create_offsets_table_if_missing() override;
@@ -35,23 +35,18 @@ class SinkSession final : public sql::Session {
   void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;
   void flush() override { writer_.flush(); }
   void rollback(bool first_attempt) override;
+  [[nodiscard]] sql::MirrorTarget* mirror() override { return &mirror_; }
 
  private:
-  // Returns true if it had to read the table's definition.
-  bool select_table(std::string_view name);
-  void select_event_table(const RowChange& change);
-  // Looks up the column of each field, and drops the fields that are not written.
-  void find_columns(std::vector<Field>& fields) const;
-  void add_upsert_key(const Record& record);
+  void add_upsert_key(const Table& table, const Record& record);
 
   const Settings& settings_;
   const Context& context_;
   Connection sql_;
   sql::RecordDecoder decoder_{kDialect, settings_};
-  RowWriter writer_{sql_};
-  std::map<std::string, Table, std::less<>> tables_;  // read again from time to time, to see added columns
-  std::uint64_t tables_expire_ns_ = 0;
-  const Table* table_ = nullptr;  // of the current record
+  ChangeWriter writer_{sql_, settings_, context_};
+  MirrorTables mirror_{sql_, settings_, context_, writer_};
+  std::uint64_t tables_expire_ns_ = 0;  // definitions are read again from time to time, to see added columns
 };
 
 }  // namespace sluice::mysql_sink

@@ -8,12 +8,6 @@
 namespace sluice::mysql_sink {
 namespace {
 
-std::string lower_case(std::string_view name) {
-  std::string out(name);
-  for (char& c : out) c = sql::ascii_lower(c);
-  return out;
-}
-
 ColumnKind kind_of(std::string_view type) {
   type = type.substr(0, type.find_first_of("( "));
   if ((type.ends_with("int") && !type.ends_with("point")) || type == "decimal" || type == "double") return ColumnKind::kNumber;
@@ -27,11 +21,27 @@ ColumnKind kind_of(std::string_view type) {
 
 }  // namespace
 
+std::string lower_case(std::string_view name) {
+  std::string out(name);
+  for (char& c : out) c = sql::ascii_lower(c);
+  return out;
+}
+
 Table::Table(Connection& sql, std::string_view name) : quoted_(quote_name(name)) {
+  const std::string create = sql.query("SHOW CREATE TABLE " + quoted_).at(0).at(1);
   // Field, Type, Collation, Null, Key, Default, Extra
   for (const auto& row : sql.query("SHOW FULL COLUMNS FROM " + quoted_)) {
     const bool generated = row.at(6).find(" GENERATED") != std::string::npos;
-    columns_[lower_case(row[0])] = {.name = row[0], .quoted = quote_name(row[0]), .kind = kind_of(row[1]), .generated = generated};
+    Definition column{.column = {.name = row[0], .quoted = quote_name(row[0]), .kind = kind_of(row[1]), .generated = generated},
+                      .type = ColumnType::parse(row[1]),
+                      .collation = row[2],
+                      .position = std::ssize(columns_) + 1,
+                      .nullable = row[3] == "YES",
+                      .is_indexed = !row[4].empty()};
+    // MariaDB's JSON is LONGTEXT with a check.
+    if (row[1] == "longtext" && create.find(fmt::format("json_valid({})", column.column.quoted)) != std::string::npos)
+      column.type.name = "json";
+    columns_[lower_case(row[0])] = std::move(column);
     if (row.at(2).ends_with("_ci") && (row.at(4) == "PRI" || row.at(4) == "UNI")) case_insensitive_key_ = true;
   }
   // Table, Non_unique, Key_name, Seq_in_index, Column_name, Collation, Cardinality, Sub_part. An index on a prefix matches no key.
@@ -48,6 +58,11 @@ Table::Table(Connection& sql, std::string_view name) : quoted_(quote_name(name))
 }
 
 const Column* Table::find(std::string_view name) const {
+  const Definition* const found = definition(name);
+  return found != nullptr ? &found->column : nullptr;
+}
+
+const Table::Definition* Table::definition(std::string_view name) const {
   auto found = columns_.find(name);
   if (found == columns_.end()) found = columns_.find(lower_case(name));
   return found != columns_.end() ? &found->second : nullptr;
@@ -65,8 +80,17 @@ const Table::Key& Table::primary_key() const {
                        {.hint = "Add one, or set `key_columns` to the columns of a unique index."});
 }
 
+bool Table::has_unique(const Key& key) const {
+  return std::ranges::any_of(unique_indexes_, [&](const auto& index) { return index.second == key; });
+}
+
+bool Table::equates_texts(const Column& column, std::string_view exact_collation) const {
+  const bool is_text = column.kind == ColumnKind::kText || column.kind == ColumnKind::kChar;
+  return is_text && definition(column.name)->collation != exact_collation;
+}
+
 void Table::require_unique(const Key& key) const {
-  if (std::ranges::any_of(unique_indexes_, [&](const auto& index) { return index.second == key; })) return;
+  if (has_unique(key)) return;
   std::string names;
   for (const Column* column : key) sql::append_item(names, column->quoted);
   throw ConnectorError("mysql.setup", fmt::format("table {} has no unique index on ({})", quoted_, names), {.hint = "Add the index."});

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "column_type.hpp"
 #include "connectors/lib/mysql/connection.hpp"
 #include "connectors/lib/sql/record_decoder.hpp"
 
@@ -17,7 +18,16 @@ using sql::Column, sql::ColumnKind, sql::Field, sql::RowChange;
 // The definition of a table, as the server reports it.
 class Table {
  public:
-  using Key = std::set<const Column*>;
+  using Key = std::set<const Column*>;  // contains null for a prefix or an expression
+  struct Definition {
+    Column column;
+    ColumnType type;
+    std::string collation;
+    std::int64_t position = 0;  // from 1
+    bool nullable = false;
+    bool is_indexed = false;
+  };
+  using Definitions = std::map<std::string, Definition, std::less<>>;  // by lower-case name
 
   // Throws ConnectorError if the table is missing or not transactional.
   Table(Connection& sql, std::string_view name);
@@ -27,19 +37,27 @@ class Table {
   [[nodiscard]] const std::string& quoted() const { return quoted_; }
   // Ignores ASCII case, as the server does. Returns null if there is no such column.
   [[nodiscard]] const Column* find(std::string_view name) const;
+  [[nodiscard]] const Definition* definition(std::string_view name) const;
+  [[nodiscard]] const Definitions& definitions() const { return columns_; }
   // Throws ConnectorError instead.
   [[nodiscard]] const Column& require(std::string_view name) const;
   [[nodiscard]] const Key& primary_key() const;
+  [[nodiscard]] const std::map<std::string, Key>& unique_indexes() const { return unique_indexes_; }
+  [[nodiscard]] bool has_unique(const Key& key) const;
+  // Whether the column's collation can equate different texts.
+  [[nodiscard]] bool equates_texts(const Column& column, std::string_view exact_collation) const;
   void require_unique(const Key& key) const;
   [[nodiscard]] bool has_several_unique_indexes() const { return unique_indexes_.size() > 1; }
   [[nodiscard]] bool has_case_insensitive_key() const { return case_insensitive_key_; }
 
  private:
   std::string quoted_;
-  std::map<std::string, Column, std::less<>> columns_;  // by lower-case name
+  Definitions columns_;
   std::map<std::string, Key> unique_indexes_;
   bool case_insensitive_key_ = false;
 };
+
+[[nodiscard]] std::string lower_case(std::string_view name);
 
 // Appends a field of `change` as a literal that suits its column. Throws RecordError.
 void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql);

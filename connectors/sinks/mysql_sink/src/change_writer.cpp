@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "change_writer.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "connectors/lib/cdc/fingerprint.hpp"
+#include "connectors/lib/sql/mirror/mirror_target.hpp"
+
+namespace sluice::mysql_sink {
+namespace {
+
+constexpr std::size_t kNameCharactersMax = 64;
+constexpr std::size_t kChecksumCharacters = 9;
+
+std::string shorten(std::string name) {
+  std::size_t characters = 0;
+  std::size_t kept = 0;
+  for (std::size_t i = 0; i < name.size(); ++i) {
+    if ((static_cast<unsigned char>(name[i]) & 0xC0U) != 0x80U && characters++ == kNameCharactersMax - kChecksumCharacters) kept = i;
+  }
+  if (characters <= kNameCharactersMax) return name;
+  return fmt::format("{}_{:08x}", name.substr(0, kept), static_cast<std::uint32_t>(cdc::Fingerprint().add(name).value()));
+}
+
+}  // namespace
+
+ChangeWriter::ChangeWriter(Connection& sql, const Settings& settings, const Context& context)
+    : sql_(sql), settings_(settings), context_(context) {
+  if (settings.mode != Mode::kCdc) return;
+  const auto facts = sql.query("SELECT VERSION() LIKE '%MariaDB%', @@lower_case_table_names").at(0);
+  exact_collation_ = facts.at(0) == "1" ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin";
+  folds_names_ = facts.at(1) != "0";
+}
+
+const Table& ChangeWriter::table(std::string_view name) {
+  if (const auto found = tables_.find(name); found != tables_.end()) return found->second;
+  check_name(name);
+  return tables_.try_emplace(std::string(name), sql_, name).first->second;
+}
+
+std::string ChangeWriter::target_name(std::string_view schema, std::string_view table) {
+  const bool qualified = settings_.table.empty() && !schema.empty() && schema != "public";
+  std::string name = qualified ? fmt::format("{}_{}", schema, table) : std::string(table);
+  if (!folds_names_) return shorten(std::move(name));
+  std::string& folded = folded_names_[name];
+  if (folded.empty()) folded = shorten(sql_.query(fmt::format("SELECT LOWER({})", sql_.literal(name))).at(0).at(0));
+  return folded;
+}
+
+void ChangeWriter::check_name(std::string_view name) const {
+  const bool reserved = name == settings_.offsets_table || name == sql::kTablesTable || name == sql::kHeldTable;
+  if (name.empty() || reserved || name.find('\0') != std::string_view::npos) {
+    reject_record(fmt::format("{} cannot be a target table", quote_name(name)));
+  }
+}
+
+void ChangeWriter::prepare(const Table& table, RowChange& change) {
+  find_columns(table, change.values);
+  if (change.match_whole_row) {
+    find_columns(table, change.match);
+  } else {
+    for (Field& field : change.match) field.column = &table.require(field.name);
+  }
+  if (settings_.mode != Mode::kCdc || change.source_columns.empty()) return;
+  auto& fits = fits_[&table];
+  auto fit = fits.find(change.source_columns);
+  if (fit == fits.end()) {
+    warn_about_collation(table);
+    fit = fits.try_emplace(std::string(change.source_columns), table, change.source_columns, exact_collation_).first;
+  }
+  fit->second.apply(change);
+}
+
+void ChangeWriter::write(const Table& table, RowChange& change) {
+  // Records whose fields differ only in order can then share a statement.
+  std::ranges::sort(change.values, {}, &Field::column);
+  rows_.write(table, change, settings_.mode == Mode::kCdc && !change.source_columns.empty() ? exact_collation_ : "");
+}
+
+void ChangeWriter::forget() {
+  fits_.clear();
+  tables_.clear();
+}
+
+void ChangeWriter::warn_about_collation(const Table& table) const {
+  if (!table.has_case_insensitive_key()) return context_.clear_condition("mysql.collation", table.quoted());
+  context_.set_condition({.code = "mysql.collation",
+                          .subject = table.quoted(),
+                          .text = fmt::format("a key of table {} ignores case, so different source rows can collide", table.quoted()),
+                          .hint = "Use the collation utf8mb4_nopad_bin (MariaDB) or utf8mb4_0900_bin (MySQL)."});
+}
+
+void ChangeWriter::find_columns(const Table& table, std::vector<Field>& fields) const {
+  for (Field& field : fields) {
+    field.column = field.is_payload ? &table.require(field.name) : table.find(field.name);
+    if (field.column != nullptr || settings_.ignore_unknown_fields) continue;
+    const std::string text = fmt::format("table {} has no column {}", table.quoted(), quote_name(field.name));
+    // A column that was added at the source is in every later event, so a mirror waits.
+    if (settings_.mode != Mode::kCdc) reject_record(text);
+    throw ConnectorError("mysql.setup", text, {.hint = "Add the column, or set `ignore_unknown_fields`."});
+  }
+  std::erase_if(fields, [](const Field& field) { return field.column == nullptr || (field.column->generated && !field.is_payload); });
+}
+
+}  // namespace sluice::mysql_sink

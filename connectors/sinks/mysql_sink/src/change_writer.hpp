@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "row_writer.hpp"
+#include "settings.hpp"
+#include "value_fit.hpp"
+
+namespace sluice::mysql_sink {
+
+// Matches the fields of a change with the columns of its table, and writes it. Caches the definitions of tables.
+class ChangeWriter {
+ public:
+  ChangeWriter(Connection& sql, const Settings& settings, const Context& context);
+
+  // The reference is valid until forget.
+  [[nodiscard]] const Table& table(std::string_view name);
+  // The name of an event's target. `table` is the configured table, or else the event's.
+  [[nodiscard]] std::string target_name(std::string_view schema, std::string_view table);
+  // Throws RecordError for the sink's own tables and for impossible names.
+  void check_name(std::string_view name) const;
+  // The server's collation that compares bytes and does not pad.
+  [[nodiscard]] std::string_view exact_collation() const { return exact_collation_; }
+
+  // Looks up the column of each field, drops the fields that are not written, and converts the values of a PostgreSQL event.
+  void prepare(const Table& table, RowChange& change);
+  void write(const Table& table, RowChange& change);
+  void flush() { rows_.flush(); }
+  void discard() { rows_.discard(); }
+  // No rows may be buffered.
+  void forget();
+
+ private:
+  void find_columns(const Table& table, std::vector<Field>& fields) const;
+  void warn_about_collation(const Table& table) const;
+
+  Connection& sql_;
+  const Settings& settings_;
+  const Context& context_;
+  RowWriter rows_{sql_};
+  std::string_view exact_collation_;
+  bool folds_names_ = false;  // lower_case_table_names
+  std::map<std::string, std::string> folded_names_;
+  std::map<std::string, Table, std::less<>> tables_;
+  std::map<const Table*, std::map<std::string, ValueFit, std::less<>>> fits_;  // by RowChange::source_columns
+};
+
+}  // namespace sluice::mysql_sink

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace sluice::mysql_sink {
+
+// The type of a target column.
+struct ColumnType {
+  std::string name = {};    // as the server writes it, without an integer's display width
+  std::string base = {};    // without arguments and attributes
+  std::int64_t length = 0;  // characters, digits, digits of a second, or the bytes of a TEXT or BLOB; 0 if there is none
+  std::int64_t scale = 0;
+  bool is_unsigned = false;
+
+  // Reads the Type of SHOW COLUMNS.
+  [[nodiscard]] static ColumnType parse(std::string_view text);
+  // 0 for other types.
+  [[nodiscard]] unsigned integer_bits() const;
+};
+
+}  // namespace sluice::mysql_sink

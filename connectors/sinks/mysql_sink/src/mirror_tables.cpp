@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "mirror_tables.hpp"
+
+#include <mysqld_error.h>
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "schema_follower.hpp"
+
+namespace sluice::mysql_sink {
+namespace {
+
+constexpr int kLockWaitSeconds = 10;
+constexpr int kRetryLockWaitSeconds = 1;
+
+}  // namespace
+
+MirrorTables::MirrorTables(Connection& sql, const Settings& settings, const Context& context, ChangeWriter& writer)
+    : sql_(sql), settings_(settings), context_(context), writer_(writer) {
+  if (settings.mode != Mode::kCdc) return;
+  // The tables of a mirror advance independently, and the source has its own events for cascaded changes.
+  sql.query("SET foreign_key_checks = 0");
+  // A transaction must see the tables that DdlConnection creates. A binary log of statements does not allow READ COMMITTED.
+  const bool logs_statements = !sql.query("SELECT 1 FROM DUAL WHERE @@log_bin AND @@binlog_format = 'STATEMENT'").empty();
+  sql.query(fmt::format("SET SESSION TRANSACTION ISOLATION LEVEL {}", logs_statements ? "SERIALIZABLE" : "READ COMMITTED"));
+  set_lock_wait(kLockWaitSeconds);
+}
+
+void MirrorTables::set_lock_wait(int seconds) {
+  if (std::exchange(lock_wait_seconds_, seconds) == seconds) return;
+  sql_.query(fmt::format("SET lock_wait_timeout = {0}, innodb_lock_wait_timeout = {0}", seconds));
+  ddl_.set_lock_wait(seconds);
+}
+
+void MirrorTables::start_transaction() {
+  if (settings_.mode != Mode::kCdc) return;
+  ddl_.end_transaction();
+  staging_.start_transaction();
+  set_lock_wait(kLockWaitSeconds);
+  if (sql_.needs_larger_packets()) throw ConnectorError("mysql.connection", "reconnecting to use the server's new max_allowed_packet");
+}
+
+void MirrorTables::shorten_lock_waits() {
+  set_lock_wait(kRetryLockWaitSeconds);
+}
+
+void MirrorTables::committed() {
+  staging_.clean_up();
+  ddl_.end_transaction();
+}
+
+bool MirrorTables::prepare_tracking() {
+  const std::map<std::string_view, std::string_view> definitions = {
+      {sql::kTablesTable, "target VARBINARY(2000), state MEDIUMBLOB NOT NULL, PRIMARY KEY (connector, target)"},
+      {sql::kHeldTable, "queue VARBINARY(2000), seq BIGINT UNSIGNED, records MEDIUMBLOB NOT NULL, PRIMARY KEY (connector, queue, seq)"}};
+  try {
+    for (const auto& [name, columns] : definitions) {
+      // IF NOT EXISTS alone would need the CREATE privilege every time.
+      if (!TableState::read(sql_, name)) {
+        sql_.query(
+            fmt::format("CREATE TABLE IF NOT EXISTS {} (connector VARBINARY(255), {}) ENGINE=InnoDB ROW_FORMAT=DYNAMIC", name, columns));
+      }
+      const Table must_be_transactional(sql_, name);
+      for (const std::string_view probe : {"INSERT INTO {0} SELECT * FROM {0}", "UPDATE {0} SET connector = ''", "DELETE FROM {0}"}) {
+        sql_.query(fmt::format(fmt::runtime(probe), name) + " WHERE FALSE");
+      }
+    }
+  } catch (const mysql::ServerError& error) {
+    if (error.number() != ER_TABLEACCESS_DENIED_ERROR && error.number() != ER_COLUMNACCESS_DENIED_ERROR) throw;
+    return false;
+  }
+  committed();
+  return true;
+}
+
+std::string MirrorTables::bytes_literal(std::string_view bytes) const {
+  return "_binary" + sql_.literal(bytes);
+}
+
+std::string MirrorTables::hex_of(std::string_view column) const {
+  return fmt::format("HEX({})", column);
+}
+
+// Escapes and hexadecimal digits double the size. The rest is left for the statement.
+std::size_t MirrorTables::bytes_max() const {
+  return sql_.max_statement_bytes() / 3;
+}
+
+bool MirrorTables::is_table_fault(const OutcomeError& error) const {
+  const auto* const response = dynamic_cast<const mysql::ServerError*>(&error);
+  if (response == nullptr) {
+    const Outcome& outcome = error.outcome();
+    return outcome.scope == OutcomeScope::kRecord || outcome.code == "mysql.setup" || outcome.code == "mirror.renamed" ||
+           outcome.code == sql::kValuesLost;
+  }
+  // Connection, transaction state, login, deadlock, interruption and memory errors concern every table.
+  constexpr auto kServerStates = std::to_array<std::string_view>({"08", "25", "28", "40", "70", "HY001"});
+  constexpr auto kServerErrors = std::to_array<unsigned>({ER_DISK_FULL, ER_RECORD_FILE_FULL, ER_OUT_OF_RESOURCES, ER_ERROR_DURING_COMMIT,
+                                                          ER_OPTION_PREVENTS_STATEMENT, ER_READ_ONLY_MODE, ER_TABLE_DEF_CHANGED});
+  return std::ranges::none_of(kServerStates, [&](std::string_view prefix) { return response->sqlstate().starts_with(prefix); }) &&
+         std::ranges::count(kServerErrors, response->number()) == 0;
+}
+
+std::string MirrorTables::cure(const OutcomeError& error) const {
+  static const std::map<unsigned, std::string_view> kCures = {
+      {ER_NO_DEFAULT_FOR_FIELD, "Drop that column at the target, or give it a default."},
+      {ER_NO_PARTITION_FOR_GIVEN_VALUE, "Add the partition at the target."},
+      {ER_TABLEACCESS_DENIED_ERROR, "Grant the sink's user that privilege on the database."},
+      {ER_LOCK_WAIT_TIMEOUT, "End the transaction that locks the table at the target."}};
+  const auto* const response = dynamic_cast<const mysql::ServerError*>(&error);
+  const auto found = response == nullptr ? kCures.end() : kCures.find(response->number());
+  return found == kCures.end() ? "" : std::string(found->second);
+}
+
+TargetName MirrorTables::target_of(std::string_view schema, std::string_view table) {
+  return {.table = writer_.target_name(schema, table)};
+}
+
+// All tables have the same identity. SchemaFollower notices one that was created again.
+sql::TargetState MirrorTables::inspect(const TargetName& target) {
+  writer_.check_name(target.table);
+  ddl_.note_use(target.table);
+  const auto state = TableState::read(sql_, target.table);
+  const std::string revision = state ? state->revision() : "";
+  if (std::exchange(revisions_[target.table], revision) != revision) {
+    writer_.flush();
+    writer_.forget();
+    warn_about_triggers(target.table);
+  }
+  return {.identity = state ? "table" : "", .revision = revision};
+}
+
+void MirrorTables::warn_about_triggers(const std::string& table) {
+  const auto triggers = sql_.query(
+      "SELECT trigger_name FROM information_schema.triggers WHERE action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' "
+      "AND event_object_schema = DATABASE() AND event_object_table = " +
+      sql_.literal(table));
+  if (triggers.empty()) return context_.clear_condition("mysql.triggers", table);
+  context_.set_condition(
+      {.code = "mysql.triggers",
+       .subject = table,
+       .text = fmt::format("table {} has the trigger {}, which can change mirrored rows", quote_name(table), quote_name(triggers[0].at(0))),
+       .hint = "Drop the trigger, restart the connector, and run `sluice mirror verify --repair`."});
+}
+
+bool MirrorTables::is_empty(const TargetName& target) {
+  writer_.flush();
+  return sql_.query(fmt::format("SELECT 1 FROM {} LIMIT 1", quote_name(target.table))).empty();
+}
+
+std::string MirrorTables::follow(const sql::SchemaChange& change) {
+  writer_.flush();
+  writer_.forget();
+  try {
+    return SchemaFollower(sql_, ddl_, settings_, writer_.exact_collation(), change).run();
+  } catch (const ConnectorError& error) {
+    // The earlier events must not be held with this one, because they would not fit the table after its migration.
+    if (is_table_fault(error)) ddl_.require_first_use(change.target.table);
+    throw;
+  }
+}
+
+void MirrorTables::rename(const TargetName& from, const TargetName& to) {
+  writer_.flush();
+  writer_.forget();
+  ddl_.acquire(from.table);
+  ddl_.acquire(to.table);
+  // A killed instance may have done it meanwhile.
+  if (TableState::read(sql_, from.table)) ddl_.query(fmt::format("RENAME TABLE {} TO {}", quote_name(from.table), quote_name(to.table)));
+}
+
+void MirrorTables::begin_staging(const sql::TrackedTable& table) {
+  writer_.flush();
+  staging_.begin(table);
+}
+
+void MirrorTables::finish_staging(const sql::TrackedTable& table) {
+  writer_.flush();
+  staging_.finish(table);
+}
+
+void MirrorTables::drop_staging(const TargetName& target) {
+  writer_.flush();
+  staging_.drop(target);
+}
+
+void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptions options) {
+  if (options.staging) return staging_.write(target, change);
+  const Table& table = writer_.table(target.table);
+  writer_.prepare(table, change);
+  writer_.write(table, change);
+}
+
+}  // namespace sluice::mysql_sink

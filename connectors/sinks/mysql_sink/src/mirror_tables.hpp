@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "change_writer.hpp"
+#include "connectors/lib/sql/mirror/mirror_target.hpp"
+#include "ddl_connection.hpp"
+#include "staging.hpp"
+
+namespace sluice::mysql_sink {
+
+using sql::TargetName;
+
+// MySQL's side of mirroring. In `cdc` mode the constructor also prepares the session for it.
+class MirrorTables final : public sql::MirrorTarget {
+ public:
+  MirrorTables(Connection& sql, const Settings& settings, const Context& context, ChangeWriter& writer);
+
+  void start_transaction();
+
+  [[nodiscard]] bool prepare_tracking() override;
+  [[nodiscard]] std::string bytes_literal(std::string_view bytes) const override;
+  [[nodiscard]] std::string hex_of(std::string_view column) const override;
+  [[nodiscard]] std::size_t bytes_max() const override;
+  void next_record() override { ddl_.next_record(); }
+  void committed() override;
+  void shorten_lock_waits() override;
+  void check_deferred_constraints() override {}  // MySQL has none
+  [[nodiscard]] bool is_table_fault(const OutcomeError& error) const override;
+  [[nodiscard]] std::string cure(const OutcomeError& error) const override;
+
+  [[nodiscard]] TargetName target_of(std::string_view schema, std::string_view table) override;
+  [[nodiscard]] sql::TargetState inspect(const TargetName& target) override;
+  [[nodiscard]] bool is_empty(const TargetName& target) override;
+  void check_is_not_source(const TargetName& /*target*/, const cdc::TableInfo& /*info*/) override {}  // the source is PostgreSQL
+
+  [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;
+  void rename(const TargetName& from, const TargetName& to) override;
+
+  void begin_staging(const sql::TrackedTable& table) override;
+  void finish_staging(const sql::TrackedTable& table) override;
+  void drop_staging(const TargetName& target) override;
+  void write(const TargetName& target, RowChange& change, WriteOptions options) override;
+
+ private:
+  void set_lock_wait(int seconds);
+  void warn_about_triggers(const std::string& table);
+
+  Connection& sql_;
+  const Settings& settings_;
+  const Context& context_;
+  ChangeWriter& writer_;
+  DdlConnection ddl_{sql_, settings_, context_};
+  Staging staging_{sql_, ddl_, writer_, context_};
+  int lock_wait_seconds_ = 0;
+  std::map<std::string, std::string> revisions_;
+};
+
+}  // namespace sluice::mysql_sink

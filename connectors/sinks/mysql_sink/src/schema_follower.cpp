@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "schema_follower.hpp"
+
+#include <mysqld_error.h>
+
+#include <fmt/format.h>
+
+#include "connectors/lib/cdc/fingerprint.hpp"
+#include "type_map.hpp"
+
+namespace sluice::mysql_sink {
+namespace {
+
+constexpr std::string_view kDropped = "the target table was dropped";
+
+bool is_caused_by_rows(const mysql::ServerError& error) {
+  return error.sqlstate().starts_with("22") || error.sqlstate().starts_with("23") || error.number() == WARN_DATA_TRUNCATED ||
+         error.number() == ER_TRUNCATED_WRONG_VALUE_FOR_FIELD;
+}
+
+}  // namespace
+
+SchemaFollower::SchemaFollower(Connection& sql, DdlConnection& ddl, const Settings& settings, std::string_view collation,
+                               const sql::SchemaChange& change)
+    : sql_(sql),
+      ddl_(ddl),
+      settings_(settings),
+      change_(change),
+      table_(quote_name(change.target.table)),
+      options_{.collation = collation} {
+  cdc::Fingerprint columns;
+  for (const sql::TrackedColumn& column : change.after) {
+    columns.add(column.id).add(column.name).add(column.type).add(column.modifier).add(column.key ? 1 : 0);
+  }
+  note_ = {.from = fmt::format("{:x}", cdc::Fingerprint().add(change.revision).value()), .to = fmt::format("{:x}", columns.value())};
+}
+
+std::string SchemaFollower::run() {
+  for (bool done = false; !done;) {
+    const auto state = TableState::read(sql_, change_.target.table);
+    done = state ? alter(*state) : create();
+  }
+  const Table table(sql_, change_.target.table);
+  for (sql::TrackedColumn& column : change_.after) {
+    const Table::Definition* const target = table.definition(column.name);
+    column.number = target == nullptr ? 0 : target->position;
+  }
+  return lost_;
+}
+
+bool SchemaFollower::create() {
+  const std::vector<std::string> types = map_types(change_.after, options_.narrow_rows);
+  std::string columns;
+  for (std::size_t i = 0; i < types.size(); ++i) {
+    const sql::TrackedColumn& column = change_.after[i];
+    sql::append_item(columns, quote_name(column.name) + ' ' + define_type(types[i], column.key, options_.collation));
+  }
+  if (const std::string key = key_list(change_.after); !key.empty()) sql::append_item(columns, fmt::format("PRIMARY KEY ({})", key));
+  const std::string statement = fmt::format("CREATE TABLE {} ({}) ENGINE=InnoDB ROW_FORMAT=DYNAMIC", table_, columns);
+  if (!change_.revision.empty()) lost_ = kDropped;
+  if (settings_.create_tables) return execute(fmt::format("{} COLLATE={}", statement, options_.collation), "");
+  throw ConnectorError(std::string(lost_.empty() ? "mysql.setup" : sql::kValuesLost), fmt::format("table {} does not exist", table_),
+                       {.hint = fmt::format("Run {} on the target, or set `create_tables = true`.", statement)});
+}
+
+bool SchemaFollower::alter(const TableState& state) {
+  // After DDL that outlasted its transaction, change_.before describes the table no longer.
+  const bool repeated = state.note.from == note_.from;
+  const std::vector<sql::TrackedColumn> unknown;
+  const Table table(sql_, change_.target.table);
+  const SchemaPlan plan(table, settings_, change_, repeated ? unknown : change_.before, options_);
+  if (!plan.clauses().empty() && !locked_) return execute("", "");
+  lost_ = change_.refills ? "" : find_loss(state, plan);
+  return plan.clauses().empty() || execute(fmt::format("ALTER TABLE {} {},", table_, plan.clauses()), state.comment);
+}
+
+std::string SchemaFollower::find_loss(const TableState& state, const SchemaPlan& plan) {
+  const bool is_known = !change_.revision.empty();
+  const bool repeated = state.note.from == note_.from;
+  if (repeated && is_known && (state.note.lost || state.note.to != note_.to))
+    return "the target table was created or altered without its values";
+  if (!is_known && change_.had_snapshot && !has_row("TRUE")) return "the sink did not receive its snapshot";
+  if (is_known && !repeated && state.may_be_new_since(change_.revision) && !has_row("TRUE")) {
+    return fmt::format("{} and created again, or was altered while it was empty", kDropped);
+  }
+  if ((plan.lost().empty() && plan.doubts().empty()) || !has_row("TRUE")) return "";
+  for (const SchemaPlan::Doubt& doubt : plan.doubts()) {
+    if (has_row(doubt.column + " IS NOT NULL") == doubt.has_values) continue;
+    return fmt::format(fmt::runtime(doubt.has_values ? "the renamed column {} has no values at the target"
+                                                     : "the new column {} already has values at the target"),
+                       doubt.column);
+  }
+  return plan.lost();
+}
+
+bool SchemaFollower::has_row(const std::string& condition) {
+  return !ddl_.query(fmt::format("SELECT 1 FROM {} WHERE {} LIMIT 1", table_, condition)).empty();
+}
+
+bool SchemaFollower::execute(const std::string& statement, std::string comment) {
+  if (!std::exchange(locked_, true)) {
+    ddl_.acquire(change_.target.table);
+    return false;
+  }
+  note_.lost = !lost_.empty();
+  try {
+    ddl_.query(fmt::format("{} COMMENT={}", statement, sql_.literal(comment += note_.encode())));
+    return true;
+  } catch (const mysql::ServerError& error) {
+    if (error.number() == ER_TOO_BIG_ROWSIZE && !std::exchange(options_.narrow_rows, true)) return false;
+    if (!is_caused_by_rows(error) || !change_.refills || change_.shared || emptied_) throw;
+    // The snapshot replaces the values that do not fit the new type, and the rows that do not fit the new key.
+    emptied_ = std::exchange(options_.discards_values, true);
+    if (emptied_) ddl_.query("DELETE FROM " + table_);
+    return false;
+  }
+}
+
+}  // namespace sluice::mysql_sink

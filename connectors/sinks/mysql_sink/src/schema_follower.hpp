@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "ddl_connection.hpp"
+#include "schema_plan.hpp"
+#include "table_state.hpp"
+
+namespace sluice::mysql_sink {
+
+// Carries out one MirrorTarget::follow with a single CREATE or ALTER. A repeated call gives the same result.
+class SchemaFollower {
+ public:
+  SchemaFollower(Connection& sql, DdlConnection& ddl, const Settings& settings, std::string_view collation,
+                 const sql::SchemaChange& change);
+
+  // Returns why existing rows lack values, or an empty text.
+  [[nodiscard]] std::string run();
+
+ private:
+  // These return false if they need the DDL lock, or must be called again with changed options.
+  [[nodiscard]] bool create();
+  [[nodiscard]] bool alter(const TableState& state);
+  [[nodiscard]] bool execute(const std::string& statement, std::string comment);
+
+  [[nodiscard]] std::string find_loss(const TableState& state, const SchemaPlan& plan);
+  [[nodiscard]] bool has_row(const std::string& condition);
+
+  Connection& sql_;
+  DdlConnection& ddl_;
+  const Settings& settings_;
+  const sql::SchemaChange& change_;
+  const std::string table_;  // quoted
+  DdlNote note_;
+  SchemaPlan::Options options_;
+  bool locked_ = false;
+  bool emptied_ = false;
+  std::string lost_;
+};
+
+}  // namespace sluice::mysql_sink

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "staging.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "schema_plan.hpp"
+#include "table_state.hpp"
+
+namespace sluice::mysql_sink {
+namespace {
+
+constexpr std::string_view kNotePrefix = "drop ";
+
+std::string define_like(const Table::Definition& target) {
+  const bool collates = !target.collation.empty() && target.type.name != "json";
+  // Without the explicit NULL, an old server gives a TIMESTAMP automatic values.
+  return fmt::format("{} {}{}{} {}", target.column.quoted, target.type.name, collates ? " COLLATE " : "", collates ? target.collation : "",
+                     target.nullable ? "NULL" : "NOT NULL");
+}
+
+}  // namespace
+
+std::string Staging::where_note(const std::string& table) const {
+  return fmt::format("WHERE connector = {} AND queue = {}", sql_.literal(context_.connector_key()),
+                     sql_.literal(std::string(kNotePrefix) + table));
+}
+
+// Columns that only the target has are left out, so that they keep their defaults.
+void Staging::begin(const sql::TrackedTable& tracked) {
+  ddl_.acquire(tracked.target.table);
+  const std::string name = sql::staging_table(tracked.target);
+  const Table& live = writer_.table(tracked.target.table);
+  std::string columns;
+  for (const sql::TrackedColumn& column : tracked.columns) {
+    const Table::Definition* const target = live.definition(column.name);
+    if (target != nullptr && !target->column.generated) sql::append_item(columns, define_like(*target));
+  }
+  if (const std::string key = key_list(tracked.columns); !key.empty())
+    sql::append_item(columns, fmt::format("UNIQUE sluice_key ({})", key));
+  sql_.query(fmt::format("DELETE FROM {} {}", sql::kHeldTable, where_note(name)));
+  if (TableState::read(sql_, name)) ddl_.query("DROP TABLE " + name);
+  ddl_.query(fmt::format("CREATE TABLE {} ({}) ENGINE=InnoDB ROW_FORMAT=DYNAMIC", name, columns));
+  writer_.forget();
+}
+
+void Staging::follow(const sql::TargetName& target) {
+  if (checked_.contains(target.table)) return;
+  const std::string name = sql::staging_table(target);
+  const Table& live = writer_.table(target.table);
+  const Table staged(sql_, name);
+  std::string clauses;
+  for (const auto& [lower_name, column] : staged.definitions()) {
+    const Table::Definition* const wanted = live.definition(lower_name);
+    if (wanted != nullptr && define_like(*wanted) != define_like(column)) sql::append_item(clauses, "MODIFY " + define_like(*wanted));
+  }
+  if (!clauses.empty()) {
+    writer_.flush();
+    ddl_.acquire(target.table);
+    ddl_.query(fmt::format("ALTER TABLE {} {}", name, clauses));
+    writer_.forget();
+  }
+  checked_.insert(target.table);
+}
+
+void Staging::write(const sql::TargetName& target, RowChange& change) {
+  follow(target);
+  writer_.prepare(writer_.table(target.table), change);
+  const Table& staged = writer_.table(sql::staging_table(target));
+  for (std::vector<Field>* const fields : {&change.values, &change.match}) {
+    for (Field& field : *fields) {
+      field.column = staged.find(field.name);
+      if (field.column != nullptr) continue;
+      throw ConnectorError("mysql.setup", fmt::format("column {} was added during the snapshot", quote_name(field.name)),
+                           {.hint = "Start the snapshot again."});
+    }
+  }
+  writer_.write(staged, change);
+}
+
+// Replacing a changed row avoids conflicts in other unique indexes. Foreign keys are off.
+void Staging::finish(const sql::TrackedTable& tracked) {
+  follow(tracked.target);
+  const Table& live = writer_.table(tracked.target.table);
+  const Table& staged = writer_.table(sql::staging_table(tracked.target));
+  std::string names;
+  std::string values;
+  std::string same_values;
+  for (const auto& [name, definition] : staged.definitions()) {
+    if (live.find(name) == nullptr) continue;
+    sql::append_item(names, definition.column.quoted);
+    sql::append_item(values, "s." + definition.column.quoted);
+    const std::string_view test =
+        definition.collation.empty() ? " AND t.{0} <=> s.{0}" : " AND CAST(t.{0} AS BINARY) <=> CAST(s.{0} AS BINARY)";
+    same_values += fmt::format(fmt::runtime(test), definition.column.quoted);
+  }
+  std::string same_key;
+  std::string key;
+  for (const sql::TrackedColumn& column : tracked.columns) {
+    if (!column.key) continue;
+    key = quote_name(column.name);
+    sql::append_item(same_key, fmt::format("t.{0} = s.{0}", key), " AND ");
+  }
+  const std::string insert = fmt::format("INSERT INTO {} ({}) SELECT {} FROM {} s", live.quoted(), names, values, staged.quoted());
+  if (key.empty()) {
+    sql_.query("DELETE FROM " + live.quoted());
+    sql_.query(insert);
+  } else {
+    sql_.query(fmt::format("DELETE t FROM {} t LEFT JOIN {} s ON {}{} WHERE s.{} IS NULL", live.quoted(), staged.quoted(), same_key,
+                           same_values, key));
+    sql_.query(fmt::format("{} LEFT JOIN {} t ON {} WHERE t.{} IS NULL", insert, live.quoted(), same_key, key));
+  }
+  drop(tracked.target);
+}
+
+void Staging::drop(const sql::TargetName& target) {
+  sql_.query(fmt::format("INSERT INTO {} (connector, queue, seq, records) VALUES ({}, '{}{}', 0, '') ON DUPLICATE KEY UPDATE seq = seq",
+                         sql::kHeldTable, sql_.literal(context_.connector_key()), kNotePrefix, sql::staging_table(target)));
+  may_have_notes_ = true;
+}
+
+void Staging::clean_up() {
+  if (!std::exchange(may_have_notes_, false)) return;
+  const auto notes = sql_.query(fmt::format("SELECT queue FROM {} WHERE connector = {} AND queue LIKE '{}sluice_reload_%' AND seq = 0",
+                                            sql::kHeldTable, sql_.literal(context_.connector_key()), kNotePrefix));
+  for (const auto& note : notes) {
+    const std::string name = note.at(0).substr(kNotePrefix.size());
+    try {
+      // The row's lock keeps another worker from starting a reload meanwhile.
+      sql_.query("BEGIN");
+      sql_.query(fmt::format("DELETE FROM {} {}", sql::kHeldTable, where_note(name)));
+      if (sql_.matched_rows() > 0) ddl_.query("DROP TABLE IF EXISTS " + quote_name(name));
+      sql_.query("COMMIT");
+    } catch (const mysql::ServerError& error) {
+      sql_.query("ROLLBACK");
+      context_.log(LogLevel::kWarn, fmt::format("cannot drop the staging table {}: {}", name, error.what()));
+    }
+  }
+}
+
+}  // namespace sluice::mysql_sink

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "table_state.hpp"
+
+#include <sstream>
+
+#include <fmt/format.h>
+
+#include "connectors/lib/cdc/fingerprint.hpp"
+
+namespace sluice::mysql_sink {
+namespace {
+
+constexpr std::string_view kNoteStart = "[sluice ";
+
+// Leaves out the table's name and its AUTO_INCREMENT counter.
+std::string definition_checksum(std::string create) {
+  create.erase(0, create.find('\n'));
+  if (const std::size_t counter = create.find(" AUTO_INCREMENT=", create.find("\n)")); counter != std::string::npos) {
+    create.erase(counter, create.find(' ', counter + 1) - counter);
+  }
+  return fmt::format("{:x}", cdc::Fingerprint().add(create).value());
+}
+
+}  // namespace
+
+std::string DdlNote::encode() const {
+  return fmt::format("{}{} {} {:d}]", kNoteStart, from, to, lost);
+}
+
+std::optional<TableState> TableState::read(Connection& sql, std::string_view table) {
+  const auto rows =
+      sql.query("SELECT create_time, table_comment FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = " +
+                sql.literal(table));
+  if (rows.empty()) return std::nullopt;
+  TableState state{.created_at = rows[0].at(0),
+                   .definition = definition_checksum(sql.query("SHOW CREATE TABLE " + quote_name(table)).at(0).at(1)),
+                   .comment = rows[0].at(1)};
+  if (const std::size_t start = state.comment.rfind(kNoteStart); start != std::string::npos) {
+    std::istringstream(state.comment.substr(start + kNoteStart.size())) >> state.note.from >> state.note.to >> state.note.lost;
+    state.comment.erase(start);
+  }
+  return state;
+}
+
+// A table that still has the sink's note and has another definition was altered, for example to add an index.
+bool TableState::may_be_new_since(std::string_view earlier) const {
+  return !earlier.ends_with('/' + created_at) && (note.from.empty() || earlier.starts_with(definition + '/'));
+}
+
+}  // namespace sluice::mysql_sink

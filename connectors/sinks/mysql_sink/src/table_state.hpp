@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "table.hpp"
+
+namespace sluice::mysql_sink {
+
+// The sink's note at the end of a table's comment. Each CREATE and ALTER sets it, so a repeated transaction can tell that its DDL has run.
+struct DdlNote {
+  std::string from = {};  // the checksum of the revision that the DDL started from; empty if there is no note
+  std::string to = {};    // the checksum of the source's columns
+  bool lost = false;      // the DDL left rows without their values
+
+  [[nodiscard]] std::string encode() const;
+};
+
+// What is cheap enough to read about a table in every transaction. The server has no lasting identifier for a table.
+struct TableState {
+  std::string created_at = {};  // most ALTERs change it too
+  std::string definition = {};  // a checksum
+  std::string comment = {};     // without the note
+  DdlNote note = {};
+
+  // Nothing if the table does not exist. Takes no lasting lock.
+  [[nodiscard]] static std::optional<TableState> read(Connection& sql, std::string_view table);
+  [[nodiscard]] std::string revision() const { return definition + '/' + created_at; }
+  // Whether the table may have been dropped and created again since an earlier revision.
+  [[nodiscard]] bool may_be_new_since(std::string_view earlier) const;
+};
+
+}  // namespace sluice::mysql_sink

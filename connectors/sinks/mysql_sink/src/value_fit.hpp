@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <deque>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "table.hpp"
+#include "type_map.hpp"
+
+namespace sluice::mysql_sink {
+
+// Converts the values of one PostgreSQL table for the columns of its target, and rejects each value that the server would change.
+class ValueFit {
+ public:
+  // `table` outlives this object. `collation` is named in hints.
+  ValueFit(const Table& table, std::string_view source_columns, std::string_view collation);
+
+  // Converted fields point into this object until the next call. Throws RecordError with the migration as its hint.
+  void apply(RowChange& change);
+
+ private:
+  struct Pair {
+    const Table::Definition* target = nullptr;
+    SourceType source = {};
+    bool key = false;
+    std::string mapped = {};  // the type that create_tables would choose
+  };
+
+  void apply(Field& field);
+  // Returns false if the value does not fit.
+  [[nodiscard]] bool convert(const Pair& pair, Field& field);
+  [[nodiscard]] bool convert_number(const Pair& pair, Field& field);
+  [[nodiscard]] bool convert_time(const Pair& pair, Field& field);
+  void replace(Field& field, std::string text);
+  [[noreturn]] void reject(const Pair& pair) const;
+
+  const Table& table_;
+  const std::string collation_;
+  std::map<std::string, Pair, std::less<>> pairs_;
+  std::deque<std::string> converted_;
+};
+
+}  // namespace sluice::mysql_sink
