@@ -55,6 +55,14 @@ class Types(MigrationCase):
     def test_widening_with_an_expression(self):
         self.follows(THREE_ITEMS, "ALTER TABLE items ALTER id TYPE bigint USING id * 10")
 
+    def test_a_domain_that_the_target_lacks_becomes_its_base_type(self):
+        job = self.job("""CREATE DOMAIN amount AS numeric(5, 2); CREATE DOMAIN price AS amount; CREATE DOMAIN list AS int[];
+                          CREATE TABLE items (id int PRIMARY KEY, p price, all_of price[], l list);
+                          INSERT INTO items VALUES (1, 1.5, '{2}', '{3}')""").start()
+        job.settle()
+        self.assertEqual(job.target.columns("items"), {"id": "integer", "p": "numeric(5,2)", "all_of": "numeric(5,2)[]", "l": "integer[]"})
+        self.assertEqual(job.target("SELECT items::text FROM items"), [("(1,1.50,{2.00},{3})",)])
+
     def test_renamed_enum_label(self):
         job = self.job("""CREATE TYPE mood AS ENUM ('ok', 'sad'); CREATE TABLE items (id int PRIMARY KEY, v mood);
                           INSERT INTO items VALUES (1, 'sad')""").start()
