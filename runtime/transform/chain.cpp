@@ -4,7 +4,9 @@
 #include <fmt/format.h>
 #include <sluice/abi/record.h>
 
+#include <algorithm>
 #include <array>
+#include <charconv>
 
 #include "core/base/checksum.hpp"
 #include "core/entry/limits.hpp"
@@ -31,6 +33,14 @@ bool is_change_marker(const RecordView& record) {
 
 bool is_change_part(const RecordView& record) {
   return record.format == SLUICE_FORMAT_RAW && record.headers.find("sluice.part") && record.headers.find("sluice.table");
+}
+
+bool is_last_change_part(const RecordView& record) {
+  if (!is_change_part(record)) return false;
+  const std::string_view part = as_text(*record.headers.find("sluice.part"));
+  std::uint64_t index = 0;
+  std::from_chars(part.data(), part.data() + part.size(), index);
+  return part == fmt::format("{} {}", index, index + 1);
 }
 
 // An unset id stays unset.
@@ -79,6 +89,7 @@ class PlannedChain final : public Chain {
     results_.clear();
     results_.resize(chunk_.size());
     events_.clear();
+    emptied_.clear();
     for (const RecordView& record : chunk_) {
       decode(record);
       if (arena_.over_limit() && chunk_.size() > 1) return false;
@@ -93,6 +104,11 @@ class PlannedChain final : public Chain {
 
   void decode(const RecordView& record) {
     Event event{.source = &record, .source_topic = options_.topic, .tombstone = !record.payload, .builtin_input = plan_.builtin_input};
+    if (!plan_.is_identity && is_last_change_part(record)) {
+      // It goes on without its content, so that a mirror holds the table instead of missing the row.
+      emptied_.push_back(&record);
+      return;
+    }
     if (!plan_.is_identity && is_change_part(record)) {
       const Error error(Errc::kDecode, R"(a part of a split change event cannot be transformed; set large_events = "hold" on the source)");
       result_of(event).failure = Failure{"input_format", error};
@@ -180,6 +196,11 @@ class PlannedChain final : public Chain {
         if (result.failure) continue;
         if (const auto encoded = encode(*event, bytes); !encoded) result.failure = Failure{"output_format", encoded.error()};
       }
+      if (std::ranges::count(emptied_, &chunk_[i]) > 0) {
+        RecordView& record = outputs_.emplace_back(Output{chunk_[i], options_.topic}).record;
+        record.key.reset();
+        record.payload = Bytes();
+      }
       if (!result.failure) result.outputs = outputs_;
       receive(start + i, result);
       output_arena_.reset();
@@ -222,6 +243,7 @@ class PlannedChain final : public Chain {
   Events events_;       // in the order of their source records
   Events next_;
   std::vector<Event*> selected_;
+  std::vector<const RecordView*> emptied_;
   std::vector<Transformed> results_;
   std::vector<Output> outputs_;
   std::string encoded_;

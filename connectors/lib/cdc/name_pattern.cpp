@@ -30,6 +30,13 @@ std::optional<NamePattern> NamePattern::parse(std::string_view text) {
   return pattern;
 }
 
+std::string NamePattern::part(std::size_t index) const {
+  const std::string& glob = globs_.at(index);
+  std::string name;
+  for (std::size_t i = 0; i < glob.size(); ++i) name += glob[glob[i] == '\\' ? ++i : i];
+  return name;
+}
+
 bool NamePattern::matches(std::initializer_list<std::string_view> name) const {
   return globs_.size() <= name.size() &&
          std::equal(globs_.rbegin(), globs_.rend(), std::rbegin(name), [](const std::string& glob, std::string_view part) {

@@ -18,6 +18,8 @@ class NamePattern {
 
   [[nodiscard]] std::size_t size() const { return globs_.size(); }
   [[nodiscard]] bool has_wildcard() const { return has_wildcard_; }
+  // One part as a name, for a pattern without wildcards.
+  [[nodiscard]] std::string part(std::size_t index) const;
   // Compares from the last part, so a pattern without a schema matches in every schema.
   [[nodiscard]] bool matches(std::initializer_list<std::string_view> name) const;
 

@@ -188,6 +188,7 @@ bool Connection::wait(short events, std::uint64_t deadline_ns) const {
   context_.throw_if_cancelled();
   if (stop_.stop_requested()) throw CancelledError();
   const std::uint64_t now = context_.monotonic_ns();
+  if (now > limit_.first) throw ConnectorError("postgres.connection", "the server did not respond in time", {.hint = limit_.second});
   const std::uint64_t timeout = deadline_ns <= now ? 0 : std::min(kCancelCheckMs, ((deadline_ns - now) / kNsPerMs) + 1);
   pollfd entry{.fd = socket_, .events = events, .revents = 0};
   return ::poll(&entry, 1, static_cast<int>(timeout)) > 0;

@@ -89,6 +89,9 @@ class Connection {
   // Options that lead another connection to the same one of several hosts.
   [[nodiscard]] Options same_server() const;
 
+  // After the deadline, every wait throws an error with this hint.
+  void limit_waits(std::uint64_t deadline_ns, std::string hint) { limit_ = {deadline_ns, std::move(hint)}; }
+
   // Returns the last result. Without parameters, `sql` may hold several statements or a replication command.
   Rows query(const std::string& sql, const Parameters& parameters = {});
   // Starts a query whose rows next_row returns one by one. next_row returns no result after the last row.
@@ -115,6 +118,7 @@ class Connection {
 
   const Context& context_;
   std::stop_token stop_;
+  std::pair<std::uint64_t, std::string> limit_{SLUICE_NO_DEADLINE, ""};
   std::unique_ptr<PGconn, void (*)(PGconn*)> connection_{nullptr, PQfinish};
   int socket_ = -1;
 };

@@ -15,7 +15,11 @@ constexpr std::uint64_t kIdleTableNs = 2'000'000'000;
 Condition condition_of(const std::string& key, const TrackedTable& table) {
   const std::string command = cdc::snapshot_command(table.connector, table.source);
   Condition condition{.subject = key, .severity = Severity::kError};
-  if (!table.held.empty()) {
+  if (!table.held.empty() && table.queued_bytes < 0) {
+    condition.code = "mirror.incomplete";
+    condition.text = fmt::format("table {} was held for too long, and its changes were discarded: {}", table.source, table.held);
+    condition.hint = fmt::format("{} Then run {}.", table.hint.empty() ? "Fix that error." : table.hint, command);
+  } else if (!table.held.empty()) {
     condition.code = "mirror.held";
     condition.text = fmt::format("table {} is held: {}", table.source, table.held);
     condition.hint = fmt::format(
@@ -66,7 +70,7 @@ void MirrorStatus::show(const std::string& key, const TrackedTable& table, std::
   }
   shown = {.status = {.name = table.source, .state = "streaming", .lag_ms = 0, .text = condition.text, .hint = condition.hint},
            .code = condition.code,
-           .held = !table.held.empty(),
+           .held = !table.held.empty() && table.queued_bytes >= 0,
            .at_ns = context_.monotonic_ns()};
   if (event_time_us > 0) shown.status.lag_ms = std::max<std::int64_t>(0, (context_.wall_us() - event_time_us) / 1000);
   if (!condition.code.empty()) {

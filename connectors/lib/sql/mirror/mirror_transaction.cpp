@@ -13,6 +13,12 @@ using Care = Remedies::Care;
 
 constexpr std::size_t kRetryBytes = 16U << 20U;
 
+constexpr std::int64_t kQueueBytesMax = std::int64_t{4} << 30U;
+
+std::string separate_key(const TargetName& target, const cdc::TableInfo& info) {
+  return fmt::format("{} from {}/{}/{}", target.label(), info.connector, info.origin, info.id);
+}
+
 // The ids of another source table mean nothing, so columns are matched by name.
 void match_columns_by_name(std::vector<TrackedColumn>& columns, const std::vector<TrackedColumn>& current) {
   for (TrackedColumn& column : columns) {
@@ -87,9 +93,10 @@ void MirrorTransaction::cut() {
   if (remedies_.cut <= 1) throw ConnectorError("mirror.state", "the target cannot alter a table that the same event has written");
 }
 
-// After a crash the source repeats an event from its first part. An event that lacks a part fails to parse, and holds its table.
+// After a crash the source repeats an event from its first part. An event that lacks a part holds its table.
 void MirrorTransaction::assemble(const Record& record, cdc::Part part, std::string_view topic, AppliedChanges& applied) {
-  if (part.index != next_part_) assembled_.clear();
+  if (part.index == 0) assembled_.clear();
+  if (part.index == 0 || part.index != next_part_) lacks_part_ = part.index != 0;
   next_part_ = part.index + 1;
   assembled_ += record.payload_or_empty();
   if (next_part_ < part.count) return;
@@ -99,7 +106,7 @@ void MirrorTransaction::assemble(const Record& record, cdc::Part part, std::stri
   UnpackedRecord whole;
   if (!whole.read(bytes)) return;
   whole.remove_header(cdc::kPartHeader);
-  whole.set_payload(assembled_);
+  whole.set_payload(lacks_part_ ? std::string_view("") : assembled_);
   decode(whole.record(), topic, applied);
   assembled_ = {};
   next_part_ = 0;
@@ -127,6 +134,10 @@ void MirrorTransaction::decode(const Record& record, std::string_view topic, App
     if (!known || !applied.advance(generation, marker.commit, marker.index)) return;
   } else {
     try {
+      if (record.payload_or_empty().empty()) {
+        throw RecordError("mirror.held", "a large event lacks some of its parts",
+                          {.hint = "Remove the transforms, or exclude the large column."});
+      }
       event.change = parts_.decoder.decode(record, topic, applied);
       if (event.change == nullptr) return;
     } catch (const RecordError& error) {
@@ -138,7 +149,7 @@ void MirrorTransaction::decode(const Record& record, std::string_view topic, App
 
 // Source tables that share a target are tracked and held separately.
 std::string MirrorTransaction::key_of(const TargetName& target, const cdc::TableInfo& info) const {
-  return parts_.settings.apply_truncates ? target.label() : fmt::format("{} from {}/{}", target.label(), info.origin, info.id);
+  return mirror_.replaces(info) ? target.label() : separate_key(target, info);
 }
 
 void MirrorTransaction::route(const Event& event) {
@@ -146,7 +157,7 @@ void MirrorTransaction::route(const Event& event) {
   const auto owned = [&](const TrackedTable& table) { return table.id == info.id && table.origin == info.origin; };
   if (event.change == nullptr && !event.error) {
     // A marker has no payload, so it does not show where a transform sends the table's events.
-    for (const auto& [key, listed] : tables_.current()) {
+    for (const auto& [key, listed] : tables_.current(info.id)) {
       if (!owned(listed) || listed.retired || listed.topic != event.topic || (retrying_ && key != run_.key)) continue;
       if (listed.refused && event.marker != MarkerKind::kGone) continue;
       if (TrackedTable& table = tables_.lock(key); owned(table)) dispatch(key, table, nullptr, event);
@@ -169,13 +180,17 @@ void MirrorTransaction::route(const Event& event) {
 bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, const Event& event) {
   const cdc::TableInfo& info = event.source.info;
   const bool begins = event.marker == MarkerKind::kBegin;
-  const bool same = table.id == info.id && table.origin == info.origin;
-  if (same && info.version < table.version && table.topic != event.topic) return false;  // a later snapshot has superseded the event
+  // Two sources can read the same table, or physical copies of it.
+  const bool same = table.id == info.id && table.origin == info.origin && (table.connector == info.connector || table.topic == event.topic);
+  // A later snapshot in another topic has superseded the event.
+  if (same && mirror_.replaces(info) && info.version < table.version && table.topic != event.topic) {
+    if (info.version != 0 || table.generation == header_or_empty(event.record, cdc::kGenerationHeader)) return false;
+  }
   const bool vacant = table.id.empty() || table.retired;
   if ((vacant || !same) && info.phase == cdc::Phase::kPending && mirror_.replaces(info)) return false;
-  const bool successor = table.source == info.label() && (table.origin == info.origin || table.topic == event.topic);
+  const bool successor = table.source == info.label() && (table.connector == info.connector || table.topic == event.topic);
   if (!vacant && !same && !successor) {
-    tables_.lock(fmt::format("{} from {}/{}", target.label(), info.origin, info.id)) = {
+    tables_.lock(separate_key(target, info)) = {
         .target = target,
         .connector = info.connector,
         .origin = info.origin,
@@ -197,6 +212,7 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
   table.id = info.id;
   table.source = info.label();
   table.topic = event.topic;
+  table.generation = header_or_empty(event.record, cdc::kGenerationHeader);
   table.version = std::max(same ? table.version : 0, info.version);
   table.retired = table.refused = false;
   return true;
@@ -205,9 +221,10 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
 void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, const TrackedTable* previous, const Event& event) {
   const cdc::TableInfo& info = event.source.info;
   const bool begins = event.marker == MarkerKind::kBegin && previous != nullptr;
-  if ((begins || event.marker == MarkerKind::kGone) && !table.held.empty() && mirror_.replaces(info) && !retrying_) {
+  if (begins && !table.held.empty() && mirror_.replaces(info) && !retrying_) {
     queues_.discard(key);
     table.held = table.hint = {};
+    table.queued_bytes = 0;
     table.frozen = true;
   }
   // A table that will be replaced anyway stops taking changes rather than delay its reload.
@@ -227,13 +244,23 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
     table.hint = hold->second.hint;
     if (hold->second.code == kValuesLost) table.incomplete = table.held;
   }
-  if (!table.held.empty() && !retrying_) return queues_.push(key, event.record);
+  if (!table.held.empty() && !retrying_) return hold(key, table, event);
+  if (!retrying_) table.queued_bytes = 0;
   if (event.error) throw OutcomeError(*event.error);
   result_.event_times_us[key] = event.record.origin_timestamp_us();
   if (begins) return mirror_.begin(table, *previous, event.source);
   if (event.marker == MarkerKind::kEnd) return mirror_.end(table, event.source);
   if (event.marker != MarkerKind::kGone) return mirror_.apply(table, event.source, event.change);
   mirror_.release(table);
+}
+
+// An endless queue would fill the target's disk and stop every table.
+void MirrorTransaction::hold(const std::string& key, TrackedTable& table, const Event& event) {
+  if (table.queued_bytes < 0) return;
+  table.queued_bytes += std::ssize(event.record.payload_or_empty());
+  if (table.queued_bytes <= kQueueBytesMax || !mirror_.replaces(event.source.info)) return queues_.push(key, event.record);
+  queues_.discard(key);
+  table.queued_bytes = -1;
 }
 
 void MirrorTransaction::start_run(Run run) {
@@ -244,7 +271,7 @@ void MirrorTransaction::start_run(Run run) {
 
 void MirrorTransaction::retry(const std::string& key) {
   TrackedTable& table = tables_.lock(key);
-  if (table.held.empty()) return;
+  if (table.held.empty() || table.queued_bytes < 0) return;
   if (!remedies_.holds.empty()) {
     table.held = remedies_.holds.begin()->second.text;
     table.hint = remedies_.holds.begin()->second.hint;

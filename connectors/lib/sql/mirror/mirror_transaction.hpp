@@ -80,6 +80,7 @@ class MirrorTransaction {
   [[nodiscard]] bool claim(TrackedTable& table, const TargetName& target, const Event& event);
   void dispatch(const std::string& key, TrackedTable& table, const TrackedTable* previous, const Event& event);
   [[nodiscard]] std::string key_of(const TargetName& target, const cdc::TableInfo& info) const;
+  void hold(const std::string& key, TrackedTable& table, const Event& event);
   void start_run(Run run);
 
   Parts parts_;
@@ -98,6 +99,7 @@ class MirrorTransaction {
   bool has_untracked_record_ = false;
   std::string assembled_;
   std::int64_t next_part_ = 0;
+  bool lacks_part_ = false;
   Result result_;
 };
 

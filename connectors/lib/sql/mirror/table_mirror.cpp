@@ -9,10 +9,25 @@ namespace sluice::sql {
 
 using cdc::Phase;
 
+namespace {
+
+// A target column that outlives its source column keeps its values, which are wrong for a new column of the same name.
+void track_orphans(TrackedTable& table, const std::vector<TrackedColumn>& before, const std::vector<TrackedColumn>& after, bool refills) {
+  for (const TrackedColumn& column : before) {
+    if (column.number != 0 && std::ranges::count(after, column.id, &TrackedColumn::id) == 0) table.orphans.push_back(column.number);
+  }
+  for (const TrackedColumn& column : after) {
+    if (std::erase(table.orphans, column.number) == 0 || refills) continue;
+    table.incomplete = fmt::format("the new column {} has the old values of a dropped column", column.name);
+  }
+}
+
+}  // namespace
+
 // Finds the target tables that the same source table had under earlier names.
 void TableMirror::take_over_old_name(TrackedTable& table) {
-  for (const auto& [key, listed] : tables_.current()) {
-    if (listed.id != table.id || listed.origin != table.origin || listed.retired) continue;
+  for (const auto& [key, listed] : tables_.current(table.id)) {
+    if (listed.id != table.id || listed.origin != table.origin || listed.connector != table.connector || listed.retired) continue;
     TrackedTable& old = tables_.lock(key);
     if (&old == &table || old.id != table.id || (old.version >= table.version && !old.refused)) continue;
     const bool movable = !old.refused && target_.inspect(table.target).identity.empty() && !target_.inspect(old.target).identity.empty();
@@ -34,6 +49,7 @@ void TableMirror::take_over_old_name(TrackedTable& table) {
     // Events of the old topic can still arrive. The retired row makes the sink skip them.
     release(old);
     old.topic = table.topic;
+    old.generation = table.generation;
     old.version = table.version;
   }
 }
@@ -41,7 +57,10 @@ void TableMirror::take_over_old_name(TrackedTable& table) {
 void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const EventSource& source) {
   if (!replaces(source.info)) {
     follow(table, source, /*refills=*/false);
-    table.incomplete.clear();
+    const bool repeats =
+        previous.version != 0 && std::ranges::none_of(source.columns, &TrackedColumn::key) && !target_.is_empty(table.target);
+    table.incomplete =
+        repeats ? "it has no key and `apply_truncates` is off, so the last snapshot repeated its rows; empty the target first" : "";
     return;
   }
   take_over_old_name(table);
@@ -156,16 +175,18 @@ void TableMirror::follow(TrackedTable& table, const EventSource& source, bool re
                                            .before = before,
                                            .after = after,
                                            .refills = refills,
-                                           .shared = !settings_.apply_truncates,
+                                           .shared = !replaces(source.info),
                                            .revision = table.revision,
                                            .had_snapshot = source.info.version != 0 && replaces(source.info)});
   target_.check_is_not_source(table.target, source.info);
   if (!lost.empty() && !refills) table.incomplete = lost;
   if (replaced && !refills && !table.identity.empty() && target_.is_empty(table.target)) {
     table.incomplete = "the target table was dropped";
-  } else if (state.identity.empty() && !refills && source.info.version != 0 && replaces(source.info)) {
+  } else if (replaced && !refills && source.info.version != 0 && replaces(source.info) && target_.is_empty(table.target)) {
     table.incomplete = "the sink did not receive its snapshot";
   }
+  if (replaced) table.orphans.clear();
+  if (!settings_.create_tables || !settings_.drop_columns || !replaces(source.info)) track_orphans(table, before, after, refills);
   const TargetState now = target_.inspect(table.target);
   if (source.info.has_column_ids) table.columns = std::move(after);
   table.identity = now.identity;

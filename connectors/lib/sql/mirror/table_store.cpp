@@ -40,17 +40,21 @@ TrackedTable& TableStore::lock(const std::string& key) {
   return table;
 }
 
-TrackedTables TableStore::list() {
+TrackedTables TableStore::list(const std::string& id) {
+  const std::string pattern = sql_.literal(id.empty() ? "%" : fmt::format("%\"{}\"%", id));
   TrackedTables tables;
-  for (const auto& row : sql_.query(fmt::format("SELECT target, state FROM {} WHERE connector = {}", kTablesTable, connector_))) {
+  for (const auto& row : sql_.query(
+           fmt::format("SELECT target, state FROM {} WHERE connector = {} AND CONCAT(state) LIKE {}", kTablesTable, connector_, pattern))) {
     tables[row[0]] = decode_tracked(row[0], row[1]);
   }
   return tables;
 }
 
-TrackedTables TableStore::current() {
-  TrackedTables tables = locked_;
-  tables.merge(list());
+TrackedTables TableStore::current(const std::string& id) {
+  TrackedTables tables = list(id);
+  for (const auto& [key, table] : locked_) {
+    if (table.id == id || tables.contains(key)) tables[key] = table;
+  }
   return tables;
 }
 

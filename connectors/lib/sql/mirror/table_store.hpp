@@ -21,9 +21,10 @@ class TableStore {
   // Locks the row until the transaction ends. An unknown key gives a table without an id. The reference stays valid.
   [[nodiscard]] TrackedTable& lock(const std::string& key);
   // Every stored row, without locks and without this transaction's changes.
-  [[nodiscard]] TrackedTables list();
+  // A source table's `id` narrows the result.
+  [[nodiscard]] TrackedTables list(const std::string& id = "");
   // Like list, with this transaction's changes.
-  [[nodiscard]] TrackedTables current();
+  [[nodiscard]] TrackedTables current(const std::string& id);
   // Stores the locked rows that have changed, and deletes those without an id. Returns all locked rows.
   TrackedTables save();
 

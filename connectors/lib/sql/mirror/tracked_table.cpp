@@ -19,6 +19,7 @@ constexpr auto kTrackedTexts = std::to_array<std::pair<std::string_view, std::st
     {"id", &TrackedTable::id},
     {"source", &TrackedTable::source},
     {"topic", &TrackedTable::topic},
+    {"generation", &TrackedTable::generation},
     {"identity", &TrackedTable::identity},
     {"revision", &TrackedTable::revision},
     {"incomplete", &TrackedTable::incomplete},
@@ -53,6 +54,8 @@ std::string TrackedTable::encode() const {
   for (const auto& [name, member] : kTrackedFlags) {
     if (this->*member) out += fmt::format(R"(,"{}":true)", name);
   }
+  if (!orphans.empty()) out += fmt::format(R"(,"orphans":[{}])", fmt::join(orphans, ","));
+  if (queued_bytes != 0) out += fmt::format(R"(,"queued_bytes":{})", queued_bytes);
   return out + '}';
 }
 
@@ -63,6 +66,8 @@ TrackedTable TrackedTable::decode(std::string_view text) {
                      .version = root["version"].as_int64().value_or(0)};
   for (const auto& [name, member] : kTrackedTexts) table.*member = root[name].text();
   for (const auto& [name, member] : kTrackedFlags) table.*member = root[name].as_bool().value_or(false);
+  table.queued_bytes = root["queued_bytes"].as_int64().value_or(0);
+  for (const JsonValue number : root["orphans"]) table.orphans.push_back(number.as_int64().value_or(0));
   for (const JsonValue column : root["columns"]) {
     table.columns.push_back({.id = column["id"].as_int64().value_or(0),
                              .name = std::string(column["name"].text()),

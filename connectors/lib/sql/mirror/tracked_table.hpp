@@ -45,20 +45,23 @@ struct TrackedTable {
   std::string id = {};
   std::string source = {};  // schema.table
   std::string topic = {};   // stream/topic
+  std::string generation = {};
   std::int64_t version = 0;
   std::vector<TrackedColumn> columns = {};
 
   // The target table, as of the last comparison with `columns`. See TargetState.
   std::string identity = {};
   std::string revision = {};
+  std::vector<std::int64_t> orphans = {};  // the numbers of target columns whose source column was dropped
 
-  bool retired = false;         // the source table has another name now, or is no longer captured
-  bool refused = false;         // another source table owns the target
-  bool reloading = false;       // snapshot rows go to a staging table
-  bool frozen = false;          // the target table takes no changes until the reload ends
-  std::string incomplete = {};  // why the table differs from its source until a new snapshot
-  std::string held = {};        // the error for which its events wait in the queue
-  std::string hint = {};        // the cure for `held`
+  bool retired = false;           // the source table has another name now, or is no longer captured
+  bool refused = false;           // another source table owns the target
+  bool reloading = false;         // snapshot rows go to a staging table
+  bool frozen = false;            // the target table takes no changes until the reload ends
+  std::string incomplete = {};    // why the table differs from its source until a new snapshot
+  std::string held = {};          // the error for which its events wait in the queue
+  std::string hint = {};          // the cure for `held`
+  std::int64_t queued_bytes = 0;  // since it was held; -1 once its queue has been discarded
 
   [[nodiscard]] std::string encode() const;
   // Throws RecordError.

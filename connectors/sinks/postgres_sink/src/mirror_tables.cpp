@@ -44,6 +44,12 @@ void MirrorTables::start_transaction() {
   if (config_.mode == Mode::kCdc && !is_replica_) query("SET CONSTRAINTS ALL DEFERRED");
 }
 
+// PostgreSQL refuses to alter or truncate a table that has deferred checks pending.
+void MirrorTables::before_ddl() {
+  writer_.finish();
+  if (!is_replica_) check_deferred_constraints();
+}
+
 bool MirrorTables::prepare_tracking() {
   const Rows facts = query(
       "SELECT bool_and(to_regclass(t) IS NOT NULL), "
@@ -76,8 +82,10 @@ bool MirrorTables::is_table_fault(const OutcomeError& error) const {
     const Outcome& outcome = error.outcome();
     return outcome.scope == OutcomeScope::kRecord || outcome.code == "postgres.setup" || outcome.code == "mirror.renamed";
   }
-  // Connection, transaction state and rollback, resources, operator intervention, system and internal errors concern every table.
-  constexpr auto kServerClasses = std::to_array<std::string_view>({"08", "25", "28", "40", "53", "57", "58", "XX"});
+  // Connection, transaction state and rollback, resources, operator intervention and system errors concern every table. A configured limit
+  // such as temp_file_limit does not.
+  if (response->sqlstate() == "53400") return true;
+  constexpr auto kServerClasses = std::to_array<std::string_view>({"08", "25", "28", "40", "53", "57", "58"});
   return std::ranges::none_of(kServerClasses, [&](std::string_view prefix) { return response->sqlstate().starts_with(prefix); });
 }
 
@@ -143,13 +151,14 @@ void MirrorTables::check_is_not_source(const TargetName& target, const cdc::Tabl
 
 std::string MirrorTables::follow(const sql::SchemaChange& change) {
   static_cast<void>(table(change.target));  // rejects reserved names
-  writer_.finish();
+  before_ddl();
   std::string lost = SchemaFollower(sql_, config_, change).run();
   writer_.forget();
   return lost;
 }
 
 void MirrorTables::rename(const TargetName& from, const TargetName& to) {
+  before_ddl();
   TargetName now = from;
   if (from.schema != to.schema) {
     // The old name may be taken in the new schema, and the new name in the old schema.
@@ -179,9 +188,11 @@ void MirrorTables::begin_staging(const sql::TrackedTable& tracked) {
 }
 
 void MirrorTables::finish_staging(const sql::TrackedTable& tracked) {
-  const TargetTable& staged = writer_.table("", sql::staging_table(tracked.target));
+  writer_.finish();
+  TargetTable& staged = writer_.table("", sql::staging_table(tracked.target));
   const TargetTable& live = table(tracked.target);
   staged.require_exists();
+  staged.adapt_like(live, {});
   std::string names;
   std::string old_values;
   std::string new_values;
@@ -203,10 +214,13 @@ void MirrorTables::finish_staging(const sql::TrackedTable& tracked) {
   if (same_key.empty()) {
     query("DELETE FROM " + live.own_rows());
   } else {
-    // Replacing a changed row avoids conflicts in other unique indexes, but would fire ON DELETE actions.
+    // Replacing a changed row avoids conflicts in other unique indexes, but would fire ON DELETE actions and reset the target's own
+    // columns.
+    const auto is_staged = [&](const auto& entry) { return entry.second.generated || staged.column(entry.first) != nullptr; };
+    const bool replaces = is_replica_ && std::ranges::all_of(live.columns(), is_staged);
     query(fmt::format("DELETE FROM {} t WHERE NOT EXISTS (SELECT FROM {} s WHERE {} AND {})", live.own_rows(), source, same_key,
-                      is_replica_ ? same_values : "true"));
-    if (!is_replica_ && !assignments.empty()) {
+                      replaces ? same_values : "true"));
+    if (!replaces && !assignments.empty()) {
       query(fmt::format("UPDATE {} t SET {} FROM {} s WHERE {} AND NOT {}", live.own_rows(), assignments, source, same_key, same_values));
     }
   }
@@ -223,6 +237,7 @@ void MirrorTables::drop_staging(const TargetName& target) {
 }
 
 void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptions options) {
+  if (change.operation == ChangeOperation::kTruncate && !options.atomic) before_ddl();
   const std::string staging = options.staging ? sql::staging_table(target) : "";
   writer_.write(change, {.optimistic = options.optimistic, .staging = staging, .atomic = options.atomic});
 }

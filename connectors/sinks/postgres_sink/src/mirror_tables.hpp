@@ -44,6 +44,7 @@ class MirrorTables final : public sql::MirrorTarget {
   Rows query(const std::string& statement, const Connection::Parameters& parameters = {});
   [[nodiscard]] TargetTable& table(const TargetName& target) { return writer_.table(target.schema, target.table); }
   [[nodiscard]] std::string staging_name(const TargetName& target) const;
+  void before_ddl();
   void warn_about_triggers(const TargetName& target, std::string_view trigger);
 
   Connection& sql_;

@@ -55,13 +55,14 @@ std::string SchemaFollower::run() {
     }
     retype_column(column);
   }
-  follow_key();
+  if (is_table_) follow_key();  // a view has no index of its own
   return lost_;
 }
 
 bool SchemaFollower::load() {
-  const Rows table = sql_.query("SELECT oid, relkind = 'r' FROM pg_class WHERE oid = to_regclass($1)", {table_});
+  const Rows table = sql_.query("SELECT oid, relkind = 'r', relkind IN ('r', 'p') FROM pg_class WHERE oid = to_regclass($1)", {table_});
   if (table.empty()) return false;
+  is_table_ = table.flag(0, 2);
   own_rows_ = (table.flag(0, 1) ? "ONLY " : "") + table_;
   const Rows rows = sql_.query(R"(
       WITH RECURSIVE base AS (
@@ -198,10 +199,11 @@ void SchemaFollower::retype_column(const Tracked& column) {
   std::from_chars(digits.data(), digits.data() + digits.size(), modifier);
   const bool rounds = rounds_silently({.type = static_cast<Oid>(source.number(0, 0)), .modifier = modifier},
                                       {.type = target.base_type, .modifier = target.modifier});
-  if (!followed && !rounds) return;
+  if (!followed && (!rounds || config_.allow_rounding)) return;
   const std::string action = fmt::format("ALTER {} TYPE {}", quote(column.target_name()), wanted);
   if (!config_.create_tables) {
-    demand(fmt::format("column {} is {} at the source, but {} in table {}", quote(column.target_name()), wanted, target.type, table_),
+    demand(fmt::format("column {} is {} at the source, but {} in table {}", quote(column.target_name()), wanted, target.type, table_) +
+               (followed ? "" : ", which would round values (see `allow_rounding`)"),
            action);
   }
   if (!followed)
@@ -234,12 +236,13 @@ void SchemaFollower::follow_key() {
     has_key = has_key || covers(key);
     if (indexes.is_null(i, 1)) continue;
     has_primary_key = !may_alter || key == old_key || !covers(old_key);
-    if (has_primary_key) continue;
-    alter("DROP CONSTRAINT " + quote(indexes.view(i, 1)));
-    for (const Tracked& column : before_) {
-      const std::string name = name_at_target(column);
-      if (column.key && !name.empty() && !attributes_[name].identity) alter(fmt::format("ALTER {} DROP NOT NULL", quote(name)));
-    }
+    if (!has_primary_key) alter("DROP CONSTRAINT " + quote(indexes.view(i, 1)));
+  }
+  // The old key made its columns NOT NULL.
+  for (const Tracked& column : before_) {
+    const std::string name = name_at_target(column);
+    if (!may_alter || has_primary_key || !column.key || name.empty() || key.contains(column.number) || attributes_[name].identity) continue;
+    alter(fmt::format("ALTER {} DROP NOT NULL", quote(name)));
   }
   if (has_key) return;
   const std::string action = fmt::format("ADD {} ({})", has_primary_key ? "UNIQUE" : "PRIMARY KEY", key_list(change_.after));

@@ -50,6 +50,7 @@ class SchemaFollower {
   std::vector<Tracked> before_;
   std::map<std::string, Attribute> attributes_;
   std::string own_rows_;
+  bool is_table_ = true;
   std::string lost_;
 };
 

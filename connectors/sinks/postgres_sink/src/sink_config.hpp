@@ -13,6 +13,7 @@ using sql::Mode;
 struct SinkConfig : ConnectionConfig, sql::SinkSettings {
   std::string schema;
   bool fire_triggers = false;
+  bool allow_rounding = false;
 
   static void bind(Binding<SinkConfig>& b);
   void validate() const;

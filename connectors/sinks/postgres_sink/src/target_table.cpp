@@ -163,6 +163,9 @@ void TargetTable::adapt_like(const TargetTable& model, const RowChange& change) 
   std::string actions;
   for (const auto& [name, wanted] : model.columns_) {
     const auto used = [&](const std::vector<Field>& fields) { return std::ranges::count(fields, wanted.name, &Field::name) > 0; };
+    if (const Column* const present = column(name); present != nullptr && present->type != wanted.type) {
+      append_item(actions, fmt::format("ALTER {0} TYPE {1} USING {0}::text::{1}", wanted.quoted, wanted.type));
+    }
     if (wanted.generated || column(name) != nullptr || !(used(change.values) || used(change.match))) continue;
     append_item(actions, fmt::format("ADD COLUMN IF NOT EXISTS {} {}", wanted.quoted, wanted.type));
   }

@@ -32,7 +32,7 @@ class TargetTable {
 
   // Creates the table or its missing columns if the configuration allows. Throws if the change still does not fit.
   void adapt(const RowChange& change);
-  // Adds the columns of `model` that the change needs and this table lacks.
+  // Adds the columns of `model` that the change needs and this table lacks, and takes over the types of the others.
   void adapt_like(const TargetTable& model, const RowChange& change);
   void require_exists() const;
   // `source_slot` is the value of kSlotHeader. With `atomic`, concurrent readers keep seeing the old rows until the commit.

@@ -75,6 +75,15 @@ std::string request_snapshot(JsonValue arguments, const ActionSubject& capture) 
   return fmt::format(R"({{"tables":[{}]}})", names);
 }
 
+// A lock timeout here is no reason to reconnect.
+std::string filter_of(const ActionSubject& capture, const TableName& table) {
+  try {
+    return row_filter(capture.session.sql(), capture.config.publication, table.oid);
+  } catch (const SqlError& error) {
+    reject_action(fmt::format("cannot read the row filter of table {}: {}", table.label(), error.what()), "Try again.");
+  }
+}
+
 std::string list_tables(const ActionSubject& capture) {
   std::string tables;
   for (const auto& [oid, table] : capture.session.tracker().latest().tables) {
@@ -84,13 +93,12 @@ std::string list_tables(const ActionSubject& capture) {
       append_item(columns, fmt::format(R"({{"name":{},"key":{}}})", json_string(table->columns[i].name), table->columns[i].key), ",");
     }
     const TableName& name = table->name;
-    append_item(
-        tables,
-        fmt::format(R"({{"id":"{}","schema":{},"name":{},"topic":{},"state":"{}","partitioned":{},"filter":{},"columns":[{}]}})", oid,
-                    json_string(name.schema), json_string(name.name),
-                    json_string(capture.config.whole_transactions ? "" : name.topic(capture.config)), capture.status.state_of(name.label()),
-                    table->partitioned, json_string(row_filter(capture.session.sql(), capture.config.publication, oid)), columns),
-        ",");
+    append_item(tables,
+                fmt::format(R"({{"id":"{}","schema":{},"name":{},"topic":{},"state":"{}","partitioned":{},"filter":{},"columns":[{}]}})",
+                            oid, json_string(name.schema), json_string(name.name),
+                            json_string(capture.config.whole_transactions ? "" : name.topic(capture.config)),
+                            capture.status.state_of(name.label()), table->partitioned, json_string(filter_of(capture, name)), columns),
+                ",");
   }
   return fmt::format(R"({{"tables":[{}]}})", tables);
 }

@@ -16,6 +16,7 @@ constexpr Duration kStatusInterval{1'000};
 constexpr std::size_t kStreamShareMessages = 30'000;
 constexpr std::uint64_t kCheckSpacingNs = 100'000'000;
 constexpr std::string_view kUndefinedObject = "42704";
+constexpr std::string_view kUntranslatableCharacter = "22P05";
 
 }  // namespace
 
@@ -42,9 +43,10 @@ CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, 
   prepare_for_reading(sql_);
   const std::uint64_t fork = slot_.check(state_);
   // Before the slot: pgoutput fails on changes that are older than the publication.
-  if (!state_.capture || progress.lost_publication) static_cast<void>(catalog_.publish(state_));
+  if (!state_.capture || !progress.undecodable.empty()) static_cast<void>(catalog_.publish(state_));
   const std::uint64_t start = state_.capture ? 0 : slot_.ensure();
   slot_.enable_failover();
+  sql_.query("SET lock_timeout = '1s'");  // the stream waits for every query on this connection
   backlog_end_ = slot_.wal_end();
   // Its markers must follow the whole backlog.
   Observation first = catalog_.publish(state_);
@@ -64,11 +66,12 @@ CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, 
   if (fork != 0) capture.fork = fork;
   progress.latest.timeline = timeline;
   tracker_.start(std::move(first), progress.starts_over);
-  const bool skips = std::exchange(progress.lost_publication, false);
+  const std::string undecodable = std::exchange(progress.undecodable, {});
+  const bool skips = !undecodable.empty();
   if (skips) state_.position = std::max(state_.position, Position{.lsn = backlog_end_});
   const auto tables = state_.capture->tables;
   for (const auto& [oid, table] : tables) {
-    if (skips) tracker_.reread(oid, "its publication was dropped", /*requested=*/false, /*drops=*/true);
+    if (skips) tracker_.reread(oid, undecodable, /*requested=*/false, /*drops=*/true);
     const auto request = progress.latest.requests.find(oid);
     if (request != progress.latest.requests.end() && request->second == UINT64_MAX)
       tracker_.reread(oid, "it was requested", /*requested=*/true);
@@ -97,8 +100,11 @@ void CaptureSession::fill(const PollRequest& request) {
     if (!stream_) start_stream();
     read_stream(request);
   } catch (const SqlError& error) {
-    progress_.lost_publication =
-        error.sqlstate() == kUndefinedObject && std::string_view(error.what()).find(config_.publication) != std::string::npos;
+    if (error.sqlstate() == kUndefinedObject && std::string_view(error.what()).find(config_.publication) != std::string::npos) {
+      progress_.undecodable = "its publication was dropped";
+    } else if (error.sqlstate() == kUntranslatableCharacter && config_.snapshot) {
+      progress_.undecodable = "the stream had a character without a UTF-8 equivalent";
+    }
     throw;
   }
   if (std::vector<Transaction>& unseen = progress_.latest.unseen; !unseen.empty()) {
@@ -146,7 +152,7 @@ void CaptureSession::read_stream(const PollRequest& request) {
     if (state_.position.lsn < backlog_end_ && !outbox.in_flight()) deadline = backlog_deadline;
     const bool behind = state_.position.lsn < awaited_lsn();
     std::uint64_t wake = stream_share_ > 0 ? 0 : deadline;
-    if (snapshots_.active() || behind)
+    if (snapshots_.active() || snapshots_.waits_for_writers() || behind)
       wake = std::min(wake, deadline_after(context_, snapshots_.active() ? kSnapshotPollInterval : kHurryInterval));
     if (reader_.between_transactions() && snapshots_.pauses_stream()) {
       context_.wait_until_ns(wake);

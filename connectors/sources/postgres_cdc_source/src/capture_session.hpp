@@ -16,8 +16,8 @@ struct CaptureProgress {
   CdcState state{.capture = {}, .position = {}, .latest = &latest};  // as of the last event read
   CdcState stored = state;                                           // as of the last event in the log
   cdc::Outbox<CdcState> outbox;
-  bool starts_over = false;       // consumers have the rows of an earlier slot
-  bool lost_publication = false;  // the slot cannot decode past the time when the publication did not exist
+  bool starts_over = false;  // consumers have the rows of an earlier slot
+  std::string undecodable;   // why the server cannot decode its backlog; the next session skips it and reads every table again
 };
 
 // One connected run of a capture. It interleaves the stream with snapshots and catalog checks. After an exception it is unusable.
@@ -33,6 +33,7 @@ class CaptureSession {
   [[nodiscard]] std::uint64_t catch_up();
   [[nodiscard]] std::uint64_t lag_bytes() const { return lag_bytes_; }
 
+  [[nodiscard]] bool reads_keyless_table() const { return snapshots_.reads_keyless_table(); }
   [[nodiscard]] TableTracker& tracker() { return tracker_; }
   [[nodiscard]] Connection& sql() { return sql_; }
 

@@ -51,6 +51,10 @@ TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& condi
     status.state = "held";
     status.text = problem.text;
     status.hint = problem.hint;
+  } else if (const std::string blocker = view.snapshots == nullptr ? "" : view.snapshots->blocker(oid); !blocker.empty() && needs_read) {
+    status.text = fmt::format("the snapshot of table {} waits for {} to end", name.sql(), blocker);
+    add({"postgres.snapshot", status.text, "End that transaction, which may have written the table before it was published."},
+        Severity::kWarning);
   } else if (known && known->step != TableState::Step::kStreaming && !known->reason.empty()) {
     add({"postgres.snapshot", fmt::format("table {} gets a new snapshot: {}", name.sql(), known->reason)}, Severity::kInfo);
   } else if (known && known->step == TableState::Step::kReading) {

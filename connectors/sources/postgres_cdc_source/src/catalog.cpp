@@ -14,6 +14,13 @@ constexpr int kRowFiltersVersion = 150000;
   throw ConnectorError("postgres.setup", std::move(text), {.hint = std::move(hint)});
 }
 
+bool may_have_lost_partition(const TableState& known, const TableDefinition& table) {
+  const auto is_member = [&](std::int64_t oid) { return std::ranges::count(table.members, oid, &TableDefinition::Member::oid) > 0; };
+  return table.partitioned && !table.shape.excluded.empty() &&
+         (table.fingerprint_of_members(known.shape->newest_member) != known.shape->members ||
+          !std::ranges::all_of(known.partitions, is_member));
+}
+
 }  // namespace
 
 Observation Catalog::observe(const CdcState& state) {
@@ -31,18 +38,24 @@ Observation Catalog::observe(const CdcState& state) {
   auto types = CatalogListing::type_members(sql_, oids);
   sql_.query("COMMIT");
 
-  const TableDescriber describer{.config = config_,
-                                 .selection = selection_,
-                                 .listing = listing,
-                                 .user = quote(PQuser(sql_.get())),
-                                 .server_version = PQserverVersion(sql_.get())};
+  TableDescriber describer{.config = config_,
+                           .selection = selection_,
+                           .listing = listing,
+                           .user = quote(PQuser(sql_.get())),
+                           .server_version = PQserverVersion(sql_.get())};
   std::set<std::string> unused(config_.exclude_columns.begin(), config_.exclude_columns.end());
-  for (const auto& [oid, entry] : selected.tables) {
-    auto table =
-        std::make_shared<TableDefinition>(describer.describe(listing.tables.at(oid), columns[oid], types[oid], state.table(oid).get()));
-    table->entry = entry;
-    for (const auto& [number, excluding] : table->shape.excluded) unused.erase(excluding);
-    seen.tables[oid] = std::move(table);
+  for (const bool known_tables : {true, false}) {
+    std::vector<TableName> former_roots;
+    for (const auto& [oid, entry] : selected.tables) {
+      const auto known = state.table(oid);
+      if ((known != nullptr) != known_tables) continue;
+      auto table = std::make_shared<TableDefinition>(describer.describe(listing.tables.at(oid), columns[oid], types[oid], known.get()));
+      table->entry = entry;
+      for (const auto& [number, excluding] : table->shape.excluded) unused.erase(excluding);
+      if (known && known->shape && may_have_lost_partition(*known, *table)) former_roots.push_back(known->name);
+      seen.tables[oid] = std::move(table);
+    }
+    describer.former_roots = std::move(former_roots);
   }
   for (const auto& [oid, table] : listing.tables) seen.existing.insert(oid);
   seen.warnings = std::move(selected.unmatched);

@@ -80,6 +80,7 @@ CatalogListing::CatalogListing(Connection& sql, const std::string& publication_n
                    .partition_of = rows.flag(i, 13) && !rows.is_null(i, 14) ? static_cast<Oid>(rows.number(i, 14)) : 0,
                    .attachment = rows.text(i, 15),
                    .born_as_partition = rows.flag(i, 16),
+                   .parents = {},
                    .children = {},
                    .placement = rows.text(i, 17),
                    .listed_entry = rows.text(i, 18),
@@ -95,6 +96,7 @@ CatalogListing::CatalogListing(Connection& sql, const std::string& publication_n
     for (const std::int64_t oid : split_numbers(rows.view(i, 14))) {
       if (const auto above = tables.find(static_cast<Oid>(oid)); above != tables.end()) {
         above->second.children.push_back(static_cast<Oid>(rows.number(i, 0)));
+        tables.at(static_cast<Oid>(rows.number(i, 0))).parents.push_back(above->first);
       }
     }
   }
@@ -158,19 +160,24 @@ std::map<Oid, std::vector<ListedColumn>> CatalogListing::columns(Connection& sql
 std::map<Oid, std::vector<TableDefinition::Member>> CatalogListing::type_members(Connection& sql, const std::vector<Oid>& tables) {
   const Rows rows = sql.query(R"(
       WITH RECURSIVE used AS (
-        SELECT attrelid AS root, atttypid AS type FROM pg_attribute WHERE attrelid = ANY ($1::oid[]) AND attnum > 0 AND atttypid >= 16384
+        SELECT attrelid AS root, attnum AS number, atttypid AS type, false AS nested
+        FROM pg_attribute WHERE attrelid = ANY ($1::oid[]) AND attnum > 0 AND atttypid >= 16384
         UNION
-        SELECT root, inner_type FROM used JOIN pg_type t ON t.oid = type,
-          LATERAL (SELECT typbasetype UNION ALL SELECT typelem UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid) i (inner_type)
+        SELECT root, number, inner_type, nested OR typtype <> 'd' FROM used JOIN pg_type t ON t.oid = type, LATERAL (
+          SELECT typbasetype UNION ALL SELECT typelem UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = typrelid) i (inner_type)
         WHERE inner_type >= 16384)
-      SELECT root, e.oid, enumlabel::text FROM used JOIN pg_enum e ON enumtypid = type
+      SELECT root, e.oid, enumlabel::text, number, nested FROM used JOIN pg_enum e ON enumtypid = type
       UNION ALL
-      SELECT root, type, (SELECT string_agg(attnum::text, ',' ORDER BY attnum) FROM pg_attribute WHERE attrelid = typrelid AND NOT attisdropped)
-      FROM used JOIN pg_type t ON t.oid = type WHERE typrelid <> 0)",
+      SELECT root, type, string_agg(attnum::text, ',' ORDER BY attnum), 0, false
+      FROM (SELECT DISTINCT root, type FROM used) u JOIN pg_type t ON t.oid = type JOIN pg_attribute ON attrelid = typrelid
+      WHERE NOT attisdropped GROUP BY 1, 2)",
                               {oid_array(tables)});
   std::map<Oid, std::vector<TableDefinition::Member>> found;
   for (int i = 0; i < rows.size(); ++i) {
-    found[static_cast<Oid>(rows.number(i, 0))].push_back({.oid = static_cast<Oid>(rows.number(i, 1)), .state = rows.text(i, 2)});
+    found[static_cast<Oid>(rows.number(i, 0))].push_back({.oid = static_cast<Oid>(rows.number(i, 1)),
+                                                          .state = rows.text(i, 2),
+                                                          .label_of = static_cast<std::int64_t>(rows.number(i, 3)),
+                                                          .nested = rows.flag(i, 4)});
   }
   return found;
 }

@@ -45,6 +45,7 @@ struct ListedTable {
   Oid partition_of = 0;
   std::string attachment;  // changes when it is attached again
   bool born_as_partition = false;
+  std::vector<Oid> parents;
   std::vector<Oid> children;  // partitions, or tables that inherit from it
   std::string placement;      // changes when it moves to another schema
   std::string listed_entry;   // its row in pg_publication_rel, if any

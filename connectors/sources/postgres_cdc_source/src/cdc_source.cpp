@@ -84,6 +84,12 @@ std::string CdcSource::act(const ActionRequest& request) {
   }
 }
 
+// An open stream that confirms nothing would keep the server from shutting down. But a slow sink pauses the source again and again, and a
+// read that cannot resume would then never end.
+void CdcSource::pause() {
+  if (session_ && !session_->reads_keyless_table()) disconnect();
+}
+
 void CdcSource::disconnect() {
   session_.reset();
   draining_ = true;

@@ -35,8 +35,7 @@ class CdcSource final : public Source {
   void open(std::optional<std::string_view> state) override;
   void poll(const PollRequest& request, SourceWriter& writer) override;
   void on_result(std::uint64_t batch_id, BatchResult result) override;
-  // An open stream that confirms nothing would keep the server from shutting down.
-  void pause() override { disconnect(); }
+  void pause() override;
   void close() override { disconnect(); }
   std::string act(const ActionRequest& request);
   static std::string act_detached(const Config& given, Context& context, const ActionRequest& request);

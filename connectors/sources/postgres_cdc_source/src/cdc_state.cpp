@@ -113,6 +113,7 @@ std::string encode_table(const TableState& table) {
   for (const Key& key : table.keys) append_item(keys, encode_key(key), ",");
   if (!keys.empty()) out += fmt::format(R"(,"keys":[{}])", keys);
   if (!table.partitions.empty()) out += fmt::format(R"(,"partitions":[{}])", fmt::join(table.partitions, ","));
+  if (!table.labels.empty()) out += R"(,"labels":)" + encode_key(table.labels);
   if (const Problem& trouble = table.trouble) {
     out += fmt::format(R"(,"trouble":[{},{},{}])", json_string(trouble.code), json_string(trouble.text), json_string(trouble.hint));
   }
@@ -123,6 +124,7 @@ TableState decode_table(JsonValue entry) {
   TableState table{.name = {.oid = static_cast<Oid>(leading_number(entry.key()))},
                    .topic = std::string(entry.key().substr(entry.key().find(':') + 1)),
                    .partitions = state_numbers(entry["partitions"]),
+                   .labels = decode_key(entry["labels"]),
                    .legacy_version = state_text(entry["version"]),
                    .legacy_lsn = state_number(entry["lsn"])};
   if (!entry["shape"].exists()) return table;

@@ -44,9 +44,10 @@ struct TableState {
   std::uint64_t version = 0;  // the LSN at which the last snapshot began
   Key cursor = {};            // the snapshot has sent the rows up to this key
   std::uint64_t rows = 0;
-  std::vector<Key> keys = {};  // rows to read again
-  Numbers partitions = {};     // that had changes and are not part of `shape` yet
-  Problem trouble = {};        // consumers lack rows until the next snapshot
+  std::vector<Key> keys = {};            // rows to read again
+  Numbers partitions = {};               // that had changes and are not part of `shape` yet
+  std::vector<std::string> labels = {};  // of enums: streamed, and not part of `shape` yet; "" stands for any in a nested value
+  Problem trouble = {};                  // consumers lack rows until the next snapshot
 
   std::string legacy_version = {};
   std::uint64_t legacy_lsn = 0;  // a snapshot of release 0.1 covers the earlier transactions

@@ -85,6 +85,7 @@ void ChangeReader::operator()(pgoutput::Change& change) {
   }
   keep_cells(change.before, table->mapping->kept);
   keep_cells(change.after, table->mapping->kept);
+  if (!change.after.empty()) parts_.tracker.saw_labels(change.relation, table->mapping->enums, change.after);
   send(*table, &change);
 }
 

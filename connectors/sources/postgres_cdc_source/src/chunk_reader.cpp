@@ -13,6 +13,7 @@ namespace {
 constexpr std::size_t kRangeBytesMax = 6U << 20U;
 constexpr std::size_t kBlockBytes = 1U << 20U;
 constexpr std::size_t kQueuedBlocksMax = 3;
+constexpr Duration kStandbySlotWait{20'000};  // a busy primary logs its open transactions every 15 seconds
 
 // Reads one chunk.
 class ChunkQuery {
@@ -55,6 +56,7 @@ class ChunkQuery {
   Visibility begin() {
     if (chunk_.kind != Chunk::Kind::kTable || !sql_.query("SELECT pg_is_in_recovery()").flag(0, 0)) return Visibility::begin(sql_);
     Connection exporter(config_, context_, Connection::Kind::kReplication, sql_.same_server(), stop_);
+    exporter.limit_waits(deadline_after(context_, kStandbySlotWait), "If the primary is idle, run SELECT pg_log_standby_snapshot() on it.");
     const Rows slot = exporter.query(
         fmt::format("CREATE_REPLICATION_SLOT sluice_snapshot_{} TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT", PQbackendPID(exporter.get())));
     sql_.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT " + quote(slot.view(0, 2), '\''));

@@ -12,6 +12,7 @@ constexpr Duration kScanInterval{20};
 constexpr Duration kFirstRetryDelay{100};
 constexpr Duration kRetryDelayMax{10'000};
 constexpr int kFailuresBeforeReport = 2;
+constexpr Duration kWriterReportDelay{5'000};
 
 }  // namespace
 
@@ -31,11 +32,14 @@ bool Snapshots::step(std::uint64_t stored_revision) {
       const TableSnapshot::Progress progress = running_.at(oid)->step(std::cmp_less_equal(chunks, config_.snapshot_readers));
       if (progress == TableSnapshot::Progress::kWaiting) continue;
       if (progress == TableSnapshot::Progress::kFinished) running_.erase(oid);
-      failures_.erase(oid);
+      // A table without a key starts again after each failure, so sending rows is no progress.
+      if (progress == TableSnapshot::Progress::kFinished || !state_.table(oid)->shape->key.empty()) failures_.erase(oid);
       return true;
     } catch (const OutcomeError& error) {
       context_.throw_if_cancelled();
       Failure& failure = failures_[oid];
+      if (failure.count > 0)
+        context_.log(LogLevel::kWarn, fmt::format("cannot read table {}: {}", state_.table(oid)->name.label(), error.what()));
       failure.outcome = error.outcome();
       failure.retry_at_ns = deadline_after(context_, std::min(kRetryDelayMax, kFirstRetryDelay * (1 << std::min(failure.count++, 10))));
       wants_check_ = true;
@@ -71,6 +75,7 @@ void Snapshots::start_due(std::uint64_t stored_revision) {
     // A few rows need not wait for whole tables.
     const bool has_turn = std::cmp_less(running_.size(), config_.snapshot_readers) || table->step == TableState::Step::kStreaming;
     if (!due || !has_turn || running_.contains(oid)) continue;
+    if (table->step == TableState::Step::kWaiting && !writers_have_ended(*definition)) continue;
     if (!readers_) readers_.emplace(config_, context_, sql_.same_server());
     // A reader of whole transactions must not see the other tables advance without this one.
     const bool exclusive = exclusive_.contains(oid) || (config_.whole_transactions && table->reload);
@@ -80,7 +85,34 @@ void Snapshots::start_due(std::uint64_t stored_revision) {
             .config = config_, .context = context_, .state = state_, .tracker = tracker_, .events = events_, .readers = *readers_},
         std::move(definition), std::move(layout), exclusive);
   }
-  if (!any_work && running_.empty()) readers_.reset();
+  if (any_work || !running_.empty()) return;
+  readers_.reset();
+  fences_.clear();
+}
+
+bool Snapshots::writers_have_ended(const TableDefinition& table) {
+  const Oid oid = table.name.oid;
+  Fence& fence = fences_[oid];
+  if (!fence.writers || fence.revision != tracker_.required_revision(oid)) {
+    fence = {.revision = tracker_.required_revision(oid),
+             .report_at_ns = deadline_after(context_, kWriterReportDelay),
+             .writers = std::make_unique<OpenWriters>(sql_, table)};
+  }
+  if (!fence.writers->have_ended()) return false;
+  fences_.erase(oid);
+  return true;
+}
+
+std::string Snapshots::blocker(Oid table) const {
+  const auto fence = fences_.find(table);
+  return fence == fences_.end() || context_.monotonic_ns() < fence->second.report_at_ns ? "" : fence->second.writers->description();
+}
+
+bool Snapshots::reads_keyless_table() const {
+  return std::ranges::any_of(running_, [this](const auto& entry) {
+    const auto table = state_.table(entry.first);
+    return table && table->step == TableState::Step::kReading && table->shape->key.empty();
+  });
 }
 
 bool Snapshots::intercept(Oid table, const pgoutput::Change* change, const Stamp& stamp, const TableLayout& layout) {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <set>
 
+#include "open_writers.hpp"
 #include "table_snapshot.hpp"
 
 namespace sluice::postgres {
@@ -21,7 +22,12 @@ class Snapshots {
   [[nodiscard]] bool intercept(Oid table, const pgoutput::Change* change, const Stamp& stamp, const TableLayout& layout);
 
   [[nodiscard]] bool active() const { return !running_.empty(); }
+  [[nodiscard]] bool waits_for_writers() const { return !fences_.empty(); }
   [[nodiscard]] bool pauses_stream() const;
+  // Whether a read is under way that cannot be resumed.
+  [[nodiscard]] bool reads_keyless_table() const;
+  // The transaction that has long kept the table's snapshot from beginning, or an empty text.
+  [[nodiscard]] std::string blocker(Oid table) const;
   [[nodiscard]] std::uint64_t awaited_lsn() const;
   // Why the table's reads fail, or null.
   [[nodiscard]] const Outcome* failure(Oid table) const;
@@ -36,6 +42,13 @@ class Snapshots {
     std::uint64_t retry_at_ns = 0;
   };
 
+  struct Fence {
+    std::uint64_t revision = 0;  // of the snapshot that waits
+    std::uint64_t report_at_ns = 0;
+    std::unique_ptr<OpenWriters> writers = {};
+  };
+
+  [[nodiscard]] bool writers_have_ended(const TableDefinition& table);
   void start_due(std::uint64_t stored_revision);
   void interrupt(Oid table);
   void queue_incomplete_row(Oid table, const pgoutput::Change& change, const TableLayout& layout);
@@ -49,6 +62,7 @@ class Snapshots {
   std::optional<ChunkReaders> readers_;
   std::map<Oid, std::unique_ptr<TableSnapshot>> running_;
   std::map<Oid, Failure> failures_;
+  std::map<Oid, Fence> fences_;
   std::set<Oid> exclusive_;  // tables without a key whose changes did not fit in memory during a read
   Oid last_served_ = 0;
   std::uint64_t scanned_revision_ = 0;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -34,8 +35,9 @@ std::uint64_t signature_of(const std::vector<SourceColumn>& columns) {
 
 std::uint64_t TableDefinition::fingerprint_of_members(Oid newest) const {
   cdc::Fingerprint print;
+  Oid last = 0;  // several columns can have the same type
   for (const Member& member : members) {
-    if (member.oid <= newest) print.add(member.oid).add(member.state).add(member.filenode);
+    if (member.oid <= newest && std::exchange(last, member.oid) != member.oid) print.add(member.oid).add(member.state).add(member.filenode);
   }
   return print.value();
 }

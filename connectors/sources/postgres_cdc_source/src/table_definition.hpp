@@ -62,6 +62,8 @@ struct TableDefinition {
     Oid filenode = 0;
     bool new_is_harmless = true;  // it brought no rows
     std::string partition = {};   // its name, if it is one
+    std::int64_t label_of = 0;    // for an enum label: the attnum of the column that can hold it
+    bool nested = false;          // inside an array or a composite value
   };
 
   TableName name;

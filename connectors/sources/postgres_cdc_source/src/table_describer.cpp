@@ -94,21 +94,29 @@ bool TableDescriber::publishes(const ListedTable& table, const ListedColumn& col
   return column.generated == 0 || (column.generated == 's' && generated_columns);
 }
 
+// A partition or an inheritance child has its parents' columns.
+const std::string* TableDescriber::excluding(const ListedTable& table, std::string_view column) const {
+  const std::string* entry = selection.excluding(table.name, column);
+  for (const Oid parent : table.parents) entry = entry != nullptr ? entry : excluding(listing.tables.at(parent), column);
+  return entry;
+}
+
 void TableDescriber::describe_columns(const ListedTable& table, const std::vector<ListedColumn>& columns, const TableState* known,
                                       TableDefinition& out) const {
   for (const ListedColumn& column : columns) {
     if (column.dropped) out.dropped.push_back(column.number);
+    // Neither a rename nor a drop reveals the values that the stream has yet to send.
+    if (known != nullptr && known->shape && known->shape->excluded.contains(column.number)) {
+      const std::string& entry = known->shape->excluded.at(column.number);
+      if (std::ranges::count(config.exclude_columns, entry) > 0) out.shape.excluded[column.number] = entry;
+    }
     if (!publishes(table, column)) continue;
     out.shape.columns.push_back(column.number);
     out.columns.push_back(column.column);
     if (column.has_default_for_old_rows) out.with_default_for_old_rows.push_back(column.number);
-    const std::string* entry = selection.excluding(table.name, column.column.name);
-    // A rename does not reveal an excluded column.
-    if (entry == nullptr && known != nullptr && known->shape && known->shape->excluded.contains(column.number)) {
-      entry = &known->shape->excluded.at(column.number);
-      if (std::ranges::count(config.exclude_columns, *entry) == 0) entry = nullptr;
-    }
-    if (entry != nullptr) out.shape.excluded[column.number] = *entry;
+    const std::string* entry = excluding(table, column.column.name);
+    for (const TableName& root : former_roots) entry = entry != nullptr ? entry : selection.excluding(root, column.column.name);
+    if (entry != nullptr) out.shape.excluded.try_emplace(column.number, *entry);
   }
   if (!has_identity(table)) return;
   if (!std::ranges::all_of(table.key, [&](std::int64_t number) { return has_number(out.shape.columns, number); })) {

@@ -15,6 +15,7 @@ struct TableDescriber {
   const CatalogListing& listing;
   std::string user;  // quoted
   int server_version = 0;
+  std::vector<TableName> former_roots = {};  // have excluded columns and have just lost a partition, which may be any new table
 
   // `known` is the table's stored state, or null. An unpublished table that is not `blocked` can be added to the publication.
   [[nodiscard]] TableDefinition describe(const ListedTable& table, const std::vector<ListedColumn>& columns,
@@ -23,6 +24,7 @@ struct TableDescriber {
  private:
   void describe_columns(const ListedTable& table, const std::vector<ListedColumn>& columns, const TableState* known,
                         TableDefinition& out) const;
+  [[nodiscard]] const std::string* excluding(const ListedTable& table, std::string_view column) const;
   [[nodiscard]] bool publishes(const ListedTable& table, const ListedColumn& column) const;
   [[nodiscard]] Problem publishing_problem(const ListedTable& table) const;
   // Why PostgreSQL rejects UPDATE and DELETE on the table while it is published.

@@ -83,7 +83,15 @@ void TableSelection::select_entry(Connection& sql, const CatalogListing& listing
     return;
   }
   const bool only = strncasecmp(entry.c_str(), kOnlyKeyword.data(), kOnlyKeyword.size()) == 0;
-  const Rows named = sql.query("SELECT coalesce(to_regclass($1)::oid, 0)", {entry.substr(only ? kOnlyKeyword.size() : 0)});
+  const std::string text = entry.substr(only ? kOnlyKeyword.size() : 0);
+  const auto name = cdc::NamePattern::parse(text);
+  // to_regclass fails if the user may not use the schema.
+  const Rows named = name && name->size() == 2
+                         ? sql.query(
+                               "SELECT coalesce((SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
+                               "WHERE nspname = $1::name AND relname = $2::name), 0)",
+                               {name->part(0), name->part(1)})
+                         : sql.query("SELECT coalesce(to_regclass($1)::oid, 0)", {text});
   auto found = listing.tables.find(static_cast<Oid>(named.number(0, 0)));
   if (found == listing.tables.end()) {
     Problem& problem = result.unmatched[entry] = {"postgres.no_table", fmt::format("table {} does not exist", entry),

@@ -71,6 +71,8 @@ void TableSnapshot::abandon_chunks() {
 }
 
 void TableSnapshot::begin() {
+  // Consumers forget the changes so far, so the chunks must see them all.
+  if (!key_.empty()) start_over_from_cursor();
   parts_.state.update(oid_, [&](TableState& t) {
     t.step = SnapshotStep::kReading;
     t.drops = false;

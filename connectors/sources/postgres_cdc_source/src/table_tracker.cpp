@@ -10,7 +10,8 @@ namespace {
 
 using Step = TableState::Step;
 
-constexpr std::size_t kQueuedKeyBytesMax = 64U << 10U;
+constexpr std::size_t kQueuedKeyBytesMax = 128U << 10U;  // of all tables, since the state has a size limit
+constexpr std::size_t kQueuedValueOverheadBytes = 6;
 constexpr Duration kVisibilityWait{1'000};
 
 bool has_key(const StreamedRelation& relation, const Numbers& ids, const Shape& shape) {
@@ -70,7 +71,9 @@ void TableTracker::add_table(const std::shared_ptr<const TableDefinition>& table
   const auto legacy = state_.table(oid);
   const bool complete = legacy && legacy->legacy_version == table->legacy_version && legacy->topic == table->name.topic(config_);
   // A table that takes another's name replaces that one's rows at the consumers.
-  const auto same_name = [&](const auto& entry) { return entry.second->name.sql() == table->name.sql(); };
+  const auto same_name = [&](const auto& entry) {
+    return entry.second->name.name == table->name.name && entry.second->name.schema == table->name.schema;
+  };
   const bool reload = reloads_ || legacy || std::ranges::any_of(state_.capture->tables, same_name);
   state_.put({.name = table->name, .legacy_lsn = complete ? legacy->legacy_lsn : 0});
   adopt(table, from);
@@ -92,7 +95,9 @@ void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, co
   if (!same || !facts.definition) facts.valid_from = from.visibility.horizon();
   facts.definition = table;
   facts.observed_xmin = from.visibility.xmin();
-  if (same && known->entry == table->entry && known->legacy_version == table->legacy_version && known->partitions.empty()) return;
+  if (same && known->entry == table->entry && known->legacy_version == table->legacy_version && known->partitions.empty() &&
+      known->labels.empty())
+    return;
   state_.update(oid, [&](TableState& t) {
     t.name = table->name;
     t.topic = table->name.topic(config_);
@@ -100,6 +105,7 @@ void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, co
     t.shape = std::make_shared<Shape>(table->shape);
     t.legacy_version = table->legacy_version;
     t.partitions.clear();
+    t.labels.clear();
   });
 }
 
@@ -117,10 +123,10 @@ void TableTracker::advance() {
 void TableTracker::apply(const Observation& observation) {
   const auto tables = state_.capture->tables;
   for (const auto& [oid, known] : tables) {
-    const Facts& facts = facts_[oid];
+    Facts& facts = facts_[oid];
+    if (facts.last_relation && observation.visibility.sees(*facts.last_relation)) facts.last_relation.reset();
     // The stream, or a later observation, knows more about the table than this one.
-    if (facts.valid_from > observation.visibility.horizon() ||
-        (facts.last_relation && !observation.visibility.sees(*facts.last_relation))) {
+    if (facts.valid_from > observation.visibility.horizon() || facts.last_relation) {
       wants_check_ = true;
     } else if (const auto table = observation.tables.find(oid); table != observation.tables.end()) {
       compare(*known, table->second, observation);
@@ -149,6 +155,13 @@ void TableTracker::compare(const TableState& known, const std::shared_ptr<const 
 std::string TableTracker::unlogged_change(const TableState& known, const TableDefinition& table) {
   if (known.name != table.name) return fmt::format("it was renamed from {}", known.name.label());
   if (!std::ranges::all_of(known.partitions, [&](std::int64_t oid) { return has_member(table, oid); })) return "it lost a partition";
+  for (const std::string& label : known.labels) {
+    const auto is_new = [&](const TableDefinition::Member& m) { return m.nested && m.oid > known.shape->newest_member; };
+    const auto is_same = [&](const TableDefinition::Member& m) { return m.label_of != 0 && m.state == label; };
+    if (label.empty() ? std::ranges::any_of(table.members, is_new) : std::ranges::none_of(table.members, is_same)) {
+      return "a new enum label may have been renamed";
+    }
+  }
   const auto is_suspect = [&](const TableDefinition::Member& m) { return m.oid > known.shape->newest_member && !m.new_is_harmless; };
   const std::uint32_t truncated_by = facts_[known.name.oid].truncated_by;
   if (table.unlogged_change(*known.shape, truncated_by).empty()) return "";
@@ -163,7 +176,8 @@ std::string TableTracker::unlogged_change(const TableState& known, const TableDe
 
 // Restores the old filenodes where the rewrite has demonstrably kept the rows.
 void TableTracker::excuse_vacuums(const Facts& facts, TableDefinition& table) {
-  if (!facts.definition) return;
+  // A rewrite also hides the default of a new column.
+  if (!facts.definition || facts.definition->shape.columns != table.shape.columns) return;
   const TableDefinition& before = *facts.definition;
   if (table.shape.filenode != before.shape.filenode && catalog_.has_row_before(table.name.sql(), table.name.oid, facts.observed_xmin)) {
     table.shape.filenode = before.shape.filenode;
@@ -264,11 +278,39 @@ RowMapping TableTracker::resolve(const StreamedRelation& relation, Transaction t
     mapping.kept.push_back(i);
   }
   if (!ids && relation.full_identity) mark_key(columns, key_columns(sql_, oid));
+  if (ids) mapping.enums = enum_columns(oid, kept_ids);
   if (mapping.withheld) reread(oid, "its excluded columns changed");
   mapping.layout = {.name = relation.name,
                     .format = RowFormat(columns, sql_),
                     .column_ids = ids && !mapping.withheld ? std::optional(kept_ids) : std::nullopt};
   return mapping;
+}
+
+std::vector<EnumColumn> TableTracker::enum_columns(Oid table, const Numbers& ids) const {
+  std::map<std::size_t, EnumColumn> columns;
+  const auto latest = latest_->tables.find(table);
+  if (latest == latest_->tables.end()) return {};
+  for (const TableDefinition::Member& member : latest->second->members) {
+    const auto position = static_cast<std::size_t>(std::ranges::find(ids, member.label_of) - ids.begin());
+    if (position == ids.size()) continue;
+    EnumColumn& column = columns.try_emplace(position, EnumColumn{.position = position, .nested = member.nested}).first->second;
+    if (member.oid <= state_.table(table)->shape->newest_member) column.labels.insert(member.state);
+  }
+  std::vector<EnumColumn> list;
+  list.reserve(columns.size());
+  for (auto& [position, column] : columns) list.push_back(std::move(column));
+  return list;
+}
+
+// A label could be added, used and renamed before the next observation.
+void TableTracker::saw_labels(Oid table, const std::vector<EnumColumn>& columns, const Tuple& row) {
+  for (const EnumColumn& column : columns) {
+    const Cell& cell = row.at(column.position);
+    if (cell.kind != Cell::Kind::kText || (!column.nested && column.labels.contains(cell.text))) continue;
+    const std::string_view label = column.nested ? "" : cell.text;
+    if (std::ranges::count(state_.table(table)->labels, label) == 0)
+      state_.update(table, [&](TableState& t) { t.labels.emplace_back(label); });
+  }
 }
 
 // The partition could be gone again before the next observation.
@@ -286,6 +328,10 @@ void TableTracker::reread(Oid table, const std::string& reason, bool requested, 
   const auto known = state_.table(table);
   if (!config_.snapshot && !requested && known->step == Step::kStreaming) {
     return events_.report(known->name, "postgres.snapshot_needed", reason + ", and `snapshot` is off", "");
+  }
+  if (!config_.truncate_events && known->shape->key.empty() && !requested && known->step == Step::kStreaming) {
+    return events_.report(known->name, "postgres.snapshot_needed",
+                          reason + ", and a snapshot without a truncate event would repeat its rows", "Delete its rows at the consumers.");
   }
   if (known->step != Step::kWaiting || (drops && !known->drops)) {
     if (known->step == Step::kStreaming)
@@ -317,8 +363,14 @@ void TableTracker::reread_rows(Oid table, std::vector<Key> keys, bool requested)
   if (!known || known->step == Step::kWaiting) return;
   keys.insert(keys.begin(), known->keys.begin(), known->keys.end());
   std::size_t bytes = 0;
-  for (const Key& key : keys) {
-    for (const std::string& value : key) bytes += value.size();
+  const auto count = [&](const std::vector<Key>& list) {
+    for (const Key& key : list) {
+      for (const std::string& value : key) bytes += value.size() + kQueuedValueOverheadBytes;
+    }
+  };
+  count(keys);
+  for (const auto& [oid, other] : state_.capture->tables) {
+    if (oid != table) count(other->keys);
   }
   if (keys.size() > kQueuedKeysMax || bytes > kQueuedKeyBytesMax)
     return reread(table, "too many of its rows must be read again", requested);

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 
 #include "catalog.hpp"
 #include "event_writer.hpp"
@@ -19,11 +20,18 @@ struct StreamedRelation {
   std::vector<SourceColumn> columns;
 };
 
+struct EnumColumn {
+  std::size_t position = 0;  // in the layout
+  bool nested = false;
+  std::set<std::string, std::less<>> labels = {};  // those that the table's Shape covers
+};
+
 // How the rows of a StreamedRelation become events.
 struct RowMapping {
   std::optional<TableLayout> layout;  // absent if the table is not captured
   std::vector<std::size_t> kept;      // the positions of the layout's columns in a row
-  bool withheld = false;              // an excluded column cannot be told from the others, so no row may be sent
+  std::vector<EnumColumn> enums = {};
+  bool withheld = false;  // an excluded column cannot be told from the others, so no row may be sent
 };
 
 // Keeps each table's Shape in step with the stream, and decides when a table needs a snapshot. It lasts for one connection.
@@ -47,6 +55,7 @@ class TableTracker {
 
   [[nodiscard]] RowMapping resolve(const StreamedRelation& relation, Transaction transaction);
   void saw_partition(Oid table, Oid partition);
+  void saw_labels(Oid table, const std::vector<EnumColumn>& columns, const Tuple& row);
   void saw_truncate(Oid table, Transaction transaction) { facts_[table].truncated_by = transaction.xid; }
 
   // Schedules a snapshot, or reports the need for one if `snapshot` is off and the user has not `requested` it. With `drops`, the table's
@@ -79,6 +88,7 @@ class TableTracker {
   void apply(const Observation& observation);
   void compare(const TableState& known, const std::shared_ptr<const TableDefinition>& table, const Observation& from);
   [[nodiscard]] std::string unlogged_change(const TableState& known, const TableDefinition& table);
+  [[nodiscard]] std::vector<EnumColumn> enum_columns(Oid table, const Numbers& ids) const;
   void excuse_vacuums(const Facts& facts, TableDefinition& table);
   void adopt(const std::shared_ptr<const TableDefinition>& table, const Observation& from);
   void release(const TableState& table);
