@@ -94,7 +94,9 @@ std::optional<Outcome> Mirror::write_until_cut(Session& sql, OffsetRow& offsets,
     std::uint32_t complete = end;
     while (complete > first && !transaction.ends_transaction(batch[complete - 1])) --complete;
     const auto apply = [&](const Record& record) { return transaction.apply(record, topic, progress.applied); };
-    if (complete > first) transaction.queues().take(open, SIZE_MAX, apply);
+    // After a seek, the log delivers the queued records again.
+    const auto apply_queued = [&](const Record& record) { return record.offset() >= progress.next_offset || apply(record); };
+    if (complete > first) transaction.queues().take(open, SIZE_MAX, apply_queued);
     std::uint32_t next = first;
     while (next < complete && apply(batch[next])) ++next;
     const bool is_cut = next < complete;
@@ -111,18 +113,22 @@ std::optional<Outcome> Mirror::write_until_cut(Session& sql, OffsetRow& offsets,
   });
 }
 
+// The events before a failing one are committed, because a cure for that one may not suit them, and another table may wait for them.
 bool Mirror::retry(Session& sql, const std::string& key) {
   Remedies remedies{.care = Remedies::Care::kFlushRuns};
   bool held = true;
+  std::size_t tried = 0;
   const auto fault = attempt(sql, remedies, [&](MirrorTransaction& transaction) {
-    transaction.retry(key);
+    if (!remedies.holds.empty() && tried > 1) remedies = {.care = remedies.care, .cut = (tried / 2) + 1};
+    tried = 0;
+    transaction.retry(key, tried);
     MirrorTransaction::Result result = transaction.finish();
     sql.query("COMMIT");
     held = !result.tables.at(key).held.empty();
     return result;
   });
   if (!held) context_.log(LogLevel::kInfo, fmt::format("table {} is no longer held", key));
-  return held && !fault && remedies.holds.empty();
+  return held && !fault && remedies.holds.empty() && tried > 0;
 }
 
 void Mirror::refresh_status() {

@@ -269,7 +269,7 @@ void MirrorTransaction::start_run(Run run) {
   run_ = std::move(run);
 }
 
-void MirrorTransaction::retry(const std::string& key) {
+void MirrorTransaction::retry(const std::string& key, std::size_t& tried) {
   TrackedTable& table = tables_.lock(key);
   if (table.held.empty() || table.queued_bytes < 0) return;
   if (!remedies_.holds.empty()) {
@@ -283,6 +283,7 @@ void MirrorTransaction::retry(const std::string& key) {
   const bool emptied = queues_.take(key, kRetryBytes, [&](const Record& record) {
     AppliedChanges unfiltered;  // repeated events were dropped before they were queued
     if (run_.key.empty()) run_.key = key;
+    if (number_ + 1 < remedies_.cut) ++tried;
     return apply(record, topic, unfiltered);
   });
   if (emptied) table.held = table.hint = {};

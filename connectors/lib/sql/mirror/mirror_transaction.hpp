@@ -44,7 +44,8 @@ class MirrorTransaction {
   // `topic` is stream/topic. Advances `applied`. Returns false, and does nothing, from Remedies::cut on.
   [[nodiscard]] bool apply(const Record& record, std::string_view topic, AppliedChanges& applied);
   // Applies the oldest queued events of a held table, and releases the table after the last.
-  void retry(const std::string& key);
+  // Counts the events in `tried`.
+  void retry(const std::string& key, std::size_t& tried);
   // Call before the commit.
   [[nodiscard]] Result finish();
   // Plans the next attempt after an error. Returns false if no table is to blame.

@@ -48,6 +48,7 @@ struct PackReader {
 
 void pack_record(const Record& record, std::string& out) {
   pack_field(std::to_string(record.origin_timestamp_us()), out);
+  pack_field(std::to_string(record.offset()), out);
   pack_field(record.key(), out);
   pack_field(record.payload(), out);
   pack_number(record.headers().size(), out);
@@ -60,6 +61,7 @@ void pack_record(const Record& record, std::string& out) {
 bool UnpackedRecord::read(std::string_view& bytes) {
   PackReader in{.rest = bytes};
   const std::string_view time = in.field().value_or("");
+  const std::string_view offset = in.field().value_or("");
   const auto key = in.field();
   const auto payload = in.field();
   headers_.clear();
@@ -79,6 +81,7 @@ bool UnpackedRecord::read(std::string_view& bytes) {
   abi_.headers = reinterpret_cast<const sluice_header*>(headers_.data());
   abi_.header_count = static_cast<std::uint32_t>(headers_.size());
   std::from_chars(time.data(), time.data() + time.size(), abi_.origin_timestamp_us);
+  std::from_chars(offset.data(), offset.data() + offset.size(), abi_.offset);
   return true;
 }
 

@@ -9,8 +9,8 @@
 
 namespace sluice::sql {
 
-// Appends the record's timestamp, key, payload and headers. Each is a 4-byte little-endian length and the bytes; the headers follow their
-// count. The length 0xFFFFFFFF means absent. Queues in users' databases hold this format.
+// Appends the record's timestamp, offset, key, payload and headers. Each is a 4-byte little-endian length and the bytes; the headers follow
+// their count. The length 0xFFFFFFFF means absent. Queues in users' databases hold this format.
 void pack_record(const Record& record, std::string& out);
 
 // A record that points into packed bytes.

@@ -134,7 +134,8 @@ void SchemaFollower::alter_or_empty(const std::string& action, const std::string
 
 void SchemaFollower::demand(const std::string& reason, const std::string& action) const {
   throw ConnectorError("postgres.setup", reason,
-                       {.hint = fmt::format("Run ALTER TABLE {} {} on the target, or set `create_tables = true`.", table_, action)});
+                       {.hint = fmt::format("Run ALTER TABLE {} {} on the target{}.", table_, action,
+                                            config_.create_tables ? "" : ", or set `create_tables = true`")});
 }
 
 void SchemaFollower::drop_columns() {
@@ -235,7 +236,12 @@ void SchemaFollower::follow_key() {
     };
     has_key = has_key || covers(key);
     if (indexes.is_null(i, 1)) continue;
-    has_primary_key = !may_alter || key == old_key || !covers(old_key);
+    const bool obsolete = config_.create_tables && !change_.shared && key != old_key && covers(old_key);
+    if (obsolete && !change_.refills) {
+      throw ConnectorError("postgres.setup", fmt::format("the source no longer has the primary key of table {}", table_),
+                           {.hint = "The table's next snapshot changes the key."});
+    }
+    has_primary_key = !obsolete;
     if (!has_primary_key) alter("DROP CONSTRAINT " + quote(indexes.view(i, 1)));
   }
   // The old key made its columns NOT NULL.
