@@ -131,6 +131,23 @@ bool Connection::needs_larger_packets() {
   return refused_statement_ && !query("SELECT 1 FROM DUAL WHERE @@global.max_allowed_packet > @@session.max_allowed_packet").empty();
 }
 
+void Connection::stream(std::string_view sql, const std::function<void(Values)>& receive) {
+  context_.throw_if_cancelled();
+  const CancellableCall call(context_);
+  if (mysql_real_query(handle_.get(), sql.data(), sql.size()) != 0) throw_error();
+  const std::unique_ptr<MYSQL_RES, void (*)(MYSQL_RES*)> result(mysql_use_result(handle_.get()), mysql_free_result);
+  if (!result) throw_error();
+  std::vector<std::optional<std::string_view>> values(mysql_num_fields(result.get()));
+  while (MYSQL_ROW cells = mysql_fetch_row(result.get())) {
+    const auto* lengths = mysql_fetch_lengths(result.get());
+    for (std::size_t i = 0; i < values.size(); ++i) {
+      values[i] = cells[i] != nullptr ? std::optional(std::string_view(cells[i], lengths[i])) : std::nullopt;
+    }
+    receive(values);
+  }
+  if (mysql_errno(handle_.get()) != 0) throw_error();
+}
+
 void Connection::append_literal(std::string_view text, std::string& sql) const {
   sql += '\'';
   const std::size_t start = sql.size();

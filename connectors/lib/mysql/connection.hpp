@@ -3,8 +3,10 @@
 
 #include <mysql.h>
 
+#include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -78,6 +80,9 @@ class Connection {
 
   // Throws RecordError if the statement is too large or `is_record_fault` accepts the error, and ConnectorError otherwise.
   Rows query(std::string_view sql);
+  // Passes each row of a SELECT to `receive` without storing the result.
+  using Values = std::span<std::optional<std::string_view>>;
+  void stream(std::string_view sql, const std::function<void(Values)>& receive);
   [[nodiscard]] std::uint64_t matched_rows() const { return mysql_affected_rows(handle_.get()); }
   [[nodiscard]] std::size_t max_statement_bytes() const { return max_statement_bytes_; }
   // Whether a statement has been too large and the server's limit has been raised since. Only a new connection gets that limit.

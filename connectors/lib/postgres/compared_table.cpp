@@ -28,6 +28,7 @@ constexpr auto kBuiltInTypes = std::to_array<BuiltInType>({
     {"int8", Form::kNumber, "integer"},
     {"numeric", Form::kNumber, "numeric"},
     {"money", Form::kNumber, ""},
+    {"oid", Form::kNumber, ""},
     {"float4", Form::kFloat, ""},
     {"float8", Form::kDouble, "float8"},
     {"bool", Form::kBool, "bool"},

@@ -63,6 +63,7 @@ class SimulatedMirror final : public TablePair {
   Result<std::vector<RowState>> find(Side side, std::span<const Key> keys) override {
     step();
     std::vector<RowState> states;
+    states.reserve(keys.size());
     for (const Key& key : keys) states.push_back(look_up(side, key));
     return states;
   }

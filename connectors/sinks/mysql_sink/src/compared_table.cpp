@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "compared_table.hpp"
+
+#include <mysqld_error.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <limits>
+#include <map>
+
+#include <fmt/format.h>
+
+#include "change_writer.hpp"
+#include "connectors/lib/compare/actions.hpp"
+#include "connectors/lib/compare/arguments.hpp"
+#include "mysql_sink.hpp"
+
+namespace sluice::mysql_sink {
+namespace {
+
+using compare::Form;
+
+Form own_form(const Table::Definition& column) {
+  static const std::map<std::string_view, Form> kForms = {
+      {"decimal", Form::kNumber}, {"bit", Form::kNumber},    {"year", Form::kNumber}, {"float", Form::kFloat}, {"double", Form::kDouble},
+      {"date", Form::kTime},      {"datetime", Form::kTime}, {"time", Form::kTime},   {"char", Form::kPadded}, {"timestamp", Form::kTime},
+      {"enum", Form::kText},      {"set", Form::kText},      {"uuid", Form::kText},   {"inet4", Form::kText},  {"inet6", Form::kText}};
+  if (column.type.name == "json") return Form::kJson;
+  if (column.type.integer_bits() != 0) return Form::kNumber;
+  if (column.column.kind == ColumnKind::kText) return Form::kText;
+  if (column.column.kind == ColumnKind::kBinary) return Form::kBytes;
+  const auto found = kForms.find(column.type.base);
+  return found == kForms.end() ? Form::kNone : found->second;
+}
+
+// Whether comparing the column with a literal of its own text follows the order of its index.
+bool is_searchable(const Table::Definition& column) {
+  constexpr auto kBases = std::to_array<std::string_view>(
+      {"decimal", "double", "date", "datetime", "timestamp", "time", "char", "varchar", "binary", "varbinary"});
+  return !column.nullable && (column.type.integer_bits() != 0 || std::ranges::count(kBases, column.type.base) > 0);
+}
+
+bool is_number_literal(std::string_view text) {
+  double value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  return error == std::errc() && end == text.data() + text.size() && std::isfinite(value);
+}
+
+}  // namespace
+
+std::string MysqlSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
+  if (config.mode != Mode::kCdc) compare::reject_request("the sink is not a mirror; it needs `mode = \"cdc\"`");
+  Connection sql(config, context);
+  // MySQL caches AUTO_INCREMENT in information_schema. MariaDB skips the comment.
+  sql.query("SET lock_wait_timeout = 10 /*!80003 , information_schema_stats_expiry = 0 */");
+  ChangeWriter names(sql, config, context);
+  const auto open = [&](const std::string& schema, const std::string& name) {
+    return std::make_unique<ComparedTable>(sql, names.target_name(schema, config.table.empty() ? name : config.table),
+                                           names.exact_collation());
+  };
+  return compare::act_on_target(context, request, open, /*shared=*/!config.apply_truncates);
+}
+
+ComparedTable::ComparedTable(Connection& sql, std::string name, std::string_view exact_collation)
+    : sql_(sql), name_(std::move(name)), exact_collation_(exact_collation), table_(sql, name_) {}
+
+std::uint64_t ComparedTable::estimated_rows() const {
+  const auto rows =
+      sql_.query("SELECT COALESCE(MAX(table_rows), 0) FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = " +
+                 sql_.literal(name_));
+  return std::stoull(rows.at(0).at(0));
+}
+
+std::vector<compare::Column> ComparedTable::columns() const {
+  std::vector<compare::Column> columns;
+  columns.reserve(table_.definitions().size());
+  for (const auto& [lower_name, target] : table_.definitions()) {
+    columns.push_back({.name = target.column.name, .form = own_form(target), .type = target.type.name});
+  }
+  return columns;
+}
+
+std::optional<compare::Column> ComparedTable::column_for(const compare::Column& source) const {
+  const Definition* const target = table_.definition(source.name);
+  if (target == nullptr) return std::nullopt;
+  // A type of the same name in another database may still write its values differently.
+  compare::Column column{.name = source.name, .form = own_form(*target), .type = "MySQL's " + target->type.name};
+  const bool holds_any_text = column.form == Form::kBytes || column.form == Form::kJson;
+  const bool is_bit_string = target->type.base == "bit" && source.form == Form::kText;
+  if ((holds_any_text && column.form != source.form) || is_bit_string) column.form = Form::kText;
+  return column;
+}
+
+std::optional<compare::KeyIndex> ComparedTable::find_index(const std::vector<std::string>& key) {
+  // Table, Non_unique, Key_name, Seq_in_index, Column_name, Collation, Cardinality, Sub_part
+  std::map<std::string, std::vector<const Definition*>> indexes;
+  for (const auto& row : sql_.query("SHOW INDEX FROM " + table_.quoted() + " WHERE Non_unique = 0")) {
+    indexes[row.at(2)].push_back(row.at(5) == "A" && row.at(7).empty() ? table_.definition(row.at(4)) : nullptr);
+  }
+  for (const auto& [index_name, parts] : indexes) {
+    compare::KeyIndex index;
+    bool order_is_known = true;
+    for (const Definition* const part : parts) {
+      const auto named = std::ranges::find_if(key, [&](const std::string& name) { return table_.definition(name) == part; });
+      if (part == nullptr || named == key.end() || !is_searchable(*part)) break;
+      index.columns.push_back(*named);
+      const bool is_integer = part->type.integer_bits() != 0;
+      sql::append_item(index.order, is_integer ? "integer" : "bytes");
+      order_is_known = order_is_known && (is_integer || (part->type.base == "varchar" && part->collation == exact_collation_));
+    }
+    if (!order_is_known) index.order.clear();
+    if (index.columns.size() == parts.size() && parts.size() == key.size()) return index;
+  }
+  return std::nullopt;
+}
+
+std::string ComparedTable::value_of(const compare::Column& column) const {
+  const Definition& target = *table_.definition(column.name);
+  const std::string& name = target.column.quoted;
+  const auto shortened = [&](const std::string& value, const std::string& bytes) {
+    return column.key ? value : fmt::format("IF(OCTET_LENGTH({0}) < {1}, {2}, SHA2({0}, 256))", bytes, compare::kLongValueBytes, value);
+  };
+  if (column.form == Form::kBytes) return shortened(fmt::format("CONCAT({}, LOWER(HEX({})))", sql_.literal("\\x"), name), name);
+  if (column.form != Form::kText && column.form != Form::kPadded) {
+    // The server prints only six digits of a FLOAT.
+    return name + (target.type.base == "float" ? " + 0e0" : target.type.base == "bit" ? " + 0" : "");
+  }
+  std::string text = target.column.kind == ColumnKind::kBinary ? name : fmt::format("CONVERT({} USING utf8mb4)", name);
+  if (target.type.base == "bit") text = fmt::format("LPAD(BIN({}), {}, '0')", name, target.type.length);
+  if (column.form == Form::kPadded) text = fmt::format("RTRIM({})", text);
+  return shortened(text, text);
+}
+
+void ComparedTable::select(const std::vector<compare::Column>& columns, const compare::KeyIndex& index) {
+  select_list_ = "0";  // there may be no column to compare
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    sql::append_item(select_list_, value_of(columns[i]));
+    if (table_.definition(columns[i].name)->type.base == "float") float_positions_.push_back(i);
+  }
+  const std::vector<std::string> key = compare::key_names(columns);
+  for (const std::string& name : index.columns) {
+    key_parts_.push_back({.position = static_cast<std::size_t>(std::ranges::find(key, name) - key.begin()),
+                          .target = table_.definition(name),
+                          .form = std::ranges::find(columns, name, &compare::Column::name)->form});
+  }
+}
+
+std::optional<std::string> ComparedTable::literal_of(const KeyPart& part, const compare::Key& key) const {
+  const std::string& value = key.at(part.position);
+  // The server compares a number with a string as doubles.
+  if (part.target->column.kind == ColumnKind::kNumber) return is_number_literal(value) ? std::optional(value) : std::nullopt;
+  if (part.form != Form::kBytes) return sql_.literal(value);
+  const bool is_hex =
+      value.starts_with("\\x") && value.size() % 2 == 0 && value.find_first_not_of("0123456789abcdef", 2) == std::string::npos;
+  return is_hex ? std::optional(fmt::format("X'{}'", value.substr(2))) : std::nullopt;
+}
+
+// The server does not use an index for a comparison of rows.
+std::string ComparedTable::bound_condition(const compare::Key& bound, std::string_view strict, std::string_view last) const {
+  if (bound.empty()) return "TRUE";
+  std::string alternatives;
+  std::string equal_prefix;
+  for (const KeyPart& part : key_parts_) {
+    const std::optional<std::string> literal = literal_of(part, bound);
+    const std::string& column = part.target->column.quoted;
+    if (!literal) compare::reject_request(fmt::format("a bound of the scan is not valid for column {}", column));
+    sql::append_item(alternatives, fmt::format("{}{} {} {}", equal_prefix, column, &part == &key_parts_.back() ? last : strict, *literal),
+                     " OR ");
+    equal_prefix += fmt::format("{} = {} AND ", column, *literal);
+  }
+  return '(' + alternatives + ')';
+}
+
+void ComparedTable::read(const std::string& clauses, const compare::RowVisitor& visit) {
+  std::vector<std::string> floats(float_positions_.size());
+  sql_.stream(fmt::format("SELECT {} FROM {} {}", select_list_, table_.quoted(), clauses), [&](Connection::Values row) {
+    const Connection::Values values = row.subspan(1);
+    for (std::size_t i = 0; i < floats.size(); ++i) {
+      std::optional<std::string_view>& value = values[float_positions_[i]];
+      if (!value) continue;
+      floats[i].clear();
+      compare::append_canonical(Form::kFloat, *value, floats[i]);
+      value = floats[i];
+    }
+    visit({.values = values});
+  });
+}
+
+void ComparedTable::read_in_key_order(const compare::Key& after, const compare::Key& through, std::size_t limit,
+                                      const compare::RowVisitor& visit) {
+  std::string order;
+  for (const KeyPart& part : key_parts_) sql::append_item(order, part.target->column.quoted);
+  read(fmt::format("WHERE {} AND {} ORDER BY {} LIMIT {}", bound_condition(after, ">", ">"), bound_condition(through, "<", "<="), order,
+                   limit),
+       visit);
+}
+
+compare::Key ComparedTable::read_unordered(const compare::Key& /*cursor*/, std::size_t /*limit*/, const compare::RowVisitor& visit) {
+  read("", visit);
+  return {};
+}
+
+bool ComparedTable::find_rows(std::span<const compare::Key> keys, const compare::RowVisitor& visit) {
+  std::string alternatives;
+  for (const compare::Key& key : keys) {
+    std::string equal;
+    for (const KeyPart& part : key_parts_) {
+      const std::optional<std::string> literal = literal_of(part, key);
+      if (!literal) return false;
+      sql::append_item(equal, fmt::format("{} = {}", part.target->column.quoted, *literal), " AND ");
+    }
+    sql::append_item(alternatives, equal, " OR ");
+  }
+  try {
+    read("WHERE " + alternatives, visit);
+  } catch (const mysql::ServerError& error) {
+    // A character that the column's character set lacks, or an impossible date.
+    if (error.number() != ER_CANT_AGGREGATE_2COLLATIONS && error.number() != ER_WRONG_VALUE) throw;
+    return false;
+  }
+  return true;
+}
+
+std::vector<compare::Sequence> ComparedTable::sequences() {
+  const auto column = sql_.query("SHOW COLUMNS FROM " + table_.quoted() + " WHERE Extra LIKE '%auto_increment%'");
+  if (column.empty()) return {};
+  const auto next =
+      sql_.query(fmt::format("SELECT LEAST(GREATEST(COALESCE(auto_increment, 1), 1) - 1, {}) FROM information_schema.tables WHERE "
+                             "table_schema = DATABASE() AND table_name = {}",
+                             std::numeric_limits<std::int64_t>::max(), sql_.literal(name_)));
+  return {{.column = column[0].at(0), .name = "AUTO_INCREMENT", .last_value = std::stoll(next.at(0).at(0)), .is_called = true}};
+}
+
+compare::SequenceChange ComparedTable::advance(const compare::Sequence& source) {
+  using Result = compare::SequenceChange::Result;
+  const std::vector<compare::Sequence> own = sequences();
+  if (own.empty() || table_.definition(own[0].column) != table_.definition(source.column)) {
+    return {.problem = "the column has no AUTO_INCREMENT at the target"};
+  }
+  compare::SequenceChange change{.name = own[0].name, .before = own[0].last_value, .after = own[0].last_value};
+  const std::uint64_t next = source.last_value < 0 ? 0 : static_cast<std::uint64_t>(source.last_value) + (source.is_called ? 1 : 0);
+  if (!source.ascending) {
+    change.problem = "the source's sequence counts down, which AUTO_INCREMENT cannot";
+  } else if (next <= static_cast<std::uint64_t>(own[0].last_value) + 1) {
+    change.result = Result::kKept;
+  } else {
+    sql_.query(fmt::format("ALTER TABLE {} AUTO_INCREMENT = {}", table_.quoted(), next));
+    change.result = Result::kSet;
+    change.after = sequences().at(0).last_value;
+  }
+  return change;
+}
+
+}  // namespace sluice::mysql_sink

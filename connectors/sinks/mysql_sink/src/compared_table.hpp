@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "connectors/lib/compare/table.hpp"
+#include "table.hpp"
+
+namespace sluice::mysql_sink {
+
+// A target table, for `sluice mirror`. The server has no row versions, and cannot resume the scan of a table without a key.
+class ComparedTable final : public compare::Table {
+ public:
+  // `exact_collation` compares bytes and does not pad.
+  ComparedTable(Connection& sql, std::string name, std::string_view exact_collation);
+
+  [[nodiscard]] std::string name() const override { return name_; }
+  [[nodiscard]] std::uint64_t estimated_rows() const override;
+  [[nodiscard]] std::vector<compare::Column> columns() const override;
+  [[nodiscard]] std::optional<compare::Column> column_for(const compare::Column& source) const override;
+  [[nodiscard]] std::optional<compare::KeyIndex> find_index(const std::vector<std::string>& key) override;
+
+  void select(const std::vector<compare::Column>& columns, const compare::KeyIndex& index) override;
+  void read_in_key_order(const compare::Key& after, const compare::Key& through, std::size_t limit,
+                         const compare::RowVisitor& visit) override;
+  [[nodiscard]] compare::Key read_unordered(const compare::Key& cursor, std::size_t limit, const compare::RowVisitor& visit) override;
+  [[nodiscard]] bool find_rows(std::span<const compare::Key> keys, const compare::RowVisitor& visit) override;
+
+  // The AUTO_INCREMENT column, if there is one.
+  [[nodiscard]] std::vector<compare::Sequence> sequences() override;
+  [[nodiscard]] compare::SequenceChange advance(const compare::Sequence& source) override;
+
+ private:
+  using Definition = mysql_sink::Table::Definition;
+  struct KeyPart {
+    std::size_t position;  // in a compare::Key
+    const Definition* target;
+    compare::Form form;
+  };
+
+  [[nodiscard]] std::string value_of(const compare::Column& column) const;
+  // Nothing if the column's type has no such value.
+  [[nodiscard]] std::optional<std::string> literal_of(const KeyPart& part, const compare::Key& key) const;
+  // Compares the key with `bound` in index order. `strict` is the operator for each column but the last.
+  [[nodiscard]] std::string bound_condition(const compare::Key& bound, std::string_view strict, std::string_view last) const;
+  void read(const std::string& clauses, const compare::RowVisitor& visit);
+
+  Connection& sql_;
+  std::string name_;
+  std::string exact_collation_;
+  mysql_sink::Table table_;
+  std::string select_list_;
+  std::vector<std::size_t> float_positions_;
+  std::vector<KeyPart> key_parts_;
+};
+
+}  // namespace sluice::mysql_sink
