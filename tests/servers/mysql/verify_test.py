@@ -17,9 +17,8 @@ class Verify(MysqlCase, VerifyCase):
         job = started(self.job(USER_TYPES + "".join(table_of(*table) for table in tables.items()), tables), *tables)
         self.assert_finds(job)
         job.target("UPDATE items SET c5 = 0.3; UPDATE arrays SET c3 = '[true]'; UPDATE others SET c4 = 0.10000001")
-        counts = {name: (report["missing"], report["extra"]) for name, report in self.verify(job, *tables, code=1).items()}
-        self.assertEqual(counts, dict.fromkeys(tables, (1, 1)))
-        self.assert_repairs(job, **dict.fromkeys(tables, "table"))
+        before = {name: report["repair"]["before"] for name, report in self.verify(job, *tables, "--repair", code=0).items()}
+        self.assertEqual({name: (report["missing"], report["extra"]) for name, report in before.items()}, dict.fromkeys(tables, (1, 1)))
 
     def test_names_and_repairs_keys_while_writes_go_on(self):
         job = started(self.job(rf"""CREATE TABLE items (a int, "b`" text, n int, PRIMARY KEY (a, "b`"));

@@ -22,7 +22,7 @@ constexpr std::chrono::seconds kMirrorActionTimeout{310};  // longer than the da
 constexpr std::chrono::milliseconds kFirstMirrorPoll{10};
 constexpr std::chrono::milliseconds kLastMirrorPoll{250};
 
-std::unexpected<Error> fail_with_hint(Errc code, std::string text, std::string hint) {
+std::unexpected<Error> fail_with_hint(ErrorEnum auto code, std::string text, std::string hint) {
   return fail(Error(code, std::move(text)).with("hint", std::move(hint)));
 }
 
@@ -38,7 +38,7 @@ Result<void> require_active(const json::value& status) {
     return {};
   }
   const std::string key = raw_field(status, "key");
-  return fail_with_hint(Errc::kCancelled, fmt::format("connector {} is in state {}", key, state), why_hint(key));
+  return fail_with_hint(mirror::Errc::kNotReady, fmt::format("connector {} is in state {}", key, state), why_hint(key));
 }
 
 MirroredTable parse_mirrored_table(const json::value& row) {
@@ -179,9 +179,9 @@ RemoteMirror::Check RemoteMirror::check_table(Side side, const MirroredTable& ta
   const std::string& key = key_of(side);
   // A sink lists a table from its first event on.
   if (state == "streaming" || (own == nullptr && side == Side::kTarget)) return std::nullopt;
-  if (state == "held") return fail_with_hint(Errc::kCancelled, raw_field(*own, "text"), raw_field(*own, "hint"));
+  if (state == "held") return fail_with_hint(mirror::Errc::kNotReady, raw_field(*own, "text"), raw_field(*own, "hint"));
   if (own != nullptr && snapshots == Snapshots::kFail) {
-    return fail_with_hint(Errc::kCancelled, fmt::format("its snapshot has not finished in connector {}", key),
+    return fail_with_hint(mirror::Errc::kNotReady, fmt::format("its snapshot has not finished in connector {}", key),
                           fmt::format("Verify it again when `sluice connector status {}` shows it as streaming.", key));
   }
   SLUICE_CHECK(require_active(shown));

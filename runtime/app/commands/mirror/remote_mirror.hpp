@@ -11,6 +11,7 @@
 #include <boost/json/value.hpp>
 
 #include "runtime/app/commands/mirror/mirror.hpp"
+#include "runtime/app/mirror/errc.hpp"
 #include "runtime/app/mirror/table_pair.hpp"
 
 namespace sluice::app {

@@ -93,7 +93,7 @@ Result<json::value> describe_captured(const RemoteMirror& mirror, MirroredTable 
       described.get_object()["columns"] = std::move(captured);
       return described;
     }
-    if (refreshed) return fail(Error(Errc::kCancelled, "its definition is changing").with("hint", "Verify it again."));
+    if (refreshed) return fail(Error(mirror::Errc::kNotReady, "its definition is changing").with("hint", "Verify it again."));
     SLUICE_TRY(table, mirror.refresh(table));
   }
 }

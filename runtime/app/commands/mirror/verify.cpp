@@ -97,7 +97,7 @@ class TableVerifier {
     SLUICE_TRY(auto comparison, mirror::compare_table(pair, report.plan.method));
     SLUICE_TRY(const TablePlan now, TablePlan::make(mirror_, table_));
     if (now.columns != report.plan.columns || now.skipped_columns != report.plan.skipped_columns || now.target != report.plan.target) {
-      return fail(Error(Errc::kCancelled, "its definition changed during the comparison").with("hint", "Verify it again."));
+      return fail(Error(mirror::Errc::kNotReady, "its definition changed during the comparison").with("hint", "Verify it again."));
     }
     std::ranges::sort(comparison.findings, is_listed_before);
     report.comparison = std::move(comparison);
@@ -135,7 +135,7 @@ class TableVerifier {
   // Returns what was copied: "keys" or "table".
   Result<std::string_view> copy_again(const TableReport& report) {
     if (report.plan.shared) {
-      return fail(Error(Errc::kCancelled, "the target may also hold rows of other tables, which a repair would delete")
+      return fail(Error(mirror::Errc::kNotReady, "the target may also hold rows of other tables, which a repair would delete")
                       .with("hint", "The sink has `apply_truncates = false`. Correct the rows at the target."));
     }
     const std::string name = printable(table_.label());
