@@ -40,7 +40,8 @@ void append_decimal(std::string_view text, std::string& out) {
   bool valid = true;
   if (const std::size_t mark = mantissa.find_first_of("eE"); mark != std::string_view::npos) {
     const std::string_view power = mantissa.substr(mark + 1);
-    valid = parse_whole(power.substr(power.starts_with('+') ? 1 : 0), exponent) && exponent >= -kExponentMax && exponent <= kExponentMax;
+    valid = parse_whole(power.substr(power.starts_with('+') && !power.starts_with("+-") ? 1 : 0), exponent) && exponent >= -kExponentMax &&
+            exponent <= kExponentMax;
     mantissa = mantissa.substr(0, mark);
   }
   const std::size_t point = std::min(mantissa.find('.'), mantissa.size());
