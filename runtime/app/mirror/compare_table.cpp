@@ -96,11 +96,12 @@ Result<bool> match_range(TablePair& pair, const Key& after, Page& chunk, Suspect
   add_rows(chunk.rows, source);
   Checksum target;
   const Scan range{.output = Scan::Output::kRows, .after = after, .through = chunk.next};
-  SLUICE_CHECK(for_each_page(pair, Side::kTarget, range, [&](Page& page) -> Result<bool> {
+  const auto match_page = [&](Page& page) -> Result<bool> {
     target.add(page.checksum);
     for (Row& row : page.rows) SLUICE_CHECK(suspects.match(row, source));
     return !suspects.stopped();
-  }));
+  };
+  SLUICE_CHECK(for_each_page(pair, Side::kTarget, range, match_page));
   SLUICE_CHECK(suspects.add_all(source));
   return target != chunk.checksum;
 }
@@ -128,7 +129,7 @@ Result<void> compare_ranges(TablePair& pair, Suspects& suspects, Comparison& res
 }
 
 Result<std::vector<Checksum>> read_cells(TablePair& pair, Side side, const std::vector<CellSet>& filters) {
-  std::vector<Checksum> cells(kCells);
+  std::vector<Checksum> cells(kCellCount);
   SLUICE_CHECK(for_each_page(pair, side, {.output = Scan::Output::kCells, .filters = filters}, [&](const Page& page) -> Result<bool> {
     for (const Cell& cell : page.cells) cells[cell.number].add(cell.checksum);
     return true;
@@ -143,15 +144,15 @@ Result<std::uint64_t> narrow(TablePair& pair, std::vector<CellSet>& filters, Com
   SLUICE_TRY(const auto target, read_cells(pair, Side::kTarget, filters));
   const bool first_level = filters.empty();
   std::size_t differing = 0;
-  for (std::size_t i = 0; i < kCells; ++i) {
+  for (std::size_t i = 0; i < kCellCount; ++i) {
     if (source[i] != target[i]) ++differing;
     if (first_level) result.rows += source[i].count;
   }
   // If further levels cannot shrink the selection, a part of it still proves that the tables differ.
-  const bool take_part = filters.size() + 1 == kFilterLevels || differing > kCells / 20 * 19;
-  CellSet& selected = filters.emplace_back(kCells);
+  const bool take_part = filters.size() + 1 == kFilterLevels || differing > kCellCount / 20 * 19;
+  CellSet& selected = filters.emplace_back(kCellCount);
   std::uint64_t rows = 0;
-  for (std::size_t i = 0; i < kCells; ++i) {
+  for (std::size_t i = 0; i < kCellCount; ++i) {
     if (source[i] == target[i]) continue;
     if (take_part && rows >= kListedRowsMax / 2) {
       result.complete = false;

@@ -49,7 +49,7 @@ struct Row {
   Key key = {};
 };
 
-inline constexpr std::size_t kCells = 65'536;
+inline constexpr std::size_t kCellCount = 65'536;
 
 // One bit for each cell. At level N, bits 16N to 16N + 15 of a row's id are the number of its cell.
 using CellSet = std::vector<bool>;
