@@ -66,7 +66,8 @@ bool SchemaFollower::load() {
   own_rows_ = (table.flag(0, 1) ? "ONLY " : "") + table_;
   const Rows rows = sql_.query(R"(
       WITH RECURSIVE base AS (
-        SELECT attnum, atttypid AS type, atttypmod AS modifier, 0 AS depth FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped
+        SELECT attnum, atttypid AS type, atttypmod AS modifier, 0 AS depth
+        FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped
         UNION ALL
         SELECT attnum, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod), depth + 1
         FROM base JOIN pg_type ON oid = type WHERE typtype = 'd' OR typoutput = 'array_out'::regproc)

@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "snapshots.hpp"
+#include "snapshot/snapshots.hpp"
 
 namespace sluice::postgres {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "table_definition.hpp"
+#include "catalog/table_definition.hpp"
 #include "visibility.hpp"
 
 namespace sluice::postgres {

@@ -4,7 +4,7 @@
 #include <array>
 #include <unordered_map>
 
-#include "snapshots.hpp"
+#include "snapshot/snapshots.hpp"
 
 namespace sluice::postgres {
 

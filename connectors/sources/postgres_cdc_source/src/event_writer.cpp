@@ -5,7 +5,7 @@
 
 #include <sluice/utf8.hpp>
 
-#include "catalog.hpp"
+#include "catalog/catalog.hpp"
 
 namespace sluice::postgres {
 namespace {

@@ -9,7 +9,7 @@
 
 #include <fmt/format.h>
 
-#include "catalog.hpp"
+#include "catalog/catalog.hpp"
 #include "pgoutput.hpp"
 
 namespace sluice::postgres {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <set>
 
-#include "catalog.hpp"
+#include "catalog/catalog.hpp"
 #include "event_writer.hpp"
 
 namespace sluice::postgres {

@@ -35,7 +35,8 @@ Visibility Visibility::before(std::uint64_t lsn) {
 // The insert position also covers asynchronous commits, which are visible before they are flushed.
 Visibility Visibility::read(Connection& sql, std::string_view prefix, std::uint64_t replayed) {
   const Rows rows = sql.query(fmt::format(R"({}
-      SELECT pg_snapshot_xmax(s), CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END - '0/0', x,
+      SELECT pg_snapshot_xmax(s),
+        CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END - '0/0', x,
         pg_snapshot_xmin(s)
       FROM pg_current_snapshot() s LEFT JOIN pg_snapshot_xip(s) x ON true)",
                                           prefix));

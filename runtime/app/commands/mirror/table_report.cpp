@@ -11,24 +11,23 @@
 
 namespace sluice::app {
 
-using mirror::Finding;
 
 namespace {
 
 constexpr std::size_t kPrintedFindingsMax = 20;
 constexpr auto kFindingKinds = std::to_array<std::string_view>({"changed", "missing", "extra", "undecided"});
 
-std::string_view kind_name(const Finding& finding) {
+std::string_view kind_name(const mirror::Finding& finding) {
   return kFindingKinds.at(static_cast<std::size_t>(finding.kind));
 }
 
 std::uint64_t count_findings(const mirror::Comparison& comparison, std::string_view kind) {
   std::uint64_t count = 0;
-  for (const Finding& finding : comparison.findings) count += kind_name(finding) == kind ? finding.count : 0;
+  for (const mirror::Finding& finding : comparison.findings) count += kind_name(finding) == kind ? finding.count : 0;
   return count;
 }
 
-std::string finding_line(const std::vector<std::string>& names, const Finding& finding) {
+std::string finding_line(const std::vector<std::string>& names, const mirror::Finding& finding) {
   std::vector<std::string> parts;
   for (const auto& member : named_key(names, finding.key)) {
     const boost::json::string* text = member.value().if_string();
@@ -62,7 +61,7 @@ std::string hint_line(const MirrorProblem& problem) {
 }
 
 bool TableReport::differs() const {
-  return std::ranges::any_of(comparison.findings, [](const Finding& finding) { return finding.kind != Finding::Kind::kUndecided; });
+  return std::ranges::any_of(comparison.findings, [](const mirror::Finding& finding) { return finding.kind != mirror::Finding::Kind::kUndecided; });
 }
 
 std::string_view TableReport::result() const {
@@ -77,7 +76,7 @@ boost::json::object TableReport::json() const {
   out["complete"] = !problem && comparison.complete;
   for (const std::string_view kind : kFindingKinds) out[kind] = count_findings(comparison, kind);
   boost::json::array differences;
-  for (const Finding& finding : comparison.findings) {
+  for (const mirror::Finding& finding : comparison.findings) {
     differences.push_back(
         boost::json::object{{"kind", kind_name(finding)}, {"key", named_key(plan.key_names, finding.key)}, {"count", finding.count}});
   }
@@ -91,7 +90,7 @@ boost::json::object TableReport::json() const {
 std::string TableReport::text(std::string_view heading) const {
   std::string out = fmt::format("{}: {}\n", printable(heading), summarize(*this));
   if (problem) return out + hint_line(*problem);
-  const std::vector<Finding>& findings = comparison.findings;
+  const std::vector<mirror::Finding>& findings = comparison.findings;
   for (std::size_t i = 0; i < std::min(findings.size(), kPrintedFindingsMax); ++i) out += finding_line(plan.key_names, findings[i]);
   if (findings.size() > kPrintedFindingsMax) out += fmt::format("  --json lists {} more.\n", findings.size() - kPrintedFindingsMax);
   for (const boost::json::value& column : plan.skipped_columns) {

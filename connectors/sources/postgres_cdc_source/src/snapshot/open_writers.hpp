@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "table_definition.hpp"
+#include "catalog/table_definition.hpp"
 
 namespace sluice::postgres {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "snapshots.hpp"
+#include "snapshot/snapshots.hpp"
 
 #include <algorithm>
 

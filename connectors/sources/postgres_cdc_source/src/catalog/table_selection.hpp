@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "catalog_listing.hpp"
+#include "catalog/catalog_listing.hpp"
 #include "cdc_state.hpp"
 #include "connectors/lib/cdc/name_pattern.hpp"
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "chunk_reader.hpp"
+#include "snapshot/chunk_reader.hpp"
 
 #include <algorithm>
 
 #include <fmt/format.h>
 
-#include "catalog.hpp"
+#include "catalog/catalog.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -77,7 +77,8 @@ class ChunkQuery {
         SELECT EXISTS (SELECT FROM pg_class WHERE oid IN (SELECT $1::oid UNION SELECT relid::oid FROM pg_partition_tree($1::oid))
                        AND relfilenode <> pg_relation_filenode(oid)),
           set_config('search_path', concat_ws(', ', 'pg_catalog', (
-            SELECT string_agg(DISTINCT opcnamespace::regnamespace::text, ', ') FROM pg_index JOIN pg_opclass o ON o.oid = ANY (indclass::oid[])
+            SELECT string_agg(DISTINCT opcnamespace::regnamespace::text, ', ')
+            FROM pg_index JOIN pg_opclass o ON o.oid = ANY (indclass::oid[])
             WHERE indrelid = $1::oid AND (indisprimary OR indisreplident))), true))",
                                   {std::to_string(table_.name.oid)});
     if (changed || facts.flag(0, 0)) throw ConnectorError("postgres.snapshot", "the table was altered or rewritten during the read");

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "catalog.hpp"
+#include "catalog/catalog.hpp"
 
 #include <algorithm>
 
@@ -155,7 +155,8 @@ std::string row_filter(Connection& sql, const std::string& publication, Oid tabl
   if (PQserverVersion(sql.get()) < kRowFiltersVersion) return "true";
   // Publishing the table's schema overrides its filter.
   const Rows rows = sql.query(R"(
-      SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid JOIN pg_class c ON c.oid = prrelid
+      SELECT pg_get_expr(prqual, prrelid)
+      FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid JOIN pg_class c ON c.oid = prrelid
       WHERE pubname = $1 AND prrelid = $2 AND prqual IS NOT NULL
         AND NOT EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = relnamespace))",
                               {publication, std::to_string(table)});

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "table_selection.hpp"
+#include "catalog/table_selection.hpp"
 
 #include <strings.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "table_snapshot.hpp"
+#include "snapshot/table_snapshot.hpp"
 
 #include <algorithm>
 #include <set>

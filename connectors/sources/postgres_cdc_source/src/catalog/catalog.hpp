@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "table_describer.hpp"
+#include "catalog/table_describer.hpp"
 
 namespace sluice::postgres {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "table_describer.hpp"
+#include "catalog/table_describer.hpp"
 
 #include <algorithm>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "recent_changes.hpp"
+#include "snapshot/recent_changes.hpp"
 
 #include <algorithm>
 

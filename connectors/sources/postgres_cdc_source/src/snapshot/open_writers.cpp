@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "open_writers.hpp"
+#include "snapshot/open_writers.hpp"
 
 #include <fmt/format.h>
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "table_selection.hpp"
+#include "catalog/table_selection.hpp"
 
 namespace sluice::postgres {
 

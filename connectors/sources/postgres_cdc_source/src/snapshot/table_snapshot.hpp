@@ -4,7 +4,7 @@
 #include <deque>
 #include <memory>
 
-#include "recent_changes.hpp"
+#include "snapshot/recent_changes.hpp"
 #include "table_tracker.hpp"
 
 namespace sluice::postgres {

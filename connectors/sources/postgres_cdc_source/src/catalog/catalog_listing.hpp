@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "table_definition.hpp"
+#include "catalog/table_definition.hpp"
 
 namespace sluice::postgres {
 

@@ -5,8 +5,8 @@
 #include <memory>
 #include <set>
 
-#include "open_writers.hpp"
-#include "table_snapshot.hpp"
+#include "snapshot/open_writers.hpp"
+#include "snapshot/table_snapshot.hpp"
 
 namespace sluice::postgres {
 

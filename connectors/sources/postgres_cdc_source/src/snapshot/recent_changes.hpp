@@ -4,7 +4,7 @@
 #include <deque>
 #include <map>
 
-#include "chunk_reader.hpp"
+#include "snapshot/chunk_reader.hpp"
 #include "event_writer.hpp"
 
 namespace sluice::postgres {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "catalog_listing.hpp"
+#include "catalog/catalog_listing.hpp"
 
 #include <sstream>
 
@@ -135,7 +135,8 @@ std::map<Oid, std::vector<ListedColumn>> CatalogListing::columns(Connection& sql
   const Rows rows = sql.query(R"(
       WITH RECURSIVE tree AS (
         SELECT t AS root, t AS oid FROM unnest($1::oid[]) t
-        UNION ALL SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid WHERE relispartition),
+        UNION ALL SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid
+        WHERE relispartition),
       missing AS (SELECT DISTINCT root, attname AS name FROM tree JOIN pg_attribute ON attrelid = oid WHERE atthasmissing)
       SELECT attrelid, attnum, attname, atttypid, atttypmod, attisdropped, attgenerated, root IS NOT NULL,
         has_column_privilege(attrelid, attnum, 'SELECT'), attcollation, a.xmin

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "table_definition.hpp"
+#include "catalog/table_definition.hpp"
 
 #include <algorithm>
 #include <iterator>
