@@ -10,7 +10,9 @@ from tests.support.catalogue import PASSWORD, run, timed
 
 class Server(server.Server):
     def prepare(self):
-        self.options = ["--no-defaults", f"--datadir={self.directory}/data", "--skip-name-resolve", "--innodb-log-file-size=48M"]
+        # A starting server deletes the temporary tables of any other server in its tmpdir.
+        self.options = ["--no-defaults", f"--datadir={self.directory}/data", "--skip-name-resolve", "--innodb-log-file-size=48M",
+                        f"--tmpdir={self.directory}"]
         run("mariadb-install-db", *self.options, "--skip-test-db", "--auth-root-authentication-method=socket",
             f"--auth-root-socket-user={getpass.getuser()}")
 

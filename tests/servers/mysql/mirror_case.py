@@ -31,6 +31,12 @@ def shared_mariadb():
     return start_server(Server, atexit.register)
 
 
+def as_mysql_text(column, kind):
+    if kind.endswith("time zone") and kind.startswith("timestamp"):
+        return f"to_char({column}, 'YYYY-MM-DD HH24:MI:SS.US')"
+    return f"{column}::int::text" if kind == "boolean" else f"{column}::text"
+
+
 class Target:
     def __init__(self, server, name):
         self.server, self.name = server, name
@@ -64,14 +70,14 @@ class MysqlJob(MirrorJob):
     def difference(self, table, target_table=None, kept=()):
         """Compares column names, and values as text. `kept` are the columns that only the target has."""
         target_table = target_table or table.replace(".", "_")
-        names = list(self.source.columns(table))
+        names = self.source.columns(table)
         try:
             if (found := sorted(self.target.columns(target_table))) != sorted([*names, *kept]):
                 return f"{table}: the target has the columns {found}"
             present = self.target.select(", ".join(f"MD5(CONCAT(`{name}`))" for name in names), f"`{target_table}`")
         except RuntimeError as error:
             return f"{table}: {error}"
-        wanted = self.source(f"SELECT {', '.join(f'md5({quoted(name)}::text)' for name in names)} FROM {table}")
+        wanted = self.source(f"SELECT {', '.join(f'md5({as_mysql_text(quoted(name), kind)})' for name, kind in names.items())} FROM {table}")
         if collections.Counter(wanted) == collections.Counter(map(tuple, present)):
             return ""
         return f"{table}: the source has {len(wanted)} rows and the target has {len(present)}, which differ"

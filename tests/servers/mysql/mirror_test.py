@@ -108,6 +108,15 @@ class Migrations(MysqlCase):
         job.converges("goods")
         self.assertCountEqual(job.target("SHOW TABLES"), ["goods", "other", "sluice_held", "sluice_offsets", "sluice_tables"])
 
+    def test_a_change_between_the_loss_of_the_key_and_its_snapshot(self):
+        job = self.mirror(THREE_ITEMS)
+        with job.down():
+            job.source("ALTER TABLE items DROP CONSTRAINT items_pkey, ALTER id DROP NOT NULL, REPLICA IDENTITY FULL",
+                       "ALTER TABLE items RENAME v TO w", "DELETE FROM items WHERE id = 3")
+        job.converges("items")
+        job.source("INSERT INTO items VALUES (1, 'twin'), (NULL, 'none')")
+        job.converges("items")
+
     def test_a_kept_column_is_not_taken_for_a_new_one(self):
         job = self.job(PAIRS)
         job.sink["drop_columns"] = False

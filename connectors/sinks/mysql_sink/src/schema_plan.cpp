@@ -160,7 +160,8 @@ void SchemaPlan::follow_key() {
   const std::string reason = key.empty() ? std::string("the source table no longer has a key")
                                          : fmt::format("the source's key is ({}), but table {} has no unique index on the whole of it",
                                                        key_list(change_.after), table_.quoted());
-  const bool drops = is_obsolete && (may_alter || !has_key);
+  // Accepting the new key before its snapshot would forget that the old index must go.
+  const bool drops = is_obsolete && ((settings_.create_tables && !change_.shared) || !has_key);
   if (drops) add_clause("DROP PRIMARY KEY", may_alter, reason);
   if (has_key) return;
   const bool has_primary = primary != indexes.end() && !drops;
