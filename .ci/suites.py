@@ -9,7 +9,7 @@ import tomllib
 from dataclasses import dataclass, field
 from pathlib import Path
 
-RECENT_HOURS = 4
+RECENT_HOURS = 3
 
 
 @dataclass

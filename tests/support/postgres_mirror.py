@@ -62,6 +62,11 @@ def wait_for_confirmation(server: Postgres) -> None:
     wait_for(lambda: server.sql("shop", query) != before, "the slot to advance")
 
 
+def reads_snapshot(sluice: Daemon) -> bool:
+    log = sluice.latest_log()
+    return log.count("reading the snapshot") > log.count("is complete")
+
+
 def kill_repeatedly(server: Postgres, sluice: Daemon, phase: str, kills: range, chance: random.Random) -> None:
     for number in kills:
         sluice.wait_for_log(phase)
@@ -69,7 +74,7 @@ def kill_repeatedly(server: Postgres, sluice: Daemon, phase: str, kills: range, 
             wait_for_confirmation(server)
         time.sleep(chance.uniform(0.05, 0.5))
         sluice.kill()
-        print(f"kill -9 number {number}, {'while streaming' if 'streaming' in sluice.latest_log() else 'during the snapshot'}", flush=True)
+        print(f"kill -9 number {number}, {'during the snapshot' if reads_snapshot(sluice) else 'while streaming'}", flush=True)
         sluice.spawn()
 
 
@@ -77,7 +82,7 @@ def demonstrate(build: Path, seed: int, accounts: int, rate: int) -> None:
     print(f"mirroring database shop to database mirror at {rate} transactions per second (seed {seed})", flush=True)
     chance = random.Random(seed)
     # The rate limit makes the snapshot last long enough to be interrupted.
-    slow = f"rate_limit.records_per_second = {accounts // 5}"
+    slow = f"rate_limit.records_per_second = {accounts // 20}"
     with Postgres() as server, Daemon(build, mirror_files(server, TABLES, slow)) as sluice:
         create_pgbench(server, accounts)
         sluice.spawn()

@@ -20,7 +20,7 @@ class HiddenChanges(MirrorCase):
 
     def test_default_is_followed_by_a_vacuum(self):
         job = self.mirror(THREE_ITEMS, idle_interval="1h")
-        job.source("ALTER TABLE items ADD n int DEFAULT 5", "VACUUM FULL items")
+        job.source("ALTER TABLE items ADD n int DEFAULT 5", "VACUUM FULL items", "INSERT INTO items VALUES (4, 'd', 1)")
         job.converges("items")
 
     def test_enum_label_is_added_used_and_renamed(self):
@@ -104,8 +104,10 @@ class HeldQueue(MirrorCase):
         for change in ("ADD x int; UPDATE items SET x = 1", "RENAME x TO y; UPDATE items SET y = 2 WHERE id = 1"):
             job.source("ALTER TABLE items " + change)
             job.settle()
-        job.follow(job.holds("items", "no column", "ADD"))
-        job.follow(job.holds("items", "renamed", "RENAME"))
+        job.holds("items", "no column", 'ADD "x"')
+        job.target("ALTER TABLE items ADD x int")
+        job.holds("items", "renamed", 'RENAME "x" TO "y"')
+        job.target("ALTER TABLE items RENAME x TO y")
         job.converges("items")
 
     def test_tables_that_wait_for_each_other(self):
@@ -134,6 +136,29 @@ class HeldQueue(MirrorCase):
         job.start().converges("items")
         job.source("INSERT INTO items VALUES (4, repeat('x', 200000))")
         job.complains("items.*parts", "snapshot")
+
+
+class SlowSink(MirrorCase):
+    whole_transactions = True
+
+    def stalls(self, schema):
+        job = self.job(schema + "; INSERT INTO items SELECT n, (SELECT string_agg(md5(n || '-' || m), '') FROM generate_series(1, 30) m) "
+                       "FROM generate_series(1, 8000) n", snapshot_chunk_rows=200)
+        job.capture_options = "batching.max_records = 200"
+        job.capture_topic += '\nretention.hard_bytes = "1MiB"'
+        job.target("CREATE TABLE items (id int PRIMARY KEY, v text)")
+        job.sink_options = "rate_limit.records_per_second = 100"
+        job.start().complains("sink_behind")
+        job.sink_options = ""
+        job.reload()
+        job.converges("items")
+        self.assertEqual(job.daemon.log().count('reading the snapshot of "public"."items"\n'), 1)
+
+    def test_source_waits_and_resumes_its_snapshot(self):
+        self.stalls(ITEMS)
+
+    def test_source_waits_without_restarting_a_table_without_a_key(self):
+        self.stalls("CREATE TABLE items (id int, v text); ALTER TABLE items REPLICA IDENTITY FULL")
 
 
 if __name__ == "__main__":

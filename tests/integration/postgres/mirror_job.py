@@ -48,14 +48,14 @@ class MirrorJob(contextlib.ExitStack):
         self.capture = {"connection": self.source.uri(), "slot": self.name, "idle_interval": "200ms", "whole_transactions": whole_transactions}
         self.sink = {"connection": self.target.uri(), "mode": "cdc", "create_tables": True, "drop_columns": True}
         self.capture_options = self.sink_options = ""  # top-level TOML of the connector files
-        self.sink_topics = None
+        self.capture_topic, self.sink_topics = 'topic = "capture"', None
 
     # Control
 
     def files(self):
         if self.sink_topics is None:
             self.sink_topics = 'topic = "capture"' if self.whole_transactions else self.table_topics()
-        return {self.source_key: connector_file(self.source_key, "postgres_cdc_source", 'topic = "capture"', self.capture_options, **self.capture),
+        return {self.source_key: connector_file(self.source_key, "postgres_cdc_source", self.capture_topic, self.capture_options, **self.capture),
                 self.sink_key: connector_file(self.sink_key, "postgres_sink", self.sink_topics, self.sink_options, **self.sink)}
 
     def table_topics(self):

@@ -181,7 +181,7 @@ void TargetTable::truncate(const RowChange& change, std::string_view source_slot
       SELECT EXISTS (SELECT FROM pg_replication_slots, pg_control_system(), pg_publication_tables
                      WHERE system_identifier || '/' || slot_name = $2 AND database = current_database()
                        AND schemaname = $3 AND tablename = $4),
-        EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid) OR NOT has_table_privilege(c.oid, 'TRUNCATE')
+        EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid) OR relkind = 'v' OR NOT has_table_privilege(c.oid, 'TRUNCATE')
       FROM pg_class c WHERE oid = $1::regclass)",
                                 {sql_name_, std::string(source_slot), schema_, name_});
   if (facts.flag(0, 0)) refuse_source_table(sql_name_);
