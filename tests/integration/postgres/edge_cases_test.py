@@ -145,7 +145,7 @@ class SlowSink(MirrorCase):
         job = self.job(schema + "; INSERT INTO items SELECT n, (SELECT string_agg(md5(n || '-' || m), '') FROM generate_series(1, 30) m) "
                        "FROM generate_series(1, 8000) n", snapshot_chunk_rows=200)
         job.capture_options = "batching.max_records = 200"
-        job.capture_topic += '\nretention.hard_bytes = "1MiB"'
+        job.capture_topic += '\nretention.hard_bytes = "2MiB"\nsegment_bytes = "1MiB"'
         job.target("CREATE TABLE items (id int PRIMARY KEY, v text)")
         job.sink_options = "rate_limit.records_per_second = 100"
         job.start().complains("sink_behind")

@@ -11,7 +11,6 @@
 
 namespace sluice::app {
 
-
 namespace {
 
 constexpr std::size_t kPrintedFindingsMax = 20;
@@ -61,7 +60,8 @@ std::string hint_line(const MirrorProblem& problem) {
 }
 
 bool TableReport::differs() const {
-  return std::ranges::any_of(comparison.findings, [](const mirror::Finding& finding) { return finding.kind != mirror::Finding::Kind::kUndecided; });
+  return std::ranges::any_of(comparison.findings,
+                             [](const mirror::Finding& finding) { return finding.kind != mirror::Finding::Kind::kUndecided; });
 }
 
 std::string_view TableReport::result() const {

@@ -4,8 +4,8 @@
 #include <deque>
 #include <map>
 
-#include "snapshot/chunk_reader.hpp"
 #include "event_writer.hpp"
+#include "snapshot/chunk_reader.hpp"
 
 namespace sluice::postgres {
 
