@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Changes that hide from the catalog or the stream, data that only the target has, and queues of held events."""
-from tests.integration.postgres.mirror_case import ITEMS, THREE_ITEMS, MirrorCase
+from tests.integration.postgres.mirror_case import ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase
 from tests.support.command_line import main
 
 USERS = "CREATE TABLE items (id int PRIMARY KEY, secret text)"
@@ -17,6 +17,23 @@ class HiddenChanges(MirrorCase):
             job.others_flow()
             writer("COMMIT")
         job.converges("late")
+
+    def partitions_outlive(self, *migration, **options):
+        """The server's cache for a partition is not cleared when its root changes."""
+        job = self.mirror(PARTITIONS + "CREATE SCHEMA away;" + options.pop("setup", ""), **options)
+        job.source(*migration)
+        for number in (2, 1002, 3):
+            job.converges("items")
+            job.source(f"INSERT INTO items VALUES ({number}, 'later')")
+        job.converges("items")
+
+    def test_partitioned_table_is_written_under_another_name(self):
+        self.partitions_outlive("INSERT INTO items VALUES (1001, 'a')",
+                                "ALTER TABLE items RENAME TO work; INSERT INTO work VALUES (1, 'a'); ALTER TABLE work RENAME TO items")
+
+    def test_partitioned_table_is_written_outside_its_published_schema(self):
+        self.partitions_outlive("ALTER TABLE items SET SCHEMA away; INSERT INTO away.items VALUES (1, 'a'); ALTER TABLE away.items SET SCHEMA public",
+                                setup="CREATE PUBLICATION own FOR TABLES IN SCHEMA public WITH (publish_via_partition_root)", publication="own")
 
     def test_default_is_followed_by_a_vacuum(self):
         job = self.mirror(THREE_ITEMS, idle_interval="1h")

@@ -12,6 +12,7 @@ namespace {
 constexpr Duration kBacklogWait{2'000};
 constexpr Duration kSnapshotPollInterval{2};
 constexpr Duration kHurryInterval{20};
+constexpr Duration kSlotReleaseWait{5'000};
 constexpr Duration kStatusInterval{1'000};
 constexpr std::size_t kStreamShareMessages = 30'000;
 constexpr std::uint64_t kCheckSpacingNs = 100'000'000;
@@ -90,14 +91,27 @@ void CaptureSession::start_stream() {
   // The server silently starts later than requested if the slot has moved. Nobody else can move it from here on.
   slot_.check(state_);
   stream_->confirm(progress_.stored.position.lsn);
-  context_.log(LogLevel::kInfo, fmt::format("streaming from slot {} at {}", config_.slot, format_lsn(state_.position.lsn)));
+}
+
+void CaptureSession::restart_stream() {
+  stream_.reset();
+  // The server releases the slot a moment after the connection has closed.
+  const std::uint64_t deadline = deadline_after(context_, kSlotReleaseWait);
+  while (context_.monotonic_ns() < deadline &&
+         !sql_.query("SELECT FROM pg_replication_slots WHERE slot_name = $1 AND active", {config_.slot}).empty()) {
+    context_.wait_until_ns(deadline_after(context_, kSnapshotPollInterval));
+  }
+  start_stream();
 }
 
 void CaptureSession::fill(const PollRequest& request) {
   events_.limit_records(request.max_record_bytes);
   const Position before = state_.position;
   try {
-    if (!stream_) start_stream();
+    if (!stream_) {
+      start_stream();
+      context_.log(LogLevel::kInfo, fmt::format("streaming from slot {} at {}", config_.slot, format_lsn(state_.position.lsn)));
+    }
     read_stream(request);
   } catch (const SqlError& error) {
     if (error.sqlstate() == kUndefinedObject && std::string_view(error.what()).find(config_.publication) != std::string::npos) {
@@ -174,6 +188,7 @@ bool CaptureSession::work_between_transactions() {
   // Events of an earlier connection can lie anywhere in the backlog, and sinks skip an event that does not follow them.
   if (state_.position.lsn < backlog_end_) return false;
   tracker_.advance();
+  if (tracker_.take_stream_restart()) restart_stream();
   return stream_share_ == 0 && snapshots_.step(progress_.stored.capture->revision);
 }
 

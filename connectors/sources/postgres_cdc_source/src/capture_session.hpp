@@ -39,6 +39,7 @@ class CaptureSession {
 
  private:
   void start_stream();
+  void restart_stream();
   void read_stream(const PollRequest& request);
   [[nodiscard]] bool work_between_transactions();
   [[nodiscard]] std::uint64_t awaited_lsn() const;

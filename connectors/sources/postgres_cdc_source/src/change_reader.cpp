@@ -63,7 +63,10 @@ ChangeReader::Table* ChangeReader::begin_change(Oid relation, std::uint64_t lsn)
   stamp_.lsn = lsn;
   auto known = state_.table(relation);
   if (stamp_.position <= state_.position || (known && stamp_.position.lsn < known->legacy_lsn)) return nullptr;
-  if (!table.mapping || table.shape != (known ? known->shape : nullptr)) {
+  // Untraced columns are acceptable only until the table's snapshot begins.
+  const bool expired = table.mapping && table.mapping->layout && !table.mapping->layout->column_ids && known && parts_.config.snapshot &&
+                       known->step != TableState::Step::kWaiting && !known->trouble;
+  if (!table.mapping || expired || table.shape != (known ? known->shape : nullptr)) {
     table.mapping = parts_.tracker.resolve(table.relation, {.xid = stamp_.xid, .commit_lsn = stamp_.position.lsn});
     known = state_.table(relation);
     table.shape = known ? known->shape : nullptr;

@@ -44,12 +44,17 @@ void TableTracker::start(Observation first, bool reloads) {
   const auto tables = state_.capture->tables;
   for (const auto& [oid, table] : tables) {
     facts_[oid].required_revision = state_.capture->revision;
+    if (table->shape && table->shape->filenode == 0 && table->step == Step::kWaiting) stale_roots_.insert(oid);
     if (!table->shape) {
       state_.edit().tables.erase(oid);
     } else if (table->step == Step::kReading && table->shape->key.empty()) {
       restart_keyless(oid);
     }
   }
+}
+
+bool TableTracker::take_stream_restart() {
+  return std::erase_if(stale_roots_, [this](Oid root) { return !state_.table(root) || definition(root); }) > 0;
 }
 
 void TableTracker::check() {
@@ -92,6 +97,7 @@ void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, co
   Facts& facts = facts_[oid];
   const auto known = state_.table(oid);
   const bool same = known->shape && *known->shape == table->shape && known->name == table->name;
+  if (table->partitioned && (!known->shape || known->shape->basis != table->shape.basis)) stale_roots_.insert(oid);
   if (!same || !facts.definition) facts.valid_from = from.visibility.horizon();
   facts.definition = table;
   facts.observed_xmin = from.visibility.xmin();
@@ -326,6 +332,7 @@ void TableTracker::saw_partition(Oid table, Oid partition) {
 
 void TableTracker::reread(Oid table, const std::string& reason, bool requested, bool drops) {
   const auto known = state_.table(table);
+  if (known->shape->filenode == 0 && !known->trouble) stale_roots_.insert(table);
   if (!config_.snapshot && !requested && known->step == Step::kStreaming) {
     return events_.report(known->name, "postgres.snapshot_needed", reason + ", and `snapshot` is off", "");
   }

@@ -53,6 +53,10 @@ class TableTracker {
   // The LSN at which `advance` has work, or 0.
   [[nodiscard]] std::uint64_t awaited_lsn() const { return waiting_ ? waiting_->visibility.horizon() : 0; }
 
+  // The server caches for each partition whether, and under which name, it is published, and misses changes to the partition's root.
+  // Returns true once when the stream must be restarted to clear that cache. Call between transactions, before a snapshot can begin.
+  [[nodiscard]] bool take_stream_restart();
+
   [[nodiscard]] RowMapping resolve(const StreamedRelation& relation, Transaction transaction);
   void saw_partition(Oid table, Oid partition);
   void saw_labels(Oid table, const std::vector<EnumColumn>& columns, const Tuple& row);
@@ -104,6 +108,7 @@ class TableTracker {
   std::shared_ptr<const Observation> waiting_;
   std::vector<Transaction> inherited_;  // streamed by an earlier connection, and perhaps not visible yet
   std::map<Oid, Facts> facts_;
+  std::set<Oid> stale_roots_;
   bool wants_check_ = false;
   bool reloads_ = false;
   bool announces_fork_ = false;
