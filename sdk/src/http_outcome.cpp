@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "http_outcome.hpp"
+
 #include <algorithm>
 #include <array>
 
@@ -37,13 +39,39 @@ std::string hint_of(int status) {
   return found == kStatusHints.end() ? "" : found->hint;
 }
 
+std::string_view skip_blanks(std::string_view text) {
+  return text.substr(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
+}
+
+bool starts_with_markup(std::string_view text, std::string_view markup) {
+  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; };
+  return std::ranges::equal(text.substr(0, markup.size()), markup, {}, lower, lower);
+}
+
+// The first line of text outside tags, scripts and styles. The title precedes all other text of a page.
+std::string_view first_html_text(std::string_view html) {
+  while (html.starts_with('<')) {
+    std::size_t end = 0;
+    if (html.starts_with("<!--")) end = html.find("-->");
+    if (starts_with_markup(html, "<script") || starts_with_markup(html, "<style")) {
+      end = html.find("</");
+      while (end != std::string_view::npos && !starts_with_markup(html.substr(end + 2), html.substr(1, 5))) end = html.find("</", end + 2);
+    }
+    end = html.find('>', end);
+    if (end == std::string_view::npos) return {};
+    html = skip_blanks(html.substr(end + 1));
+  }
+  html = html.substr(0, html.find_first_of("<\r\n"));
+  return html.substr(0, html.find_last_not_of(" \t") + 1);
+}
+
 Outcome outcome_of_answer(const HttpResult& result, Verdict verdict) {
   Outcome outcome;
   outcome.outcome_class = verdict.outcome_class;
   outcome.scope = verdict.scope;
   outcome.code = "http.status";
   outcome.text = "the server answered " + std::to_string(result.status);
-  if (!result.body.empty()) outcome.text += ": " + result.body.substr(0, kBodyInTextBytes);
+  if (const std::string excerpt = detail::body_excerpt(result.body, kBodyInTextBytes); !excerpt.empty()) outcome.text += ": " + excerpt;
   outcome.hint = hint_of(result.status);
   outcome.http_status = result.status;
   outcome.retry_after = result.retry_after;
@@ -63,6 +91,13 @@ Outcome outcome_of_failure(const HttpResult& result, TransportFailure failure, b
 }
 
 }  // namespace
+
+std::string detail::body_excerpt(std::string_view body, std::size_t bytes_max) {
+  const std::string_view start = skip_blanks(body);
+  const bool is_html = starts_with_markup(start, "<!doctype html") || starts_with_markup(start, "<html");
+  const std::string_view text = is_html ? first_html_text(start) : std::string_view();
+  return std::string((text.empty() ? body : text).substr(0, bytes_max));
+}
 
 std::optional<Outcome> http_outcome(const HttpResult& result, bool idempotent) {
   switch (result.end) {

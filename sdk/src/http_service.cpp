@@ -5,6 +5,8 @@
 
 #include <sluice/base64.hpp>
 
+#include "http_outcome.hpp"
+
 namespace sluice {
 namespace {
 
@@ -75,7 +77,7 @@ void throw_http_error(const HttpResult& result, std::string hint) {
   const std::optional<Outcome> failure = http_outcome(result, /*idempotent=*/true);
   if (!failure) {
     throw ConnectorError("http.invalid_response",
-                         "unexpected response with status " + std::to_string(result.status) + ": " + result.body.substr(0, 500),
+                         "unexpected response with status " + std::to_string(result.status) + ": " + detail::body_excerpt(result.body, 500),
                          {.hint = hint.empty() ? "check the URL" : std::move(hint), .http_status = result.status});
   }
   // The hint of a permanent failure is about a record.

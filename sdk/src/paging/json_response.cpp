@@ -4,6 +4,8 @@
 #include <sluice/http/service.hpp>
 #include <sluice/time/rfc3339.hpp>
 
+#include "../http_outcome.hpp"
+
 namespace sluice {
 namespace {
 
@@ -35,7 +37,7 @@ JsonValue parse_json_response(const HttpResult& response, JsonDocument& document
     // No http_status: the connectivity check would not retry a 200.
     throw ConnectorError("http.invalid_response",
                          "the response with status " + std::to_string(response.status) + " is not JSON (" + error.what() +
-                             "): " + response.body.substr(0, kExcerptBytes),
+                             "): " + detail::body_excerpt(response.body, kExcerptBytes),
                          {.hint = "a proxy or a maintenance page may have answered; if it lasts, check the URL"});
   }
 }

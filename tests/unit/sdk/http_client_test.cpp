@@ -275,5 +275,23 @@ TEST_F(HttpClientTest, AnswersCarryTheStatusTheBodyAndAHint) {
   EXPECT_NE(outcome->hint.find("credentials"), std::string::npos);
 }
 
+TEST(HttpOutcome, AnHtmlPageIsReducedToItsTitleOrFirstText) {
+  const auto text_of = [](std::string body) {
+    HttpResult result;
+    result.end = HttpEnd::kAnswered;
+    result.status = 404;
+    result.body = std::move(body);
+    return http_outcome(result, true).value_or(Outcome{}).text;
+  };
+  const std::string prefix = "the server answered 404: ";
+  const std::string page = "\n<!DOCTYPE HTML>\n<html><!-- a > b --><STYLE>a>b{}</style><script>f('</p>')</script>\n<h1> Gone </h1>x</html>";
+  EXPECT_EQ(text_of(page), prefix + "Gone");
+  EXPECT_EQ(text_of("<html>\r\n<head><title>Not Found</title></head><body>nginx</body></html>"), prefix + "Not Found");
+  for (const char* kept : {"<Error><Code>NoSuchKey</Code></Error>", R"({"error": "<html>"})", "<html><body>"}) {
+    EXPECT_EQ(text_of(kept), prefix + kept);
+  }
+  for (std::size_t size = 1; size < page.size(); ++size) EXPECT_TRUE(text_of(page.substr(0, size)).starts_with(prefix)) << size;
+}
+
 }  // namespace
 }  // namespace sluice
