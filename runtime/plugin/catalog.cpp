@@ -180,7 +180,8 @@ Result<fs::path> PluginCatalog::resolve(std::string_view plugin) const {
     if (is_there(candidate)) return candidate;
     tried += fmt::format("{}{}", tried.empty() ? "" : ", ", candidate.string());
   }
-  return fail(Errc::kNotFound, fmt::format("plugin '{}' was not found; searched: {}", plugin, tried));
+  const char* const advice = has_folder ? "" : ". To search another directory, add it to [plugins] path and restart the daemon";
+  return fail(Errc::kNotFound, fmt::format("plugin '{}' was not found; searched: {}{}", plugin, tried, advice));
 }
 
 std::vector<std::pair<fs::path, Result<PluginDescription>>> PluginCatalog::list() {

@@ -9,7 +9,8 @@ const ErrorInfo& error_info(Errc code) {
   using enum ErrorKind;
   static constexpr std::array<ErrorInfo, 17> kTable{{
       {"plugin.not_found", kNotFound,
-       "No such plugin file. The message lists every place searched; correct the name, or add the folder to the plugin search path."},
+       "No such plugin file. The message lists every place searched. Correct the name, or add the directory to `[plugins] path` in "
+       "sluice.toml and restart the daemon: `sluice reload` does not apply that setting."},
       {"plugin.not_a_library", kInvalidInput,
        "The file is not a shared library. Point `plugin` at the .so that the build of the connector made."},
       {"plugin.wrong_architecture", kInvalidInput, "The library was built for another processor or word size. Build it for this machine."},

@@ -115,6 +115,7 @@ class OfflineTest(unittest.TestCase):
         code, _, err = run("plugin", "inspect", "no_such_plugin", "--plugin-path", os.path.join(BUILD, "plugins"))
         self.assertEqual(code, 1)
         self.assertIn("plugin.not_found", err)
+        self.assertIn("[plugins] path and restart the daemon", err)
 
     def test_output_that_does_not_get_out_is_a_failure(self):
         with open("/dev/full", "wb") as full:
