@@ -197,6 +197,7 @@ std::optional<Ending> Worker::persist(const std::function<std::optional<plugin::
     }
     auto failure = attempt(retry_.attempts() + 1);
     if (!failure) {
+      if (retry_.attempts() > 0) log_.info("recovered: attempt {} succeeded", retry_.attempts() + 1);
       retry_.succeeded();
       context_.board->update([](ConnectorStatus& status, StateTracker& tracker, Instant) {
         status.connect_attempts = 0;

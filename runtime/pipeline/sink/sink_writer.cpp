@@ -21,10 +21,12 @@ struct Submission {
 };
 
 // The logger limits the rate of equal lines. The line therefore omits the failure's text, which can differ for every record.
-void log_record_retry(const logging::Logger& log, const plugin::Outcome& failure) {
-  if (failure.outcome_class == plugin::OutcomeClass::kPermanent) return;  // belongs to another record of the batch
+// Returns whether it logged.
+bool log_record_retry(const logging::Logger& log, const plugin::Outcome& failure) {
+  if (failure.outcome_class == plugin::OutcomeClass::kPermanent) return false;  // belongs to another record of the batch
   const std::string status = failure.http_status == 0 ? "" : ", HTTP " + std::to_string(failure.http_status);
   log.warn("retrying failed records ({}{}); `sluice connector why` shows the details", failure.code, status);
+  return true;
 }
 
 }  // namespace
@@ -153,7 +155,8 @@ void SinkWriter::apply_result(SinkPartition& partition, const LaneVerdict& verdi
   // What was under way when another failed does not end the wait.
   if (!verdict.connector_failure && !retry_.waiting(now)) retry_.succeeded();
   if (verdict.record_failure) partition.problem = to_problem(*verdict.record_failure, session_.context().clock->wall());
-  if (verdict.record_failure && verdict.retries > 0) log_record_retry(session_.log(), *verdict.record_failure);
+  if (verdict.record_failure && verdict.retries > 0 && log_record_retry(session_.log(), *verdict.record_failure)) failing_ = true;
+  if (verdict.taken > 0 && !verdict.record_failure && !verdict.connector_failure && !verdict.stop) log_recovery();
   // Taken is no success yet: that is told when it is committed.
   session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) {
     status.retries += verdict.retries;
@@ -174,11 +177,19 @@ void SinkWriter::connector_failed(RetrySchedule& retry, const plugin::Outcome& o
   if (retry.waiting(now)) return;  // it was under way when another failed, and says the same
   retry.failed(now, session_.random().next(), outcome.retry_after);
   session_.log().warn("attempt {} failed, backing off on all partitions: {}", retry.attempts(), outcome.text);
+  failing_ = true;
   connector_problem_ = to_problem(outcome, session_.context().clock->wall());
   session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) {
     ++status.retries;
     status.last_error = connector_problem_;
   });
+}
+
+void SinkWriter::log_recovery() {
+  if (!failing_ || connector_retry() != nullptr) return;
+  if (std::ranges::any_of(partitions_, [](const auto& partition) { return partition->lane.holdup().has_value(); })) return;
+  failing_ = false;
+  session_.log().info("recovered: the sink accepts records again");
 }
 
 SinkPartition* SinkWriter::find(client::PartitionRef ref) const {
@@ -225,7 +236,9 @@ void SinkWriter::flush(Instant now) {
     return connector_failed(flush_retry_, *failure, now);
   }
   flush_timer_.flushed(now);
+  const bool was_retried = flush_retry_.attempts() > 0;
   flush_retry_.succeeded();
+  if (was_retried) log_recovery();
   if (instance_.completes_later()) return flush_timer_.progressed(now, in_flight());
   session_.board().progressed(/*delivered=*/false);
   for (const auto& partition : partitions_) partition->commit(now);

@@ -59,6 +59,8 @@ class SinkWriter {
   [[nodiscard]] bool backing_off(Instant now) const { return retry_.waiting(now) || flush_retry_.waiting(now); }
   // The retry that holds up all partitions, or null.
   [[nodiscard]] const RetrySchedule* connector_retry() const;
+  // Call after a success. Logs once per outage, when no retry is pending any more.
+  void log_recovery();
   [[nodiscard]] SinkPartition* find(client::PartitionRef ref) const;
   [[nodiscard]] OutcomeWindow& window_of(const SinkPartition& partition) {
     return partition.reader.is_redrive() ? redrive_window_ : *session_.context().outcomes;
@@ -77,6 +79,7 @@ class SinkWriter {
   RetrySchedule retry_;
   RetrySchedule flush_retry_;                 // separate, because an accepted write does not show that flushing works again
   std::optional<Problem> connector_problem_;  // the reason for either retry
+  bool failing_ = false;                      // a retry was logged, and no recovery since
 };
 
 }  // namespace sluice::pipeline

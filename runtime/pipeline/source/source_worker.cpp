@@ -118,6 +118,7 @@ void SourceWorker::take(Polled polled) {
   const bool same_state = report.state && known->state_version == descriptor_.state_version && *report.state == known->bytes;
   if (report.records == 0 && same_state) report.state.reset();
   if (report.records == 0 && !report.state) {
+    if (retry_.attempts() > 0) log_.info("recovered: attempt {} succeeded", retry_.attempts() + 1);
     retry_.succeeded();
     report_result(polled, /*stored=*/true);
     finish_action(/*stored=*/true);
@@ -179,6 +180,7 @@ void SourceWorker::deliver(Polled& polled) {
   });
   if (appended) {
     context_.roster->show(*report.split, splits_.at(*report.split).state);
+    if (retry_.attempts() > 0) log_.info("recovered: attempt {} succeeded", retry_.attempts() + 1);
     retry_.succeeded();
     finish_action(/*stored=*/true);
     context_.board->progressed(/*delivered=*/polled.records.records > 0);

@@ -138,6 +138,19 @@ class HttpSinkTest(HttpConnectorTest):
         why = self.daemon.run("connector", "why", "out")[1]
         for part in ("Connection refused", "attempt", "next retry"):
             self.assertIn(part, why)
+        self.assertNotIn("(past)", why)
+
+    def test_recovery_is_logged_once_and_why_marks_the_error_as_past(self):
+        for key, status in (("record", b"503 Unavailable"), ("connector", b"401 Unauthorized")):
+            self.sink(key, self.serve([OK.replace(b"200 OK", status)] * 2).url)
+        self.daemon.start()
+        for key in ("record", "connector"):
+            self.deliver(key)
+            self.produce(key)
+            wait_for(lambda key=key: self.status(key)["partitions"][0]["accounting"]["delivered"] == 2, "second delivery", 60)
+            self.assertRegex(self.daemon.run("why", key)[1], r"(?m)^last error +\(past\) POST ")
+            wait_for(lambda key=key: f"[{key}] recovered" in self.daemon.read("daemon.log"), "log line about the recovery", 30)
+            self.assertEqual(self.daemon.read("daemon.log").count(f"[{key}] recovered"), 1)
 
     def test_proxy(self):
         port = self.start_proxy()

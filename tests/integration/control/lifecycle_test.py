@@ -103,7 +103,7 @@ class LifecycleTest(unittest.TestCase):
         states = {c["key"]: c["state"] for c in daemon.get("/ready")["connectors"]}
         self.assertEqual(states["bad"], "error")
         wait_for(lambda: daemon.get("/api/v1/connectors/drain")["state"] == "running", "running sink", 20)
-        self.assertIn("bad.toml:", daemon.run("why", "bad")[1])
+        self.assertRegex(daemon.run("why", "bad")[1], r"^bad has been rejected for .*\nlast error .*bad.toml:")
         self.assertEqual(daemon.http("GET", "/ready/bad")[0], 503)
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
 

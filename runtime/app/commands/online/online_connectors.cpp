@@ -12,6 +12,7 @@
 #include "runtime/app/commands/online/online_tables.hpp"
 #include "runtime/app/commands/online/text_input.hpp"
 #include "runtime/app/commands/table.hpp"
+#include "runtime/base/time_format.hpp"
 
 namespace sluice::app {
 
@@ -62,13 +63,32 @@ bool print_conditions(const Console& console, const json::value& status) {
   return rejected || !array_field(status, "conditions").empty();
 }
 
+// Whether the connector has delivered records since its last error, and no partition still waits because of an error.
+bool last_error_is_past(const json::value& why) {
+  if (value_field(why, "state") != "running") return false;
+  for (const json::value& row : array_field(why, "waiting")) {
+    if (value_field(row, "problem").is_object()) return false;
+  }
+  const auto failed_at = parse_rfc3339(text_field(value_field(why, "last_error"), "at"));
+  const auto succeeded_at = parse_rfc3339(text_field(why, "last_success_at"));
+  return failed_at && succeeded_at && *failed_at < *succeeded_at;
+}
+
+std::string why_headline(const json::value& why) {
+  // A rejected definition has no type.
+  const std::string type = value_field(why, "type").is_string() ? " (" + text_field(why, "type") + ")" : "";
+  const std::string state = text_field(why, "state");
+  return fmt::format("{}{} {} for {}, since {}\n", text_field(why, "key"), type,
+                     type.empty() && state == "error" ? "has been rejected" : "is " + state, span_field(why, "state_seconds"),
+                     text_field(why, "since"));
+}
+
 void print_why(const Console& console, const json::value& why) {
-  console.print(fmt::format("{} ({}) is {} for {}, since {}\n", text_field(why, "key"), text_field(why, "type"), text_field(why, "state"),
-                            span_field(why, "state_seconds"), text_field(why, "since")));
+  console.print(why_headline(why));
   std::vector<std::pair<std::string, std::string>> fields;
   add_cluster_fields(why, fields);
   const json::value& problem = value_field(why, "last_error");
-  fields.emplace_back("last error", problem_line(problem));
+  fields.emplace_back("last error", (last_error_is_past(why) ? "(past) " : "") + problem_line(problem));
   if (problem.is_object()) fields.emplace_back("at", text_field(problem, "at"));
   if (number_or_zero(why, "connect_attempts") > 0) fields.emplace_back("connect attempts", text_field(why, "connect_attempts"));
   if (number_or_zero(why, "retries") > 0) fields.emplace_back("retries", text_field(why, "retries"));
