@@ -211,6 +211,8 @@ class Daemon {
   }
 
   [[nodiscard]] bool stopped_early() const { return replaced_ || (drain_watch_ && !drain_watch_->drained()); }
+  // Whether the daemon raised SIGTERM itself.
+  [[nodiscard]] bool stops_itself() const { return replaced_ || (drain_watch_ && drain_watch_->ended()); }
   [[nodiscard]] bool closed_cleanly() const { return closed_cleanly_; }
   [[nodiscard]] std::optional<Error> fatal() const { return backend_ ? backend_->fatal() : std::nullopt; }
 
@@ -400,7 +402,8 @@ void run_daemon(const Console& console, const RunOptions& options) {
   }
   const Departure::Reason reason = departure.wait([&] { daemon.request_reload(); });
   if (reason.fatal) leave_fatal(*reason.fatal);
-  daemon_log().info("{}: draining, at most {} s", reason.signal, std::chrono::duration<double>(allowed).count());
+  const std::string cause = daemon.stops_itself() ? "shutting down" : reason.signal;
+  daemon_log().info("{}: draining, at most {} s", cause, std::chrono::duration<double>(allowed).count());
   finish(daemon, departure, allowed, daemon.stopped_early() ? ExitCode::kFailure : ExitCode::kOk);
 }
 

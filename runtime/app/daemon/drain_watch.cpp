@@ -101,6 +101,7 @@ void DrainWatch::run() {
       if (terminal) fmt::print(stderr, "{}; waiting for {}\r", counts, progress.waiting_for);
       continue;
     }
+    ended_ = true;
     kill(getpid(), SIGTERM);
     return;
   }

@@ -24,6 +24,8 @@ class DrainWatch {
   // Ends the watch for good.
   void stop();
   [[nodiscard]] bool drained() const { return drained_; }
+  // Whether the watch has asked the daemon to stop.
+  [[nodiscard]] bool ended() const { return ended_; }
 
  private:
   struct Progress {
@@ -47,6 +49,7 @@ class DrainWatch {
   bool stopped_ = false;
   std::condition_variable stopping_;
   std::atomic<bool> drained_ = false;
+  std::atomic<bool> ended_ = false;
   std::thread thread_;
 };
 

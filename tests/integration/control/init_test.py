@@ -17,11 +17,11 @@ class Init(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix='sluice "init" ')))
 
-    def sluice(self, *arguments, code=0):
+    def sluice(self, *arguments, code=0, log=False):
         done = subprocess.run([PROGRAM, *arguments], cwd=self.root, capture_output=True, text=True, timeout=120, check=False,
                               env={**os.environ, "SLUICE__HTTP__ADDRESS": "127.0.0.1:0"})
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
-        return done.stderr if code else done.stdout
+        return done.stderr if code or log else done.stdout
 
     def init(self, source, sink, *arguments, code=0):
         return self.sluice("init", "--source", source, "--sink", sink, "--plugin-path", f"{BUILD}/plugins", *arguments, code=code)
@@ -40,7 +40,7 @@ class Init(unittest.TestCase):
     def test_a_file_job_runs_as_written(self):
         self.init("file", "file")
         (self.root / "input/app.log").write_text("one\ntwo\n")
-        self.sluice("run", "--until-drained", "--idle-seconds", "2")
+        self.assertIn("shutting down: draining", self.sluice("run", "--until-drained", "--idle-seconds", "2", log=True))
         lines = (self.root / "output/records.ndjson").read_text().splitlines()
         self.assertEqual([json.loads(line)["payload"] for line in lines], ["one", "two"])
 
