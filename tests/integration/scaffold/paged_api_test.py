@@ -21,7 +21,8 @@ from tests.support.waiting import wait_for
 
 NAME = "paged_api"
 FAULTS = {
-    "html": (200, "<html><body>Down for maintenance</body></html>", "is not JSON"),
+    "html": (200, "<html><body>Down for maintenance</body></html>", "): Down for maintenance"),
+    "not found": (404, "<html>\n<title>No such page</title></html>", "GET /items: the server answered 404: No such page"),
     "error object": (200, '{"error": "try again later"}', "expected an array"),
     "rate limit": (429, "slow down", "429"),
 }
@@ -34,7 +35,12 @@ class Api(QuietHandler):
         first = int(query.get("after", 0)) + 1
         ids = range(first, min(first + int(query["limit"]), api.last_id + 1))
         fault = api.fault
-        status, body, _ = FAULTS.get(fault, (200, json.dumps({"items": [{"id": i} for i in ids]}), ""))
+        items = [{"id": i} for i in ids]
+        if first == 1:
+            items.insert(0, {"id": None})
+        status, body, _ = FAULTS.get(fault, (200, json.dumps({"items": items}), ""))
+        if self.headers["Authorization"] != "Bearer open-sesame":
+            status, body = 401, ""
         api.requests.append((time.monotonic(), fault))
         self.send_response(status)
         if status == 429:
@@ -94,11 +100,13 @@ stream = "shop"
 topic = "items"
 [plugin_config]
 connection_string = "http://127.0.0.1:{port}"
+auth_token = "open-sesame"
 page_size = 3
 poll_interval = "50ms"
 """})).start()
         self.expect_every_item_once()
         self.assertEqual(self.records()[0]["format"], 1)  # JSON
+        self.assertIn("skipped an item: its id is not an integer", self.daemon.run("why", "api")[1])
 
         for fault, (_, _, text) in FAULTS.items():
             self.api.fault = fault
@@ -106,6 +114,7 @@ poll_interval = "50ms"
             self.expect_retries(text)
             self.api.fault = None
             self.expect_every_item_once()
+        wait_for(lambda: self.daemon.log().count("[api] recovered: attempt") == len(FAULTS), "one recovery line per fault", 30)
         requests = self.api.requests
         limited = max(i for i, (_, fault) in enumerate(requests) if fault == "rate limit")
         self.assertGreaterEqual(requests[limited + 1][0] - requests[limited][0], 2, "Retry-After was not honoured")
