@@ -99,6 +99,7 @@ std::span<const ErrorInfo> outcome_codes() {
       {"mongodb.record", kInvalidInput, "The record is not a valid document, or a validator or index rejected it."},
       {"mongodb.server", kRetry, "MongoDB refused a request, for example for a missing privilege or write concern. No offset moves."},
       {"mysql.collation", kInvalidInput, "A key of a mirrored table ignores case, so rows can collide. Use a binary collation."},
+      {"mysql.triggers", kRetry, "A trigger on a mirrored table can change its rows. Drop the trigger at the target."},
       {"mysql.connection", kRetry, "The MySQL server is unreachable or timed out, or the TLS handshake failed. No offset moves."},
       {"mysql.durability", kInvalidInput, "A server crash can lose committed rows. Set innodb_flush_log_at_trx_commit = 1."},
       {"mysql.offsets", kGiveUp, "The database lost committed rows or offsets. Seek back to its offset and restart the connector."},

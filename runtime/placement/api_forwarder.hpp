@@ -7,7 +7,7 @@
 #include "runtime/placement/messages.hpp"
 
 namespace boost::json {
-class object;
+class object;  // NOLINT(readability-identifier-naming): Boost's name
 }
 
 namespace sluice::placement {
