@@ -45,7 +45,7 @@ class Installation(PrivateRootTest):
         self.assertEqual(page.stderr, "")
         for word in self.shell("sluice complete").split():
             self.assertIn(word if word.startswith("-") else f"sluice {word} ", page.stdout)
-        self.assertRegex(page.stdout, r"--compression TEXT\s+Batch compression")
+        self.assertRegex(page.stdout, r"--compression CODEC\s+Batch compression")
 
     def previous_package(self):
         tree = self.scratch / "previous"

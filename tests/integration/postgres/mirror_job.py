@@ -143,14 +143,18 @@ class MirrorJob(contextlib.ExitStack):
         return sum(partition["records"] for topic in self.daemon.get("topics")["topics"] for partition in topic["partitions"]
                    if topic["name"].startswith("dlq/") == dead)
 
-    def reached(self, position):
-        """Whether the source has stored this position, no snapshot is running, and the sink has applied or held every event."""
-        if self.act("position")["stored"] < position:
-            return False
+    def reached(self, position, ends):
+        """Whether the source has stored this position, no snapshot is running, and the sink has applied or held the events so far.
+
+        `ends` keeps the topics' ends from the moment when the source settled, because a sink under load never reaches the present ones.
+        """
+        stored = self.act("position")["stored"]
         captured = self.tables(self.source_key)
-        if any(table["state"] not in ("streaming", "held") for table in captured.values()):
+        if stored < position or any(table["state"] not in ("streaming", "held") for table in captured.values()):
+            ends.clear()
             return False
-        ends = {name: end for name, end in self.topic_ends().items() if not name.startswith("dlq/")}
+        if not ends:
+            ends.update({name: end for name, end in self.topic_ends().items() if not name.startswith("dlq/")})
         sink = self.daemon.status(self.sink_key)
         committed = {partition["topic"]: partition["committed_next"] for partition in sink["partitions"]}
         loading = [table for table in sink["tables"] if table["state"] == "snapshot" and captured.get(table["name"], {}).get("state") == "streaming"]
@@ -179,7 +183,8 @@ class MirrorJob(contextlib.ExitStack):
     def settle(self):
         """Waits until both connectors have dealt with every transaction that is committed by now."""
         position = self.wait(lambda: self.act("position"), "the source's position")["current"]
-        self.wait(lambda: self.reached(position), "both connectors to settle")
+        ends = {}
+        self.wait(lambda: self.reached(position, ends), "both connectors to settle")
 
     def differences(self, *tables, **options):
         return "\n".join(filter(None, (difference(self.source, self.target, table, **options) for table in tables)))

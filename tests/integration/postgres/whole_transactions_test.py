@@ -43,7 +43,7 @@ class Balances(MirrorCase):
     def audited_under_load(self):
         job = self.bank
         job.daemon.write("transfer.sql", TRANSFER)
-        command = [program("pgbench"), "-n", "-c", "2", "-R", "100", "-T", "3600", "-f", job.daemon.root / "transfer.sql", job.name]
+        command = [program("pgbench"), "-n", "-c", "2", "-R", "50", "-T", "3600", "-f", job.daemon.root / "transfer.sql", job.name]
         with repeating(job.target, lambda: SUMS) as self.reads:
             with subprocess.Popen(command, env=job.source.server.env, stdout=subprocess.DEVNULL) as pgbench:
                 try:

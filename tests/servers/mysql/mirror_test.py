@@ -124,7 +124,7 @@ class Migrations(MysqlCase):
         job.source("ALTER TABLE items DROP b; INSERT INTO items VALUES (3, 'a3')")
         job.converges("items", kept=["b"])
         job.source("ALTER TABLE items ADD b text")
-        job.follow_snapshots(job.holds("items", "`b` already has values", "snapshot"))
+        job.follow_snapshots(job.holds("items", "column b has the old values", "snapshot"))
         job.converges("items")
 
     def test_without_create_tables_the_hint_is_the_migration(self):
