@@ -63,6 +63,7 @@ using StepTypes = std::vector<StepType>;
 
 StepTypes field_steps();
 StepTypes value_steps();
+StepTypes time_steps();
 StepTypes record_steps();
 StepTypes parser_steps();
 StepTypes jq_steps();

@@ -10,7 +10,6 @@
 #include <sluice/utf8.hpp>
 
 #include "runtime/transform/decimal.hpp"
-#include "runtime/transform/instant.hpp"
 #include "runtime/transform/json.hpp"
 #include "runtime/transform/pattern.hpp"
 #include "runtime/transform/steps/step.hpp"
@@ -143,16 +142,6 @@ std::shared_ptr<EVP_MAC_CTX> keyed_sha256(std::string_view secret) {
   return context && EVP_MAC_init(context.get(), key, secret.size(), parameters.data()) == 1 ? context : nullptr;
 }
 
-TimeFormat read_time_format(Options& options, std::string_view key, const Path& path) {
-  const bool is_record_time = path.text() == "$timestamp";
-  const std::string_view name = options.text(key, is_record_time ? "unix_us" : "rfc3339");
-  if (is_record_time && name != "unix_us")
-    options.reject(key, fmt::format("$timestamp is always unix_us; remove \"{}\" or use another field", key));
-  TimeFormat format(name);
-  if (const auto problem = format.problem(key == "from"); !problem.empty()) options.reject(key, std::string(problem));
-  return format;
-}
-
 StepPtr make_cast(Options& options) {
   std::vector<std::pair<Path, Conversion>> casts;
   for (const auto& [path, type] : read_path_table(options, "fields", Path::Matches::kMany))
@@ -161,20 +150,6 @@ StepPtr make_cast(Options& options) {
   return editing_step([casts](Event& event, Arena& arena) -> Result<void> {
     for (const auto& [path, convert] : casts) SLUICE_CHECK(convert_matches(path, convert, event, arena));
     return {};
-  });
-}
-
-StepPtr make_timestamp(Options& options) {
-  const Path source(options.text("field"), options, "field");
-  const Path target(options.text("target", source.text()), options, "target");
-  const TimeFormat from = read_time_format(options, "from", source);
-  const TimeFormat to = read_time_format(options, "to", target);
-  return editing_step([source, target, from, to](Event& event, Arena& arena) -> Result<void> {
-    const Value* const value = source.find(event, arena);
-    if (value == nullptr || value->is(Kind::kNull)) return source.check_payload(event, arena);
-    const auto time = from.read(value->text());
-    if (!time) return fail(Errc::kDecode, fmt::format("field '{}': {}", source.text(), time.error().message()));
-    return target.set(event, arena, to.write(*time, arena));
   });
 }
 
@@ -210,9 +185,6 @@ StepTypes value_steps() {
   using enum config::Kind;
   return {
       {"cast", {required_key("fields", kMap)}, from_options(make_cast)},
-      {"timestamp",
-       {required_key("field"), optional_key("target"), optional_key("from"), optional_key("to")},
-       from_options(make_timestamp)},
       {"mask",
        {optional_key("replacement", kString, R"("***")"), ranged_key("keep_last", kInteger, "0", 0, 64), optional_key("pattern"),
         required_key("fields", kArray)},

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
 
+#include <filesystem>
 #include <fstream>
 
 #include "runtime/transform/steps/step.hpp"
@@ -49,7 +50,11 @@ TEST(StepSchema, RangesAndChoicesAreEnforced) {
 
 TEST(StepSchema, TheReferenceNamesEveryStepAndKey) {
   std::string page;
-  std::getline(std::ifstream(SLUICE_TRANSFORMS_PAGE), page, '\0');
+  for (const auto& file : std::filesystem::directory_iterator(SLUICE_REFERENCE_PAGES)) {
+    std::string text;
+    if (file.path().filename().string().starts_with("transform")) std::getline(std::ifstream(file.path()), text, '\0');
+    page += text;
+  }
   for (const StepType& type : step_types()) {
     EXPECT_TRUE(page.contains(type.name)) << type.name;
     for (const config::Schema& key : type.keys) EXPECT_TRUE(page.contains('`' + key.name) || page.contains(key.name + " = ")) << key.name;
