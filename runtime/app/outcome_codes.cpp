@@ -111,6 +111,7 @@ std::span<const ErrorInfo> outcome_codes() {
       {"syslog.listen", kRetry, "The syslog port is in use or privileged, or `address` does not belong to this host."},
       {"syslog.rejected", kInvalidInput, "A syslog sender's TLS settings or certificate do not match those of the connector."},
       {"syslog.tls", kInvalidInput, "syslog_source cannot load a TLS file. Check that the files are readable PEM and belong together."},
+      {"aws.no_credentials", kRetry, "No AWS credentials were found, or the service that issues them failed or refused."},
       {"s3.corrupt_state", kGiveUp, "The stored position of an S3 connector cannot be read."},
       {"s3.no_credentials", kRetry, "No S3 credentials were found in the configuration, the environment or the profile file."},
       {"s3.no_objects", kRetry, "No object matches the `prefix`, `include` and `exclude` of s3_source."},
