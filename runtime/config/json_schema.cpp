@@ -121,7 +121,9 @@ Schema convert_schema(const json::value& value, std::string name, int depth) {
   const json::object* object = value.if_object();
   if (object == nullptr || depth > kDepthMax) return out;
   out.description = text_member(*object, "description");
-  if (const json::value* fallback = object->if_contains("default")) out.default_toml = toml_text(*fallback);
+  // An old name of another key is not filled in.
+  const json::value* fallback = object->if_contains("default");
+  if (fallback != nullptr && !object->contains("x-sluice-alias-of")) out.default_toml = toml_text(*fallback);
   const std::string type = text_member(*object, "type");
   const bool is_composed = std::ranges::any_of(std::array{"$ref", "oneOf", "anyOf", "allOf", "not", "if", "patternProperties"},
                                                [&](const char* keyword) { return object->contains(keyword); });

@@ -38,26 +38,22 @@ def type_name(field: Json) -> str:
 
 def allowed(field: Json) -> str:
     if "enum" in field:
-        return ", ".join(f"`{name}`" for name in field["enum"])
+        return ", ".join(f"`{name}`" for name in field["enum"] if name not in field.get("x-sluice-deprecated-values", []))
     for prefix in "", "x-sluice-":
         if f"{prefix}minimum" in field:
             return f"{field[f'{prefix}minimum']} … {field[f'{prefix}maximum']}"
     return "not empty" if any(field.get(limit) for limit in ("minLength", "minItems", "minProperties")) else ""
 
 
-def rows(schema: Json, prefix: str, old_defaults: dict[str, str]) -> Iterator[str]:
+def rows(schema: Json, prefix: str) -> Iterator[str]:
     fields: dict[str, Json] = schema["properties"]
     for name, field in fields.items():
         if "properties" in field:
-            yield from rows(field, f"{prefix}{name}.", old_defaults)
+            yield from rows(field, f"{prefix}{name}.")
         elif not field.get("deprecated"):
-            aliases = [alias for alias, other in fields.items() if other["description"] == f"Alias of `{name}`."]
-            default = "required" if name in schema.get("required", []) else f"`{text(field['default'])}`" if "default" in field else "none"
-            # The schema has no default for a key with an alias.
-            if aliases:
-                default = old_defaults.get(prefix + name, default)
-            meaning = field["description"] + "".join(f" Alias: `{alias}`." for alias in aliases)
-            yield f"| `{prefix}{name}` | {type_name(field)} | {default} | {allowed(field)} | {meaning} |\n"
+            required = name in schema.get("required", []) or field.get("x-sluice-required")
+            default = "required" if required else f"`{text(field['default'])}`" if "default" in field else "none"
+            yield f"| `{prefix}{name}` | {type_name(field)} | {default} | {allowed(field)} | {field['description']} |\n"
 
 
 def update(readme: Path, build: Path) -> None:
@@ -68,8 +64,7 @@ def update(readme: Path, build: Path) -> None:
         print(f"update-docs: skipped {readme.parent.name}: {'the plugin is not built' if old else 'it has no settings table'}")
         return
     description = json.loads(subprocess.check_output([build / "bin/sluice", "plugin", "inspect", plugin, "--json"]), parse_float=Written)
-    old_defaults = dict(re.findall(r"^\| `(\S+)` \| [^|]+ \| ([^|]+) \|", old[0], re.MULTILINE))
-    table = HEADER + "".join(rows(description["connectors"][0]["config_schema"], "", old_defaults))
+    table = HEADER + "".join(rows(description["connectors"][0]["config_schema"], ""))
     readme.write_text(page.replace(old[0], table), encoding="utf-8")
 
 

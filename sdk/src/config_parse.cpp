@@ -93,6 +93,9 @@ Value read_number(const Field& field, const std::string& pointer, const json::va
 Value read_enum(const Field& field, const std::string& pointer, const json::value& value) {
   std::string text = read_text(pointer, value);
   if (std::find(field.names.begin(), field.names.end(), text) != field.names.end()) return text;
+  for (const auto& [old_value, current] : field.old_values) {
+    if (old_value == text) return current;
+  }
   std::string allowed;
   for (const std::string& name : field.names) allowed += (allowed.empty() ? "\"" : ", \"") + name + '"';
   const auto suggestion = nearest(text, field.names);
@@ -184,34 +187,84 @@ void refuse_unknown_keys(const Schema& schema, const json::object& object, const
   for (const Field& field : schema.fields) known.push_back(field.name);
   for (const auto& entry : object) {
     if (std::find(known.begin(), known.end(), entry.key()) != known.end()) continue;
-    const auto has_alias = [&](const Field& field) { return std::ranges::count(field.aliases, std::string_view(entry.key())) > 0; };
-    if (std::ranges::any_of(schema.fields, has_alias)) continue;
     const auto suggestion = nearest(entry.key(), known);
     throw ConfigError(child_pointer(pointer, entry.key()), "unknown key \"" + std::string(entry.key()) + '"',
                       suggestion ? "did you mean \"" + *suggestion + "\"?" : "");
   }
 }
 
-// Returns the name or alias under which the object sets the field; the name if it is not set.
-std::string key_in_use(const Field& field, const json::object& object, const std::string& pointer) {
-  std::string key = field.name;
-  for (const std::string& alias : field.aliases) {
-    if (!object.contains(alias)) continue;
-    if (object.contains(key)) {
-      throw ConfigError(child_pointer(pointer, alias), std::string(alias).append(" and ").append(key).append(" are the same setting"),
-                        "set only " + field.name);
-    }
-    key = alias;
+std::string pointer_of_path(std::string pointer, std::string_view path) {
+  for (auto dot = path.find('.'); dot != std::string_view::npos; dot = path.find('.')) {
+    pointer = child_pointer(pointer, path.substr(0, dot));
+    path.remove_prefix(dot + 1);
   }
-  return key;
+  return child_pointer(pointer, path);
 }
 
-void read_object(const Schema& schema, const json::object& object, const std::string& pointer, void* out) {
+// Removes the value at a dotted path, and each table that this leaves empty.
+std::optional<json::value> take_at(json::object& object, std::string_view path) {
+  const std::size_t dot = path.find('.');
+  const std::string key(path.substr(0, dot));
+  json::value* member = object.if_contains(key);
+  if (member == nullptr || (dot != std::string_view::npos && !member->is_object())) return std::nullopt;
+  std::optional<json::value> taken = dot == std::string_view::npos ? *member : take_at(member->get_object(), path.substr(dot + 1));
+  if (dot == std::string_view::npos || member->get_object().empty()) object.erase(key);
+  return taken;
+}
+
+void put_at(json::object& object, std::string_view path, const std::string& pointer, json::value value) {
+  const std::size_t dot = path.find('.');
+  const std::string key(path.substr(0, dot));
+  if (dot == std::string_view::npos) {
+    object[key] = std::move(value);
+    return;
+  }
+  json::value& table = object.emplace(key, json::object()).first->value();
+  if (!table.is_object()) wrong_type(child_pointer(pointer, key), "a table", table);
+  put_at(table.get_object(), path.substr(dot + 1), child_pointer(pointer, key), std::move(value));
+}
+
+json::value translated(const Alias& alias, const std::string& pointer, const json::value& value) {
+  if (alias.values.empty()) return value;
+  const std::string text = value.is_string() ? read_text(pointer, value) : json::serialize(value);
+  std::string allowed;
+  for (const auto& [old_value, current] : alias.values) {
+    if (old_value == text) return json::string(current);
+    allowed += (allowed.empty() ? "" : ", ") + old_value;
+  }
+  throw ConfigError(pointer, "must be one of " + allowed);
+}
+
+// Moves the value of an old key to its current name. Returns whether that value is the one in effect. The host fills in defaults, so a
+// default under one name yields to the other name's value.
+bool apply_alias(const Schema& schema, const Alias& alias, const std::string& pointer, json::object& object) {
+  const std::optional<json::value> given = take_at(object, alias.old_name);
+  if (!given) return false;
+  const Field& field = field_at(schema, alias.name);
+  const std::string old_pointer = pointer_of_path(pointer, alias.old_name);
+  const json::value old_value = translated(alias, old_pointer, *given);
+  const Value old_read = read_value(field, old_pointer, old_value);
+  if (const std::optional<json::value> current = take_at(object, alias.name)) {
+    const Value current_read = read_value(field, pointer_of_path(pointer, alias.name), *current);
+    if (old_read == field.fallback || old_read == current_read) {
+      put_at(object, alias.name, pointer, *current);
+      return false;
+    }
+    if (current_read != field.fallback) {
+      throw ConfigError(old_pointer, alias.old_name + " and " + alias.name + " are the same setting", "set only " + alias.name);
+    }
+  }
+  put_at(object, alias.name, pointer, old_value);
+  return true;
+}
+
+void read_object(const Schema& schema, json::object object, const std::string& pointer, void* out);
+
+void read_fields(const Schema& schema, const json::object& object, const std::string& pointer, void* out) {
   refuse_unknown_keys(schema, object, pointer);
   for (const Field& field : schema.fields) {
-    const std::string key = key_in_use(field, object, pointer);
-    const std::string here = child_pointer(pointer, key);
-    const json::value* value = object.if_contains(key);
+    const std::string here = child_pointer(pointer, field.name);
+    const json::value* value = object.if_contains(field.name);
     if (field.type == FieldType::kSection) {
       if (value != nullptr && !value->is_object()) wrong_type(here, "a table", *value);
       read_object(*field.section, value == nullptr ? json::object() : value->get_object(), here, field.descend(out));
@@ -223,12 +276,30 @@ void read_object(const Schema& schema, const json::object& object, const std::st
       field.set(out, Value(*field.fallback));
     }
   }
+  if (schema.normalize) schema.normalize(out);
   if (!schema.validate) return;
   try {
     schema.validate(out);
   } catch (const ConfigError& error) {
     // A struct names its own fields; where it stands in the whole only the parser knows.
     throw ConfigError(pointer + error.outcome().pointer, error.outcome().text, error.outcome().hint);
+  }
+}
+
+void read_object(const Schema& schema, json::object object, const std::string& pointer, void* out) {
+  std::vector<const Alias*> used;
+  for (const Alias& alias : schema.aliases) {
+    if (apply_alias(schema, alias, pointer, object)) used.push_back(&alias);
+  }
+  try {
+    read_fields(schema, object, pointer, out);
+  } catch (const ConfigError& error) {
+    // Point at the key that the user wrote.
+    for (const Alias* alias : used) {
+      if (error.outcome().pointer != pointer_of_path(pointer, alias->name)) continue;
+      throw ConfigError(pointer_of_path(pointer, alias->old_name), error.outcome().text, error.outcome().hint);
+    }
+    throw;
   }
 }
 

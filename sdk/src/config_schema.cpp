@@ -73,7 +73,11 @@ void describe_type(const Field& field, json::object& out) {
       out["type"] = "string";
       json::array names;
       for (const std::string& name : field.names) names.emplace_back(text_of(name));
+      json::array old_names;
+      for (const auto& [old_value, current] : field.old_values) old_names.emplace_back(text_of(old_value));
+      names.insert(names.end(), old_names.begin(), old_names.end());
       out["enum"] = std::move(names);
+      if (!old_names.empty()) out["x-sluice-deprecated-values"] = std::move(old_names);
       break;
     }
     case FieldType::kTextList:
@@ -101,10 +105,60 @@ void describe_path(const Field& field, json::object& out) {
   text["format"] = field.path == PathKind::kPath ? "sluice-path" : "sluice-path-pattern";
 }
 
-json::object alias_schema(const Field& field, json::object property) {
-  property["deprecated"] = true;
-  property["description"] = text_of("Alias of `" + field.name + "`.");
+json::object value_schema(const Field& field) {
+  json::object property;
+  describe_type(field, property);
+  describe_path(field, property);
+  if (field.fallback && !is_secret(field.type)) property["default"] = written(*field.fallback, field.type);
   return property;
+}
+
+json::object translated_schema(const Field& field, const TextPairs& values) {
+  const auto fallback = std::ranges::find_if(values, [&](const auto& pair) { return Value(pair.second) == field.fallback; });
+  if (values.front().first == "true" || values.front().first == "false") {
+    return {{"type", "boolean"}, {"default", fallback != values.end() && fallback->first == "true"}};
+  }
+  json::array names;
+  for (const auto& [old_value, current] : values) names.emplace_back(text_of(old_value));
+  json::object property{{"type", "string"}, {"enum", std::move(names)}};
+  if (fallback != values.end()) property["default"] = text_of(fallback->first);
+  return property;
+}
+
+// Returns the schema at a dotted path. A missing table can hold only old keys, so it is deprecated.
+json::object& property_at(json::object& table, std::string_view path) {
+  const std::size_t dot = path.find('.');
+  const json::object missing{{"type", "object"},
+                             {"additionalProperties", false},
+                             {"properties", json::object()},
+                             {"deprecated", true},
+                             {"description", "Old names of other keys."}};
+  json::object& member = table["properties"].as_object().emplace(std::string(path.substr(0, dot)), missing).first->value().as_object();
+  return dot == std::string_view::npos ? member : property_at(member, path.substr(dot + 1));
+}
+
+// Either name satisfies a required key, which JSON Schema's `required` cannot say. The parser checks it.
+void relax_requirement(json::object& table, std::string_view path) {
+  const std::size_t dot = path.find('.');
+  const std::string key(path.substr(0, dot));
+  json::object& member = property_at(table, key);
+  if (dot != std::string_view::npos) relax_requirement(member, path.substr(dot + 1));
+  json::value* required = table.if_contains("required");
+  if (required == nullptr || member.contains("required")) return;
+  json::array& names = required->as_array();
+  names.erase(std::remove(names.begin(), names.end(), json::value(text_of(key))), names.end());
+  if (names.empty()) table.erase("required");
+  member["x-sluice-required"] = true;
+}
+
+void describe_alias(const Schema& schema, const Alias& alias, json::object& table) {
+  const Field& field = field_at(schema, alias.name);
+  json::object property = alias.values.empty() ? value_schema(field) : translated_schema(field, alias.values);
+  property["deprecated"] = true;
+  property["x-sluice-alias-of"] = text_of(alias.name);
+  property["description"] = text_of("Alias of `" + alias.name + "`.");
+  property_at(table, alias.old_name) = std::move(property);
+  if (field.required) relax_requirement(table, alias.name);
 }
 
 bool has_required(const Schema& schema) {
@@ -116,25 +170,14 @@ json::object object_schema(const Schema& schema) {
   json::object properties;
   json::array required;
   for (const Field& field : schema.fields) {
-    json::object property;
-    if (field.type == FieldType::kSection) {
-      property = object_schema(*field.section);
-    } else {
-      describe_type(field, property);
-      describe_path(field, property);
-      if (field.fallback && !is_secret(field.type)) property["default"] = written(*field.fallback, field.type);
-    }
+    json::object property = field.type == FieldType::kSection ? object_schema(*field.section) : value_schema(field);
     property["description"] = text_of(field.description);
-    // The host fills in defaults, which would then conflict with a value given under an alias.
-    if (!field.aliases.empty()) property.erase("default");
-    properties[field.name] = property;
-    for (const std::string& alias : field.aliases) properties[alias] = alias_schema(field, property);
-    // Any one of the names satisfies a required key, which the parser checks.
-    if (!field.aliases.empty()) continue;
+    properties[field.name] = std::move(property);
     if (field.type == FieldType::kSection ? has_required(*field.section) : field.required) required.emplace_back(text_of(field.name));
   }
   json::object out{{"type", "object"}, {"additionalProperties", false}, {"properties", std::move(properties)}};
   if (!required.empty()) out["required"] = std::move(required);
+  for (const Alias& alias : schema.aliases) describe_alias(schema, alias, out);
   return out;
 }
 
@@ -198,7 +241,6 @@ void table_rows(const Schema& schema, const std::string& prefix, std::string& ou
     if (field.fallback) fallback = is_secret(field.type) ? "none" : '`' + json::serialize(written(*field.fallback, field.type)) + '`';
     out +=
         "| `" + key + "` | " + std::string(type_name(field.type)) + " | " + fallback + " | " + allowed(field) + " | " + field.description;
-    for (const std::string& alias : field.aliases) out += " Alias: `" + alias + "`.";
     out += " |\n";
   }
 }

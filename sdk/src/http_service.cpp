@@ -28,6 +28,10 @@ void HttpServiceSettings::validate_service(const std::string& token_key, const S
   for (const std::string name : {"Content-Length", "Content-Encoding", "Transfer-Encoding"}) {
     if (find_http_header(headers, name) != nullptr) throw ConfigError("/headers", "the connector sets the header " + name + " itself");
   }
+  validate_credentials(token_key, token);
+}
+
+void HttpServiceSettings::validate_credentials(const std::string& token_key, const Secret& token) const {
   if (username.find(':') != std::string::npos) throw ConfigError("/username", "basic authentication allows no colon in a user name");
   if (username.empty() && !password.empty()) throw ConfigError("/password", "password requires username");
   if (!token.empty() && !username.empty()) throw ConfigError("/" + token_key, "set either " + token_key + " or username");

@@ -31,8 +31,8 @@ void validate_url_syntax(const std::string& pointer, std::string_view url) {
 }  // namespace
 
 void HttpSettings::validate_http() const {
-  if (cert_file.empty() && !key_file.empty()) throw ConfigError("/key_file", "key_file requires cert_file");
-  if (cert_file.empty() && !key_password.empty()) throw ConfigError("/key_password", "key_password requires cert_file");
+  if (cert_file.empty() && !key_file.empty()) throw ConfigError("/tls/key_file", "key_file requires cert_file");
+  if (cert_file.empty() && !key_password.empty()) throw ConfigError("/tls/key_password", "key_password requires cert_file");
   if (!proxy_ca_file.empty() && !proxy.reveal().starts_with("https://")) {
     throw ConfigError("/proxy_ca_file", "proxy_ca_file requires an https:// proxy");
   }

@@ -5,17 +5,23 @@
 #include <array>
 #include <chrono>
 
+#include <sluice/edit_distance.hpp>
 #include <sluice/outcome.hpp>
 
 namespace sluice {
 namespace {
 
 std::string_view template_field(JsonValue value, std::string_view path) {
-  for (auto dot = path.find('.'); dot != std::string_view::npos; dot = path.find('.')) {
-    value = value[path.substr(0, dot)];
-    path.remove_prefix(dot + 1);
-  }
-  return value[path].text();
+  // A member whose own name has dots is the last resort, so that nested members keep their meaning.
+  const std::size_t dot = path.find('.');
+  const std::string_view nested = dot == std::string_view::npos ? "" : template_field(value[path.substr(0, dot)], path.substr(dot + 1));
+  return nested.empty() ? value[path].text() : nested;
+}
+
+bool is_misspelt_placeholder(const std::string& name) {
+  if (name.starts_with("fields.") || name.starts_with("headers.")) return true;
+  return std::ranges::any_of(std::array{"stream", "topic", "partition"},
+                             [&](const char* known) { return edit_distance(name, known) == 1; });
 }
 
 std::string_view template_header(const Record& record, std::string_view name) {
@@ -45,30 +51,51 @@ std::string_view checked_template_value(const std::string& placeholder, std::str
 }  // namespace
 
 NameTemplate::NameTemplate(const std::string& pointer, std::string_view pattern, const Dialect& dialect) : escape_(dialect.escape) {
+  const bool doubled = dialect.doubled_braces && !dialect.literal_braces;
   while (!pattern.empty()) {
-    const bool escaped = dialect.doubled_braces && (pattern.starts_with("{{") || pattern.starts_with("}}"));
-    if (escaped || (pattern[0] != '{' && (pattern[0] != '}' || !dialect.doubled_braces))) {
-      if (parts_.empty() || parts_.back().kind != Kind::kLiteral) parts_.push_back({Kind::kLiteral, ""});
-      parts_.back().text += pattern[0];
+    const bool escaped = doubled && (pattern.starts_with("{{") || pattern.starts_with("}}"));
+    if (escaped || (pattern[0] != '{' && (pattern[0] != '}' || !doubled))) {
+      append_literal(pattern[0]);
       pattern.remove_prefix(escaped ? 2 : 1);
       continue;
     }
     const std::size_t end = pattern.find_first_of("{}", 1);
-    if (pattern[0] == '}' || end == std::string_view::npos || pattern[end] == '{') {
+    const bool closed = pattern[0] == '{' && end != std::string_view::npos && pattern[end] == '}';
+    const std::string name(closed ? pattern.substr(1, end - 1) : "");
+    const std::optional<Part> part = parse_placeholder(name, dialect);
+    if (part) {
+      parts_.push_back(*part);
+      if (part->kind == Kind::kField && !document_) document_ = std::make_unique<JsonDocument>();
+      pattern.remove_prefix(end + 1);
+    } else if (dialect.literal_braces && !is_misspelt_placeholder(name)) {
+      append_literal(pattern[0]);
+      pattern.remove_prefix(1);
+    } else if (closed) {
+      throw ConfigError(pointer, "unknown placeholder {" + name + "}", "use " + std::string(dialect.placeholders));
+    } else {
       throw ConfigError(pointer, pattern[0] == '}' ? "the template has an unmatched brace" : "a placeholder has no closing brace",
-                        dialect.doubled_braces ? "write {{ or }} for a literal brace" : "");
+                        doubled ? "write {{ or }} for a literal brace" : "");
     }
-    parts_.push_back(parse_placeholder(pointer, std::string(pattern.substr(1, end - 1)), dialect));
-    if (parts_.back().kind == Kind::kField && !document_) document_ = std::make_unique<JsonDocument>();
-    pattern.remove_prefix(end + 1);
   }
 }
 
-NameTemplate::Part NameTemplate::parse_placeholder(const std::string& pointer, const std::string& name, const Dialect& dialect) {
+void NameTemplate::refuse(const std::string& pointer, std::string_view value) {
+  for (const Part& part : NameTemplate(pointer, value, {.literal_braces = true}).parts_) {
+    if (part.kind == Kind::kLiteral) continue;
+    throw ConfigError(pointer, "this setting is not a template, so {" + part.text + "} would not be replaced", "write a fixed name");
+  }
+}
+
+void NameTemplate::append_literal(char c) {
+  if (parts_.empty() || parts_.back().kind != Kind::kLiteral) parts_.push_back({Kind::kLiteral, ""});
+  parts_.back().text += c;
+}
+
+std::optional<NameTemplate::Part> NameTemplate::parse_placeholder(const std::string& name, const Dialect& dialect) {
   const auto accepts = [&](const std::string& listed) { return dialect.placeholders.find('{' + listed + '}') != std::string_view::npos; };
   const std::string argument = name.substr(name.find('.') + 1);
-  if (name.starts_with("header.") && !argument.empty() && accepts("header.NAME")) return {Kind::kHeader, name, argument};
-  if (name.starts_with("field.") && !argument.empty() && accepts("field.PATH")) return {Kind::kField, name, argument};
+  if (name.starts_with("header.") && !argument.empty() && accepts("header.NAME")) return Part{Kind::kHeader, name, argument};
+  if (name.starts_with("field.") && !argument.empty() && accepts("field.PATH")) return Part{Kind::kField, name, argument};
   const std::string year = dialect.pad_year ? "%04Y" : "%Y";
   for (const Part& part : {Part{Kind::kStream, "stream"},
                            {Kind::kTopic, "topic"},
@@ -82,7 +109,7 @@ NameTemplate::Part NameTemplate::parse_placeholder(const std::string& pointer, c
                            {Kind::kTime, "minute", "%M"}}) {
     if (part.text == name && accepts(name)) return part;
   }
-  throw ConfigError(pointer, "unknown placeholder {" + name + "}", "use " + std::string(dialect.placeholders));
+  return std::nullopt;
 }
 
 void NameTemplate::render(const Batch& batch, const Record& record, std::string& out, std::string_view forbidden) {

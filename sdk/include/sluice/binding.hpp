@@ -56,13 +56,27 @@ class Binding {
   template <typename S>
   void section(std::string name, S C::* member, std::string description);
 
+  // A table whose keys are members of this struct. Declare them with dotted names, such as "tls.ca_file".
+  void table(std::string name, std::string description) { schema_.tables.emplace_back(std::move(name), std::move(description)); }
+
   // Marks a declared string or list of strings as file paths. The host resolves relative values against the connector file's directory.
   // Empty strings are left as they are.
   void path(std::string_view name) { detail::mark_path(schema_, name, detail::PathKind::kPath); }
   // The same for glob patterns. Glob characters in the directory's name are escaped with a backslash.
   void path_pattern(std::string_view name) { detail::mark_path(schema_, name, detail::PathKind::kPattern); }
-  // Accepts `old_name` for a declared key that is not a section. Setting both is a ConfigError.
-  void alias(std::string old_name, std::string_view name) { detail::add_alias(schema_, std::move(old_name), name); }
+  // Accepts `old_name` for a declared key that is not a section. Either may be a dotted path into a table. `values` translates each value
+  // of an old boolean or enum to a value of the enum `name`. Two different values, neither of them the default, are a ConfigError.
+  void alias(std::string old_name, std::string_view name, detail::TextPairs values = {}) {
+    detail::add_alias(schema_, {std::move(old_name), std::string(name), std::move(values)});
+  }
+  // Accepts `old_value` for a value of a declared enum key.
+  void value_alias(std::string_view name, std::string old_value, std::string value) {
+    detail::add_value_alias(schema_, name, std::move(old_value), std::move(value));
+  }
+  // Calls `derive` after parsing and before validate, to set fields that follow from others.
+  void normalize(void (*derive)(C&)) {
+    schema_.normalize = [derive](void* object) { derive(*static_cast<C*>(object)); };
+  }
   // Limits the enum key that was declared last to these values.
   template <detail::NamedEnum T>
   void choices(std::initializer_list<T> values) {
@@ -70,7 +84,10 @@ class Binding {
     for (const T value : values) schema_.fields.back().names.push_back(std::get<std::string>(detail::to_value(value)));
   }
 
-  [[nodiscard]] detail::Schema take() && { return std::move(schema_); }
+  [[nodiscard]] detail::Schema take() && {
+    detail::nest_tables(schema_);
+    return std::move(schema_);
+  }
 
  private:
   template <typename T>

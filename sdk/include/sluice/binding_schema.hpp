@@ -47,21 +47,36 @@ struct Field {
   std::optional<Value> min;  // of the value; of a text, list or map: of its length, as an integer
   std::optional<Value> max;
   std::vector<std::string> names;  // kEnum: what it may be
-  std::vector<std::string> aliases;
+  TextPairs old_values;            // kEnum: each old spelling and its current one
   PathKind path = PathKind::kNone;
   std::function<void(void* object, Value&& value)> set;
   std::function<void*(void* object)> descend;  // kSection: the member itself
   std::shared_ptr<const Schema> section;       // kSection
 };
 
+// An old key. Both names are paths from the schema that holds the alias, with a dot after each table.
+struct Alias {
+  std::string old_name;
+  std::string name;
+  TextPairs values;  // each old value and its current one; empty if the values are the same
+};
+
 struct Schema {
   std::vector<Field> fields;
+  std::vector<Alias> aliases;
+  TextPairs tables;                                  // names and descriptions given to Binding::table
+  std::function<void(void* object)> normalize;       // may be empty
   std::function<void(const void* object)> validate;  // may be empty
 };
 
-// Both throw std::logic_error if the key is not declared yet or does not support the option.
+// These throw std::logic_error if the key is not declared yet or does not support the option.
 void mark_path(Schema& schema, std::string_view name, PathKind kind);
-void add_alias(Schema& schema, std::string alias, std::string_view name);
+void add_alias(Schema& schema, Alias alias);
+void add_value_alias(Schema& schema, std::string_view name, std::string old_value, std::string value);
+// Finds a key by its name or its dotted path.
+[[nodiscard]] const Field& field_at(const Schema& schema, std::string_view path);
+// Moves the keys of each of `schema.tables` into a section.
+void nest_tables(Schema& schema);
 
 // Fills the object; a ConfigError names the first fault by its JSON pointer.
 void parse_into(const Schema& schema, std::string_view json, void* object);

@@ -35,7 +35,7 @@ struct HttpSettings {
   Secret proxy{};
   std::string proxy_ca_file{};
 
-  // Declares the keys at the top level of Config, which derives from HttpSettings.
+  // Declares the keys and the [tls] table of Config, which derives from HttpSettings.
   template <typename Config>
   static void bind_http(Binding<Config>& b) {
     const HttpSettings defaults;
@@ -51,13 +51,15 @@ struct HttpSettings {
     };
     duration("connect_timeout", &Config::connect_timeout, "Timeout for DNS lookup, TCP connect and TLS handshake together.");
     duration("timeout", &Config::timeout, "Timeout for a whole request, including the response.");
-    file("ca_file", &Config::ca_file, "PEM file of CA certificates to trust instead of the system's.");
-    file("cert_file", &Config::cert_file, "PEM file with the client certificate chain, for mutual TLS.");
-    file("key_file", &Config::key_file, "PEM file with the client's private key, if cert_file does not contain it.");
-    secret("key_password", &Config::key_password, "Password of an encrypted private key.");
+    b.table("tls", "TLS settings.");
+    file("tls.ca_file", &Config::ca_file, "PEM file of CA certificates to trust instead of the system's.");
+    file("tls.cert_file", &Config::cert_file, "PEM file with the client certificate chain, for mutual TLS.");
+    file("tls.key_file", &Config::key_file, "PEM file with the client's private key, if cert_file does not contain it.");
+    secret("tls.key_password", &Config::key_password, "Password of an encrypted private key.");
+    for (const std::string key : {"ca_file", "cert_file", "key_file", "key_password"}) b.alias(key, "tls." + key);
     secret("proxy", &Config::proxy,
            "Proxy URL (http, https, socks5 or socks5h), with user:password@ if needed. Proxy environment variables are ignored.");
-    file("proxy_ca_file", &Config::proxy_ca_file, "Like ca_file, for the certificate of an https:// proxy.");
+    file("proxy_ca_file", &Config::proxy_ca_file, "Like tls.ca_file, for the certificate of an https:// proxy.");
   }
   // Throws ConfigError. Does no I/O.
   void validate_http() const;

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <ctime>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,11 +20,13 @@ class NameTemplate {
  public:
   // What one setting accepts, and how it writes values. The text of `placeholders` is needed only during construction.
   struct Dialect {
-    // The accepted placeholders, as the error for any other lists them. {hour} and {minute} also exist.
-    std::string_view placeholders = "{stream}, {topic}, {partition}, {key}, {header.NAME}, {field.PATH}, {date}, {year}, {month} or {day}";
+    // The accepted placeholders, as the error for any other lists them.
+    std::string_view placeholders =
+        "{stream}, {topic}, {partition}, {key}, {header.NAME}, {field.PATH}, {date}, {year}, {month}, {day}, {hour} or {minute}";
     std::string (*escape)(std::string_view value) = nullptr;  // applied to each stream, topic, key, header and field
     bool doubled_braces = true;                               // if false, "{" always opens a placeholder and any other "}" is literal
     bool pad_year = false;                                    // to four digits
+    bool literal_braces = false;  // braces that are no placeholder are text, for a setting that was not a template in an earlier release
   };
   struct Input {
     Batch::Location location{};
@@ -34,6 +37,9 @@ class NameTemplate {
   // Both throw ConfigError at the JSON pointer `pointer`.
   NameTemplate(const std::string& pointer, std::string_view pattern) : NameTemplate(pointer, pattern, Dialect{}) {}
   NameTemplate(const std::string& pointer, std::string_view pattern, const Dialect& dialect);
+
+  // Throws ConfigError if `value`, of a setting that is not a template, contains a placeholder.
+  static void refuse(const std::string& pointer, std::string_view value);
 
   // Replaces `out` with the record's name. Throws RecordError if a key, header or field is missing, is empty or contains a byte of
   // `forbidden`.
@@ -55,7 +61,8 @@ class NameTemplate {
     std::string argument{};  // a header name, field path or strftime format
   };
 
-  [[nodiscard]] static Part parse_placeholder(const std::string& pointer, const std::string& name, const Dialect& dialect);
+  [[nodiscard]] static std::optional<Part> parse_placeholder(const std::string& name, const Dialect& dialect);
+  void append_literal(char c);
 
   std::vector<Part> parts_;
   std::string (*escape_)(std::string_view value);

@@ -28,7 +28,9 @@ struct TlsSettings {
       b.optional(name, member, "", description);
       b.path(name);
     };
-    b.template optional<bool>("enabled", &Table::enabled, false, "Connect with TLS, and verify the server's certificate and host name.");
+    b.template optional<bool>("enabled", &Table::enabled, false,
+                              "Connect with TLS, and verify the server's certificate and host name. Setting any file also turns TLS on.");
+    b.normalize([](Table& tls) { tls.enabled = tls.enabled || !tls.ca_file.empty() || !tls.cert_file.empty() || !tls.key_file.empty(); });
     file("ca_file", &Table::ca_file, "PEM file of trusted CAs. Empty uses the system's.");
     if (key == PrivateKey::kInCertFile)
       return file("cert_file", &Table::cert_file, "PEM file with the client certificate and its private key.");
@@ -39,9 +41,6 @@ struct TlsSettings {
   }
 
   void validate() const {
-    if (!enabled && !(ca_file.empty() && cert_file.empty() && key_file.empty())) {
-      throw ConfigError("/enabled", "certificate files are set, but TLS is disabled", "set tls.enabled = true");
-    }
     if (cert_file.empty() != key_file.empty()) throw ConfigError("/cert_file", "cert_file and key_file must be set together");
   }
 };

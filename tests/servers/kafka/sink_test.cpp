@@ -119,10 +119,14 @@ TEST(KafkaSink, AMissingTopicMovesNoOffset) {
 
 TEST(Settings, NameTheMistake) {
   const Properties cases = {
-      {R"("topic":"{table}")", "not a valid Kafka topic name"},       {R"("properties":{"acks":"0"})", "cannot be set"},
-      {R"("secret_properties":{"topic.acks":"0"})", "cannot be set"}, {R"("properties":{"lingr.ms":"1"})", "lingr.ms"},
-      {R"("tls":{"ca_file":"ca.pem"})", "TLS is disabled"},           {R"("sasl":{"mechanism":"PLAIN"})", "needs a username"},
-      {R"("sasl":{"username":"u"})", "need the mechanism"},           {R"("properties":{"enable.idempotence":"false"})", "cannot be set"},
+      {R"("topic":"{table}")", "not a valid Kafka topic name"},
+      {R"("properties":{"acks":"0"})", "cannot be set"},
+      {R"("secret_properties":{"topic.acks":"0"})", "cannot be set"},
+      {R"("properties":{"lingr.ms":"1"})", "lingr.ms"},
+      {R"("tls":{"key_file":"key.pem"})", "set together"},
+      {R"("sasl":{"mechanism":"PLAIN"})", "needs a username"},
+      {R"("sasl":{"username":"u"})", "need the mechanism"},
+      {R"("properties":{"enable.idempotence":"false"})", "cannot be set"},
   };
   for (const auto& mistake : cases) {
     EXPECT_THAT([&] { (void)parse_config<SinkSettings>(R"({"brokers":["127.0.0.1:1"],)" + mistake.first + "}"); },

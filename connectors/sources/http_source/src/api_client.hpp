@@ -19,12 +19,11 @@ class ApiClient {
   [[nodiscard]] const HttpResult& get(std::string_view url, std::string_view etag);
 
  private:
-  void renew_token();
+  [[nodiscard]] const HttpResult& send(std::string_view url, std::string_view etag);
 
   const Settings& settings_;
-  const Context& context_;
+  HttpLogin login_;
   HttpService service_;
-  std::uint64_t renew_at_ns_ = 0;
 };
 
 }  // namespace sluice::http_source

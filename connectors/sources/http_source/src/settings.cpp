@@ -7,7 +7,6 @@ namespace sluice::http_source {
 namespace {
 
 constexpr Length kName{.min = 0, .max = 1024};
-constexpr Length kCredential{.min = 0, .max = 16'384};
 
 void require(bool holds, const char* pointer, const char* text) {
   if (!holds) throw ConfigError(pointer, text);
@@ -33,15 +32,6 @@ void CursorSettings::bind(Binding<CursorSettings>& b) {
   b.optional("initial", &CursorSettings::initial, "", kName, "Value for the first request. Empty leaves the parameter out.");
 }
 
-void OauthSettings::bind(Binding<OauthSettings>& b) {
-  b.optional("token_url", &OauthSettings::token_url, "", kName, "Token endpoint for the client credentials grant.");
-  b.optional("client_id", &OauthSettings::client_id, "", kName, "Client ID.");
-  b.optional("client_secret", &OauthSettings::client_secret, Secret(), kCredential, "Client secret.");
-  b.optional("parameters", &OauthSettings::parameters, {}, {.min = 0, .max = 16}, "Extra form fields, such as `scope` or `audience`.");
-  b.optional("credentials_in_body", &OauthSettings::credentials_in_body, false,
-             "Send the ID and secret as form fields instead of basic authentication.");
-}
-
 void Settings::bind(Binding<Settings>& b) {
   b.required<std::string>("url", &Settings::url, {.min = 1, .max = 8192}, "URL of the first page.");
   b.optional("poll_interval", &Settings::poll_interval, std::chrono::minutes(1), {Duration{10}, std::chrono::days(7)},
@@ -54,13 +44,14 @@ void Settings::bind(Binding<Settings>& b) {
              "Maximum response body after decompression.");
   b.section("paging", &Settings::paging, "Pagination.");
   b.section("cursor", &Settings::cursor, "Incremental polling.");
-  b.section("oauth2", &Settings::oauth2, "OAuth2 client credentials.");
-  b.optional("bearer_token", &Settings::bearer_token, Secret(), kCredential, "Fixed bearer token.");
+  bind_login(b);
+  b.alias("bearer_token", "token");
   bind_service(b);
 }
 
 void Settings::validate() const {
-  validate_service("bearer_token", bearer_token);
+  validate_service();
+  validate_login();
   const bool next_in_body = paging.type == Paging::kUrl || paging.type == Paging::kToken;
   require(next_in_body != paging.field.empty(), "/paging", "paging types url and token need paging.field, and no other type takes it");
   require((paging.type == Paging::kToken) != paging.parameter.empty(), "/paging",
@@ -74,12 +65,6 @@ void Settings::validate() const {
           "cursor and paging need different parameters");
   require(!has_parameter(url, cursor.parameter) && !has_parameter(url, paging.parameter), "/url",
           "the URL already has the cursor or paging parameter; remove it, and put a start value in cursor.initial");
-  require(oauth2.token_url.empty() == oauth2.client_id.empty() && oauth2.token_url.empty() == oauth2.client_secret.empty(), "/oauth2",
-          "oauth2 needs token_url, client_id and client_secret");
-  if (oauth2.token_url.empty()) return;
-  validate_http_url("/oauth2/token_url", oauth2.token_url);
-  require(bearer_token.empty(), "/oauth2", "set either oauth2 or bearer_token");
-  validate_service("oauth2", oauth2.client_secret);
 }
 
 }  // namespace sluice::http_source

@@ -3,10 +3,9 @@
 
 #include <array>
 #include <cstdint>
-#include <map>
 #include <string>
 
-#include <sluice/http/service.hpp>
+#include <sluice/http/login.hpp>
 
 namespace sluice::http_source {
 
@@ -38,17 +37,7 @@ struct CursorSettings {
   static void bind(Binding<CursorSettings>& b);
 };
 
-struct OauthSettings {
-  std::string token_url{};
-  std::string client_id{};
-  Secret client_secret{};
-  std::map<std::string, std::string> parameters{};
-  bool credentials_in_body = false;
-
-  static void bind(Binding<OauthSettings>& b);
-};
-
-struct Settings : HttpServiceSettings {
+struct Settings : HttpLoginSettings {
   Duration poll_interval{};
   BodyFormat format = BodyFormat::kJson;
   std::string records_field{};
@@ -57,8 +46,6 @@ struct Settings : HttpServiceSettings {
   Size max_response_size = 16 * kMiB;
   PagingSettings paging{};
   CursorSettings cursor{};
-  OauthSettings oauth2{};
-  Secret bearer_token{};
 
   static void bind(Binding<Settings>& b);
   void validate() const;

@@ -2,6 +2,7 @@
 #include "runtime/app/commands/init/commented_toml.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <vector>
 
 #include <fmt/format.h>
@@ -55,7 +56,11 @@ std::string setting_comment(const json::value& rules, bool required) {
   std::vector<std::string> sentences;
   if (required) sentences.emplace_back("Required.");
   if (value_field(rules, "description").is_string()) sentences.push_back(text_field(rules, "description"));
-  if (!array_field(rules, "enum").empty()) sentences.push_back("Choices: " + toml_value_text(value_field(rules, "enum")));
+  json::array choices;
+  std::ranges::copy_if(array_field(rules, "enum"), std::back_inserter(choices), [&](const json::value& choice) {
+    return std::ranges::count(array_field(rules, "x-sluice-deprecated-values"), choice) == 0;
+  });
+  if (!choices.empty()) sentences.push_back("Choices: " + toml_value_text(choices));
   return toml_comment(fmt::to_string(fmt::join(sentences, " ")));
 }
 
@@ -71,7 +76,8 @@ void add_setting_blocks(const json::value& schema, const json::value& values, co
   for (const auto& property : *properties) {
     const json::value& rules = property.value();
     const json::value& given = value_field(values, property.key());
-    const bool required = in_use && std::ranges::count(array_field(schema, "required"), json::value(property.key())) > 0;
+    const bool required = in_use && (std::ranges::count(array_field(schema, "required"), json::value(property.key())) > 0 ||
+                                     value_field(rules, "x-sluice-required") == true);
     const bool active = required || !given.is_null();
     if (!active && value_field(rules, "deprecated") == true) continue;
     const std::string key = prefix + toml_key_text(property.key());

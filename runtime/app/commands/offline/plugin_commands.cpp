@@ -84,11 +84,12 @@ void add_keys(Table& table, const json::object& schema, const std::string& prefi
   const json::value* required = schema.if_contains("required");
   for (const auto& property : properties->get_object()) {
     const json::object* rules = property.value().if_object();
-    if (rules == nullptr) continue;
+    if (rules == nullptr || text_of_member(*rules, "deprecated") == "true") continue;
     const std::string name = prefix + std::string(property.key());
     const bool needed =
-        required != nullptr && required->is_array() &&
-        std::ranges::any_of(required->get_array(), [&](const json::value& key) { return key == json::value(property.key()); });
+        rules->contains("x-sluice-required") ||
+        (required != nullptr && required->is_array() &&
+         std::ranges::any_of(required->get_array(), [&](const json::value& key) { return key == json::value(property.key()); }));
     table.add({name, type_of(*rules), needed ? "required" : text_of_member(*rules, "default"), allowed_by(*rules),
                text_of_member(*rules, "description")});
     add_keys(table, *rules, name + ".");

@@ -33,6 +33,8 @@ struct HttpServiceSettings : HttpSettings {
   }
   // Throws ConfigError. `token` is the connector's alternative to basic authentication, and `token_key` names its setting.
   void validate_service(const std::string& token_key = {}, const Secret& token = {}) const;
+  // The part of validate_service that concerns the login.
+  void validate_credentials(const std::string& token_key, const Secret& token) const;
 };
 
 // One thread at a time.

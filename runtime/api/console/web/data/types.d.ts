@@ -91,6 +91,8 @@ interface Schema {
   enum?: unknown[];
   writeOnly?: boolean;
   deprecated?: boolean;
+  'x-sluice-required'?: boolean;
+  'x-sluice-deprecated-values'?: unknown[];
   required?: string[];
   items?: Schema;
   properties?: Record<string, Schema>;

@@ -17,7 +17,7 @@ function defaultText({ default: value = '' }) {
 
 /** @param {Schema} schema @param {string} name @returns {Editor} */
 function scalarEditor(schema, name) {
-  const choices = schema.type === 'boolean' ? [true, false] : schema.enum;
+  const choices = schema.type === 'boolean' ? [true, false] : schema.enum?.filter((choice) => !schema['x-sluice-deprecated-values']?.includes(choice));
   const placeholder = defaultText(schema);
   const element = choices
     ? select(name, [['', placeholder && `${placeholder} (default)`], ...choices.map((choice) => [String(choice)])])
@@ -77,7 +77,8 @@ function settingEditor(key, schema, name) {
  * @param {Schema} schema of a table @param {string} path its dotted name
  * @returns {Editor}
  */
-export function schemaEditor({ properties = {}, required = [] }, path) {
+export function schemaEditor({ properties = {}, required: listed = [] }, path) {
+  const required = Object.keys(properties).filter((key) => listed.includes(key) || properties[key]['x-sluice-required']);
   const rank = (/** @type {string} */ key) => (required.includes(key) ? 0 : 1 + Number('properties' in properties[key]));
   const keys = Object.keys(properties).filter((key) => !properties[key].deprecated).sort((a, b) => rank(a) - rank(b));
   const editors = keys.map((key) => settingEditor(key, properties[key], `${path}.${key}`));
