@@ -152,6 +152,7 @@ std::optional<std::string_view> Value::merge_duplicates() {
 Value Value::clone(Arena& arena) const {
   if (!is_container()) return *this;
   Value copy(kind_, {});
+  copy.type_tag_ = type_tag_;
   for (const Value& item : items()) copy.push(arena, item.clone(arena));
   for (const Field& field : fields()) copy.append(arena, field.name, field.value.clone(arena));
   return copy;

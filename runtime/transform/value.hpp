@@ -78,6 +78,11 @@ class Value {
   // The nearest double. Empty unless this is a number in range.
   [[nodiscard]] std::optional<double> to_double() const;
 
+  // Identifies the schema type that a decoder read this value as, so that an encoder can choose the same union branch. 0 is none.
+  // Copies and edits in place keep it. Code that rebuilds an object should pass it on.
+  [[nodiscard]] std::uint16_t type_tag() const { return type_tag_; }
+  void set_type_tag(std::uint16_t tag) { type_tag_ = tag; }
+
   // Empty for other kinds. push(), append() and set() invalidate them.
   [[nodiscard]] std::span<Value> items() const;
   [[nodiscard]] std::span<Field> fields() const;
@@ -107,6 +112,7 @@ class Value {
   std::uint32_t size_ = 0;
   Kind kind_ = Kind::kNull;
   std::uint8_t capacity_log2_ = 0;
+  std::uint16_t type_tag_ = 0;
 };
 
 struct Field {

@@ -8,6 +8,8 @@ namespace sluice::format {
 
 // Reads a datum that was written as `writer` and resolves it to `reader`, which may be the same type.
 [[nodiscard]] Value decode_avro(const AvroType& writer, const AvroType& reader, std::string_view payload, Arena& arena);
+// Reads one datum from the front of `input` and removes its bytes. The value may point into those bytes, the arena and `reader`.
+[[nodiscard]] Value take_avro(const AvroType& writer, const AvroType& reader, std::string_view& input, Arena& arena);
 void encode_avro(const AvroType& type, const Value& value, bool ignore_unknown_fields, std::string& out);
 // The field must have a default.
 [[nodiscard]] std::string encode_avro_default(const AvroField& field);

@@ -42,13 +42,11 @@ class AvroDecoder {
  public:
   AvroDecoder(std::string_view payload, Arena& arena) : input_(payload), arena_(arena), values_left_(payload.size() * 64 + 1'000'000) {}
 
-  Value read_all(const AvroType& writer, const AvroType& reader, std::size_t depth) {
+  [[nodiscard]] std::string_view rest() const { return input_; }
+
+  Value read_datum(const AvroType& writer, const AvroType& reader, std::size_t depth) {
     try {
-      const Value value = read(writer, reader, depth);
-      if (!input_.empty())
-        throw FormatError(
-            fmt::format("{} bytes follow the datum; check the schema, and set `registry` for framed payloads", input_.size()));
-      return value;
+      return read(writer, reader, depth);
     } catch (const FormatError& e) {
       if (path_.empty()) throw;
       throw FormatError(fmt::format("field \"{}\": {}", fmt::join(path_, "."), e.what()));
@@ -144,7 +142,7 @@ class AvroDecoder {
 
   Value read_default(const AvroField& field, std::size_t depth) {
     if (field.fallback == nullptr) throw FormatError(fmt::format("\"{}\" was not written and has no default in reader_schema", field.name));
-    return AvroDecoder(arena_.copy(encode_avro_default(field)), arena_).read_all(*field.type, *field.type, depth);
+    return AvroDecoder(arena_.copy(encode_avro_default(field)), arena_).read_datum(*field.type, *field.type, depth);
   }
 
   Value read_blocks(const AvroType& writer, const AvroType& reader, std::size_t depth) {
@@ -175,9 +173,19 @@ class AvroDecoder {
 
 }  // namespace
 
+Value take_avro(const AvroType& writer, const AvroType& reader, std::string_view& input, Arena& arena) {
+  AvroDecoder decoder(input, arena);
+  const Value value = decoder.read_datum(writer, reader, 0);
+  input = decoder.rest();
+  return value;
+}
+
 Value decode_avro(const AvroType& writer, const AvroType& reader, std::string_view payload, Arena& arena) {
   try {
-    return AvroDecoder(payload, arena).read_all(writer, reader, 0);
+    std::string_view rest = payload;
+    const Value value = take_avro(writer, reader, rest, arena);
+    if (rest.empty()) return value;
+    throw FormatError(fmt::format("{} bytes follow the datum; check the schema, and set `registry` for framed payloads", rest.size()));
   } catch (const FormatError&) {
     if (payload.starts_with("Obj\x01")) throw FormatError("the payload is an Avro container file; each record must be one datum");
     throw;
