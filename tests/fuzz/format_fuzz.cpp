@@ -29,10 +29,10 @@ void decode(Schema& schema, std::string_view payload) {
 }
 
 void run(int mode, std::string_view input) {
-  static AvroSchema avro({{.text = kAvro}}, nullptr, false);
+  static AvroSchema avro({{.text = kAvro}}, nullptr, {});
   static const auto kFlat = parse_flatbuffers_schema({.text = kFlatBuffers}, "", false);
   static const auto kProto = parse_protobuf_schema({{.name = "a", .text = kProtobuf}}, {.framed = true});
-  static AvroSchema timestamp({{.text = R"({"type": "long", "logicalType": "timestamp-nanos"})"}}, nullptr, false);
+  static AvroSchema timestamp({{.text = R"({"type": "long", "logicalType": "timestamp-nanos"})"}}, nullptr, {});
   Arena arena;
   std::string out;
   if (mode == 0) return decode(avro, input);
@@ -44,7 +44,7 @@ void run(int mode, std::string_view input) {
   const std::size_t newline = input.find('\n');
   if (newline == std::string_view::npos) return;
   static const auto kReader = std::make_shared<AvroTypes>(SchemaTexts{{.text = kAvro}});
-  AvroSchema given({{.text = std::string(input.substr(0, newline))}}, mode == 5 ? kReader : nullptr, false);
+  AvroSchema given({{.text = std::string(input.substr(0, newline))}}, mode == 5 ? kReader : nullptr, {});
   decode(given, input.substr(newline + 1));
 }
 

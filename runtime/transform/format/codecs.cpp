@@ -27,15 +27,14 @@ class SchemaCodecBuilder {
   std::unique_ptr<transform::Codec> avro() {
     read_registry("AVRO");
     std::shared_ptr<const AvroTypes> reader;
+    const AvroOptions chosen = avro_options();
     if (!encodes_) {
       static const Keys kAvroDecoderKeys{optional_key("reader_schema")};
       options_.declare(kAvroDecoderKeys);
-      load("reader_schema", [&](const path& file) { reader = std::make_shared<AvroTypes>(SchemaTexts{text_of(file)}); });
+      load("reader_schema", [&](const path& file) { reader = std::make_shared<AvroTypes>(valid_avro(text_of(file))); });
     }
-    settings_.parse = [reader, ignore = ignores_unknown_fields()](const SchemaTexts& texts) {
-      return std::make_unique<AvroSchema>(texts, reader, ignore);
-    };
-    load("schema", [&](const path& file) { settings_.schema = settings_.parse({text_of(file)}); });
+    settings_.parse = [reader, chosen](const SchemaTexts& texts) { return std::make_unique<AvroSchema>(texts, reader, chosen); };
+    load("schema", [&](const path& file) { settings_.schema = settings_.parse(valid_avro(text_of(file))); });
     return finish("Avro", SLUICE_FORMAT_AVRO);
   }
 
@@ -69,6 +68,26 @@ class SchemaCodecBuilder {
     static const Keys kEncoderKeys{optional_key("ignore_unknown_fields", KeyKind::kBool, "false")};
     if (encodes_) options_.declare(kEncoderKeys);
     return encodes_ && options_.flag("ignore_unknown_fields");
+  }
+
+  bool converts_connect_types() {
+    static const Keys kConnectTypeKeys{optional_key("connect_types", KeyKind::kBool, "false")};
+    if (!encodes_) options_.declare(kConnectTypeKeys);
+    return !encodes_ && options_.flag("connect_types");
+  }
+  AvroOptions avro_options() {
+    static const Keys kUnionInputKeys{transform::choice_key("unions", {"plain", "named"})};
+    static const Keys kUnionOutputKeys{transform::choice_key("unions", {"plain", "named", "first_match"})};
+    options_.declare(encodes_ ? kUnionOutputKeys : kUnionInputKeys);
+    AvroOptions chosen{.ignore_unknown_fields = ignores_unknown_fields(), .connect_types = converts_connect_types()};
+    if (text("unions") == "named") chosen.unions = AvroUnions::kNamed;
+    if (text("unions") == "first_match") chosen.unions = AvroUnions::kFirstMatch;
+    return chosen;
+  }
+  static SchemaTexts valid_avro(SchemaText text) {
+    SchemaTexts texts{std::move(text)};
+    validate_avro(AvroTypes(texts));
+    return texts;
   }
 
   // Calls `use` if the key names a file.

@@ -35,8 +35,8 @@ constexpr auto kConnectTypes = std::to_array<NamedConnectType>({
     {"io.debezium.time.Timestamp", {ConnectMeaning::kLocalTimestamp, 3}},
     {"io.debezium.time.MicroTimestamp", {ConnectMeaning::kLocalTimestamp, 6}},
     {"io.debezium.time.NanoTimestamp", {ConnectMeaning::kLocalTimestamp, 9}},
-    {"io.debezium.time.MicroDuration", {ConnectMeaning::kDuration, 6}},
-    {"io.debezium.time.NanoDuration", {ConnectMeaning::kDuration, 9}},
+    {"io.debezium.time.MicroDuration", {ConnectMeaning::kTime, 6}},
+    {"io.debezium.time.NanoDuration", {ConnectMeaning::kTime, 9}},
 });
 
 // Debezium's stand-ins for PostgreSQL's infinite timestamps.
@@ -114,6 +114,16 @@ std::string connect_bits(std::string_view bytes, std::int64_t length) {
   return fmt::format("{:0>{}}", bits, length);
 }
 
+std::string connect_bytea(const std::string& bytes) {
+  // The sinks recognize the placeholder of an unchanged column as text.
+  if (bytes == "__debezium_unavailable_value") return bytes;
+  std::string text = "\\x";
+  for (const char byte : bytes) {
+    for (const int shift : {4, 0}) text += "0123456789abcdef"[static_cast<unsigned char>(byte) >> shift & 0xF];
+  }
+  return text;
+}
+
 }  // namespace
 
 ConnectType ConnectType::named(std::string_view name, const Value& parameters) {
@@ -138,7 +148,6 @@ Value decode_connect_type(const ConnectType& type, const Value& value, Arena& ar
     case ConnectMeaning::kDate:
       return text(ConnectClock::date(connect_integer(value), ""));
     case ConnectMeaning::kTime:
-    case ConnectMeaning::kDuration:
       return text(ConnectClock(type.digits).time(connect_integer(value)));
     case ConnectMeaning::kTimestamp:
       return text(ConnectClock(type.digits).timestamp(connect_integer(value), "Z"));
@@ -146,6 +155,8 @@ Value decode_connect_type(const ConnectType& type, const Value& value, Arena& ar
       return text(ConnectClock(type.digits).timestamp(connect_integer(value), ""));
     case ConnectMeaning::kBits:
       return text(connect_bits(connect_bytes(value), type.digits));
+    case ConnectMeaning::kBytes:
+      return text(connect_bytea(connect_bytes(value)));
     case ConnectMeaning::kNone:
       break;
   }

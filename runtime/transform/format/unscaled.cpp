@@ -41,8 +41,8 @@ Value decode_unscaled(std::string_view bytes, std::int64_t scale, Arena& arena) 
   if (scale < -kDecimalDigitsMax || scale > kDecimalDigitsMax) throw FormatError("a decimal's scale is beyond the limit of 1000 digits");
   std::string magnitude(bytes);
   if (is_negative_integer(bytes)) negate_integer(magnitude);
-  const OwnedBignum number(
-      BN_bin2bn(reinterpret_cast<const unsigned char*>(magnitude.data()), static_cast<int>(magnitude.size()), nullptr), BN_free);
+  const OwnedBignum number(BN_bin2bn(reinterpret_cast<const unsigned char*>(magnitude.data()), static_cast<int>(magnitude.size()), nullptr),
+                           BN_free);
   char* const printed = number ? BN_bn2dec(number.get()) : nullptr;
   if (printed == nullptr) throw std::bad_alloc();
   std::string text = fmt::format("{}{:0>{}}", is_negative_integer(bytes) ? "-" : "", printed, std::max<std::int64_t>(scale, 0) + 1);

@@ -40,7 +40,8 @@ const AvroType& resolve_avro(const AvroType& writer, const AvroType* reader) {
 
 class AvroDecoder {
  public:
-  AvroDecoder(std::string_view payload, Arena& arena) : input_(payload), arena_(arena), values_left_(payload.size() * 64 + 1'000'000) {}
+  AvroDecoder(std::string_view payload, const AvroOptions& options, Arena& arena)
+      : input_(payload), options_(options), arena_(arena), values_left_(payload.size() * 64 + 1'000'000) {}
 
   [[nodiscard]] std::string_view rest() const { return input_; }
 
@@ -55,14 +56,47 @@ class AvroDecoder {
 
  private:
   Value read(const AvroType& writer, const AvroType& wanted, std::size_t depth) {
-    check_limits(depth, arena_);
     // Nulls and empty records take no bytes, so the payload's size does not bound their number.
-    if (values_left_-- == 0) throw FormatError("the number of empty values is above the limit");
-    if (writer.kind == AvroKind::kUnion) {
-      const AvroType& branch = *writer.children[read_index(writer.children.size())];
-      return read(branch, &writer == &wanted ? branch : wanted, depth);
-    }
-    const AvroType& reader = resolve_avro(writer, &wanted);
+    if (values_left_-- == 0) throw FormatError("the payload has more values than the limit of 1,000,000 plus 64 per byte");
+    const AvroType& written = writer.kind == AvroKind::kUnion ? *writer.children[read_index(writer.children.size())] : writer;
+    const AvroType& reader = &writer == &wanted ? written : resolve_avro(written, &wanted);
+    const bool is_named = options_.unions == AvroUnions::kNamed && wanted.kind == AvroKind::kUnion && reader.kind != AvroKind::kNull;
+    const bool converts = options_.connect_types && (written.connect || reader.connect);
+    Value value =
+        converts ? read_connect(written, reader, depth + (is_named ? 1 : 0)) : read_as(written, reader, depth + (is_named ? 1 : 0));
+    value.set_type_tag(reader.tag);
+    if (!is_named) return value;
+    Value wrapper = Value::object();
+    wrapper.append(arena_, reader.branch_name(), value);
+    return wrapper;
+  }
+
+  // The writer's parameters say what the stored value means.
+  Value read_connect(const AvroType& writer, const AvroType& reader, std::size_t depth) {
+    const ConnectType& type = writer.connect ? writer.connect : reader.connect;
+    const bool is_plain_bytes = type.meaning == ConnectType::Meaning::kBytes;
+    if (is_plain_bytes && (!reader.connect || writer.logical != AvroLogical::kNone)) return read_as(writer, reader, depth);
+    if (writer.kind == AvroKind::kInt || writer.kind == AvroKind::kLong)
+      return decode_connect_type(type, Value::integer(arena_, read_integer(writer)), arena_);
+    options_.connect_types = false;
+    const Value stored = writer.kind == AvroKind::kString ? Value::bytes(read_bytes(writer)) : read_as(writer, writer, depth);
+    options_.connect_types = true;
+    return decode_connect_type(type, stored, arena_);
+  }
+
+  std::int64_t read_integer(const AvroType& writer) {
+    const std::int64_t number = take_zigzag(input_);
+    if (writer.kind == AvroKind::kInt && !std::in_range<std::int32_t>(number)) throw FormatError("an int has more than 32 bits");
+    return number;
+  }
+
+  std::string_view read_bytes(const AvroType& writer) {
+    return take_bytes(input_, writer.kind == AvroKind::kFixed ? writer.size : take_zigzag(input_));
+  }
+
+  // Neither type is a union.
+  Value read_as(const AvroType& writer, const AvroType& reader, std::size_t depth) {
+    check_limits(depth, arena_);
     // The writer's unit and scale say what the stored number means.
     const AvroType& meaning = reader.logical != AvroLogical::kNone && writer.logical != AvroLogical::kNone ? writer : reader;
     switch (writer.kind) {
@@ -73,8 +107,7 @@ class AvroDecoder {
       }
       case AvroKind::kInt:
       case AvroKind::kLong: {
-        const std::int64_t number = take_zigzag(input_);
-        if (writer.kind == AvroKind::kInt && !std::in_range<std::int32_t>(number)) throw FormatError("an int has more than 32 bits");
+        const std::int64_t number = read_integer(writer);
         return meaning.logical == AvroLogical::kNone ? Value::integer(arena_, number) : decode_temporal(meaning, number, arena_);
       }
       case AvroKind::kFloat:
@@ -84,11 +117,8 @@ class AvroDecoder {
         return Value::real(arena_, read_real<double>());
       case AvroKind::kBytes:
       case AvroKind::kString:
-      case AvroKind::kFixed: {
-        const std::string_view bytes = take_bytes(input_, writer.kind == AvroKind::kFixed ? writer.size : take_zigzag(input_));
-        if (meaning.logical == AvroLogical::kDecimal) return decode_decimal(meaning, bytes, arena_);
-        return reader.kind == AvroKind::kString ? checked_string(bytes) : Value::bytes(bytes);
-      }
+      case AvroKind::kFixed:
+        return reader.kind == AvroKind::kString ? checked_string(read_bytes(writer)) : decode_binary(meaning, read_bytes(writer), arena_);
       case AvroKind::kEnum:
         return read_enum(writer, reader);
       case AvroKind::kRecord:
@@ -117,18 +147,24 @@ class AvroDecoder {
   Value read_enum(const AvroType& writer, const AvroType& reader) {
     const std::string_view symbol = writer.symbols[read_index(writer.symbols.size())];
     if (reader.index.contains(symbol)) return Value::string(symbol);
-    if (reader.default_symbol.empty()) throw FormatError(fmt::format("reader_schema has neither the symbol \"{}\" nor a default", symbol));
-    return Value::string(reader.default_symbol);
+    if (reader.default_symbol == nullptr)
+      throw FormatError(fmt::format("reader_schema has neither the symbol \"{}\" nor a default", symbol));
+    return Value::string(reader.default_symbol->text());
   }
 
   Value read_record(const AvroType& writer, const AvroType& reader, std::size_t depth) {
     std::vector<std::optional<Value>> values(reader.fields.size());
     for (const AvroField& field : writer.fields) {
       path_.push_back(field.name);
-      if (const auto found = reader.index.find(field.name); found != reader.index.end()) {
+      // A field's own name wins over its alias.
+      const auto found = reader.index.find(field.name);
+      if (found != reader.index.end() && (!values[found->second] || reader.fields[found->second].name == field.name)) {
         values[found->second] = read(*field.type, *reader.fields[found->second].type, depth);
       } else {
+        // A value that is dropped need not be convertible.
+        const bool converts = std::exchange(options_.connect_types, false);
         read(*field.type, *field.type, depth);
+        options_.connect_types = converts;
       }
       path_.pop_back();
     }
@@ -142,7 +178,7 @@ class AvroDecoder {
 
   Value read_default(const AvroField& field, std::size_t depth) {
     if (field.fallback == nullptr) throw FormatError(fmt::format("\"{}\" was not written and has no default in reader_schema", field.name));
-    return AvroDecoder(arena_.copy(encode_avro_default(field)), arena_).read_datum(*field.type, *field.type, depth);
+    return AvroDecoder(arena_.copy(encode_avro_default(field)), options_, arena_).read_datum(*field.type, *field.type, depth);
   }
 
   Value read_blocks(const AvroType& writer, const AvroType& reader, std::size_t depth) {
@@ -166,6 +202,7 @@ class AvroDecoder {
   }
 
   std::string_view input_;
+  AvroOptions options_;
   Arena& arena_;
   std::size_t values_left_;
   std::vector<std::string_view> path_;
@@ -173,17 +210,17 @@ class AvroDecoder {
 
 }  // namespace
 
-Value take_avro(const AvroType& writer, const AvroType& reader, std::string_view& input, Arena& arena) {
-  AvroDecoder decoder(input, arena);
+Value take_avro(const AvroType& writer, const AvroType& reader, std::string_view& input, Arena& arena, const AvroOptions& options) {
+  AvroDecoder decoder(input, options, arena);
   const Value value = decoder.read_datum(writer, reader, 0);
   input = decoder.rest();
   return value;
 }
 
-Value decode_avro(const AvroType& writer, const AvroType& reader, std::string_view payload, Arena& arena) {
+Value decode_avro(const AvroType& writer, const AvroType& reader, std::string_view payload, Arena& arena, const AvroOptions& options) {
   try {
     std::string_view rest = payload;
-    const Value value = take_avro(writer, reader, rest, arena);
+    const Value value = take_avro(writer, reader, rest, arena, options);
     if (rest.empty()) return value;
     throw FormatError(fmt::format("{} bytes follow the datum; check the schema, and set `registry` for framed payloads", rest.size()));
   } catch (const FormatError&) {

@@ -2,35 +2,88 @@
 #include "runtime/transform/format/avro/logical.hpp"
 
 #include <fmt/format.h>
-#include <openssl/bn.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
+#include <cstring>
+#include <utility>
 
-#include "runtime/transform/decimal.hpp"
+#include "runtime/transform/format/postgres_text.hpp"
+#include "runtime/transform/format/unscaled.hpp"
+#include "runtime/transform/format/wire.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace sluice::format {
 namespace {
 
-using BigNumber = std::unique_ptr<BIGNUM, decltype(&BN_free)>;
-
-constexpr std::size_t kDecimalBytesMax = 512;
+constexpr auto kDurationParts = std::to_array<std::string_view>({"months", "days", "milliseconds"});
 constexpr std::int64_t kDaySeconds = 86'400;
 constexpr std::int64_t kFirstDayOfYear1 = -719'162;
 constexpr std::int64_t kLastDayOfYear9999 = 2'932'896;
 
-bool has_sign_bit(std::string_view bytes) {
-  return !bytes.empty() && static_cast<unsigned char>(bytes.front()) >= 0x80;
+std::string encode_avro_decimal(const AvroType& type, std::string_view literal) {
+  Unscaled number = encode_unscaled(literal, type.scale);
+  if (number.precision > type.precision)
+    throw FormatError(fmt::format("the number does not fit decimal({}, {})", type.precision, type.scale));
+  if (type.kind != AvroKind::kFixed) return std::move(number.bytes);
+  if (std::ssize(number.bytes) > type.size) throw FormatError(fmt::format("the number does not fit {} bytes", type.size));
+  const char sign = static_cast<unsigned char>(number.bytes.front()) >= 0x80 ? '\xFF' : '\0';
+  return std::string(static_cast<std::size_t>(type.size) - number.bytes.size(), sign) + number.bytes;
 }
 
-// Negates a big-endian two's complement number.
-void negate_bytes(std::string& bytes) {
-  unsigned carry = 1;
-  for (auto byte = bytes.rbegin(); byte != bytes.rend(); ++byte, carry >>= 8) {
-    carry += static_cast<unsigned char>(~*byte);
-    *byte = static_cast<char>(carry);
+// The bytes hold an Avro `bytes` with the unscaled number, and an `int` with the scale.
+Value decode_big_decimal(std::string_view bytes, Arena& arena) {
+  const std::string_view unscaled = take_bytes(bytes, take_zigzag(bytes));
+  const std::int64_t scale = take_zigzag(bytes);
+  if (!bytes.empty()) throw FormatError("a big-decimal has bytes after its scale");
+  return decode_unscaled(unscaled, scale, arena);
+}
+
+std::string encode_big_decimal(std::string_view literal) {
+  const std::int64_t scale = scale_of_literal(literal);
+  const Unscaled number = encode_unscaled(literal, scale);
+  if (number.precision > kDecimalDigitsMax) throw FormatError("the number is longer than the limit of 1000 digits");
+  std::string bytes;
+  append_zigzag(std::ssize(number.bytes), bytes);
+  bytes += number.bytes;
+  append_zigzag(scale, bytes);
+  return bytes;
+}
+
+Value decode_avro_uuid(std::string_view bytes, Arena& arena) {
+  std::string text;
+  for (std::size_t i = 0; i < bytes.size(); ++i)
+    text += fmt::format("{}{:02x}", i >= 4 && i <= 10 && i % 2 == 0 ? "-" : "", static_cast<unsigned char>(bytes[i]));
+  return Value::string(arena.copy(text));
+}
+
+std::optional<std::string> encode_avro_uuid(std::string_view text) {
+  if (text.size() != 36 || text[8] != '-' || text[13] != '-' || text[18] != '-' || text[23] != '-') return std::nullopt;
+  std::string digits(text);
+  std::erase(digits, '-');
+  return parse_bytea("\\x" + digits);
+}
+
+Value decode_avro_duration(std::string_view bytes, Arena& arena) {
+  Value duration = Value::object();
+  for (const std::string_view name : kDurationParts) {
+    std::uint32_t part = 0;
+    std::memcpy(&part, take_bytes(bytes, sizeof(part)).data(), sizeof(part));
+    duration.append(arena, name, Value::integer(arena, part));
   }
+  return duration;
+}
+
+std::string encode_avro_duration(const Value& duration) {
+  std::string bytes;
+  for (const std::string_view name : kDurationParts) {
+    const std::int64_t part = member(duration, name).to_int64().value_or(-1);
+    if (!std::in_range<std::uint32_t>(part) || duration.fields().size() != kDurationParts.size())
+      throw FormatError("a duration needs exactly the fields months, days and milliseconds, each from 0 to 4294967295");
+    for (int shift = 0; shift < 32; shift += 8) bytes += static_cast<char>(part >> shift);
+  }
+  return bytes;
 }
 
 std::int64_t ticks_per_second(const AvroType& type) {
@@ -66,7 +119,8 @@ class TemporalText {
     if (skip("Zz")) return 0;
     const int sign = rest_.starts_with('-') ? -1 : 1;
     require(skip("+-"));
-    return sign * minutes() * 60;
+    const int hours = digits(2, 23);
+    return sign * (hours * 60 + (skip(":") || !at_end() ? digits(2, 59) : 0)) * 60;
   }
   bool skip(std::string_view any_of) {
     if (rest_.empty() || !any_of.contains(rest_.front())) return false;
@@ -104,37 +158,26 @@ class TemporalText {
 
 }  // namespace
 
-Value decode_decimal(const AvroType& type, std::string_view bytes, Arena& arena) {
-  if (bytes.size() > kDecimalBytesMax) throw FormatError("a decimal is longer than the limit of 512 bytes");
-  std::string magnitude(bytes);
-  if (has_sign_bit(bytes)) negate_bytes(magnitude);
-  const BigNumber number(BN_bin2bn(reinterpret_cast<const unsigned char*>(magnitude.data()), static_cast<int>(magnitude.size()), nullptr),
-                         BN_free);
-  char* const printed = number ? BN_bn2dec(number.get()) : nullptr;
-  if (printed == nullptr) throw std::bad_alloc();
-  std::string text = fmt::format("{}{:0>{}}", has_sign_bit(bytes) ? "-" : "", printed, type.scale + 1);
-  OPENSSL_free(printed);
-  if (type.scale > 0) text.insert(text.end() - type.scale, '.');
-  return Value::number(arena.copy(text));
+Value decode_binary(const AvroType& type, std::string_view bytes, Arena& arena) {
+  switch (type.logical) {
+    case AvroLogical::kDecimal:
+      return decode_unscaled(bytes, type.scale, arena);
+    case AvroLogical::kBigDecimal:
+      return decode_big_decimal(bytes, arena);
+    case AvroLogical::kUuid:
+      return decode_avro_uuid(bytes, arena);
+    case AvroLogical::kDuration:
+      return decode_avro_duration(bytes, arena);
+    default:
+      return Value::bytes(bytes);
+  }
 }
 
-std::string encode_decimal(const AvroType& type, std::string_view literal) {
-  if (!transform::is_json_number(literal)) throw FormatError("expected a decimal number");
-  transform::Decimal decimal = transform::Decimal::parse(literal);
-  const bool negative = std::exchange(decimal.negative, false) && !decimal.digits.empty();
-  if (!decimal.digits.empty()) decimal.exponent += type.scale;
-  const std::optional<std::string> digits = decimal.whole();
-  if (!digits || std::ssize(*digits) > type.precision)
-    throw FormatError(fmt::format("the number does not fit decimal({}, {})", type.precision, type.scale));
-  BIGNUM* parsed = nullptr;
-  if (BN_dec2bn(&parsed, digits->c_str()) == 0) throw std::bad_alloc();
-  const BigNumber number(parsed, BN_free);
-  const int size = type.kind == AvroKind::kFixed ? static_cast<int>(type.size) : BN_num_bits(parsed) / 8 + 1;
-  std::string bytes(static_cast<std::size_t>(size), '\0');
-  const bool fits = BN_bn2binpad(parsed, reinterpret_cast<unsigned char*>(bytes.data()), size) >= 0;
-  if (negative) negate_bytes(bytes);
-  if (!fits || has_sign_bit(bytes) != negative) throw FormatError(fmt::format("the number does not fit {} bytes", size));
-  return bytes;
+std::optional<std::string> encode_binary(const AvroType& type, const Value& value) {
+  if (type.logical == AvroLogical::kDecimal) return encode_avro_decimal(type, value.text());
+  if (type.logical == AvroLogical::kBigDecimal && transform::is_json_number(value.text())) return encode_big_decimal(value.text());
+  if (type.logical == AvroLogical::kDuration && value.is(Kind::kObject)) return encode_avro_duration(value);
+  return type.logical == AvroLogical::kUuid ? encode_avro_uuid(value.text()) : std::nullopt;
 }
 
 Value decode_temporal(const AvroType& type, std::int64_t number, Arena& arena) {

@@ -6,8 +6,10 @@
 
 namespace sluice::format {
 
-[[nodiscard]] Value decode_decimal(const AvroType& type, std::string_view bytes, Arena& arena);
-[[nodiscard]] std::string encode_decimal(const AvroType& type, std::string_view literal);
+// The value of a `bytes` or `fixed`.
+[[nodiscard]] Value decode_binary(const AvroType& type, std::string_view bytes, Arena& arena);
+// Empty if the value does not have the form of the logical type.
+[[nodiscard]] std::optional<std::string> encode_binary(const AvroType& type, const Value& value);
 // ISO 8601 text, or the integer itself if it is outside the years 1 to 9999.
 [[nodiscard]] Value decode_temporal(const AvroType& type, std::int64_t number, Arena& arena);
 [[nodiscard]] std::int64_t encode_temporal(const AvroType& type, std::string_view text);

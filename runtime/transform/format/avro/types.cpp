@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <mutex>
 
 namespace sluice::format {
 namespace {
@@ -45,6 +46,28 @@ std::string_view unqualified(std::string_view name) {
   return name.contains('.') ? name.substr(name.rfind('.') + 1) : name;
 }
 
+// The decoder and the encoder of a connector have separate schemas, so the tags of named types are shared by the process.
+// A type without a tag is still never written as the wrong branch: the encoder refuses its values where they are ambiguous.
+std::uint16_t tag_of_avro_type(const AvroType& type) {
+  constexpr std::size_t kFirstNamedTag = kAvroKindNames.size() + 1;
+  constexpr std::size_t kNameBytesMax = 512;
+  if (type.full_name.empty()) return static_cast<std::uint16_t>(static_cast<int>(type.kind) + 1);
+  static std::mutex mutex;
+  static std::map<std::string, std::uint16_t> tags;
+  const std::scoped_lock lock(mutex);
+  if (const auto found = tags.find(type.full_name); found != tags.end()) return found->second;
+  if (kFirstNamedTag + tags.size() > UINT16_MAX || type.full_name.size() > kNameBytesMax) return 0;
+  return tags.emplace(type.full_name, static_cast<std::uint16_t>(kFirstNamedTag + tags.size())).first->second;
+}
+
+ConnectType parse_connect_type(const AvroType& type, const Value& json) {
+  const Value name = member(json, "connect.name");
+  const ConnectType named = ConnectType::named(name.is(Kind::kString) ? name.text() : type.full_name, member(json, "connect.parameters"));
+  const bool is_binary = type.kind == AvroKind::kBytes || type.kind == AvroKind::kFixed;
+  if (is_binary && type.logical != AvroLogical::kNone) return {};
+  return is_binary && !named ? ConnectType{.meaning = ConnectType::Meaning::kBytes} : named;
+}
+
 // The specification requires an unknown or invalid logical type to be ignored.
 void parse_logical(AvroType& type, const Value& json) {
   const std::string_view name = member(json, "logicalType").text();
@@ -53,6 +76,9 @@ void parse_logical(AvroType& type, const Value& json) {
     type.logical = temporal.logical;
     type.scale = temporal.scale;
   }
+  if (name == "big-decimal" && type.kind == AvroKind::kBytes) type.logical = AvroLogical::kBigDecimal;
+  if (name == "uuid" && type.kind == AvroKind::kFixed && type.size == 16) type.logical = AvroLogical::kUuid;
+  if (name == "duration" && type.kind == AvroKind::kFixed && type.size == 12) type.logical = AvroLogical::kDuration;
   if (name != "decimal" || (type.kind != AvroKind::kBytes && type.kind != AvroKind::kFixed)) return;
   type.precision = member(json, "precision").to_int64().value_or(0);
   type.scale = member(json, "scale").to_int64().value_or(0);
@@ -86,6 +112,8 @@ const AvroType* AvroTypes::parse(const Value& json, std::string_view space) {
     parse_named(type, json, space);
   }
   parse_logical(type, json);
+  type.connect = parse_connect_type(type, json);
+  type.tag = tag_of_avro_type(type);
   return &type;
 }
 
@@ -121,7 +149,7 @@ void AvroTypes::parse_named(AvroType& type, const Value& json, std::string_view 
         throw FormatError("\"symbols\" must be distinct strings");
       type.symbols.push_back(symbol.text());
     }
-    type.default_symbol = member(json, "default").text();
+    type.default_symbol = json.find("default");
   }
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/transform/format/connect_types.hpp"
 #include "runtime/transform/format/schema.hpp"
 
 namespace sluice::format {
@@ -28,7 +29,7 @@ enum class AvroKind : std::uint8_t {
   kMap,
   kUnion
 };
-enum class AvroLogical : std::uint8_t { kNone, kDecimal, kDate, kTime, kTimestamp, kLocalTimestamp };
+enum class AvroLogical : std::uint8_t { kNone, kDecimal, kBigDecimal, kUuid, kDuration, kDate, kTime, kTimestamp, kLocalTimestamp };
 
 struct AvroType;
 
@@ -46,12 +47,18 @@ struct AvroType {
   std::vector<AvroField> fields{};
   std::vector<std::string_view> symbols{};
   std::map<std::string_view, std::size_t> index{};  // of fields, their aliases, or symbols
-  std::string_view default_symbol{};
+  const Value* default_symbol = nullptr;
   std::vector<const AvroType*> children{};  // a union's branches, or the one element type
   std::int64_t size = 0;
   AvroLogical logical = AvroLogical::kNone;
   std::int64_t precision = 0;
   std::int64_t scale = 0;  // fraction digits of a decimal, or of the seconds of a time
+  ConnectType connect{};
+  std::uint16_t tag = 0;  // for Value::type_tag(); equal in all schemas for types with the same branch_name()
+
+  [[nodiscard]] bool is_temporal() const { return logical >= AvroLogical::kDate; }
+  // The name of this type as a branch of a union, as in Avro's JSON encoding.
+  [[nodiscard]] std::string_view branch_name() const { return full_name.empty() ? name : full_name; }
 };
 
 // A parsed Avro schema. It owns its types.
@@ -61,6 +68,7 @@ class AvroTypes {
   explicit AvroTypes(const SchemaTexts& texts);
 
   [[nodiscard]] const AvroType& root() const { return *root_; }
+  [[nodiscard]] const std::deque<AvroType>& all() const { return types_; }
 
  private:
   [[nodiscard]] const AvroType* parse(const Value& json, std::string_view space);

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "runtime/transform/format/avro/avro.hpp"
+
+namespace sluice::format {
+namespace {
+
+// Letters outside ASCII pass, as they do in the Java library.
+bool is_avro_name(std::string_view name) {
+  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+  return !name.empty() && !is_digit(name.front()) && std::ranges::all_of(name, [&](char c) {
+    return is_digit(c) || c == '_' || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || static_cast<unsigned char>(c) >= 0x80;
+  });
+}
+
+void validate_avro_name(std::string_view name, std::string_view what) {
+  if (!is_avro_name(name))
+    throw FormatError(fmt::format("\"{}\" is not a valid {}; use letters, digits and underscores, and no digit first", name, what));
+}
+
+void validate_named_type(const AvroType& type) {
+  std::string_view rest = type.full_name;
+  for (; rest.contains('.'); rest.remove_prefix(rest.find('.') + 1)) {
+    // A leading dot selects the null namespace.
+    if (rest.size() < type.full_name.size() || rest.front() != '.') validate_avro_name(rest.substr(0, rest.find('.')), "namespace");
+  }
+  validate_avro_name(rest, "name");
+  for (const std::string_view symbol : type.symbols) validate_avro_name(symbol, "symbol");
+  if (type.default_symbol != nullptr && (!type.default_symbol->is(Kind::kString) || !type.index.contains(type.default_symbol->text())))
+    throw FormatError(fmt::format("the default {} is not one of the symbols", to_json(*type.default_symbol)));
+  for (const AvroField& field : type.fields) {
+    validate_avro_name(field.name, "field name");
+    if (field.fallback != nullptr) (void)encode_avro_default(field);
+  }
+}
+
+void validate_branches(const AvroType& type) {
+  std::set<std::pair<AvroKind, std::string_view>> seen;
+  for (const AvroType* branch : type.children) {
+    if (!seen.emplace(branch->kind, branch->branch_name()).second)
+      throw FormatError(fmt::format("the union {} has the branch {} twice", type.name, branch->branch_name()));
+  }
+}
+
+}  // namespace
+
+void validate_avro(const AvroTypes& types) {
+  for (const AvroType& type : types.all()) {
+    if (type.kind == AvroKind::kUnion) validate_branches(type);
+    if (type.kind < AvroKind::kRecord || type.kind > AvroKind::kFixed) continue;
+    try {
+      validate_named_type(type);
+    } catch (const FormatError& e) {
+      throw FormatError(fmt::format("type \"{}\": {}", type.full_name, e.what()));
+    }
+  }
+}
+
+}  // namespace sluice::format
