@@ -196,9 +196,7 @@ class ConnectorReader {
   }
 
  private:
-  static bool is_chain_key(const TreeMember& member) {
-    return member.key == "transforms" || member.key == "input_format" || member.key == "output_format";
-  }
+  static bool is_chain_key(const TreeMember& member) { return std::ranges::count(kChainSettings, member.key) > 0; }
 
   // Compiling the chain reads its files, so they are checked first.
   std::string read_chain() {

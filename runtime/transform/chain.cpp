@@ -56,6 +56,7 @@ class PlannedChain final : public Chain {
 
   void run(std::span<const RecordView> records, const RunOptions& options, const Receiver& receive) override {
     options_ = options;
+    plan_.for_each_codec(&Codec::start_batch);
     std::size_t alone_until = 0;
     for (std::size_t start = 0; start < records.size();) {
       const std::size_t count_max = start < alone_until ? 1 : std::min(kChunkRecords, records.size() - start);
@@ -75,8 +76,7 @@ class PlannedChain final : public Chain {
   [[nodiscard]] bool routes() const override { return plan_.routes; }
 
   void cancel() override {
-    plan_.decoder->cancel();
-    plan_.encoder->cancel();
+    plan_.for_each_codec(&Codec::cancel);
     for (const Stage& stage : plan_.stages) stage.step->cancel();
   }
 
@@ -119,6 +119,11 @@ class PlannedChain final : public Chain {
       if (!value) result_of(event).failure = Failure{"input_format", value.error()};
       if (!value || !*value) return;
       event.value = **value;
+      event.tombstone = event.value.is(Kind::kNull) && plan_.decoder->null_is_tombstone();
+    }
+    if (const auto keyed = plan_.keys.decode(event, arena_); !keyed) {
+      result_of(event).failure = Failure{"input_key_format", keyed.error()};
+      return;
     }
     events_.push_back(event);
   }
@@ -194,7 +199,7 @@ class PlannedChain final : public Chain {
       std::size_t bytes = 0;
       for (; event != events_.end() && event->source == &chunk_[i]; ++event) {
         if (result.failure) continue;
-        if (const auto encoded = encode(*event, bytes); !encoded) result.failure = Failure{"output_format", encoded.error()};
+        if (const auto encoded = encode(*event, bytes); !encoded) result.failure = Failure{std::string(encoding_), encoded.error()};
       }
       if (std::ranges::count(emptied_, &chunk_[i]) > 0) {
         RecordView& record = outputs_.emplace_back(Output{chunk_[i], options_.topic}).record;
@@ -211,12 +216,18 @@ class PlannedChain final : public Chain {
     Output& output = outputs_.emplace_back(Output{*event.source, event.source_topic});
     RecordView& record = output.record;
     record.id = derived_id(record.id, outputs_.size() - 1);
+    encoding_ = "output_format";
     SLUICE_CHECK(event.store_metadata(output, output_arena_));
+    encoding_ = "output_key_format";
+    SLUICE_CHECK(plan_.keys.encode(event, output, output_arena_));
+    encoding_ = "output_format";
+    SLUICE_CHECK(drop_schema_header(plan_.decoder.get(), record, output_arena_));
+    SLUICE_CHECK(drop_schema_header(plan_.encoder.get(), record, output_arena_));
     if (event.tombstone) {
       record.payload.reset();
     } else if (event.modified || !plan_.keeps_unmodified) {
       encoded_.clear();
-      SLUICE_TRY(const FormatLabel label, plan_.encoder->encode(event.value, encoded_));
+      SLUICE_TRY(const FormatLabel label, plan_.encoder->encode_for({output.topic, record.headers}, event.value, encoded_));
       record.payload = as_bytes(output_arena_.copy(encoded_));
       record.format = label.format;
       record.schema_id = label.schema_id;
@@ -247,6 +258,7 @@ class PlannedChain final : public Chain {
   std::vector<Transformed> results_;
   std::vector<Output> outputs_;
   std::string encoded_;
+  std::string_view encoding_;  // the setting to name if encode() fails
 };
 
 }  // namespace

@@ -27,7 +27,7 @@ struct Output {
 };
 
 struct Failure {
-  std::string step;  // "input_format", "output_format", or such as "transforms[2] (mask)"
+  std::string step;  // a format's setting, such as "input_format", or such as "transforms[2] (mask)"
   Error error;       // kind kRetry: run the record again later; otherwise apply the failure policy
 };
 
@@ -55,7 +55,8 @@ class Chain {
   // Views in the result are valid only during the call.
   using Receiver = std::function<void(std::size_t index, const Transformed& result)>;
 
-  // `config_json` is {"input_format": F, "transforms": [{"type": ...}, ...], "output_format": F}. Each key is optional.
+  // `config_json` is {"input_format": F, "transforms": [{"type": ...}, ...], "output_format": F}. Each key is optional,
+  // as are "input_key_format" and "output_key_format".
   // F is a type name or {"type": ..., options}. Compiles every pattern and program.
   [[nodiscard]] static Configured<std::unique_ptr<Chain>> create(std::string_view config_json, const ChainOptions& options = {});
 

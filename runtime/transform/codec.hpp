@@ -20,6 +20,12 @@ struct FormatLabel {
   std::uint32_t schema_id = 0;
 };
 
+// Where an encoded key or payload goes.
+struct Destination {
+  std::string_view topic{};
+  HeadersView headers{};
+};
+
 // One thread uses a codec at a time. An error of kind kRetry (a registry is down) is not the record's fault; any other fails the record.
 // A codec never sees a tombstone, and it may see the same record again.
 class Codec {
@@ -29,6 +35,18 @@ class Codec {
   [[nodiscard]] virtual Result<std::optional<Value>> decode(const RecordView& record, Arena& arena) = 0;
   // Writes the payload into `out`, which is empty.
   [[nodiscard]] virtual Result<FormatLabel> encode(const Value& value, std::string& out) = 0;
+  // The chain calls this one. A codec overrides it if the destination chooses the schema.
+  [[nodiscard]] virtual Result<FormatLabel> encode_for(const Destination& /*to*/, const Value& value, std::string& out) {
+    return encode(value, out);
+  }
+  // Called before the first record if the codec converts keys. decode() then finds the key in `record.payload`.
+  virtual void use_for_keys() {}
+  // Called before each batch. All of its records have been read by then.
+  virtual void start_batch() {}
+  // The header that may hold a schema id, or empty.
+  [[nodiscard]] virtual std::string_view schema_header() const { return {}; }
+  // True if a payload that decodes to null is a tombstone.
+  [[nodiscard]] virtual bool null_is_tombstone() const { return false; }
   // Makes calls that wait for a server, now or later, fail with a kRetry error. [any thread]
   virtual void cancel() {}
 };

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "runtime/transform/hex_bytes.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace sluice::transform {
@@ -15,8 +16,8 @@ struct NamedCodec {
   std::unique_ptr<Codec> codec;
 };
 
-NamedCodec read_codec(Options& root, Direction direction, const ChainOptions& chain, Arena& arena) {
-  const std::string_view key = direction == Direction::kDecode ? "input_format" : "output_format";
+NamedCodec read_codec(Options& root, std::string_view key, const ChainOptions& chain, Arena& arena) {
+  const Direction direction = key.starts_with("input") ? Direction::kDecode : Direction::kEncode;
   const Value given = root.get(key);
   const bool is_table = given.is(Kind::kObject);
   if (!is_table && !given.is(Kind::kString)) root.reject(key, fmt::format("\"{}\" must be a string, not {}", key, describe(given.kind())));
@@ -28,6 +29,7 @@ NamedCodec read_codec(Options& root, Direction direction, const ChainOptions& ch
   options.declare(kFormatKeys);
   const std::string_view type = options.text("type");
   auto codec = make_builtin_codec(type);
+  if (type == "json" && direction == Direction::kEncode) codec = with_bytes_setting(std::move(codec), options);
   if (!codec && chain.codecs) codec = chain.codecs(type, options, direction);
   if (!codec && options.ok()) {
     options.reject("type", fmt::format("unknown format \"{}\"; {}", type,
@@ -36,6 +38,20 @@ NamedCodec read_codec(Options& root, Direction direction, const ChainOptions& ch
   if (const auto finished = options.finish(); !finished)
     root.reject({is_table ? finished.error().pointer : root.pointer(key), finished.error().message});
   return {type, std::move(codec)};
+}
+
+KeyFormats read_key_formats(Options& root, const ChainOptions& chain, Arena& arena) {
+  static const Keys kKeyFormatKeys{optional_key("input_key_format", KeyKind::kAny), optional_key("output_key_format", KeyKind::kAny)};
+  root.declare(kKeyFormatKeys);
+  const auto read = [&](std::string_view key) {
+    NamedCodec named = root.find(key) != nullptr ? read_codec(root, key, chain, arena) : NamedCodec{"auto", nullptr};
+    if (named.codec) named.codec->use_for_keys();
+    return named;
+  };
+  NamedCodec input = read("input_key_format");
+  NamedCodec output = read("output_key_format");
+  const bool keeps_unmodified = input.codec && make_builtin_codec(input.type) && output.type == "auto";
+  return {std::move(input.codec), std::move(output.codec), keeps_unmodified};
 }
 
 // Any step can write to $topic. It then names it in `target`, in `fields`, or as a key of a table.
@@ -67,6 +83,12 @@ Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& c
 
 }  // namespace
 
+void Plan::for_each_codec(void (Codec::*action)()) const {
+  for (Codec* const codec : {decoder.get(), encoder.get(), keys.decoder.get(), keys.encoder.get()}) {
+    if (codec != nullptr) (codec->*action)();
+  }
+}
+
 Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions& chain) {
   Plan plan;
   const auto config = parse_json(plan.configuration.copy(config_json), plan.configuration);
@@ -75,8 +97,9 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   static const Keys kChainKeys{optional_key("input_format", KeyKind::kAny, R"("auto")"),
                                optional_key("output_format", KeyKind::kAny, R"("auto")"), optional_key("transforms", KeyKind::kAny)};
   root.declare(kChainKeys);
-  auto input = read_codec(root, Direction::kDecode, chain, plan.configuration);
-  auto output = read_codec(root, Direction::kEncode, chain, plan.configuration);
+  auto input = read_codec(root, "input_format", chain, plan.configuration);
+  auto output = read_codec(root, "output_format", chain, plan.configuration);
+  plan.keys = read_key_formats(root, chain, plan.configuration);
   if (const Value* const list = root.find("transforms")) {
     if (!list->is(Kind::kArray)) root.reject("transforms", "\"transforms\" must be a list of tables; write [[transforms]]");
     for (const Value& table : list->items()) {

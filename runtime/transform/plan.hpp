@@ -3,6 +3,7 @@
 #pragma once
 
 #include "runtime/transform/condition.hpp"
+#include "runtime/transform/key_formats.hpp"
 #include "runtime/transform/steps/step.hpp"
 
 namespace sluice::transform {
@@ -22,11 +23,13 @@ struct Plan {
   std::unique_ptr<Codec> decoder{};
   std::vector<Stage> stages{};
   std::unique_ptr<Codec> encoder{};
+  KeyFormats keys{};
   bool builtin_input = false;
   bool keeps_unmodified = false;  // a payload that no step changed is not encoded again
-  bool is_identity = false;
+  bool is_identity = false;       // of payloads; keys may still be converted
   bool routes = false;
 
+  void for_each_codec(void (Codec::*action)()) const;
   [[nodiscard]] static Configured<Plan> compile(std::string_view config_json, const ChainOptions& chain);
 };
 

@@ -348,6 +348,14 @@ const Schema& connector_schema() {
                            .kind = Kind::kAny,
                            .description = "How to encode payloads after the transforms. Written like `input_format`.",
                            .default_note = "JSON if structured"});
+    out.members.push_back({.name = "input_key_format",
+                           .kind = Kind::kAny,
+                           .description = "How to decode record keys. Written like `input_format`.",
+                           .default_note = "text or bytes"});
+    out.members.push_back({.name = "output_key_format",
+                           .kind = Kind::kAny,
+                           .description = "How to encode record keys after the transforms. Written like `input_format`.",
+                           .default_note = "JSON if structured"});
     out.members.push_back({.name = "plugin_config",
                            .kind = Kind::kAny,
                            .description = "Plugin settings. `sluice plugin inspect PLUGIN` lists them.",

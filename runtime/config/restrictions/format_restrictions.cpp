@@ -6,6 +6,7 @@
 
 #include "runtime/config/restrictions/allow_list.hpp"
 #include "runtime/config/restrictions/restrictions.hpp"
+#include "runtime/config/transforms/transform_config.hpp"
 #include "runtime/config/validate.hpp"
 #include "runtime/transform/format/schema.hpp"
 
@@ -61,10 +62,16 @@ std::optional<std::vector<std::string>> imported_names(std::string_view text, st
 }
 
 void restrict_formats(const AllowList& allowed, const Tree& definition, std::vector<Finding>& findings) {
-  for (const char* side : {"input_format", "output_format"}) {
+  for (const char* side : kChainSettings) {
     const Tree* options = definition.find(side);
     if (options == nullptr) continue;
-    for (const char* key : {"schema", "reader_schema", "ca_file"}) {
+    if (const Tree* tls = options->find("tls")) {
+      for (const char* key : {"ca_file", "cert_file", "key_file"}) {
+        const Denial denial = tls->find(key) != nullptr ? check_path(allowed, string_at(*tls, key)) : std::nullopt;
+        if (denial) findings.push_back(error_at(tls->find(key)->origin, fmt::format("`{}.tls.{}`: {}", side, key, *denial)));
+      }
+    }
+    for (const char* key : {"schema", "reader_schema", "ca_file", "proxy_ca_file"}) {
       const Tree* value = options->find(key);
       if (value == nullptr) continue;
       const std::string path = string_at(*options, key);

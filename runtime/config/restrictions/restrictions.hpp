@@ -18,7 +18,7 @@ void restrict_plugin_choice(const Tree& definition, std::vector<Finding>& findin
 // `settings` is [plugin_config] with its references resolved.
 void restrict_plugin_config(const AllowList& allowed, const PluginConnector& plugin, const Tree& settings, std::vector<Finding>& findings);
 
-// Checks the files of `input_format` and `output_format`, and the files that they import. Runs before the chain is compiled.
+// Checks the files of the payload and key formats, and the files that they import. Runs before the chain is compiled.
 void restrict_formats(const AllowList& allowed, const Tree& definition, std::vector<Finding>& findings);
 
 // Returns the names in all `KEYWORD "name";` statements, or nothing if a statement uses comments, escapes or concatenation.

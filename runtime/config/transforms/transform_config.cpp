@@ -46,7 +46,7 @@ std::string chain_key_path(const std::string& pointer) {
 
 std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector<Finding>& findings) {
   Tree::Table keys;
-  for (const char* key : {"input_format", "transforms", "output_format"}) {
+  for (const char* key : kChainSettings) {
     const Tree* value = connector.find(key);
     if (value == nullptr) continue;
     const auto* items = value->get<Tree::Array>();

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// The `[[transforms]]`, `input_format` and `output_format` keys of a connector file.
+// The `[[transforms]]` and format keys of a connector file.
 #pragma once
 
+#include <array>
 #include <memory>
 #include <string>
 #include <vector>
@@ -10,6 +11,8 @@
 #include "runtime/transform/chain.hpp"
 
 namespace sluice::config {
+
+inline constexpr std::array kChainSettings{"input_format", "input_key_format", "transforms", "output_format", "output_key_format"};
 
 // Returns the keys as JSON, or an empty string if none is set. Compiles the chain once to report errors with their position.
 [[nodiscard]] std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector<Finding>& findings);
