@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "runtime/transform/hex_bytes.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace sluice::transform {
@@ -29,7 +28,6 @@ NamedCodec read_codec(Options& root, std::string_view key, const ChainOptions& c
   options.declare(kFormatKeys);
   const std::string_view type = options.text("type");
   auto codec = make_builtin_codec(type);
-  if (type == "json" && direction == Direction::kEncode) codec = with_bytes_setting(std::move(codec), options);
   if (!codec && chain.codecs) codec = chain.codecs(type, options, direction);
   if (!codec && options.ok()) {
     options.reject("type", fmt::format("unknown format \"{}\"; {}", type,

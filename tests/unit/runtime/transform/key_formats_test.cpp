@@ -78,10 +78,4 @@ TEST(KeyFormat, AFailureNamesTheKeyAndItsSetting) {
   EXPECT_THAT(run_keyed("`output_key_format`:`jsno`", {}), StartsWith("/output_key_format: unknown format"));
 }
 
-TEST(HexBytes, BytesBecomePostgresText) {
-  const std::string config = "`input_format`:`raw`,`output_format`:{`type`:`json`,`bytes`:`hex`}";
-  EXPECT_EQ(run_keyed(config, {.payload = "\x01\xFF"}), "`\\\\x01ff`");
-  EXPECT_EQ(run_keyed(config, {.payload = "__debezium_unavailable_value"}), "`__debezium_unavailable_value`");
-}
-
 }  // namespace sluice::transform::test
