@@ -10,6 +10,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from tests.integration.actions.ledger import ledger
 from tests.support.access import ADMIN, add_http, make_keys, operations, plain, send, set_up_private_network, start
 from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import main
@@ -45,6 +46,7 @@ SCRIPT = [
     ("editDeadLetter", {}, {"payload": "{}"}),
     ("retryDeadLetters", {}, {}),
     ("purgeDeadLetters", {}, {}),
+    ("runConnectorAction", {"key": "mirror", "name": "query"}, {"a": 1}),
     ("exportState", {"key": "numbers"}, None),
     ("importState", {"key": "numbers"}, {"state": {"state_version": 1, "bytes": "{}"}}),
     ("seekConnector", {}, {"to": "earliest"}),
@@ -102,6 +104,7 @@ class OpenApi(ClusterTest):
     def test_every_operation_succeeds_as_documented(self):
         node = self.nodes[0]
         node.deploy("retired", connector("retired", "null_sink", "s/t"))
+        node.deploy("mirror", ledger("mirror", "source"))
         self.start_daemon()
         eventually(lambda: node.delivered("retired") and node.get("connectors/numbers/state")["state"], "stored positions")
         (node.root / "connectors.d/retired.toml").unlink()
