@@ -27,6 +27,7 @@ class CursorRange {
   }
 
   [[nodiscard]] const std::string& last() const { return last_; }
+  [[nodiscard]] const std::string& previous() const { return previous_; }
   // A value from which a new request misses no unread record, even with an exclusive filter. More records may share the last value, so it
   // is the one before. Empty unless the values are ascending integers or timestamps.
   [[nodiscard]] std::string resume_value() const {

@@ -5,8 +5,6 @@
 #include <chrono>
 #include <utility>
 
-#include "links.hpp"
-
 namespace sluice::http_source {
 namespace {
 
@@ -20,18 +18,16 @@ HttpSource::HttpSource(Config config, Context& context)
     : settings_(std::move(config)), context_(context), client_(settings_, context), page_(settings_) {}
 
 void HttpSource::open(std::optional<std::string_view> state) {
-  for (const std::string& text : {settings_.url, settings_.cursor.field, settings_.cursor.parameter}) {
-    position_.query = extend_digest(position_.query, text);
-  }
+  position_.query = query_digest(settings_);
   if (state) {
     Position stored = Position::decode(*state);
     if (stored.query == position_.query) {
       position_ = std::move(stored);
     } else {
-      context_.log(LogLevel::kWarn, "url or cursor has changed; reading from the first page");
+      context_.log(LogLevel::kWarn, "url, body, paging or cursor has changed; reading from the first page");
     }
   }
-  if (!position_.page.empty()) (void)resolve_link(settings_.url, position_.page);
+  (void)request_at(settings_, position_);
   // Other settings may have changed, so the first response is always parsed.
   position_.etag.clear();
   acknowledged_ = position_;
@@ -45,13 +41,6 @@ void HttpSource::open(std::optional<std::string_view> state) {
   });
 }
 
-std::string HttpSource::first_url() const {
-  std::string url = settings_.url;
-  const std::string& cursor = position_.cursor.empty() ? settings_.cursor.initial : position_.cursor;
-  if (!cursor.empty()) append_query_parameter(url, settings_.cursor.parameter, cursor);
-  return url;
-}
-
 std::uint64_t HttpSource::digest_of(std::size_t first, std::size_t end) const {
   std::uint64_t digest = 0;
   for (std::size_t i = first; i < end; ++i) digest = extend_digest(digest, page_.payload(i));
@@ -63,22 +52,42 @@ void HttpSource::delay(Duration wait) {
 }
 
 bool HttpSource::fetch() {
-  const std::string url = current_url();
-  const HttpResult& response = client_.get(url, position_.etag);
-  delay(std::min(response.retry_after, kRetryAfterMax));
-  if (response.retry_after.count() > 0) allowed_ns_ = due_ns_;
-  if (response.status == 304) return false;
-  page_.parse(response);
-  update_conditions();
-  next_url_.clear();
-  if (page_.next().empty()) return true;
-  if (settings_.paging.type == Paging::kToken) {
-    next_url_ = first_url();
-    append_query_parameter(next_url_, settings_.paging.parameter, page_.next());
-  } else {
-    next_url_ = resolve_link(url, page_.next());
+  const PagingSettings& paging = settings_.paging;
+  try {
+    const HttpResult& response = client_.get(request_at(settings_, position_), position_.etag);
+    delay(std::min(response.retry_after, kRetryAfterMax));
+    if (response.retry_after.count() > 0) allowed_ns_ = due_ns_;
+    if (response.status == 304) return false;
+    page_.parse(response);
+  } catch (const ConnectorError& error) {
+    const bool is_end = error.outcome().code == "http.status" && std::ranges::count(paging.end_statuses, error.outcome().http_status) > 0;
+    if (!is_end || !paging.is_numbered() || position_.page.empty()) throw;
+    page_.clear();
   }
+  if (paging.is_numbered() && !position_.page.empty()) drop_repeated_page();
+  update_conditions();
+  next_page_ = page_after(settings_, position_, page_);
   return true;
+}
+
+void HttpSource::drop_repeated_page() {
+  if (page_.size() == 0 || digest_of(0, page_.size()) != previous_page_digest_) return;
+  page_.clear();
+  context_.set_condition(
+      {"http.check_paging", "paging.parameter", Severity::kWarning,
+       "the API returned the same records for the next value of " + settings_.paging.parameter + ", so reading stopped there",
+       "check paging.parameter; if the API repeats its last page, set paging.field to its total or has-more field"});
+}
+
+void HttpSource::skip_emitted_records() {
+  const Overlap wider = std::exchange(last_two_values_, {});
+  for (const Overlap& emitted : {wider, Overlap{position_.emitted, position_.digest}}) {
+    if (emitted.count == 0 || emitted.count > page_.size() || digest_of(0, emitted.count) != emitted.digest) continue;
+    position_.emitted = emitted.count;
+    position_.digest = emitted.digest;
+    return;
+  }
+  position_.emitted = position_.digest = 0;
 }
 
 void HttpSource::update_conditions() const {
@@ -142,8 +151,7 @@ void HttpSource::poll(const PollRequest& request, SourceWriter& writer) {
     context_.wake();  // the next poll does the waiting, even if this page is empty
     if (!loaded_) return delay(settings_.poll_interval);
     position_.etag.clear();
-    const bool changed = position_.emitted > page_.size() || digest_of(0, position_.emitted) != position_.digest;
-    if (changed) position_.emitted = position_.digest = 0;
+    skip_emitted_records();
   }
   for (std::size_t i = position_.emitted; i < page_.size(); position_.emitted = ++i) {
     SourceRecord record{.payload = page_.payload(i), .format = page_.format(i)};
@@ -160,30 +168,45 @@ void HttpSource::poll(const PollRequest& request, SourceWriter& writer) {
 void HttpSource::advance() {
   loaded_ = false;
   if (visited_.size() == kVisitedMax) visited_.clear();
-  visited_.insert(extend_digest(0, current_url()));
+  visited_.insert(request_at(settings_, position_).digest());
   if (position_.page.empty()) pass_cursors_ = {};
   pass_cursors_.append(page_.cursors());
   if (!page_.cursor().empty()) position_.last_cursor = page_.cursor();
-  if (next_url_.empty() || visited_.contains(extend_digest(0, next_url_))) return finish_pass();
-  position_.page = next_url_;
+  if (page_.size() > 0 || !settings_.paging.is_numbered()) last_value_ = overlap_from(page_.cursor_start());
+  if (page_.size() > 0 && settings_.paging.is_numbered()) previous_page_digest_ = digest_of(0, page_.size());
+  if (next_page_.empty() || was_visited({.page = next_page_, .cursor = position_.cursor})) return finish_pass();
+  if (settings_.paging.is_numbered() && restart_at_cursor()) return;
+  position_.page = next_page_;
   position_.emitted = position_.digest = 0;
   // An idle feed may return a new token with every empty page.
   empty_pages_ = page_.size() == 0 ? empty_pages_ + 1 : 0;
   if (empty_pages_ > kEmptyPagesWithoutDelay) delay(settings_.poll_interval);
 }
 
+// A change to an emitted record shifts the later ones to lower numbers, so the next page would skip one. The cursor does not shift.
+bool HttpSource::restart_at_cursor() {
+  const Position restart{.query = position_.query,
+                         .cursor = page_.cursors().previous(),
+                         .last_cursor = position_.last_cursor,
+                         .emitted = last_value_.count,
+                         .digest = last_value_.digest};
+  if (restart.cursor.empty() || restart.cursor == position_.cursor || page_.cursor_descends() || was_visited(restart)) return false;
+  position_ = restart;
+  last_two_values_ = overlap_from(page_.previous_cursor_start());
+  return true;
+}
+
 void HttpSource::finish_pass() {
   empty_pages_ = 0;
   if (!position_.last_cursor.empty() && position_.last_cursor != position_.cursor) {
     // If the server's comparison is inclusive, the next response starts with the records that have this value.
-    position_ = {.query = position_.query,
-                 .cursor = position_.last_cursor,
-                 .emitted = page_.size() - page_.cursor_start(),
-                 .digest = digest_of(page_.cursor_start(), page_.size())};
+    position_ = {.query = position_.query, .cursor = position_.last_cursor, .emitted = last_value_.count, .digest = last_value_.digest};
     // Without paging, only another request shows whether more records are waiting.
-    if (settings_.paging.type == Paging::kNone && !visited_.contains(extend_digest(0, first_url()))) return;
+    if (settings_.paging.type == Paging::kNone && !was_visited(position_)) return;
   } else if (!position_.page.empty() && !settings_.paging.tail) {
-    position_ = {.query = position_.query, .cursor = position_.cursor};
+    // Numbered paging ends on an empty page, even if the first page holds everything.
+    const Overlap emitted = settings_.paging.is_numbered() ? last_value_ : Overlap{};
+    position_ = {.query = position_.query, .cursor = position_.cursor, .emitted = emitted.count, .digest = emitted.digest};
   } else if (settings_.paging.type != Paging::kLink) {
     position_.etag = page_.etag();  // a 304 could hide a new Link header
   }
@@ -197,6 +220,8 @@ void HttpSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
   } else {
     position_ = acknowledged_;
     pass_cursors_ = {};
+    last_value_ = last_two_values_ = {};
+    previous_page_digest_ = 0;
     loaded_ = false;
     visited_.clear();
     if (!held_failure_) due_ns_ = allowed_ns_;

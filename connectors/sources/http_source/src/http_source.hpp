@@ -31,15 +31,24 @@ class HttpSource : public Source {
   void on_result(std::uint64_t batch_id, BatchResult result) override;
 
  private:
-  [[nodiscard]] std::string first_url() const;
-  [[nodiscard]] std::string current_url() const { return position_.page.empty() ? first_url() : position_.page; }
+  // Emitted records that the next response may start with.
+  struct Overlap {
+    std::uint64_t count = 0;
+    std::uint64_t digest = 0;
+  };
+
+  [[nodiscard]] Overlap overlap_from(std::size_t first) const { return {page_.size() - first, digest_of(first, page_.size())}; }
+  [[nodiscard]] bool was_visited(const Position& position) const { return visited_.contains(request_at(settings_, position).digest()); }
   [[nodiscard]] std::uint64_t digest_of(std::size_t first, std::size_t end) const;
-  // Loads page_ and next_url_. Returns false if the page is not modified.
+  // Loads page_ and next_page_. Returns false if the page is not modified.
   bool fetch();
+  void drop_repeated_page();
+  void skip_emitted_records();
   void update_conditions() const;
   void handle_failure(const Outcome& failure);
   // Moves position_ past the fully emitted page and schedules the next request.
   void advance();
+  [[nodiscard]] bool restart_at_cursor();
   void finish_pass();
   void delay(Duration wait);
 
@@ -48,7 +57,10 @@ class HttpSource : public Source {
   ApiClient client_;
   Page page_;
   bool loaded_ = false;  // page_ belongs to position_
-  std::string next_url_;
+  std::string next_page_;
+  std::uint64_t previous_page_digest_ = 0;  // numbered pages only
+  Overlap last_value_;                      // the records with the last cursor value
+  Overlap last_two_values_;                 // what an inclusive filter repeats after restart_at_cursor
   Position position_;
   CursorRange pass_cursors_;  // of the pages before position_ that this instance has emitted since the first page
   Position acknowledged_;
@@ -56,7 +68,7 @@ class HttpSource : public Source {
   std::uint64_t due_ns_ = 0;
   std::uint64_t allowed_ns_ = 0;               // from Retry-After; unlike due_ns_, a nack does not reset it
   std::optional<Outcome> held_failure_;        // reported instead of a request until due_ns_
-  std::unordered_set<std::uint64_t> visited_;  // digests of the URLs since the last delay, to detect cycles
+  std::unordered_set<std::uint64_t> visited_;  // digests of the requests since the last delay, to detect cycles
   std::uint64_t empty_pages_ = 0;              // in a row
 };
 

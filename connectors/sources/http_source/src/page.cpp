@@ -2,6 +2,7 @@
 #include "page.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <sluice/gzip.hpp>
 #include <sluice/line_decoder.hpp>
@@ -34,23 +35,30 @@ bool has_known_length(const HttpResult& response) {
 
 }  // namespace
 
+void Page::clear() {
+  bytes_.clear();
+  items_.clear();
+  next_.clear();
+  etag_.clear();
+  cursors_ = {};
+  cursor_start_ = previous_cursor_start_ = 0;
+  cursor_descends_ = may_have_cursor_field_ = partial_line_ = false;
+}
+
 void Page::parse(const HttpResult& response) {
   constexpr const char* kSizeHint = "request smaller pages, or raise max_response_size";
   if (response.body_cut) throw_unreadable("it is larger than " + format_size(settings_.max_response_size), kSizeHint);
-  bytes_.clear();
-  items_.clear();
-  cursors_ = {};
-  cursor_start_ = 0;
-  cursor_descends_ = may_have_cursor_field_ = partial_line_ = false;
+  clear();
   next_ = settings_.paging.type == Paging::kLink ? find_next_link(response.header("Link")) : "";
   etag_ = response.header("ETag");
   if (!is_utf8(etag_) || etag_.size() > kStateValueBytesMax) etag_.clear();
+  const bool has_successor = !next_.empty() || settings_.paging.type == Paging::kPage;
   const bool known_length = has_known_length(response);
   try {
     const bool compressed = detect_compression(response.body) == "gzip";
     const std::string inflated = compressed ? gzip_decompress(response.body, settings_.max_response_size.bytes) : "";
     const std::string& body = compressed ? inflated : response.body;
-    settings_.format == BodyFormat::kJson ? parse_json(body) : parse_lines(body, !next_.empty() && known_length);
+    settings_.format == BodyFormat::kJson ? parse_json(body) : parse_lines(body, has_successor && known_length);
   } catch (const GzipError& error) {
     throw_unreadable(error.what(), error.cause() == GzipError::Cause::kTooLarge ? kSizeHint : "");
   } catch (const TextError& error) {
@@ -59,6 +67,7 @@ void Page::parse(const HttpResult& response) {
     throw_unreadable(error.what(), R"(JSON must be Unicode; for NDJSON or text, set format = "lines")");
   }
   if (!known_length) {
+    if (settings_.paging.is_numbered() && partial_line_) throw_unreadable("the connection closed before the end of the page", "");
     if (!next_.empty() && (response.body.empty() || partial_line_)) {
       throw_unreadable("the connection closed before the end of the page", "if the page is complete, make the server send Content-Length");
     }
@@ -108,7 +117,9 @@ bool Page::read_damaged_document(std::string_view text) {
 void Page::read_document(JsonValue root) {
   const JsonValue link = find_field(root, settings_.paging.field);
   saw_paging_field_ = saw_paging_field_ || link.exists();
-  if (link.exists() && !link.is_null() && link.as_bool() != false) {
+  if (settings_.paging.is_numbered()) {
+    next_ = link.text();
+  } else if (link.exists() && !link.is_null() && link.as_bool() != false) {
     if (link.kind() != JsonKind::kString && link.kind() != JsonKind::kNumber) {
       throw_unreadable(settings_.paging.field + " is neither a string nor a number", "check paging.field");
     }
@@ -162,7 +173,7 @@ void Page::add_item(JsonValue value, Format item_format) {
   if (const std::string_view at = field.text(); !at.empty() && at != cursor()) {
     if (at.size() == cursor().size() && at < cursor() && looks_like_number_or_time(at)) cursor_descends_ = true;
     cursors_.add(at);
-    cursor_start_ = items_.size();
+    previous_cursor_start_ = std::exchange(cursor_start_, items_.size());
   }
   const std::size_t key_start = bytes_.size();
   bytes_ += find_field(value, settings_.key_field).text();

@@ -22,17 +22,20 @@ class Page {
   // Replaces the content. Throws ConnectorError if the response does not have the configured shape.
   void parse(const HttpResult& response);
 
+  void clear();
+
   [[nodiscard]] std::size_t size() const { return items_.size(); }
   // The views are valid until the next parse.
   [[nodiscard]] std::string_view payload(std::size_t i) const { return slice(items_[i].payload, items_[i].key); }
   [[nodiscard]] std::string_view key(std::size_t i) const { return slice(items_[i].key, items_[i].end); }
   [[nodiscard]] Format format(std::size_t i) const { return items_[i].format; }
-  // The next page's link or token as the server wrote it; empty on the last page.
+  // The next page's link or token as the server wrote it; empty on the last page. With numbered pages, the value of paging.field.
   [[nodiscard]] const std::string& next() const { return next_; }
   [[nodiscard]] const std::string& etag() const { return etag_; }
   // The last cursor value on the page, and the index at which the records with that value start.
   [[nodiscard]] const std::string& cursor() const { return cursors_.last(); }
   [[nodiscard]] std::size_t cursor_start() const { return cursor_start_; }
+  [[nodiscard]] std::size_t previous_cursor_start() const { return previous_cursor_start_; }
   [[nodiscard]] const CursorRange& cursors() const { return cursors_; }
   [[nodiscard]] bool cursor_descends() const { return cursor_descends_; }
   // True if the body ends inside a JSON line. That line is not among the records.
@@ -67,6 +70,7 @@ class Page {
   std::string etag_;
   CursorRange cursors_;
   std::size_t cursor_start_ = 0;
+  std::size_t previous_cursor_start_ = 0;
   bool cursor_descends_ = false;
   bool may_have_cursor_field_ = false;  // a record has the field, even as null, or is an object that cannot be parsed
   bool partial_line_ = false;

@@ -13,7 +13,7 @@ namespace sluice::http_source {
 // The source's state: which request comes next, and which of its records are already in the log.
 struct Position {
   std::uint64_t query = 0;    // digest of the settings that give the other members their meaning
-  std::string page{};         // the page's URL; empty for the first page
+  std::string page{};         // the page's URL, number, or token if that goes into the body; empty for the first page
   std::string cursor{};       // the value sent with the first page
   std::string last_cursor{};  // the value in the last record of the preceding pages
   std::string etag{};         // set only if the whole page has been emitted

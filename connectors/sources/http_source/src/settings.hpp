@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include <sluice/http/login.hpp>
 
@@ -14,10 +15,24 @@ constexpr auto enum_names(BodyFormat) {
   return std::to_array<EnumName<BodyFormat>>({{"json", BodyFormat::kJson}, {"lines", BodyFormat::kLines}});
 }
 
-enum class Paging : std::uint8_t { kNone, kLink, kUrl, kToken };
+enum class Paging : std::uint8_t { kNone, kLink, kUrl, kToken, kPage, kOffset };
 constexpr auto enum_names(Paging) {
-  return std::to_array<EnumName<Paging>>(
-      {{"none", Paging::kNone}, {"link", Paging::kLink}, {"url", Paging::kUrl}, {"token", Paging::kToken}});
+  return std::to_array<EnumName<Paging>>({{"none", Paging::kNone},
+                                          {"link", Paging::kLink},
+                                          {"url", Paging::kUrl},
+                                          {"token", Paging::kToken},
+                                          {"page", Paging::kPage},
+                                          {"offset", Paging::kOffset}});
+}
+
+enum class RequestMethod : std::uint8_t { kGet, kPost };
+constexpr auto enum_names(RequestMethod) {
+  return std::to_array<EnumName<RequestMethod>>({{"GET", RequestMethod::kGet}, {"POST", RequestMethod::kPost}});
+}
+
+enum class ParameterPlace : std::uint8_t { kQuery, kBody };
+constexpr auto enum_names(ParameterPlace) {
+  return std::to_array<EnumName<ParameterPlace>>({{"query", ParameterPlace::kQuery}, {"body", ParameterPlace::kBody}});
 }
 
 struct PagingSettings {
@@ -25,8 +40,12 @@ struct PagingSettings {
   std::string field{};
   std::string parameter{};
   bool tail = false;
+  std::int64_t first = -1;
+  std::vector<std::int64_t> end_statuses{};
 
   static void bind(Binding<PagingSettings>& b);
+  [[nodiscard]] bool is_numbered() const { return type == Paging::kPage || type == Paging::kOffset; }
+  void validate() const;
 };
 
 struct CursorSettings {
@@ -38,6 +57,9 @@ struct CursorSettings {
 };
 
 struct Settings : HttpLoginSettings {
+  RequestMethod method = RequestMethod::kGet;
+  std::string body{};
+  ParameterPlace parameters_in = ParameterPlace::kQuery;
   Duration poll_interval{};
   BodyFormat format = BodyFormat::kJson;
   std::string records_field{};

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "page_request.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+
+#include <sluice/json_document.hpp>
+
+#include "links.hpp"
+
+namespace sluice::http_source {
+namespace {
+
+std::optional<std::uint64_t> parse_count(std::string_view text) {
+  std::uint64_t count = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(count) : std::nullopt;
+}
+
+std::uint64_t first_page_number(const PagingSettings& paging) {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(paging.first, 0));
+}
+
+// Otherwise Position::page is a URL.
+bool stores_parameter_value(const Settings& settings) {
+  return settings.paging.is_numbered() || (settings.paging.type == Paging::kToken && settings.parameters_in == ParameterPlace::kBody);
+}
+
+bool is_json_number(std::string_view text) {
+  JsonDocument document;
+  try {
+    return document.parse(text).kind() == JsonKind::kNumber;
+  } catch (const RecordError&) {
+    return false;
+  }
+}
+
+// Appends `object` with the member at the dotted `path` set to `value`. A number or string that is there decides the type.
+void append_with_member(JsonValue object, std::string_view path, std::string_view value, bool as_number, std::string& out) {
+  const std::size_t dot = object[path].exists() ? std::string_view::npos : path.find('.');
+  const std::string_view name = path.substr(0, dot);
+  const auto append_name = [&](std::string_view key) {
+    append_json_string(key, out);
+    out += ':';
+  };
+  out += '{';
+  for (const JsonValue member : object.kind() == JsonKind::kObject ? object : JsonValue()) {
+    if (member.key() == name) continue;
+    append_name(member.key());
+    member.append_json(out);
+    out += ',';
+  }
+  append_name(name);
+  const JsonKind given = object[name].kind();
+  if (dot != std::string_view::npos) {
+    append_with_member(object[name], path.substr(dot + 1), value, as_number, out);
+  } else if ((given == JsonKind::kNumber || (as_number && given != JsonKind::kString)) && is_json_number(value)) {
+    out += value;
+  } else {
+    append_json_string(value, out);
+  }
+  out += '}';
+}
+
+void set_request_parameter(const Settings& settings, std::string_view name, std::string_view value, bool as_number, PageRequest& request) {
+  if (value.empty()) return;
+  if (settings.parameters_in == ParameterPlace::kQuery) return append_query_parameter(request.url, name, value);
+  JsonDocument document;
+  const JsonValue body = document.parse(request.body);
+  request.body.clear();
+  append_with_member(body, name, value, as_number, request.body);
+}
+
+std::string number_after(const PagingSettings& paging, const Position& position, const Page& page) {
+  if (page.size() == 0 || page.next() == "false") return "";
+  const std::uint64_t first = first_page_number(paging);
+  const std::uint64_t next = parse_count(position.page).value_or(first) + (paging.type == Paging::kPage ? 1 : page.size());
+  const std::optional<std::uint64_t> total = parse_count(page.next());
+  // A total that the pages read so far exceed is wrong, and only an empty page shows the end.
+  return total == next - first && !paging.tail ? "" : std::to_string(next);
+}
+
+}  // namespace
+
+std::uint64_t query_digest(const Settings& settings) {
+  std::uint64_t digest = 0;
+  for (const std::string& text : {settings.url, settings.cursor.field, settings.cursor.parameter}) digest = extend_digest(digest, text);
+  if (!settings.body.empty()) digest = extend_digest(digest, settings.body);
+  if (stores_parameter_value(settings))
+    digest = extend_digest(digest + static_cast<std::uint64_t>(settings.paging.type), settings.paging.parameter);
+  return digest;
+}
+
+PageRequest request_at(const Settings& settings, const Position& position) {
+  PageRequest request{settings.url, settings.body.empty() && settings.parameters_in == ParameterPlace::kBody ? "{}" : settings.body};
+  set_request_parameter(settings, settings.cursor.parameter, position.cursor.empty() ? settings.cursor.initial : position.cursor, false,
+                        request);
+  const PagingSettings& paging = settings.paging;
+  if (stores_parameter_value(settings)) {
+    const bool first_number = position.page.empty() && paging.is_numbered();
+    set_request_parameter(settings, paging.parameter, first_number ? std::to_string(first_page_number(paging)) : position.page,
+                          paging.is_numbered(), request);
+  } else if (!position.page.empty()) {
+    (void)resolve_link(settings.url, position.page);
+    request.url = position.page;
+  }
+  return request;
+}
+
+std::string page_after(const Settings& settings, const Position& position, const Page& page) {
+  if (settings.paging.is_numbered()) return number_after(settings.paging, position, page);
+  if (page.next().empty() || stores_parameter_value(settings)) return page.next();
+  if (settings.paging.type != Paging::kToken) return resolve_link(request_at(settings, position).url, page.next());
+  std::string url = request_at(settings, {.cursor = position.cursor}).url;
+  append_query_parameter(url, settings.paging.parameter, page.next());
+  return url;
+}
+
+}  // namespace sluice::http_source
