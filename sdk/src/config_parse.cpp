@@ -193,14 +193,6 @@ void refuse_unknown_keys(const Schema& schema, const json::object& object, const
   }
 }
 
-std::string pointer_of_path(std::string pointer, std::string_view path) {
-  for (auto dot = path.find('.'); dot != std::string_view::npos; dot = path.find('.')) {
-    pointer = child_pointer(pointer, path.substr(0, dot));
-    path.remove_prefix(dot + 1);
-  }
-  return child_pointer(pointer, path);
-}
-
 // Removes the value at a dotted path, and each table that this leaves empty.
 std::optional<json::value> take_at(json::object& object, std::string_view path) {
   const std::size_t dot = path.find('.');
@@ -241,11 +233,11 @@ bool apply_alias(const Schema& schema, const Alias& alias, const std::string& po
   const std::optional<json::value> given = take_at(object, alias.old_name);
   if (!given) return false;
   const Field& field = field_at(schema, alias.name);
-  const std::string old_pointer = pointer_of_path(pointer, alias.old_name);
+  const std::string old_pointer = dotted_pointer(pointer, alias.old_name);
   const json::value old_value = translated(alias, old_pointer, *given);
   const Value old_read = read_value(field, old_pointer, old_value);
   if (const std::optional<json::value> current = take_at(object, alias.name)) {
-    const Value current_read = read_value(field, pointer_of_path(pointer, alias.name), *current);
+    const Value current_read = read_value(field, dotted_pointer(pointer, alias.name), *current);
     if (old_read == field.fallback || old_read == current_read) {
       put_at(object, alias.name, pointer, *current);
       return false;
@@ -296,8 +288,8 @@ void read_object(const Schema& schema, json::object object, const std::string& p
   } catch (const ConfigError& error) {
     // Point at the key that the user wrote.
     for (const Alias* alias : used) {
-      if (error.outcome().pointer != pointer_of_path(pointer, alias->name)) continue;
-      throw ConfigError(pointer_of_path(pointer, alias->old_name), error.outcome().text, error.outcome().hint);
+      if (error.outcome().pointer != dotted_pointer(pointer, alias->name)) continue;
+      throw ConfigError(dotted_pointer(pointer, alias->old_name), error.outcome().text, error.outcome().hint);
     }
     throw;
   }

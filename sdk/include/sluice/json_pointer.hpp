@@ -13,4 +13,13 @@ namespace sluice {
   return pointer;
 }
 
+// Appends each name of a dotted path.
+[[nodiscard]] inline std::string dotted_pointer(std::string pointer, std::string_view path) {
+  for (auto dot = path.find('.'); dot != std::string_view::npos; dot = path.find('.')) {
+    pointer = child_pointer(pointer, path.substr(0, dot));
+    path.remove_prefix(dot + 1);
+  }
+  return child_pointer(pointer, path);
+}
+
 }  // namespace sluice

@@ -46,9 +46,13 @@ void HttpSink::open() {
 
 void HttpSink::probe() {
   const std::string_view method = name_of(config_.probe);
-  const std::vector<HttpHeader> headers = merge_http_headers(config_.headers, {});
-  const HttpResult& answer = client_->perform(
-      {.method = method, .url = config_.url, .headers = headers, .deadline_ns = context_.deadline_ns(), .needs_response_body = false});
+  std::vector<HttpHeader> headers = merge_http_headers(config_.headers, {});
+  if (const Secret& login = login_.authorization(); !login.empty()) headers.push_back({"Authorization", login.reveal()});
+  const HttpResult& answer = client_->perform({.method = method,
+                                               .url = url_.fixed_part(),
+                                               .headers = headers,
+                                               .deadline_ns = context_.deadline_ns(),
+                                               .needs_response_body = false});
   std::optional<Outcome> outcome = http_outcome(answer, true);
   if (!outcome) return;
   if (outcome->outcome_class == OutcomeClass::kCancelled) throw CancelledError();
@@ -64,7 +68,9 @@ void HttpSink::probe() {
     }
     // Other statuses may only mean that the endpoint does not support the method, or needs a body.
     const bool is_down = answer.status >= 502 && answer.status <= 504;
-    if (!is_down && (outcome->scope == OutcomeScope::kRecord || answer.status == 405)) return;
+    if (!url_.is_constant()) blame_record_url(*outcome);
+    const bool redirects_directory = !url_.is_constant() && answer.status / 100 == 3;
+    if (!is_down && (outcome->scope == OutcomeScope::kRecord || answer.status == 405 || redirects_directory)) return;
     if (!outcome->hint.empty()) outcome->hint += "; ";
     outcome->hint +=
         fmt::format("if the endpoint rejects {} but accepts {}, set probe to another method or to none", method, name_of(config_.method));
@@ -91,7 +97,7 @@ void HttpSink::write(const Batch& batch, WriteResult& result) {
     const HttpFinished finished = client_->next();
     Request& request = requests_[finished.tag];
     request.is_free = true;
-    settle(write, request.chunk, finished.result);
+    if (finished.result.status != 401 || !retry_with_new_token(write, request)) settle(write, request.chunk, finished.result);
   }
   if (std::exchange(probe_warned_, false)) context_.clear_condition(kProbeCondition, {});  // real requests now show the health
   write.fates.report(result);
@@ -120,27 +126,39 @@ bool HttpSink::key_is_under_way(const Batch& batch, std::uint32_t index) const {
 
 std::uint32_t HttpSink::send(Write& write, Chunk chunk) {
   const auto free = std::find_if(requests_.begin(), requests_.end(), [](const Request& request) { return request.is_free; });
+  std::string_view login;
   try {
-    chunk.count = encode_body(config_, write.batch, chunk.first, chunk.count, free->body);
-  } catch (const RecordError& error) {
+    const std::uint32_t limit = config_.mode == Mode::kIndividual ? 1 : std::min(chunk.count, config_.max_records);
+    chunk.count = encode_body(config_, write.batch, chunk.first, url_.render(write.batch, chunk.first, limit, free->url), free->body);
+    login = login_.authorization().reveal();
+  } catch (const OutcomeError& error) {
     fail(write, {chunk.first, 1}, error.outcome());
     return 1;
   }
   free->is_free = false;
   free->chunk = chunk;
+  free->has_renewed_token = write.token_renewed;
   std::vector<HttpHeader> ours{{"Content-Type", content_type_of(config_.mode, write.batch[chunk.first].format())}};
+  if (!login.empty()) ours.push_back({"Authorization", login});
   if (config_.compression == Compression::kGzip) ours.push_back({"Content-Encoding", "gzip"});
   const std::string key = config_.mode == Mode::kIndividual ? dedup_key(write.batch, write.batch[chunk.first]) : "";
   if (!key.empty()) ours.push_back({"Idempotency-Key", key});
   const std::vector<HttpHeader> headers = merge_http_headers(config_.headers, ours);
   client_->start({.method = name_of(config_.method),
-                  .url = config_.url,
+                  .url = free->url,
                   .headers = headers,
                   .body = free->body,
                   .deadline_ns = context_.deadline_ns(),
                   .needs_response_body = config_.items.is_used()},
                  static_cast<std::size_t>(free - requests_.begin()));
   return chunk.count;
+}
+
+bool HttpSink::retry_with_new_token(Write& write, const Request& request) {
+  if (write.failure || request.has_renewed_token || (!write.token_renewed && !login_.discard_token())) return false;
+  write.token_renewed = true;
+  write.halves.push_back(request.chunk);
+  return true;
 }
 
 bool HttpSink::may_be_resent(const Record& record, const HttpResult& answer) const {
@@ -153,6 +171,7 @@ std::optional<Outcome> HttpSink::classify(const Batch& batch, Chunk chunk, const
   std::optional<Outcome> outcome = http_outcome(answer, resending_is_harmless());
   if (outcome && apply_configured_statuses(config_, *outcome)) return outcome;
   if (outcome) classify_request_fault(config_, *outcome);
+  if (outcome && !url_.is_constant()) blame_record_url(*outcome);
   if (config_.mode != Mode::kIndividual || !may_be_resent(batch[chunk.first], answer)) return outcome;
   const std::string key = dedup_key(batch, batch[chunk.first]);
   if (outcome && answer.status == 409) {
@@ -207,7 +226,7 @@ void HttpSink::settle_items(Write& write, Chunk chunk, const HttpResult& answer)
         write, chunk,
         ConnectorError("http.unreadable_items",
                        fmt::format("{} answered {}, but {}: {}", shown_url_, answer.status, e.what(), answer.body.substr(0, kExcerptBytes)),
-                       {.hint = "check that the JSON pointers in [plugin_config.items] match the response", .http_status = answer.status})
+                       {.hint = "check that the paths in [plugin_config.items] match the response", .http_status = answer.status})
             .outcome());
   }
   for (std::uint32_t i = 0; i < chunk.count; ++i) {

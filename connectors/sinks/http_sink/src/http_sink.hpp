@@ -16,6 +16,7 @@
 #include "fates.hpp"
 #include "http_sink_config.hpp"
 #include "status_policy.hpp"
+#include "url_template.hpp"
 
 namespace sluice::http_sink {
 
@@ -46,16 +47,19 @@ class HttpSink final : public Sink {
   struct Write {
     const Batch& batch;
     Fates fates;
-    std::uint32_t next = 0;               // first record that was not sent yet
-    std::vector<Chunk> halves = {};       // of refused requests, the next one last
-    bool ended = false;                   // no further record is sent
+    std::uint32_t next = 0;          // first record that was not sent yet
+    std::vector<Chunk> halves = {};  // of refused requests, the next one last
+    bool ended = false;              // no further record is sent
+    bool token_renewed = false;
     std::optional<Outcome> failure = {};  // of the connector as a whole
   };
   // One request under way.
   struct Request {
     bool is_free = true;
     Chunk chunk{};
+    std::string url;
     std::string body;
+    bool has_renewed_token = false;
   };
 
   [[nodiscard]] std::uint32_t at_once() const;
@@ -65,6 +69,8 @@ class HttpSink final : public Sink {
   void send_more(Write& write);
   // Starts a request with the leading records of `chunk` that fit, or fails the first. Returns the number of records handled.
   std::uint32_t send(Write& write, Chunk chunk);
+  // Queues a request that got a 401 again, with a new OAuth2 token. Returns false if that cannot help.
+  [[nodiscard]] bool retry_with_new_token(Write& write, const Request& request);
   void settle(Write& write, Chunk chunk, const HttpResult& answer);
   void settle_items(Write& write, Chunk chunk, const HttpResult& answer);
   void fail(Write& write, Chunk chunk, const Outcome& outcome);
@@ -72,6 +78,8 @@ class HttpSink final : public Sink {
 
   Config config_;
   Context& context_;
+  HttpLogin login_{config_, context_};
+  UrlTemplate url_{config_.url};
   Ordering ordering_ = Ordering::kPartition;
   std::vector<Request> requests_;  // outlives the client, which reads the bodies
   std::unique_ptr<HttpClient> client_;

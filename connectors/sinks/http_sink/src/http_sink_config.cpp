@@ -9,6 +9,7 @@
 #include <sluice/http/service.hpp>
 
 #include "item_report.hpp"
+#include "url_template.hpp"
 
 namespace sluice::http_sink {
 namespace {
@@ -39,29 +40,29 @@ void validate_statuses(const HttpSinkConfig& config) {
 
 void ItemsConfig::bind(Binding<ItemsConfig>& b) {
   b.optional("list", &ItemsConfig::list, "", {.min = 0, .max = 512},
-             "JSON pointer to the array of per-record results in the response, such as /results. Empty means the response is the array.");
-  b.optional("status", &ItemsConfig::status, "", {.min = 0, .max = 512},
-             "JSON pointer to the HTTP status within each result, such as /status.");
+             "Dotted path of the array of per-record results in the response. Empty means the response is the array.");
+  b.optional("status", &ItemsConfig::status, "", {.min = 0, .max = 512}, "Dotted path of the HTTP status within each result.");
   b.optional("error", &ItemsConfig::error, "", {.min = 0, .max = 512},
-             "JSON pointer to the error within each result, such as /error. Any value other than null or false is a failure.");
+             "Dotted path of the error within each result. Any value other than null or false is a failure.");
 }
 
 void HttpSinkConfig::bind(Binding<HttpSinkConfig>& b) {
-  b.required("url", &HttpSinkConfig::url, {.min = 1, .max = 4096}, "Endpoint URL, http:// or https://.");
+  b.required<std::string>("url", &HttpSinkConfig::url, {.min = 1, .max = 4096},
+                          "Endpoint URL, http:// or https://. Its path and query are a template.");
   b.optional("method", &HttpSinkConfig::method, Method::kPost, "HTTP method for sending records.");
-  b.optional("mode", &HttpSinkConfig::mode, Mode::kIndividual, "individual sends one request per record. The other modes send batches.");
+  b.optional("format", &HttpSinkConfig::mode, Mode::kIndividual,
+             "individual sends one request per record. The other formats send batches.");
+  b.alias("mode", "format");
   b.optional("payload_only", &HttpSinkConfig::payload_only, false,
-             "In modes ndjson and json_array, send each payload without the envelope that holds its id, key, offset and headers.");
+             "In formats ndjson and json_array, send each payload without the envelope that holds its id, key, offset and headers.");
   b.optional("nested_payload", &HttpSinkConfig::nested_payload, false,
              "Write a JSON payload as a nested value instead of an escaped string.");
   b.optional("compression", &HttpSinkConfig::compression, Compression::kNone, "Compression of request bodies. Sets Content-Encoding.");
   b.choices({Compression::kNone, Compression::kGzip});
-  b.optional("headers", &HttpSinkConfig::headers, {}, {.min = 0, .max = 64},
-             "Headers added to every request, such as Authorization. Values are masked in logs.");
   b.optional("idempotent", &HttpSinkConfig::idempotent, false,
              "Set if the endpoint deduplicates by Idempotency-Key or id. Resent requests are then not counted as possible duplicates.");
   b.optional("max_in_flight", &HttpSinkConfig::max_in_flight, 1, {1, kHttpRequestsMax},
-             "Maximum concurrent requests. Above 1, it needs the connector's ordering to be none, or key in mode individual.");
+             "Maximum concurrent requests. Above 1, it needs the connector's ordering to be none, or key in format individual.");
   b.optional("max_records", &HttpSinkConfig::max_records, 500, {1, 10'000}, "Maximum records in a batch request.");
   b.optional("max_bytes", &HttpSinkConfig::max_bytes, 1 * kMiB, {1 * kKiB, 64 * kMiB},
              "Maximum body of a batch request, before compression. A larger record is sent alone.");
@@ -71,29 +72,33 @@ void HttpSinkConfig::bind(Binding<HttpSinkConfig>& b) {
              "Statuses never to retry. The failure.record policy handles the record.");
   b.optional("conflict_retries", &HttpSinkConfig::conflict_retries, 5, {0, 100},
              "Retries after a 409 response to a resent Idempotency-Key, whose first request may still be running.");
-  bind_http(b);
+  bind_login(b);
+  bind_service(b);
   b.optional("probe", &HttpSinkConfig::probe, Probe::kHead,
              "Method of the connectivity check, a request to url with the headers and no body. none disables the check.");
-  bind_connect(b, &HttpSinkConfig::connect);
   b.section("items", &HttpSinkConfig::items,
             "Location of per-record results, for bulk endpoints that return 200 even if some records failed.");
 }
 
 void HttpSinkConfig::validate() const {
-  validate_http_url("/url", url);
+  const UrlTemplate checked(url);
   validate_http();
+  validate_login();
+  const bool has_login = !username.empty() || !token.empty() || oauth2.is_used();
+  if (has_login && !url.starts_with(redact_url(url))) throw ConfigError("/url", "the URL contains credentials, and another login is set");
   validate_statuses(*this);
   validate_headers(*this);
   if (mode == Mode::kIndividual && items.is_used()) {
-    throw ConfigError("/items", "items requires a batch mode: ndjson, json_array or text");
+    throw ConfigError("/items", "items requires a batch format: ndjson, json_array or text");
   }
   if (!items.list.empty() && !items.is_used()) {
     throw ConfigError("/items", "items.list requires items.status or items.error");
   }
   for (const auto& [key, pointer] :
        {std::pair("list", &items.list), std::pair("status", &items.status), std::pair("error", &items.error)}) {
-    if (!is_json_pointer(*pointer))
-      throw ConfigError(fmt::format("/items/{}", key), fmt::format("\"{}\" is not a JSON pointer, such as /items/0", *pointer));
+    if (pointer->starts_with('/') && !is_json_pointer(*pointer))
+      throw ConfigError(fmt::format("/items/{}", key),
+                        fmt::format("\"{}\" is not a JSON pointer; write a dotted path such as items.0", *pointer));
   }
 }
 

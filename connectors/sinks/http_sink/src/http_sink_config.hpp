@@ -8,7 +8,7 @@
 #include <vector>
 
 #include <sluice/binding.hpp>
-#include <sluice/http_settings.hpp>
+#include <sluice/http/login.hpp>
 #include <sluice/retry_call.hpp>
 #include <sluice/settings/output_format.hpp>
 
@@ -36,7 +36,7 @@ constexpr auto enum_names(Probe) {
       {{"HEAD", Probe::kHead}, {"OPTIONS", Probe::kOptions}, {"GET", Probe::kGet}, {"none", Probe::kNone}});
 }
 
-// Where an answer of class 2xx says what became of each record: JSON pointers.
+// Where an answer of class 2xx says what became of each record: dotted paths or JSON pointers.
 struct ItemsConfig {
   std::string list;    // from the root to a list with one item per record, in order; empty = the root is the list
   std::string status;  // from an item to its HTTP status; empty = not used
@@ -46,14 +46,12 @@ struct ItemsConfig {
   [[nodiscard]] bool is_used() const { return !status.empty() || !error.empty(); }
 };
 
-struct HttpSinkConfig : HttpSettings {
-  std::string url;
+struct HttpSinkConfig : HttpLoginSettings {
   Method method = Method::kPost;
   Mode mode = Mode::kIndividual;
   bool payload_only = false;
   bool nested_payload = false;
   Compression compression = Compression::kNone;
-  std::map<std::string, Secret> headers;
   bool idempotent = false;
   std::uint32_t max_in_flight = 1;
   std::uint32_t max_records = 0;
@@ -61,7 +59,6 @@ struct HttpSinkConfig : HttpSettings {
   std::vector<std::int64_t> retry_statuses;
   std::vector<std::int64_t> reject_statuses;
   std::uint32_t conflict_retries = 0;
-  RetryKeys connect;
   Probe probe = Probe::kHead;
   ItemsConfig items;
 

@@ -5,6 +5,7 @@
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
+#include <sluice/json_pointer.hpp>
 
 namespace sluice::http_sink {
 namespace {
@@ -12,7 +13,8 @@ namespace {
 constexpr std::size_t kErrorBytes = 300;
 
 // Null if there is nothing.
-const boost::json::value* find_at(const boost::json::value& from, const std::string& pointer) {
+const boost::json::value* find_at(const boost::json::value& from, const std::string& path) {
+  const std::string pointer = path.empty() || path.starts_with('/') ? path : dotted_pointer("", path);
   boost::json::error_code error;
   return from.find_pointer({pointer.data(), pointer.size()}, error);
 }

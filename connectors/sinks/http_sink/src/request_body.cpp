@@ -17,7 +17,7 @@ namespace {
 constexpr std::size_t kPayloadDepthMax = 256;
 
 [[noreturn]] void throw_unrepresentable(const char* code, const char* text) {
-  throw RecordError(code, text, {.hint = "use mode ndjson or json_array without payload_only, which can carry any record"});
+  throw RecordError(code, text, {.hint = "use format ndjson or json_array without payload_only, which can carry any record"});
 }
 
 std::string_view required_payload(const Record& record) {
@@ -51,7 +51,7 @@ void append_batch_element(const HttpSinkConfig& config, const Batch& batch, cons
   if (payload.ends_with('\n')) payload.remove_suffix(1);
   if (payload.ends_with('\r')) payload.remove_suffix(1);
   if (payload.find_first_of("\r\n") != std::string_view::npos) {
-    throw_unrepresentable("http.bad_payload", "the payload contains a line break, so mode text would split it into several records");
+    throw_unrepresentable("http.bad_payload", "the payload contains a line break, so format text would split it into several records");
   }
   body += payload;
 }

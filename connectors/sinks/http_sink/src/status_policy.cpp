@@ -16,6 +16,15 @@ void classify_request_fault(const HttpSinkConfig& config, Outcome& outcome) {
   }
 }
 
+void blame_record_url(Outcome& outcome) {
+  const int status = outcome.http_status;
+  if (status != 403 && status != 404 && status != 405 && status != 410 && status != 414) return;
+  // A wrong pattern or a missing permission gives the same statuses for every record, so only 414 is final.
+  outcome.outcome_class = status == 414 ? OutcomeClass::kPermanent : OutcomeClass::kTransient;
+  outcome.scope = OutcomeScope::kRecord;
+  outcome.hint = "check url; to dead-letter such records, add the status to reject_statuses or limit failure.transient";
+}
+
 bool apply_configured_statuses(const HttpSinkConfig& config, Outcome& outcome) {
   const bool retry = std::ranges::count(config.retry_statuses, outcome.http_status) > 0;
   if (!retry && std::ranges::count(config.reject_statuses, outcome.http_status) == 0) return false;

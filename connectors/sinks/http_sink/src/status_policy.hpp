@@ -15,6 +15,9 @@ namespace sluice::http_sink {
 // Blames the connector for statuses about the parts of a request that are the same for every record.
 void classify_request_fault(const HttpSinkConfig& config, Outcome& outcome);
 
+// For a URL that depends on the record: makes statuses about the URL the record's fault, so that the failure policy applies.
+void blame_record_url(Outcome& outcome);
+
 // Applies retry_statuses and reject_statuses. Returns whether one of them lists the status.
 bool apply_configured_statuses(const HttpSinkConfig& config, Outcome& outcome);
 

@@ -524,7 +524,7 @@ TEST(HttpSink, RefusesABadConfigurationByItsPlace) {
       {R"({"url": "http://x/", "headers": {"X": "1\r\nHost: y"}})", "/headers/X"},
       {R"({"url": "http://x/", "headers": {"idempotency-key": "1"}})", "/headers/idempotency-key"},
       {R"({"url": "http://x/", "items": {"list": "/a", "status": "/b"}})", "/items"},
-      {R"({"url": "http://x/", "mode": "ndjson", "items": {"list": "a", "status": "/b"}})", "/items/list"},
+      {R"({"url": "http://x/", "mode": "ndjson", "items": {"list": "/a~", "status": "/b"}})", "/items/list"},
       {R"({"url": "http://x/", "mode": "ndjson", "items": {"list": "/a", "status": "/~2"}})", "/items/status"},
       {R"({"url": "http://x/", "mode": "ndjson", "items": {"list": "/a"}})", "/items"},
       {R"({"url": "http://x/", "mode": "lines"})", "/mode"},
