@@ -24,6 +24,7 @@ execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --libs-only-L --libs-only-l re2
 separate_arguments(re2_libraries UNIX_COMMAND "${re2_libraries}")
 add_library(PkgConfig::re2 INTERFACE IMPORTED)
 target_link_libraries(PkgConfig::re2 INTERFACE ${re2_libraries})
+find_library(CCTZ_LIBRARY cctz REQUIRED)
 find_package(CLI11 REQUIRED)
 find_path(VALIJSON_INCLUDE_DIR valijson/validator.hpp REQUIRED)
 find_package(prometheus-cpp REQUIRED COMPONENTS core)

@@ -15,7 +15,7 @@ build_packages=(
   g++ libtomlplusplus-dev libfmt-dev libspdlog-dev libcli11-dev
   liblz4-dev libzstd-dev
   libcurl4-openssl-dev libssl-dev libvalijson-dev libxxhash-dev prometheus-cpp-dev zlib1g-dev libgtest-dev libgmock-dev libsqlite3-dev
-  libjq-dev librdkafka-dev libre2-dev
+  libjq-dev librdkafka-dev libre2-dev libcctz-dev tzdata
 )
 # clang-tidy 22 skips system headers, which makes it over twice as fast as version 19.
 test_packages=(

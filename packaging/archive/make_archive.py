@@ -86,6 +86,14 @@ def add_licences(root: Path, files: dict[str, Path]) -> None:
     shutil.copytree("/usr/share/common-licenses", notices / "common-licenses", symlinks=True)
 
 
+def add_time_zones(root: Path) -> None:
+    """Copies the time zone database, which paths.c selects on a system that has none."""
+    # localtime is the builder's own zone. The other two folders repeat the database.
+    shutil.copytree("/usr/share/zoneinfo", root / "share/sluice/zoneinfo", symlinks=True,
+                    ignore=shutil.ignore_patterns("localtime", "posix", "right"))
+    shutil.copyfile("/usr/share/doc/tzdata/copyright", root / NOTICES / "tzdata.copyright")
+
+
 def main() -> None:
     build, version, output, *components = sys.argv[1:]
     # The name gives the builder's glibc, which the bundled libraries may need.
@@ -99,6 +107,7 @@ def main() -> None:
         files = files_to_bundle(root)
         bundle(root, files)
         add_licences(root, files)
+        add_time_zones(root)
         run("tar", "--create", "--file", archive, "--use-compress-program=pigz --no-name", "--sort=name", "--owner=0", "--group=0",
             "--numeric-owner", "--mode=u+rw,go=rX", "--directory", stage, name)
     print(archive)

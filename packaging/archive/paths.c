@@ -30,4 +30,6 @@ __attribute__((constructor)) static void set_paths(void) {
   point_to_modules("MARIADB_PLUGIN_DIR", programs, "mariadb");
   point_to_modules("OPENSSL_MODULES", programs, "openssl");
   point_to_modules("SASL_PATH", programs, "sasl");
+  // The system's time zones come first, because they get updates.
+  if (access("/usr/share/zoneinfo/Etc/UTC", F_OK) != 0) point_to_modules("TZDIR", programs, "../../../share/sluice/zoneinfo");
 }

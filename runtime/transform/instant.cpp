@@ -6,10 +6,8 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstring>
-#include <ctime>
+#include <cstdlib>
 
-#include "runtime/base/parse_number.hpp"
 #include "runtime/transform/decimal.hpp"
 #include "runtime/transform/json.hpp"
 
@@ -34,33 +32,78 @@ std::optional<Instant> read_unix_time(std::string_view text, int unit_digits) {
   return Instant{static_cast<std::int64_t>((total - fraction) / kNanosecondsPerSecond), fraction};
 }
 
-std::optional<Instant> read_calendar_time(const std::string& text, const std::string& pattern) {
-  std::tm parts{};
-  parts.tm_mday = 1;
-  Instant time;
-  const std::size_t fraction = pattern.find("%f");
-  const char* rest = strptime(text.c_str(), pattern.substr(0, fraction).c_str(), &parts);
-  if (rest != nullptr && fraction != std::string::npos) {
-    std::string digits(rest, std::strspn(rest, "0123456789"));
-    if (digits.empty()) return std::nullopt;
-    // strptime needs the whole pattern at once to combine %I with %p, so the fraction becomes a literal.
-    rest = strptime(text.c_str(), std::string(pattern).replace(fraction, 2, digits).c_str(), &parts);
-    digits.resize(9, '0');
-    time.nanoseconds = *parse_number<std::int64_t>(digits);
+// The times that parse_syslog() finds, with or without a year and a zone.
+std::optional<TimeParts> parse_syslog_time(std::string_view text) {
+  for (const std::string_view pattern : {"%b %e %T.%f", "%b %e %T.%f %Y", "%b %e %Y %T.%f", "%Y %b %e %T.%f", "%FT%T.%f", "%F %T.%f"}) {
+    for (const std::string_view zone : {"", " %Z"}) {
+      if (const auto parts = parse_time_parts(text, std::string(pattern).append(zone))) return parts;
+    }
   }
-  if (rest != text.c_str() + text.size()) return std::nullopt;
-  const auto date = std::chrono::year(parts.tm_year + 1900) / (parts.tm_mon + 1) / parts.tm_mday;
-  if (!date.ok()) return std::nullopt;
-  const std::int64_t days = std::chrono::sys_days(date).time_since_epoch().count();
-  time.seconds = ((days * 24 + parts.tm_hour) * 60 + parts.tm_min) * 60 + parts.tm_sec - parts.tm_gmtoff;
-  return time;
+  return parse_time_parts(text, "%b %e %T.%f %Z %Y");
 }
 
-std::optional<Instant> read_rfc3339_time(std::string text) {
-  if (text.size() < 20) return std::nullopt;
-  if (text[10] == ' ' || text[10] == 't') text[10] = 'T';
-  if (text.back() == 'z') text.back() = 'Z';
-  return read_calendar_time(text, text[19] == '.' ? "%FT%T.%f%z" : "%FT%T%z");
+std::chrono::year_month_day date_of(std::int64_t seconds) {
+  return std::chrono::floor<std::chrono::days>(std::chrono::sys_seconds(std::chrono::seconds(seconds)));
+}
+
+// February 29 gets no year if there is none within a year of the reference.
+std::optional<std::int64_t> local_seconds_near(const TimeParts& parts, std::int64_t reference) {
+  if (parts.year || (!parts.day && !parts.day_of_year)) return parts.local_seconds(parts.year.value_or(1970));
+  constexpr std::int64_t kYearSeconds = 366 * 86'400;
+  reference = std::clamp(reference, kFirstSecond, kLastSecond);
+  const int year = static_cast<int>(date_of(reference).year());
+  std::optional<std::int64_t> nearest;
+  for (const int candidate : {year - 1, year, year + 1}) {
+    const auto local = parts.local_seconds(candidate);
+    if (local && std::abs(*local - reference) < (nearest ? std::abs(*nearest - reference) : kYearSeconds)) nearest = local;
+  }
+  return nearest;
+}
+
+Result<std::int64_t> unix_seconds_of(const TimeParts& parts, std::int64_t local, const LocalTimeRules& rules, std::int64_t reference) {
+  if (parts.offset) return local - *parts.offset;
+  const TimeZone::Meanings meanings = rules.zone.meanings(local);
+  const auto [first, second] = meanings;
+  if (!parts.zone.empty()) {
+    // An abbreviation alone is ambiguous: CST is used in America and in China.
+    const bool fits_first = rules.zone.abbreviation_at(meanings.skipped() ? second : first) == parts.zone;
+    const bool fits_second = rules.zone.abbreviation_at(meanings.skipped() ? first : second) == parts.zone;
+    if (fits_first != fits_second) return fits_first ? first : second;
+    if (!fits_first) {
+      return fail(Errc::kDecode,
+                  fmt::format("{} does not use the value's zone abbreviation at that time; set `timezone` to the writer's zone",
+                              rules.zone.name()));
+    }
+  }
+  if (meanings.skipped() && !rules.shift_skipped) {
+    return fail(Errc::kDecode, fmt::format("the time does not exist in {}, because the clocks went forward; check `timezone`, or set "
+                                           "skipped_hour = \"shift\"",
+                                           rules.zone.name()));
+  }
+  using enum LocalTimeRules::Repeated;
+  if (!meanings.repeated() || rules.repeated == kEarlier) return first;
+  if (rules.repeated == kLater) return second;
+  if (rules.repeated == kNearest) return reference - first <= second - reference ? first : second;
+  return fail(Errc::kDecode, fmt::format("the time occurs twice in {}, because the clocks went back; set `repeated_hour` to \"earlier\", "
+                                         "\"later\" or \"nearest\"",
+                                         rules.zone.name()));
+}
+
+std::string write_rfc3339_time(Instant time, const TimeZone& zone) {
+  int offset = zone.offset_at(time.seconds);
+  // RFC 3339 has no offsets with seconds, as zones had before standard time, and no year 10000.
+  if (offset % 60 != 0 || time.seconds + offset < kFirstSecond || time.seconds + offset > kLastSecond) offset = 0;
+  const std::int64_t local = time.seconds + offset;
+  const std::chrono::year_month_day date = date_of(local);
+  const std::int64_t clock = (local - kFirstSecond) % 86'400;
+  std::string text = fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}", static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
+                                 static_cast<unsigned>(date.day()), clock / 3600, clock / 60 % 60, clock % 60);
+  if (time.nanoseconds != 0) {
+    text += fmt::format(".{:09}", time.nanoseconds);
+    while (text.ends_with("000")) text.resize(text.size() - 3);
+  }
+  if (offset == 0) return text + 'Z';
+  return text + fmt::format("{}{:02}:{:02}", offset < 0 ? '-' : '+', std::abs(offset) / 3600, std::abs(offset) / 60 % 60);
 }
 
 }  // namespace
@@ -75,50 +118,55 @@ TimeFormat::TimeFormat(std::string_view name) : name_(name) {
 
 std::string_view TimeFormat::problem(bool reading) const {
   if (unit_digits_ || name_ == "rfc3339") return {};
-  if (!name_.contains('%')) return "a time format is rfc3339, unix, unix_ms, unix_us, unix_ns or a pattern such as \"%Y-%m-%d %H:%M:%S\"";
+  if (name_ == "syslog") return reading ? "" : "the time format syslog can only be read; write with a pattern such as \"%b %e %T\"";
+  if (!name_.contains('%'))
+    return "a time format is rfc3339, unix, unix_ms, unix_us, unix_ns, syslog or a pattern such as \"%Y-%m-%d %H:%M:%S\"";
   if (name_.size() > 100) return "a time pattern has at most 100 bytes";
-  bool has_year = false;
-  for (std::size_t at = name_.find('%'); at != std::string::npos; at = name_.find('%', at + 2)) {
-    if (!std::string_view("YymdejbBaAHIpMSfzFT%").contains(name_[at + 1])) {
-      return "a time pattern can use only %Y %y %m %d %e %j %b %B %a %A %H %I %p %M %S %f %z %F %T and %%";
-    }
-    has_year = has_year || std::string_view("YyF").contains(name_[at + 1]);
-  }
-  return reading && !has_year ? "the time pattern needs a year: add %Y" : "";
+  return time_pattern_problem(name_, reading);
 }
 
 Result<Instant> TimeFormat::read(std::string_view text) const {
-  std::optional<Instant> time;
-  if (unit_digits_) {
-    time = read_unix_time(text, *unit_digits_);
-  } else {
-    time = name_ == "rfc3339" ? read_rfc3339_time(std::string(text)) : read_calendar_time(std::string(text), name_);
-  }
-  if (time && time->seconds >= kFirstSecond && time->seconds <= kLastSecond) return *time;
+  const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  SLUICE_TRY(const auto time, try_read(text, {}, now.time_since_epoch().count()));
+  if (time) return *time;
   return fail(Errc::kDecode, fmt::format("the value is not a time in the format \"{}\" between the years 1 and 9999", name_));
 }
 
-Value TimeFormat::write(Instant time, Arena& arena) const {
+Result<std::optional<Instant>> TimeFormat::try_read(std::string_view text, const LocalTimeRules& rules, std::int64_t reference) const {
+  std::optional<Instant> time;
+  if (unit_digits_) {
+    time = read_unix_time(text, *unit_digits_);
+  } else if (name_ == "rfc3339") {
+    time = parse_rfc3339_time(text);
+  } else if (const auto parts = name_ == "syslog" ? parse_syslog_time(text) : parse_time_parts(text, name_)) {
+    const auto local = local_seconds_near(*parts, reference);
+    if (!local) return std::nullopt;
+    SLUICE_TRY(const std::int64_t seconds, unix_seconds_of(*parts, *local, rules, reference));
+    if (parts->allows(seconds)) time = Instant{seconds, parts->nanoseconds};
+  }
+  return time && time->seconds >= kFirstSecond && time->seconds <= kLastSecond ? time : std::nullopt;
+}
+
+Value TimeFormat::write(Instant time, Arena& arena, const TimeZone& zone) const {
   if (unit_digits_) {
     std::int64_t scale = 1;
     for (int i = 0; i < *unit_digits_; ++i) scale *= 10;
     return Value::number(
         arena.copy(fmt::format("{}", WideNanoseconds{time.seconds} * scale + time.nanoseconds * scale / kNanosecondsPerSecond)));
   }
-  std::string fraction = fmt::format("{:09}", time.nanoseconds);
-  std::string pattern = name_;
-  if (name_ == "rfc3339") {
-    while (fraction.ends_with("000")) fraction.resize(fraction.size() - 3);
-    pattern = fmt::format("%04Y-%m-%dT%T{}{}Z", fraction.empty() ? "" : ".", fraction);
+  if (name_ == "rfc3339") return Value::string(arena.copy(write_rfc3339_time(time, zone)));
+  std::string pattern;
+  for (std::size_t at = 0; at < name_.size(); ++at) {
+    if (name_[at] != '%') {
+      pattern += name_[at];
+    } else if (const char directive = name_[++at]; directive == 'f') {
+      pattern += fmt::format("{:06}", time.nanoseconds / 1000);
+    } else {
+      // cctz's %Y has fewer than four digits before the year 1000.
+      pattern += directive == 'Y' ? "%E4Y" : directive == 'F' ? "%E4Y-%m-%d" : std::string{'%', directive};
+    }
   }
-  for (std::size_t at = pattern.find('%'); at != std::string::npos; at = pattern.find('%', at + 2)) {
-    if (pattern[at + 1] == 'f') pattern.replace(at, 2, fraction, 0, 6);
-  }
-  std::tm parts{};
-  const std::time_t seconds = time.seconds;
-  gmtime_r(&seconds, &parts);
-  std::array<char, 512> text{};
-  return Value::string(arena.copy({text.data(), std::strftime(text.data(), text.size(), pattern.c_str(), &parts)}));
+  return Value::string(arena.copy(zone.format(pattern, time.seconds)));
 }
 
 }  // namespace sluice::transform

@@ -56,6 +56,11 @@ struct Scanner {
   return arena.copy(out);
 }
 
+[[nodiscard]] inline std::string_view trim_blanks(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
+  return text.substr(0, text.find_last_not_of(" \t") + 1);
+}
+
 // Logs write "-" for a missing value.
 [[nodiscard]] inline Value string_or_null(std::string_view text) {
   return text.empty() || text == "-" ? Value() : Value::string(text);

@@ -3,41 +3,98 @@
 #include <fmt/format.h>
 
 #include "runtime/transform/instant.hpp"
+#include "runtime/transform/parsers/scanner.hpp"
+#include "runtime/transform/steps/record_facts.hpp"
 #include "runtime/transform/steps/step.hpp"
 
 namespace sluice::transform {
 namespace {
 
-TimeFormat read_time_format(Options& options, std::string_view key, const Path& path) {
+std::vector<std::string_view> read_time_format_names(Options& options, std::string_view key, const Path& path) {
   const bool is_record_time = path.text() == "$timestamp";
-  const std::string_view name = options.text(key, is_record_time ? "unix_us" : "rfc3339");
-  if (is_record_time && name != "unix_us")
-    options.reject(key, fmt::format("$timestamp is always unix_us; remove \"{}\" or use another field", key));
-  TimeFormat format(name);
-  if (const auto problem = format.problem(key == "from"); !problem.empty()) options.reject(key, std::string(problem));
-  return format;
+  std::vector<std::string_view> names = options.texts(key);
+  if (names.empty()) {
+    if (options.find(key) != nullptr) options.reject(key, fmt::format("\"{}\" must list at least one time format", key));
+    names.emplace_back(is_record_time ? "unix_us" : "rfc3339");
+  }
+  for (const std::string_view name : names) {
+    if (is_record_time && name != "unix_us")
+      options.reject(key, fmt::format("$timestamp is always unix_us; remove \"{}\" or use another field", key));
+    if (const auto problem = TimeFormat(name).problem(key == "from"); !problem.empty()) options.reject(key, std::string(problem));
+  }
+  return names;
 }
+
+// A zone that none of the formats can use is refused, because its user expects it to change the result.
+TimeZone read_time_zone(Options& options, std::string_view key, std::span<const std::string_view> formats) {
+  const auto zone = TimeZone::load(options.text(key));
+  if (!zone) options.reject(key, zone.error().message());
+  const bool reading = key == "timezone";
+  const auto ignores_zone = [&](std::string_view name) { return name.starts_with("unix") || (reading && name == "rfc3339"); };
+  if (options.text(key) != "UTC" && std::ranges::all_of(formats, ignores_zone)) {
+    options.reject(key, reading ? R"("timezone" is for local times; set "from" to a pattern such as "%FT%T", or use "to_timezone")"
+                                : R"(a Unix time has no zone; remove "to_timezone")");
+  }
+  return zone.value_or(TimeZone());
+}
+
+class TimeConverter {
+ public:
+  TimeConverter(Options& options, const Path& source, const Path& target) {
+    const auto from = read_time_format_names(options, "from", source);
+    const auto to = read_time_format_names(options, "to", target);
+    for (const std::string_view name : from) from_.emplace_back(name);
+    to_ = TimeFormat(to.front());
+    mismatch_ = fmt::format("the value is not a time in the format \"{}\" between the years 1 and 9999", fmt::join(from, "\" or \""));
+    rules_.zone = read_time_zone(options, "timezone", from);
+    to_zone_ = read_time_zone(options, "to_timezone", to);
+    using enum LocalTimeRules::Repeated;
+    const std::string_view repeated = options.text("repeated_hour");
+    rules_.repeated = repeated == "earlier" ? kEarlier : repeated == "later" ? kLater : repeated == "nearest" ? kNearest : kFail;
+    rules_.shift_skipped = options.text("skipped_hour") == "shift";
+  }
+
+  [[nodiscard]] Result<Value> convert(const Value& value, const Event& event, Arena& arena) const {
+    const std::string_view text = trim_blanks(value.text());
+    if (text.empty() && !value.is_container()) return Value();
+    const std::int64_t reference = record_time_us(event) / 1'000'000;
+    for (const TimeFormat& format : from_) {
+      SLUICE_TRY(const auto time, format.try_read(text, rules_, reference));
+      if (time) return to_.write(*time, arena, to_zone_);
+    }
+    return fail(Errc::kDecode, mismatch_);
+  }
+
+ private:
+  std::vector<TimeFormat> from_;
+  TimeFormat to_{"rfc3339"};
+  LocalTimeRules rules_;
+  TimeZone to_zone_;
+  std::string mismatch_;
+};
 
 StepPtr make_timestamp(Options& options) {
   const Path source(options.text("field"), options, "field");
   const Path target(options.text("target", source.text()), options, "target");
-  const TimeFormat from = read_time_format(options, "from", source);
-  const TimeFormat to = read_time_format(options, "to", target);
-  return editing_step([source, target, from, to](Event& event, Arena& arena) -> Result<void> {
+  return editing_step([source, target, converter = TimeConverter(options, source, target)](Event& event, Arena& arena) -> Result<void> {
     const Value* const value = source.find(event, arena);
     if (value == nullptr || value->is(Kind::kNull)) return source.check_payload(event, arena);
-    const auto time = from.read(value->text());
+    const auto time = converter.convert(*value, event, arena);
     if (!time) return fail(Errc::kDecode, fmt::format("field '{}': {}", source.text(), time.error().message()));
-    return target.set(event, arena, to.write(*time, arena));
+    if (time->is(Kind::kNull) && target.text() == "$timestamp") return {};
+    return target.set(event, arena, *time);
   });
 }
 
 }  // namespace
 
 StepTypes time_steps() {
+  using enum config::Kind;
   return {
       {"timestamp",
-       {required_key("field"), optional_key("target"), optional_key("from"), optional_key("to")},
+       {required_key("field"), optional_key("target"), optional_key("from", kArray), optional_key("to"),
+        optional_key("timezone", kString, R"("UTC")"), optional_key("to_timezone", kString, R"("UTC")"),
+        choice_key("repeated_hour", {"fail", "earlier", "later", "nearest"}), choice_key("skipped_hour", {"fail", "shift"})},
        from_options(make_timestamp)},
   };
 }

@@ -3,7 +3,8 @@
 
 #include <algorithm>
 #include <charconv>
-#include <chrono>
+
+#include <sluice/time/time_parser.hpp>
 
 namespace sluice::influxdb_sink {
 namespace {
@@ -59,33 +60,12 @@ std::optional<std::int64_t> parse_unix_time(std::string_view text, int exponent)
   return value && negative ? -*value : value;
 }
 
-// "Z", "+01:00", "+0100" or "+01", in seconds.
-std::optional<std::int64_t> parse_utc_offset(std::string_view text) {
-  if (text == "Z" || text == "z") return 0;
-  const std::int64_t sign = text.starts_with('-') ? -1 : 1;
-  unsigned hours = 0;
-  unsigned minutes = 0;
-  if (!take(text, "+-") || !take_number(text, 2, 23, hours)) return std::nullopt;
-  if ((take(text, ":") || !text.empty()) && !(take_number(text, 2, 59, minutes) && text.empty())) return std::nullopt;
-  return sign * (hours * 3600 + minutes * 60);
-}
-
 std::optional<std::int64_t> parse_rfc3339(std::string_view text) {
-  unsigned year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0;
-  if (!(take_number(text, 4, 9999, year) && take(text, "-") && take_number(text, 2, 12, month) && take(text, "-") &&
-        take_number(text, 2, 31, day) && take(text, "Tt ") && take_number(text, 2, 23, hour) && take(text, ":") &&
-        take_number(text, 2, 59, minute) && take(text, ":") && take_number(text, 2, 60, second))) {
+  const auto time = parse_rfc3339_time(text);
+  std::int64_t total = 0;
+  if (!time || __builtin_mul_overflow(time->seconds, 1'000'000'000, &total) || __builtin_add_overflow(total, time->nanoseconds, &total))
     return std::nullopt;
-  }
-  const std::string_view fraction = take(text, ".") ? take_digits(text) : "";
-  const auto offset = parse_utc_offset(text);
-  const auto date = std::chrono::year(static_cast<int>(year)) / std::chrono::month(month) / std::chrono::day(day);
-  if (!offset || !date.ok()) return std::nullopt;
-  const std::chrono::seconds midnight = std::chrono::sys_days(date).time_since_epoch();
-  std::int64_t time = midnight.count() + hour * 3600 + minute * 60 + second - *offset;
-  if (__builtin_mul_overflow(time, 1'000'000'000, &time) || __builtin_add_overflow(time, *scale("", fraction, 9), &time))
-    return std::nullopt;
-  return time;
+  return total;
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <ctime>
 
+#include <sluice/time/time_parser.hpp>
 #include <sluice/utf8.hpp>
 
 #include "table.hpp"
@@ -21,15 +22,11 @@ bool is_finite_number(std::string_view text) {
 
 // The server does not read the zone of an RFC 3339 time. Any other text is returned unchanged.
 std::string to_utc(std::string text) {
+  const auto parsed = parse_rfc3339_time(text);
+  if (!parsed) return text;
+  const std::string fraction = text.substr(19, text.find_first_not_of(".0123456789", 19) - 19);
+  const std::time_t seconds = parsed->seconds;
   std::tm time{};
-  const char* rest = ::strptime(text.c_str(), text.find('T') != std::string::npos ? "%Y-%m-%dT%T" : "%Y-%m-%d %T", &time);
-  if (rest == nullptr) return text;
-  const std::string_view fraction(rest, std::min(std::string_view(rest).find_first_not_of(".0123456789"), std::string_view(rest).size()));
-  std::tm zone{};
-  if (::strptime(rest + fraction.size(), "%z", &zone) != text.c_str() + text.size()) return text;
-  const int day = time.tm_mday;
-  const std::time_t seconds = ::timegm(&time) - zone.tm_gmtoff;
-  if (time.tm_mday != day) return text;  // no such date
   ::gmtime_r(&seconds, &time);
   return fmt::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}{}", time.tm_year + 1900, time.tm_mon + 1, time.tm_mday, time.tm_hour, time.tm_min,
                      time.tm_sec, fraction);

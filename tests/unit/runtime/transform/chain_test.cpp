@@ -13,7 +13,7 @@ TEST(Chain, ConfigErrorsPointAtTheirKey) {
   check_rejected("{`type`:`parse_regex`,`pattern`:`(`}", "/pattern", "missing )");
   check_rejected("{`type`:`flatten`,`when`:{`all`:[{`field`:`a`,`equal`:1}]}}", "/when/all/0/equal", "`equals`");
   check_rejected("{`type`:`route`,`topic`:`a b`}", "/topic", "not a topic name");
-  check_rejected("{`type`:`timestamp`,`field`:`t`,`from`:`%b %d`}", "/from", "needs a year");
+  check_rejected("{`type`:`timestamp`,`field`:`t`,`from`:`%H:%M`}", "/from", "needs a date");
   EXPECT_EQ(try_chain("", "`input_format`:`jsno`,").error().pointer, "/input_format");
 }
 
