@@ -42,6 +42,7 @@ class SchemaCodecBuilder {
     read_registry("PROTOBUF");
     ProtobufOptions chosen{
         .framed = settings_.registry.has_value(), .encodes = encodes_, .ignore_unknown_fields = ignores_unknown_fields()};
+    chosen.connect_types = converts_connect_types();
     if (encodes_ || !chosen.framed) {
       static const Keys kProtobufMessageKeys{optional_key("message")};
       options_.declare(kProtobufMessageKeys);

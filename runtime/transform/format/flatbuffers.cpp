@@ -7,6 +7,9 @@
 #include <cstring>
 #include <type_traits>
 
+#include "runtime/transform/format/real.hpp"
+#include "runtime/transform/json.hpp"
+
 namespace sluice::format {
 namespace {
 
@@ -147,6 +150,52 @@ class FlatReader {
   Arena& arena_;
 };
 
+// Refuses the values that the library's JSON parser would change. The parser reports every other mismatch.
+void check_flat_value(const fb::Type& type, const Value& value, const Value& union_type, std::size_t depth);
+
+void check_flat_fields(const fb::StructDef& type, const Value& object, std::size_t depth) {
+  for (const auto& [name, value] : object.fields()) {
+    const fb::FieldDef* const field = type.fields.Lookup(std::string(name));
+    if (field == nullptr) continue;
+    const bool is_union = field->value.type.base_type == fb::BASE_TYPE_UNION || field->value.type.element == fb::BASE_TYPE_UNION;
+    try {
+      check_flat_value(field->value.type, value, is_union ? member(object, field->name + "_type") : Value(), depth + 1);
+    } catch (const FormatError& e) {
+      throw FormatError(fmt::format("field \"{}\": {}", name, e.what()));
+    }
+  }
+}
+
+void check_flat_scalar(const fb::Type& type, const Value& value) {
+  const std::string_view text = value.text();
+  if (type.base_type == fb::BASE_TYPE_BOOL && text != "true" && text != "false" && text != "0" && text != "1")
+    throw FormatError("the schema expects true or false");
+  if (type.base_type == fb::BASE_TYPE_FLOAT && transform::is_json_number(text)) (void)nearest_real<float>(text);
+  if (type.base_type == fb::BASE_TYPE_DOUBLE && transform::is_json_number(text)) (void)nearest_real<double>(text);
+  if (type.enum_def != nullptr && type.enum_def->attributes.Lookup("bit_flags") == nullptr && text.contains(' '))
+    throw FormatError(fmt::format("the enum {} takes one name, because it is not bit_flags", type.enum_def->name));
+}
+
+void check_flat_value(const fb::Type& type, const Value& value, const Value& union_type, std::size_t depth) {
+  if (depth > transform::kDepthMax) throw FormatError("the record is nested deeper than the limit of 128 levels");
+  if (value.is(Kind::kNull)) return;
+  if (fb::IsScalar(type.base_type)) return check_flat_scalar(type, value);
+  if (type.base_type == fb::BASE_TYPE_STRUCT) {
+    if (!value.is(Kind::kObject))
+      throw FormatError(fmt::format("the schema expects an object, but the value is {}", describe(value.kind())));
+    return check_flat_fields(*type.struct_def, value, depth);
+  }
+  if (type.base_type == fb::BASE_TYPE_UNION) {
+    const std::optional<std::int64_t> number = union_type.to_int64();
+    const fb::EnumVal* const branch =
+        number ? type.enum_def->ReverseLookup(*number, true) : type.enum_def->Lookup(std::string(union_type.text()));
+    if (branch != nullptr) check_flat_value(branch->union_type, value, {}, depth);
+    return;
+  }
+  for (std::size_t i = 0; fb::IsSeries(type) && i < value.items().size(); ++i)
+    check_flat_value(type.VectorType(), value.items()[i], i < union_type.items().size() ? union_type.items()[i] : Value(), depth + 1);
+}
+
 class FlatBuffersSchema final : public Schema {
  public:
   FlatBuffersSchema(SchemaText text, std::string root_type, bool ignore_unknown_fields)
@@ -167,6 +216,7 @@ class FlatBuffersSchema final : public Schema {
 
   void encode(const Value& value, std::string& out) override {
     if (!value.is(Kind::kObject)) throw FormatError(fmt::format("a table needs an object, but the value is {}", describe(value.kind())));
+    check_flat_fields(*parser_->root_struct_def_, value, 0);
     if (!parser_->ParseJson(to_json(value).c_str())) {
       const std::string error = fmt::format("{:.300}", parser_->error_);
       // A failed parse leaves its unfinished fields in the parser.

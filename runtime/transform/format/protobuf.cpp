@@ -7,23 +7,19 @@
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/io/tokenizer.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/util/json_util.h>
-#include <google/protobuf/util/type_resolver_util.h>
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <set>
 
-#include "runtime/transform/decimal.hpp"
+#include "runtime/transform/format/protobuf_imports.hpp"
+#include "runtime/transform/format/protobuf_values.hpp"
 #include "runtime/transform/format/wire.hpp"
-#include "runtime/transform/json.hpp"
 
 namespace sluice::format {
 namespace {
 
-namespace pb = google::protobuf;
-
-constexpr const char* kTypeUrlPrefix = "type.googleapis.com";
 constexpr std::size_t kProtoFilesMax = 1000;
 
 using FindProtoFile = std::function<std::optional<pb::FileDescriptorProto>(const std::string& name)>;
@@ -66,119 +62,72 @@ pb::FileDescriptorProto parse_proto_text(const std::string& name, const std::str
   return file;
 }
 
-using IntegerVisitor = std::function<void(Value&)>;
-
-// Visits the value of every 64-bit integer field.
-void visit_integers(const pb::Descriptor& type, Value& message, const IntegerVisitor& visit);
-
-void visit_integers(const pb::FieldDescriptor& field, Value& value, const IntegerVisitor& visit) {
-  if (field.is_map()) {
-    for (transform::Field& entry : value.fields()) visit_integers(*field.message_type()->map_value(), entry.value, visit);
-  } else if (value.is(Kind::kArray)) {
-    for (Value& item : value.items()) visit_integers(field, item, visit);
-  } else if (field.message_type() != nullptr) {
-    visit_integers(*field.message_type(), value, visit);
-  } else if (field.cpp_type() == pb::FieldDescriptor::CPPTYPE_INT64 || field.cpp_type() == pb::FieldDescriptor::CPPTYPE_UINT64) {
-    visit(value);
+// Some registries write a map as a repeated field and a message with `option map_entry`. The parser leaves that option uninterpreted.
+void collect_written_entries(const pb::RepeatedPtrField<pb::DescriptorProto>& types, const std::string& scope,
+                             std::set<std::string>& names) {
+  for (const pb::DescriptorProto& type : types) {
+    const std::string name = scope.empty() ? type.name() : scope + "." + type.name();
+    if (type.options().uninterpreted_option_size() > 0) names.insert(name);
+    collect_written_entries(type.nested_type(), name, names);
   }
 }
 
-void visit_integers(const pb::Descriptor& type, Value& message, const IntegerVisitor& visit) {
-  if (type.full_name() == "google.protobuf.Int64Value" || type.full_name() == "google.protobuf.UInt64Value") return visit(message);
-  for (transform::Field& entry : message.fields()) {
-    const pb::FieldDescriptor* field = type.FindFieldByName(std::string(entry.name));
-    if (field == nullptr) field = type.FindFieldByCamelcaseName(std::string(entry.name));
-    if (field != nullptr) visit_integers(*field, entry.value, visit);
-  }
-}
-
-// The library accepts invalid UTF-8 in proto2 strings, and its JSON converter then drops those bytes.
-void check_proto_strings(const pb::Message& message) {
-  const pb::Reflection& access = *message.GetReflection();
-  std::vector<const pb::FieldDescriptor*> fields;
-  access.ListFields(message, &fields);
-  for (const pb::FieldDescriptor* field : fields) {
-    const bool many = field->is_repeated();
-    const int count = many ? access.FieldSize(message, field) : 1;
-    for (int i = 0; i < count; ++i) {
-      if (field->message_type() != nullptr) {
-        check_proto_strings(many ? access.GetRepeatedMessage(message, field, i) : access.GetMessage(message, field));
-      } else if (field->type() == pb::FieldDescriptor::TYPE_STRING) {
-        (void)checked_string(many ? access.GetRepeatedString(message, field, i) : access.GetString(message, field));
-      }
-    }
-  }
+bool is_proto_group(const pb::Descriptor& type) {
+  const auto declares = [&](const pb::FieldDescriptor* field) {
+    return field != nullptr && field->type() == pb::FieldDescriptor::TYPE_GROUP && field->message_type() == &type;
+  };
+  std::string name = type.name();
+  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  const pb::Descriptor* const parent = type.containing_type();
+  if (parent == nullptr) return declares(type.file()->FindExtensionByName(name));
+  return declares(parent->FindFieldByName(name)) || declares(parent->FindExtensionByName(name));
 }
 
 class ProtobufSchema final : public Schema {
  public:
   // The last of `names` is the main file.
-  ProtobufSchema(const std::vector<std::string>& names, const FindProtoFile& find, ProtobufOptions options)
-      : options_(std::move(options)), resolver_(pb::util::NewTypeResolverForDescriptorPool(kTypeUrlPrefix, &pool_)) {
+  // `written_entries` names the map entries that the registry's text declares as messages.
+  ProtobufSchema(const std::vector<std::string>& names, const FindProtoFile& find, ProtobufOptions options,
+                 std::set<std::string> written_entries = {})
+      : options_(std::move(options)), written_entries_(std::move(written_entries)) {
     const pb::LogSilencer quiet;
     for (const std::string& name : names) file_ = build(name, find);
     if (options_.encodes || !options_.framed) choose_message();
+    if (options_.encodes && options_.framed) append_indexes(indexes_);
   }
 
   Value decode(std::string_view payload, Arena& arena) override {
     const pb::LogSilencer quiet;
     const pb::Descriptor& type = options_.framed ? take_indexes(payload) : *message_;
-    // The JSON converter neither validates its input nor merges repeated occurrences of a field.
     const std::unique_ptr<pb::Message> message(factory_.GetPrototype(&type)->New());
     if (!message->ParseFromArray(payload.data(), static_cast<int>(payload.size()))) {
       throw FormatError(fmt::format("the payload is not a valid {}{}", type.full_name(),
                                     !options_.framed && payload.starts_with('\0') ? "; set `registry` for framed payloads" : ""));
     }
-    check_proto_strings(*message);
-    pb::util::JsonPrintOptions print;
-    print.preserve_proto_field_names = true;
-    print.always_print_primitive_fields = type.file()->syntax() == pb::FileDescriptor::SYNTAX_PROTO3;
-    std::string json;
-    require(pb::util::BinaryToJsonString(resolver_.get(), url(type), message->SerializeAsString(), &json, print));
-    Value value = from_json(json, arena);
-    // Protobuf's JSON mapping quotes 64-bit integers. Values hold them exactly, so they become numbers again.
-    visit_integers(type, value, [](Value& integer) {
-      if (transform::is_json_number(integer.text())) integer = Value::number(integer.text());
-    });
-    return value;
+    return read_protobuf(*message, options_.connect_types, arena);
   }
 
   void encode(const Value& value, std::string& out) override {
     const pb::LogSilencer quiet;
-    if (!value.is(Kind::kObject)) throw FormatError(fmt::format("a message needs an object, but the value is {}", describe(value.kind())));
-    // Unquoted, 9007199254740993.0 would be rounded through a double.
-    scratch_.reset();
-    Value quoted = value.clone(scratch_);
-    visit_integers(*message_, quoted, [this](Value& integer) {
-      if (!integer.is(Kind::kNumber)) return;
-      const std::optional<std::string> whole = transform::Decimal::parse(integer.text()).whole();
-      integer = Value::string(whole ? scratch_.copy(*whole) : integer.text());
-    });
-    pb::util::JsonParseOptions parse;
-    parse.ignore_unknown_fields = options_.ignore_unknown_fields;
-    std::string binary;
-    require(pb::util::JsonToBinaryString(resolver_.get(), url(*message_), to_json(quoted), &binary, parse));
-    if (options_.framed) append_indexes(out);
-    out += binary;
+    const std::unique_ptr<pb::Message> message(factory_.GetPrototype(message_)->New());
+    fill_protobuf(value, options_.ignore_unknown_fields, *message);
+    out += indexes_;
+    append_protobuf(*message, out);
   }
 
   [[nodiscard]] std::string registry_text() const override { return message_->file()->DebugString(); }
 
  private:
-  static std::string url(const pb::Descriptor& type) { return fmt::format("{}/{}", kTypeUrlPrefix, type.full_name()); }
-  static void require(const pb::util::Status& status) {
-    if (!status.ok()) throw FormatError(fmt::format("{:.300}", status.message().ToString()));
-  }
-
   const pb::FileDescriptor* build(const std::string& name, const FindProtoFile& find) {
     if (const pb::FileDescriptor* built = pool_.FindFileByName(name)) return built;
     if (!started_.insert(name).second) throw FormatError(fmt::format("\"{}\" is part of an import cycle", name));
     if (started_.size() > kProtoFilesMax) throw FormatError("the schema has more than 1000 files");
     std::optional<pb::FileDescriptorProto> file = find(name);
+    if (const std::optional<std::string> text = file ? std::nullopt : builtin_proto_text(name)) file = parse_proto_text(name, *text);
     if (!file) {
       const pb::FileDescriptor* const well_known = pb::DescriptorPool::generated_pool()->FindFileByName(name);
       if (well_known == nullptr)
-        throw FormatError(fmt::format("the import \"{}\" is missing; use a descriptor set from `protoc --include_imports`", name));
+        throw FormatError(fmt::format("the import \"{}\" is missing; add the file, or register it as a reference", name));
       well_known->CopyTo(&file.emplace());
     }
     for (const std::string& dependency : file->dependency()) build(dependency, find);
@@ -198,32 +147,54 @@ class ProtobufSchema final : public Schema {
     throw FormatError("set `message` to the full name of a message; the schema has: " + names);
   }
 
+  // The messages that the text declares in `parent`, or in the file. Message indexes count these, and not the types that the
+  // compiler adds for maps and groups.
+  const std::vector<const pb::Descriptor*>& declared_in(const pb::Descriptor* parent) {
+    const auto [found, is_new] = declared_.try_emplace(parent);
+    for (int i = 0; is_new && i < (parent != nullptr ? parent->nested_type_count() : file_->message_type_count()); ++i) {
+      const pb::Descriptor* const type = parent != nullptr ? parent->nested_type(i) : file_->message_type(i);
+      if (type->options().map_entry() ? written_entries_.contains(type->full_name()) : !is_proto_group(*type))
+        found->second.push_back(type);
+    }
+    return found->second;
+  }
+
+  const pb::Descriptor* message_at(const pb::Descriptor* parent, std::int64_t index) {
+    const std::vector<const pb::Descriptor*>& declared = declared_in(parent);
+    if (index >= 0 && index < std::ssize(declared)) return declared[static_cast<std::size_t>(index)];
+    // Serializers that work from a compiled schema also count the added types.
+    return parent != nullptr && index >= 0 && index < parent->nested_type_count() ? parent->nested_type(static_cast<int>(index)) : nullptr;
+  }
+
   // The path to the message within its file. An empty path is short for [0].
-  const pb::Descriptor& take_indexes(std::string_view& payload) const {
+  const pb::Descriptor& take_indexes(std::string_view& payload) {
     const std::int64_t length = take_zigzag(payload);
     const pb::Descriptor* type = nullptr;
     for (std::int64_t i = 0; type == nullptr || i < length; ++i) {
-      const std::int64_t index = length == 0 ? 0 : take_zigzag(payload);
-      if (length < 0 || index < 0 || index >= (type != nullptr ? type->nested_type_count() : file_->message_type_count()))
-        throw FormatError("the payload's message index is not in the schema");
-      type = type != nullptr ? type->nested_type(static_cast<int>(index)) : file_->message_type(static_cast<int>(index));
+      type = length < 0 ? nullptr : message_at(type, length == 0 ? 0 : take_zigzag(payload));
+      if (type == nullptr || type->options().map_entry()) throw FormatError("the payload's message index is not in the schema");
     }
     return *type;
   }
 
-  void append_indexes(std::string& out) const {
-    std::vector<int> path;
-    for (const pb::Descriptor* type = message_; type != nullptr; type = type->containing_type()) path.push_back(type->index());
+  void append_indexes(std::string& out) {
+    std::vector<std::int64_t> path;
+    for (const pb::Descriptor* type = message_; type != nullptr; type = type->containing_type()) {
+      const std::vector<const pb::Descriptor*>& declared = declared_in(type->containing_type());
+      path.push_back(std::ranges::find(declared, type) - declared.begin());
+      if (path.back() == std::ssize(declared)) throw FormatError("with a registry, `message` cannot be a map entry or part of a group");
+    }
     if (path.size() == 1 && path.front() == 0) path.clear();
     append_zigzag(std::ssize(path), out);
     for (auto index = path.rbegin(); index != path.rend(); ++index) append_zigzag(*index, out);
   }
 
   ProtobufOptions options_;
-  Arena scratch_;
+  std::set<std::string> written_entries_;
+  std::map<const pb::Descriptor*, std::vector<const pb::Descriptor*>> declared_;
+  std::string indexes_;  // of message_, if the output is framed
   pb::DescriptorPool pool_;
   pb::DynamicMessageFactory factory_;
-  std::unique_ptr<pb::util::TypeResolver> resolver_;
   std::set<std::string> started_;
   const pb::FileDescriptor* file_ = nullptr;
   const pb::Descriptor* message_ = nullptr;
@@ -259,7 +230,11 @@ std::unique_ptr<Schema> parse_protobuf_schema(const SchemaTexts& texts, const Pr
     if (found == texts.end()) return std::nullopt;
     return parse_proto_text(name, found->text);
   };
-  return std::make_unique<ProtobufSchema>(std::vector{texts.back().name}, find, options);
+  const pb::LogSilencer quiet;
+  const pb::FileDescriptorProto main = parse_proto_text(texts.back().name, texts.back().text);
+  std::set<std::string> written_entries;
+  collect_written_entries(main.message_type(), main.package(), written_entries);
+  return std::make_unique<ProtobufSchema>(std::vector{texts.back().name}, find, options, std::move(written_entries));
 }
 
 }  // namespace sluice::format

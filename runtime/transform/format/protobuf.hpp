@@ -10,6 +10,7 @@ struct ProtobufOptions {
   bool framed = false;    // payloads start with the registry's message indexes
   bool encodes = false;
   bool ignore_unknown_fields = false;
+  bool connect_types = false;  // on input
 };
 
 // Reads a .proto file, whose imports are relative to its directory, or a descriptor set. Both functions throw FormatError.

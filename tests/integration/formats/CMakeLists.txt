@@ -6,3 +6,8 @@ sluice_use_pch(format_convert sluice_pch)
 # Debian's Python packages are visible only to Debian's interpreter.
 sluice_python_test(Formats.interop interop_test.py PYTHON /usr/bin/python3 ARGS $<TARGET_FILE:format_convert>)
 set_tests_properties(Formats.interop PROPERTIES LABELS "integration" TIMEOUT 180)
+
+foreach(name IN ITEMS avro avro_property protobuf protobuf_property)
+  sluice_python_test(Formats.${name} ${name}_test.py PYTHON /usr/bin/python3 ARGS $<TARGET_FILE:format_convert>)
+  set_tests_properties(Formats.${name} PROPERTIES LABELS "integration" TIMEOUT 180)
+endforeach()

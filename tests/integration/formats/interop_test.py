@@ -247,6 +247,11 @@ class FlatBuffers(FormatTest):
         self.assertEqual(decode(config, encode(config, {"ratio": "-Infinity"}))["ratio"], "-Infinity")
         self.assert_survives_damage(config, payload)
 
+    def test_values_are_never_changed_to_fit(self):
+        config = {"type": "flatbuffers", "schema": "item.fbs"}
+        for value in ({"at": {"x": 1e300, "y": 0}}, {"on": 2}, {"color": "Red Blue"}, {"extra_type": "Note", "extra": ["n"]}, {"tags": [None]}):
+            self.assertIn("bad cannot encode", encode(config, value))
+
 
 class Csv(FormatTest):
     def test_both_ways(self):

@@ -58,7 +58,7 @@ INCLUDES.update({
     "runtime/plugin/isolation": CLIENT + ["runtime/plugin"],
     "runtime/plugin/host": CLIENT + ["runtime/plugin", "runtime/plugin/isolation"],
     "runtime/transform": TRANSFORM + ["sdk/src/json_reader.hpp"],
-    "runtime/transform/format": ["runtime/transform", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp"] + PURE_SDK + HTTP_SDK,
+    "runtime/transform/format": ["runtime/transform", "runtime/base/parse_number.hpp", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp"] + PURE_SDK + HTTP_SDK,
     "runtime/transform/jq_worker": TRANSFORM,
     "runtime/config": CLIENT + ["runtime/transform", "runtime/transform/format"],
     "runtime/store": ["core/base", "core/client/types.hpp", "core/client/answer.hpp"],
@@ -94,7 +94,7 @@ BANNED = [
     (re.compile(r"\b(TODO|FIXME|XXX)\b(?!\(connector-author\))"), ("core", "sdk", "runtime", "connectors", "tests"), "do it, or file an issue"),
     (re.compile(r"#include <(format|print)>"), ("core", "sdk", "runtime", "connectors", "tests"), "fmt: libstdc++ 12 has neither"),
     (re.compile(r"co_await .*\(\s*\{|co_await .*\[[^\]]*\]\s*[({]"), ("core", "runtime"), "name the argument first: gcc 12 double-frees it"),
-    (re.compile(r"\b(Manager|Helper|Util)\b|\b\w+(Manager|Helper|Utils?)\b"), ("core", "sdk", "runtime", "connectors"), "name the class after its job"),
+    (re.compile(r"\b(Manager|Helper|Util)\b|(?<!pb::util::)\b\w+(Manager|Helper|Utils?)\b"), ("core", "sdk", "runtime", "connectors"), "name the class after its job"),
 ]
 LINES_MAX = 600
 COLUMNS_MAX = 140

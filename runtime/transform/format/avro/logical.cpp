@@ -9,6 +9,7 @@
 #include <cstring>
 #include <utility>
 
+#include "runtime/transform/format/exact_time.hpp"
 #include "runtime/transform/format/postgres_text.hpp"
 #include "runtime/transform/format/unscaled.hpp"
 #include "runtime/transform/format/wire.hpp"
@@ -92,69 +93,23 @@ std::int64_t ticks_per_second(const AvroType& type) {
   return ticks;
 }
 
-// Reads the parts of an ISO 8601 text from left to right.
-class TemporalText {
- public:
-  TemporalText(std::string_view text, const AvroType& type) : rest_(text), type_(type) {}
-
-  std::int64_t days() {
-    const std::chrono::year year(digits(4, 9999));
-    require(skip("-"));
-    const int month = digits(2, 12);
-    require(skip("-"));
-    const std::chrono::year_month_day date = year / month / digits(2, 31);
-    require(date.ok());
-    return std::chrono::sys_days(date).time_since_epoch().count();
-  }
-  std::int64_t ticks_of_day() {
-    std::int64_t ticks = minutes() * 60;
-    require(skip(":"));
-    ticks += digits(2, 59);
-    require(skip(".") == at_digit());
-    for (int i = 0; i < type_.scale; ++i) ticks = ticks * 10 + (at_digit() ? digits(1, 9) : 0);
-    while (at_digit()) require(skip("0"));
-    return ticks;
-  }
-  std::int64_t zone_seconds() {
-    if (skip("Zz")) return 0;
-    const int sign = rest_.starts_with('-') ? -1 : 1;
-    require(skip("+-"));
-    const int hours = digits(2, 23);
-    return sign * (hours * 60 + (skip(":") || !at_end() ? digits(2, 59) : 0)) * 60;
-  }
-  bool skip(std::string_view any_of) {
-    if (rest_.empty() || !any_of.contains(rest_.front())) return false;
-    rest_.remove_prefix(1);
-    return true;
-  }
-  void require(bool condition) const {
-    if (condition) return;
-    Arena arena;
-    throw FormatError(
-        fmt::format("expected a valid date or time with the form and precision of \"{}\"", decode_temporal(type_, 0, arena).text()));
-  }
-  [[nodiscard]] bool at_end() const { return rest_.empty(); }
-
- private:
-  [[nodiscard]] bool at_digit() const { return !rest_.empty() && rest_.front() >= '0' && rest_.front() <= '9'; }
-  int digits(int count, int max) {
-    int number = 0;
-    for (; count > 0; --count, rest_.remove_prefix(1)) {
-      require(at_digit());
-      number = number * 10 + (rest_.front() - '0');
-    }
-    require(number <= max);
-    return number;
-  }
-  std::int64_t minutes() {
-    const int hours = digits(2, 23);
-    skip(":");
-    return hours * 60 + digits(2, 59);
-  }
-
-  std::string_view rest_;
-  const AvroType& type_;
-};
+std::optional<std::int64_t> read_avro_ticks(const AvroType& type, std::string_view text) {
+  std::optional<UnixTime> time;
+  if (type.logical == AvroLogical::kDate) time = read_exact_date(text);
+  if (type.logical == AvroLogical::kTime) time = read_exact_time_of_day(text);
+  if (type.logical == AvroLogical::kTimestamp) time = read_exact_timestamp(text);
+  if (type.logical == AvroLogical::kLocalTimestamp) time = read_exact_local_timestamp(text);
+  const std::int64_t second = ticks_per_second(type);
+  const std::int64_t tick_nanoseconds = 1'000'000'000 / second;
+  if (!time || time->nanoseconds % tick_nanoseconds != 0) return std::nullopt;
+  if (type.logical == AvroLogical::kDate) return time->seconds / kDaySeconds;
+  // The earliest nanosecond timestamps fit, although the start of their second does not.
+  const std::int64_t borrowed = time->seconds < 0 ? 1 : 0;
+  std::int64_t ticks = 0;
+  if (__builtin_mul_overflow(time->seconds + borrowed, second, &ticks)) return std::nullopt;
+  if (__builtin_add_overflow(ticks, time->nanoseconds / tick_nanoseconds - borrowed * second, &ticks)) return std::nullopt;
+  return ticks;
+}
 
 }  // namespace
 
@@ -203,22 +158,10 @@ Value decode_temporal(const AvroType& type, std::int64_t number, Arena& arena) {
 }
 
 std::int64_t encode_temporal(const AvroType& type, std::string_view text) {
-  TemporalText parts(text, type);
-  std::int64_t number = type.logical == AvroLogical::kTime ? parts.ticks_of_day() : parts.days();
-  if (type.logical == AvroLogical::kTimestamp || type.logical == AvroLogical::kLocalTimestamp) {
-    parts.require(parts.skip("Tt "));
-    const std::int64_t day = kDaySeconds * ticks_per_second(type);
-    std::int64_t ticks = parts.ticks_of_day();
-    if (type.logical == AvroLogical::kTimestamp) ticks -= parts.zone_seconds() * ticks_per_second(type);
-    // The earliest nanosecond timestamps fit, although their midnight does not.
-    if (number < 0) {
-      ++number;
-      ticks -= day;
-    }
-    parts.require(!__builtin_mul_overflow(number, day, &number) && !__builtin_add_overflow(number, ticks, &number));
-  }
-  parts.require(parts.at_end());
-  return number;
+  if (const std::optional<std::int64_t> ticks = read_avro_ticks(type, text)) return *ticks;
+  Arena arena;
+  throw FormatError(
+      fmt::format("expected a valid date or time with the form and precision of \"{}\"", decode_temporal(type, 0, arena).text()));
 }
 
 }  // namespace sluice::format

@@ -23,12 +23,8 @@ void validate_avro_name(std::string_view name, std::string_view what) {
 }
 
 void validate_named_type(const AvroType& type) {
-  std::string_view rest = type.full_name;
-  for (; rest.contains('.'); rest.remove_prefix(rest.find('.') + 1)) {
-    // A leading dot selects the null namespace.
-    if (rest.size() < type.full_name.size() || rest.front() != '.') validate_avro_name(rest.substr(0, rest.find('.')), "namespace");
-  }
-  validate_avro_name(rest, "name");
+  // Namespaces are not checked: the Java library long accepted hyphens in them, so they are in wide use.
+  validate_avro_name(type.name, "name");
   for (const std::string_view symbol : type.symbols) validate_avro_name(symbol, "symbol");
   if (type.default_symbol != nullptr && (!type.default_symbol->is(Kind::kString) || !type.index.contains(type.default_symbol->text())))
     throw FormatError(fmt::format("the default {} is not one of the symbols", to_json(*type.default_symbol)));
