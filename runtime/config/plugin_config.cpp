@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/config/plugin_config.hpp"
 
+#include <array>
+#include <charconv>
 #include <cmath>
 #include <set>
 
@@ -23,34 +25,54 @@ namespace json = boost::json;
 
 constexpr std::size_t kViolationBytesMax = 300;
 
+// The shortest digits that read back the same, as in 19.99. Boost.JSON would write 1.999E1.
+std::string float_text(double number) {
+  std::array<char, 64> buffer{};
+  const bool plain = number == 0 || (std::abs(number) >= 1e-7 && std::abs(number) < 1e21);
+  const auto style = plain ? std::chars_format::fixed : std::chars_format::scientific;
+  const std::string text(buffer.data(), std::to_chars(buffer.data(), buffer.data() + buffer.size(), number, style).ptr);
+  return plain && !text.contains('.') ? text + ".0" : text;
+}
+
 class JsonWriter {
  public:
   JsonWriter(PluginConfig& out, std::vector<Finding>& findings) : out_(out), findings_(findings) {}
 
-  json::value write(const Tree& tree, const std::string& pointer) {
+  void write(const Tree& tree, const std::string& pointer) {
     out_.origins.emplace(pointer, tree.origin);
+    std::string& text = out_.json;
     if (const auto* table = tree.get<Tree::Table>()) {
-      json::object object;
-      for (const TreeMember& member : *table) object.emplace(member.key, write(member.value, child_pointer(pointer, member.key)));
-      return object;
+      text += '{';
+      for (const TreeMember& member : *table) {
+        text.append(&member == &table->front() ? "" : ",").append(json::serialize(json::string(member.key))).append(":");
+        write(member.value, child_pointer(pointer, member.key));
+      }
+      text += '}';
+    } else if (const auto* items = tree.get<Tree::Array>()) {
+      text += '[';
+      for (std::size_t i = 0; i < items->size(); ++i) {
+        if (i > 0) text += ',';
+        write((*items)[i], fmt::format("{}/{}", pointer, i));
+      }
+      text += ']';
+    } else {
+      text += scalar_text(tree, pointer);
     }
-    if (const auto* items = tree.get<Tree::Array>()) {
-      json::array array;
-      for (std::size_t i = 0; i < items->size(); ++i) array.push_back(write((*items)[i], fmt::format("{}/{}", pointer, i)));
-      return array;
-    }
-    if (const auto* flag = tree.get<bool>()) return *flag;
-    if (const auto* integer = tree.get<std::int64_t>()) return *integer;
-    if (const auto* number = tree.get<double>()) {
-      if (std::isfinite(*number)) return *number;
-      findings_.push_back(
-          error_at(tree.origin, fmt::format("`{}` is not finite; inf and nan cannot be given to a plugin", pointer_path(pointer))));
-      return nullptr;
-    }
-    return json::string(std::get<std::string>(tree.value));
   }
 
  private:
+  std::string scalar_text(const Tree& tree, const std::string& pointer) {
+    if (const auto* flag = tree.get<bool>()) return *flag ? "true" : "false";
+    if (const auto* integer = tree.get<std::int64_t>()) return std::to_string(*integer);
+    if (const auto* number = tree.get<double>()) {
+      if (std::isfinite(*number)) return float_text(*number);
+      findings_.push_back(
+          error_at(tree.origin, fmt::format("`{}` is not finite; inf and nan cannot be given to a plugin", pointer_path(pointer))));
+      return "null";
+    }
+    return json::serialize(json::string(std::get<std::string>(tree.value)));
+  }
+
   PluginConfig& out_;
   std::vector<Finding>& findings_;
 };
@@ -76,7 +98,8 @@ std::string pointer_path(std::string_view pointer) {
 
 PluginConfig to_plugin_config(const Tree& tree, std::vector<Finding>& findings) {
   PluginConfig out;
-  out.json = json::serialize(JsonWriter(out, findings).write(tree, ""));
+  out.json.clear();
+  JsonWriter(out, findings).write(tree, "");
   return out;
 }
 
