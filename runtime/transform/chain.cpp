@@ -6,10 +6,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
+#include <sluice/utf8.hpp>
 
 #include "core/base/checksum.hpp"
+#include "core/base/clock.hpp"
 #include "core/entry/limits.hpp"
+#include "runtime/transform/changes/change_records.hpp"
+#include "runtime/transform/changes/unchanged.hpp"
 #include "runtime/transform/json.hpp"
 #include "runtime/transform/plan.hpp"
 
@@ -26,21 +29,8 @@ std::size_t stored_bytes(const RecordView& record) {
   return record.key.value_or(Bytes()).size() + record.payload.value_or(Bytes()).size() + record.headers.encoded().size();
 }
 
-// connectors/lib/cdc/README.md describes both kinds of record.
-bool is_change_marker(const RecordView& record) {
-  return !record.payload && record.headers.find("sluice.marker");
-}
-
-bool is_change_part(const RecordView& record) {
-  return record.format == SLUICE_FORMAT_RAW && record.headers.find("sluice.part") && record.headers.find("sluice.table");
-}
-
-bool is_last_change_part(const RecordView& record) {
-  if (!is_change_part(record)) return false;
-  const std::string_view part = as_text(*record.headers.find("sluice.part"));
-  std::uint64_t index = 0;
-  std::from_chars(part.data(), part.data() + part.size(), index);
-  return part == fmt::format("{} {}", index, index + 1);
+bool is_blank(const RecordView& record) {
+  return record.payload && as_text(*record.payload).find_first_not_of(" \t\r\n") == std::string_view::npos;
 }
 
 // An unset id stays unset.
@@ -57,12 +47,14 @@ class PlannedChain final : public Chain {
   void run(std::span<const RecordView> records, const RunOptions& options, const Receiver& receive) override {
     options_ = options;
     plan_.for_each_codec(&Codec::start_batch);
+    now_ = system_clock().wall();
     std::size_t alone_until = 0;
     for (std::size_t start = 0; start < records.size();) {
       const std::size_t count_max = start < alone_until ? 1 : std::min(kChunkRecords, records.size() - start);
       std::size_t count = 0;
       for (std::size_t bytes = 0; count < count_max && bytes < kChunkBytes; ++count) bytes += stored_bytes(records[start + count]);
       chunk_ = records.subspan(start, count);
+      chunk_start_ = start;
       if (transform_chunk()) {
         deliver_chunk(start, receive);
         start += count;
@@ -75,19 +67,27 @@ class PlannedChain final : public Chain {
 
   [[nodiscard]] bool routes() const override { return plan_.routes; }
 
+  std::vector<FieldReport> take_field_reports() override {
+    std::vector<FieldReport> reports;
+    for (const Stage& stage : plan_.stages) stage.take_field_reports(reports);
+    return reports;
+  }
+
   void cancel() override {
     plan_.for_each_codec(&Codec::cancel);
     for (const Stage& stage : plan_.stages) stage.step->cancel();
   }
 
  private:
-  Transformed& result_of(const Event& event) { return results_[static_cast<std::size_t>(event.source - chunk_.data())]; }
+  [[nodiscard]] std::size_t index_of(const Event& event) const { return static_cast<std::size_t>(event.source - chunk_.data()); }
+  Transformed& result_of(const Event& event) { return results_[index_of(event)]; }
 
   // Returns false if several records together exceed a limit. The caller then runs each alone, so that a record's result never
   // depends on its neighbours.
   bool transform_chunk() {
     results_.clear();
     results_.resize(chunk_.size());
+    unchanged_.assign(chunk_.size(), {});
     events_.clear();
     emptied_.clear();
     for (const RecordView& record : chunk_) {
@@ -99,11 +99,15 @@ class PlannedChain final : public Chain {
       if (!apply(stage)) return false;
       trace(stage.name);
     }
+    for (Event& event : events_) {
+      if (event.modified) unchanged_[index_of(event)].update(event.value, arena_);
+    }
     return true;
   }
 
   void decode(const RecordView& record) {
     Event event{.source = &record, .source_topic = options_.topic, .tombstone = !record.payload, .builtin_input = plan_.builtin_input};
+    event.read_at = options_.stored_at.empty() ? now_ : options_.stored_at[chunk_start_ + index_of(event)];
     if (!plan_.is_identity && is_last_change_part(record)) {
       // It goes on without its content, so that a mirror holds the table instead of missing the row.
       emptied_.push_back(&record);
@@ -118,6 +122,7 @@ class PlannedChain final : public Chain {
       const auto value = plan_.decoder->decode(record, arena_);
       if (!value) result_of(event).failure = Failure{"input_format", value.error()};
       if (!value || !*value) return;
+      unchanged_[index_of(event)].read(**value, arena_);
       event.value = **value;
       event.tombstone = event.value.is(Kind::kNull) && plan_.decoder->null_is_tombstone();
     }
@@ -129,42 +134,26 @@ class PlannedChain final : public Chain {
   }
 
   bool apply(const Stage& stage) {
+    selections_.clear();
     selected_.clear();
     for (Event& event : events_) {
-      if (stage.markers != MarkerRule::kRoute && is_change_marker(*event.source)) continue;
-      if (!stage.when || (!arena_.over_limit() && stage.when->holds(event, arena_))) selected_.push_back(&event);
+      if (selections_.emplace_back(stage.selects(event, arena_)).value_or(false)) selected_.push_back(&event);
     }
     stage.step->prepare(selected_);
     next_.clear();
-    auto pending = selected_.begin();
-    for (Event& event : events_) {
-      const bool is_selected = pending != selected_.end() && *pending == &event;
-      if (is_selected) ++pending;
-      auto& failure = result_of(event).failure;
-      if (failure) continue;
-      if (is_change_marker(*event.source)) {
-        // A route that needs the payload leaves the marker in its topic.
-        const bool routed = is_selected && stage.step->apply(event, arena_, next_);
-        if (!routed && stage.markers != MarkerRule::kDrop) next_.push_back(event);
-        continue;
-      }
-      if (!is_selected) next_.push_back(event);
-      const auto applied = is_selected ? stage.step->apply(event, arena_, next_) : check_skipped(stage, event);
+    for (std::size_t i = 0; i < events_.size(); ++i) {
+      Event& event = events_[i];
+      Transformed& result = result_of(event);
+      if (result.failure) continue;
+      const auto applied = stage.run(event, selections_[i], arena_, next_, result.tolerated);
       const auto within_limits = check_limits();
       if (!within_limits && chunk_.size() > 1) return false;
       if (applied && within_limits) continue;
-      failure = Failure{stage.name, applied ? within_limits.error() : applied.error()};
+      result.failure = Failure{stage.name, applied ? within_limits.error() : applied.error()};
       while (!next_.empty() && next_.back().source == event.source) next_.pop_back();
     }
     events_.swap(next_);
     return true;
-  }
-
-  // Malformed JSON has no fields, so it would slip past a conditional mask.
-  Result<void> check_skipped(const Stage& stage, const Event& event) {
-    if (!stage.when) return {};
-    for (const Path& path : stage.when->payload_paths()) SLUICE_CHECK(path.check_payload(event, arena_));
-    return {};
   }
 
   [[nodiscard]] Result<void> check_limits() const {
@@ -207,6 +196,8 @@ class PlannedChain final : public Chain {
         record.payload = Bytes();
       }
       if (!result.failure) result.outputs = outputs_;
+      // A blank line has nothing to parse and nothing to lose.
+      if (result.failure && result.failure->error.is(Errc::kDecode) && plan_.builtin_input && is_blank(chunk_[i])) result.failure.reset();
       receive(start + i, result);
       output_arena_.reset();
     }
@@ -233,7 +224,7 @@ class PlannedChain final : public Chain {
       record.schema_id = label.schema_id;
     } else if (event.value.is_container() && !plan_.is_identity) {
       if (as_text(*record.payload).starts_with("\xEF\xBB\xBF")) record.payload = record.payload->subspan(3);
-      record.format = SLUICE_FORMAT_JSON;
+      if (record.format != SLUICE_FORMAT_JSON && is_utf8(as_text(*record.payload))) record.format = SLUICE_FORMAT_JSON;
     }
     const std::size_t bytes = stored_bytes(record);
     if (bytes > entry::kRecordBytesMax) {
@@ -248,12 +239,16 @@ class PlannedChain final : public Chain {
 
   Plan plan_;
   RunOptions options_;
+  TimestampUs now_;
   std::span<const RecordView> chunk_;
+  std::size_t chunk_start_ = 0;
   Arena arena_;         // reset after each chunk
   Arena output_arena_;  // reset after each record
   Events events_;       // in the order of their source records
   Events next_;
+  std::vector<Result<bool>> selections_;  // one per event
   std::vector<Event*> selected_;
+  std::vector<UnchangedList> unchanged_;  // one per record
   std::vector<const RecordView*> emptied_;
   std::vector<Transformed> results_;
   std::vector<Output> outputs_;

@@ -31,6 +31,23 @@ struct Failure {
   Error error;       // kind kRetry: run the record again later; otherwise apply the failure policy
 };
 
+// A failure that the step's `on_error` absorbed.
+struct ToleratedFailure {
+  std::string step;
+  Error error;
+  bool dropped = false;  // otherwise the record went on without this step
+};
+
+// What a step has seen of one of its fields since the last report.
+struct FieldReport {
+  std::string step{};
+  std::string path{};
+  bool found = false;  // if so, this is the last report on the field
+  std::uint64_t misses = 0;
+  std::string similar{};  // the path of a field that the user may have meant, or empty
+  bool hides = false;     // the step hides sensitive data
+};
+
 // The records after one step, for preview.
 struct StepTrace {
   std::string step{};
@@ -42,11 +59,14 @@ struct Transformed {
   std::span<const Output> outputs{};
   std::optional<Failure> failure{};
   std::vector<StepTrace> trace{};
+  std::vector<ToleratedFailure> tolerated{};  // at most one per step
 };
 
 struct RunOptions {
   std::string_view topic{};
   bool trace = false;
+  // When the log stored each record. It is the $timestamp of a record without an origin time. If empty, the current time is.
+  std::span<const TimestampUs> stored_at{};
 };
 
 // One thread uses a chain at a time; make one per worker.
@@ -65,6 +85,8 @@ class Chain {
   virtual void run(std::span<const RecordView> records, const RunOptions& options, const Receiver& receive) = 0;
   // True if a step can change the topic.
   [[nodiscard]] virtual bool routes() const = 0;
+  // The fields that steps found for the first time since the last call, and those that they have only missed so far.
+  [[nodiscard]] virtual std::vector<FieldReport> take_field_reports() = 0;
   // Makes the running jq step or registry request and all later ones fail with a kRetry error. [any thread]
   virtual void cancel() = 0;
 };

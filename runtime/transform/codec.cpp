@@ -11,11 +11,16 @@
 namespace sluice::transform {
 namespace {
 
+Result<std::optional<Value>> decode_json(const RecordView& record, Arena& arena) {
+  SLUICE_TRY(const Value value, parse_json(as_text(*record.payload), arena));
+  return value;
+}
+
 class JsonCodec final : public Codec {
  public:
   Result<std::optional<Value>> decode(const RecordView& record, Arena& arena) override {
-    SLUICE_TRY(const Value value, parse_json(as_text(*record.payload), arena));
-    return value;
+    if (!is_utf8(as_text(*record.payload))) return fail(Errc::kDecode, "invalid JSON: the text is not UTF-8");
+    return decode_json(record, arena);
   }
   Result<FormatLabel> encode(const Value& value, std::string& out) override {
     SLUICE_CHECK(write_json(value, out));
@@ -54,11 +59,11 @@ class TextCodec final : public Codec {
 class AutoCodec final : public Codec {
  public:
   Result<std::optional<Value>> decode(const RecordView& record, Arena& arena) override {
-    if (record.format == SLUICE_FORMAT_JSON) return JsonCodec().decode(record, arena);
+    if (record.format == SLUICE_FORMAT_JSON) return decode_json(record, arena);
     const std::string_view text = as_text(*record.payload);
     const std::size_t start = text.find_first_not_of(" \t\r\n\xEF\xBB\xBF");
     if (start != std::string_view::npos && (text[start] == '{' || text[start] == '[')) {
-      auto value = JsonCodec().decode(record, arena);
+      auto value = decode_json(record, arena);
       if (value || value.error().is(Errc::kLimit)) return value;
     }
     return is_utf8(text) ? Value::string(text) : Value::bytes(text);

@@ -4,23 +4,43 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
-#include "runtime/transform/decimal.hpp"
-#include "runtime/transform/json.hpp"
+#include "runtime/transform/changes/unchanged.hpp"
+#include "runtime/transform/fields/comparison.hpp"
 #include "runtime/transform/pattern.hpp"
 
 namespace sluice::transform {
 namespace {
 
-// A missing field is tested as null.
-using ValueTest = std::function<bool(const Value&)>;
+// What a test reads. A missing field is tested as null.
+struct Subject {
+  Value value{};
+  std::optional<std::string_view> line{};  // the payload as text, if the path is `.` and the payload was decoded from JSON
+};
+using ValueTest = std::function<Result<bool>(const Subject&, Arena&)>;
+using TextTest = std::function<bool(std::string_view)>;
 
-// The operand's type decides how to compare. Parsers and headers yield strings, so "500" matches the number 500.
-std::partial_ordering compare_with(const Value& value, const Value& operand) {
-  if (value.is_container() || value.is(Kind::kNull)) return std::partial_ordering::unordered;
-  if (!operand.is(Kind::kNumber)) return value.text() <=> operand.text();
-  if (!is_json_number(value.text())) return std::partial_ordering::unordered;
-  return Decimal::parse(value.text()) <=> Decimal::parse(operand.text());
+// Returns `decisive` as soon as one test gives it. Otherwise an error of one test is the result.
+template <typename Tests, typename Run>
+Result<bool> combine_tests(const Tests& tests, bool decisive, const Run& run) {
+  Result<bool> combined = !decisive;
+  for (const auto& test : tests) {
+    Result<bool> result = run(test);
+    if (result && *result == decisive) return decisive;
+    if (!result && combined) combined = std::move(result);
+  }
+  return combined;
+}
+
+// An object is tested as JSON text, and an array item by item.
+Result<bool> test_text(const TextTest& test, const Subject& subject, Arena& arena) {
+  if (subject.line && test(*subject.line)) return true;
+  if (subject.value.is(Kind::kArray))
+    return combine_tests(subject.value.items(), true, [&](const Value& item) { return test_text(test, {item}, arena); });
+  if (subject.line || subject.value.is(Kind::kNull)) return false;
+  SLUICE_TRY(const auto text, to_text(subject.value, arena));
+  return test(text);
 }
 
 void check_operand(Options& options, std::string_view key, const Value& operand) {
@@ -29,41 +49,96 @@ void check_operand(Options& options, std::string_view key, const Value& operand)
   }
 }
 
-std::vector<ValueTest> read_value_tests(Options& options) {
-  std::vector<ValueTest> tests;
-  const auto add = [&](std::string_view key, auto test) {
-    const Value* const operand = options.find(key);
-    if (operand == nullptr) return;
-    check_operand(options, key, *operand);
-    tests.emplace_back([test, operand](const Value& value) { return test(value, *operand); });
+const Value* read_operand(Options& options, std::string_view key) {
+  const Value* const operand = options.find(key);
+  if (operand != nullptr) check_operand(options, key, *operand);
+  return operand;
+}
+
+void add_comparisons(Options& options, std::vector<ValueTest>& tests) {
+  const auto add_equality = [&](std::span<const Value> constants, bool wanted) {
+    tests.emplace_back([operands = std::vector<Operand>(constants.begin(), constants.end()), wanted](const Subject& subject, Arena&) {
+      const Value value = subject.line ? Value::string(*subject.line) : subject.value;
+      return std::ranges::any_of(operands, [&](const Operand& operand) { return operand.equals(value); }) == wanted;
+    });
   };
-  const auto equal = [](Value a, Value b) { return std::is_eq(compare_with(a, b)); };
-  add("equals", equal);
-  add("not_equals", std::not_fn(equal));
-  add("greater_than", [](Value a, Value b) { return std::is_gt(compare_with(a, b)); });
-  add("at_least", [](Value a, Value b) { return std::is_gteq(compare_with(a, b)); });
-  add("less_than", [](Value a, Value b) { return std::is_lt(compare_with(a, b)); });
-  add("at_most", [](Value a, Value b) { return std::is_lteq(compare_with(a, b)); });
-  add("starts_with", [](Value a, Value b) { return a.text().starts_with(b.text()); });
-  add("ends_with", [](Value a, Value b) { return a.text().ends_with(b.text()); });
-  add("contains", [equal](Value a, Value b) {
-    return a.text().contains(b.text()) || std::ranges::any_of(a.items(), [&](Value item) { return equal(item, b); });
-  });
+  if (const Value* const constant = read_operand(options, "equals")) add_equality({constant, 1}, true);
+  if (const Value* const constant = read_operand(options, "not_equals")) add_equality({constant, 1}, false);
   if (const Value* const list = options.find("in")) {
     if (list->items().empty()) options.reject("in", "\"in\" must list at least one value");
     for (const Value& item : list->items()) check_operand(options, "in", item);
-    tests.emplace_back([list, equal](Value value) { return std::ranges::any_of(list->items(), std::bind_front(equal, value)); });
+    add_equality(list->items(), true);
   }
-  if (options.find("matches") != nullptr) {
-    tests.emplace_back([pattern = read_pattern(options, "matches")](Value value) {
-      return !value.is_container() && !value.is(Kind::kNull) && RE2::PartialMatch(for_re2(value.text()), *pattern);
+  const auto add_order = [&](std::string_view key, auto accepts) {
+    const Value* const constant = read_operand(options, key);
+    if (constant == nullptr) return;
+    tests.emplace_back([operand = Operand(*constant), accepts](const Subject& subject, Arena&) -> Result<bool> {
+      SLUICE_TRY(const auto order, operand.order(subject.value));
+      return accepts(order);
+    });
+  };
+  add_order("greater_than", [](std::partial_ordering order) { return std::is_gt(order); });
+  add_order("at_least", [](std::partial_ordering order) { return std::is_gteq(order); });
+  add_order("less_than", [](std::partial_ordering order) { return std::is_lt(order); });
+  add_order("at_most", [](std::partial_ordering order) { return std::is_lteq(order); });
+}
+
+void add_text_tests(Options& options, std::vector<ValueTest>& tests) {
+  const auto add = [&](TextTest test) { tests.emplace_back(std::bind_front(test_text, std::move(test))); };
+  if (const Value* const part = read_operand(options, "starts_with"))
+    add([part](std::string_view text) { return text.starts_with(part->text()); });
+  if (const Value* const part = read_operand(options, "ends_with"))
+    add([part](std::string_view text) { return text.ends_with(part->text()); });
+  if (const Value* const part = read_operand(options, "contains")) {
+    const TextTest has_part = [part](std::string_view text) { return text.contains(part->text()); };
+    tests.emplace_back([part, has_part, operand = Operand(*part)](const Subject& subject, Arena& arena) -> Result<bool> {
+      if (!subject.value.is(Kind::kArray)) return test_text(has_part, subject, arena);
+      if (subject.line && part->is(Kind::kString) && has_part(*subject.line)) return true;
+      return std::ranges::any_of(subject.value.items(), [&](const Value& item) { return operand.equals(item); });
     });
   }
-  if (options.find("exists") != nullptr) {
-    tests.emplace_back([wanted = options.flag("exists")](Value value) { return value.is(Kind::kNull) != wanted; });
+  if (options.find("matches") != nullptr) {
+    add([pattern = read_pattern(options, "matches")](std::string_view text) {
+      std::string scratch;
+      return RE2::PartialMatch(for_re2(matchable(text, scratch)), *pattern);
+    });
   }
-  return tests;
 }
+
+// True if the tests ask for the placeholder of an unchanged TOAST value.
+bool names_placeholder(Options& options) {
+  return std::ranges::any_of(std::array{"equals", "not_equals", "starts_with", "contains", "matches"},
+                             [&](const char* key) { return options.text(key).contains("debezium") || is_unchanged(options.get(key)); });
+}
+
+struct FieldTest {
+  Path path;
+  std::vector<ValueTest> tests;
+  bool reads_value;  // false if `exists` is the only test
+  std::shared_ptr<const bool> accepts_unchanged;
+
+  // Holds if all tests hold for one of the path's matches.
+  Result<bool> operator()(Event& event, Arena& arena) const {
+    std::vector<Value> values;
+    SLUICE_CHECK(path.read(event, arena, [&](Value& value) -> Result<void> {
+      values.push_back(value);
+      return {};
+    }));
+    if (values.empty()) values.emplace_back();
+    auto holds = combine_tests(values, true, [&](const Value& value) { return test(value, event, arena); });
+    if (holds || !holds.error().is(Errc::kDecode)) return holds;
+    return fail(Errc::kDecode, fmt::format("cannot test '{}': {}", path.text(), holds.error().message()));
+  }
+
+  Result<bool> test(const Value& value, const Event& event, Arena& arena) const {
+    if (reads_value && !*accepts_unchanged && is_unchanged(value)) return fail(Errc::kDecode, std::string(kUnchangedHint));
+    Subject subject{value};
+    if (reads_value && path.is_payload() && value.is_container()) {
+      SLUICE_TRY(subject.line, event.payload_text(arena));
+    }
+    return combine_tests(tests, false, [&](const ValueTest& one) { return one(subject, arena); });
+  }
+};
 
 }  // namespace
 
@@ -75,17 +150,28 @@ std::optional<Condition> Condition::read(Options& options, std::string_view key)
   return condition;
 }
 
+Result<void> Condition::check_payload(Event& event, Arena& arena) const {
+  for (const Path& path : payload_paths_) SLUICE_CHECK(path.check_payload(event, arena));
+  return {};
+}
+
 Condition::Test Condition::compile_field(Options& options) {
-  auto tests = read_value_tests(options);
+  std::vector<ValueTest> tests;
+  add_comparisons(options, tests);
+  add_text_tests(options, tests);
+  const bool reads_value = !tests.empty();
+  if (options.find("exists") != nullptr) {
+    tests.emplace_back(
+        [wanted = options.flag("exists")](const Subject& subject, Arena&) { return subject.value.is(Kind::kNull) != wanted; });
+  }
   if (options.find("field") == nullptr && tests.empty()) return {};
   if (options.find("field") == nullptr) options.reject("field", R"(the key "field" is required)");
-  Path path(options.text("field"), options, "field");
+  Path path(options.text("field"), options, "field", Path::Matches::kMany);
   if (tests.empty()) options.reject("equals", "the condition needs a test, such as equals, matches or exists");
+  if (options.find("exists") != nullptr) path.allow_missing();
   if (path.in_payload()) payload_paths_.push_back(path);
-  return [path = std::move(path), tests = std::move(tests)](Event& event, Arena& arena) {
-    const Value* const value = path.find(event, arena);
-    return std::ranges::all_of(tests, [value](const ValueTest& test) { return test(value != nullptr ? *value : Value()); });
-  };
+  return FieldTest{std::move(path), std::move(tests), reads_value,
+                   names_placeholder(options) ? std::make_shared<bool>(true) : accepts_unchanged_};
 }
 
 Condition::Test Condition::compile_list(Options& options, std::string_view key) {
@@ -95,8 +181,7 @@ Condition::Test Condition::compile_list(Options& options, std::string_view key) 
   for (const Value& item : list->items()) tests.push_back(compile(item, fmt::format("{}/{}", options.pointer(key), tests.size()), options));
   if (tests.empty()) options.reject(key, fmt::format("\"{}\" must list at least one condition", key));
   return [tests = std::move(tests), any = key == "any"](Event& event, Arena& arena) {
-    const auto passes = [&](const Test& test) { return test(event, arena); };
-    return any ? std::ranges::any_of(tests, passes) : std::ranges::all_of(tests, passes);
+    return combine_tests(tests, any, [&](const Test& test) { return test(event, arena); });
   };
 }
 
@@ -115,14 +200,20 @@ Condition::Test Condition::compile(const Value& table, const std::string& pointe
   options.declare(kConditionKeys);
   std::vector<Test> tests{compile_field(options), compile_list(options, "all"), compile_list(options, "any")};
   std::erase(tests, nullptr);
-  if (const Value* const inner = options.find("not")) tests.emplace_back(std::not_fn(compile(*inner, options.pointer("not"), options)));
+  if (const Value* const inner = options.find("not")) {
+    tests.emplace_back([test = compile(*inner, options.pointer("not"), options)](Event& event, Arena& arena) -> Result<bool> {
+      SLUICE_TRY(const bool holds, test(event, arena));
+      return !holds;
+    });
+  }
   if (options.find("tombstone") != nullptr) {
     tests_tombstone_ = true;
     tests.emplace_back([wanted = options.flag("tombstone")](Event& event, Arena&) { return event.tombstone == wanted; });
   }
   if (const auto finished = options.finish(); !finished) parent.reject(finished.error());
+  std::ranges::copy(options.watches(), std::back_inserter(parent.watches()));
   return [tests = std::move(tests)](Event& event, Arena& arena) {
-    return std::ranges::all_of(tests, [&](const Test& test) { return test(event, arena); });
+    return combine_tests(tests, false, [&](const Test& test) { return test(event, arena); });
   };
 }
 

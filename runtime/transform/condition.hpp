@@ -11,13 +11,18 @@ class Condition {
   // Empty if `key` is absent.
   [[nodiscard]] static std::optional<Condition> read(Options& options, std::string_view key);
 
-  [[nodiscard]] bool holds(Event& event, Arena& arena) const { return test_(event, arena); }
+  // Fails if the record does not decide the condition, for example because it tests an unchanged TOAST value.
+  [[nodiscard]] Result<bool> evaluate(Event& event, Arena& arena) const { return test_(event, arena); }
+  // Fails if the condition names a field but the payload has no fields.
+  [[nodiscard]] Result<void> check_payload(Event& event, Arena& arena) const;
+  // Makes evaluate() test the placeholder of an unchanged TOAST value as it is.
+  void accept_unchanged() { *accepts_unchanged_ = true; }
   // The payload paths that the condition reads.
   [[nodiscard]] const std::vector<Path>& payload_paths() const { return payload_paths_; }
   [[nodiscard]] bool tests_tombstone() const { return tests_tombstone_; }
 
  private:
-  using Test = std::function<bool(Event&, Arena&)>;
+  using Test = std::function<Result<bool>(Event&, Arena&)>;
 
   Test compile(const Value& table, const std::string& pointer, Options& parent);
   Test compile_list(Options& options, std::string_view key);
@@ -25,6 +30,7 @@ class Condition {
 
   Test test_;
   std::vector<Path> payload_paths_;
+  std::shared_ptr<bool> accepts_unchanged_ = std::make_shared<bool>(false);  // shared with the tests
   bool tests_tombstone_ = false;
 };
 

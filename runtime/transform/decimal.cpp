@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "runtime/transform/json.hpp"
+
 namespace sluice::transform {
 
 Decimal Decimal::parse(std::string_view literal) {
@@ -36,6 +38,19 @@ std::strong_ordering Decimal::operator<=>(const Decimal& other) const {
   auto order = exponent + std::ssize(digits) <=> other.exponent + std::ssize(other.digits);
   if (std::is_eq(order)) order = digits <=> other.digits;
   return negative ? 0 <=> order : order;
+}
+
+std::optional<std::string> normalize_number(std::string_view text) {
+  text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
+  text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
+  std::string number = text.starts_with('-') ? "-" : "";
+  if (text.starts_with('-') || text.starts_with('+')) text.remove_prefix(1);
+  while (text.size() > 1 && text[0] == '0' && text[1] >= '0' && text[1] <= '9') text.remove_prefix(1);
+  if (text.starts_with('.')) number += '0';
+  number += text;
+  std::ranges::replace(number, 'E', 'e');
+  if (text.starts_with('-') || !is_json_number(number)) return std::nullopt;
+  return number;
 }
 
 }  // namespace sluice::transform

@@ -25,4 +25,7 @@ struct Decimal {
   std::strong_ordering operator<=>(const Decimal& other) const;
 };
 
+// The JSON form of a number that may have white space around it, a plus sign, leading zeros or no digit before its point.
+[[nodiscard]] std::optional<std::string> normalize_number(std::string_view text);
+
 }  // namespace sluice::transform

@@ -33,14 +33,24 @@ Value& Event::metadata(Arena& arena) {
   loaded_metadata = Value::object();
   loaded_metadata.append(arena, "key", source->key ? string_or_bytes(as_text(*source->key)) : Value());
   loaded_metadata.append(arena, "headers", headers);
-  loaded_metadata.append(arena, "timestamp", Value::integer(arena, source->origin_timestamp.value()));
+  const TimestampUs time = source->origin_timestamp.value() != 0 ? source->origin_timestamp : read_at;
+  loaded_metadata.append(arena, "timestamp", Value::integer(arena, time.value()));
   loaded_metadata.append(arena, "topic", Value::string(source_topic));
   return loaded_metadata;
 }
 
+Result<std::string_view> Event::payload_text(Arena& arena) const {
+  if (!value.is_container() || modified || !builtin_input) return to_text(value, arena);
+  return as_text(*source->payload);
+}
+
 Event Event::with_value(Value payload, Arena& arena) const {
-  return {
-      .source = source, .source_topic = source_topic, .value = payload, .loaded_metadata = loaded_metadata.clone(arena), .modified = true};
+  Event copy = *this;
+  copy.value = payload;
+  copy.loaded_metadata = loaded_metadata.clone(arena);
+  copy.tombstone = false;
+  copy.modified = true;
+  return copy;
 }
 
 Result<void> Event::store_metadata(Output& output, Arena& arena) const {
@@ -56,7 +66,7 @@ Result<void> Event::store_metadata(Output& output, Arena& arena) const {
     } else if (name == "timestamp") {
       const auto time = item.to_int64();
       if (!time) return fail(Errc::kDecode, "$timestamp must be an integer in microseconds; set it with a timestamp transform");
-      output.record.origin_timestamp = TimestampUs(*time);
+      if (source->origin_timestamp.value() != 0 || *time != read_at.value()) output.record.origin_timestamp = TimestampUs(*time);
     } else if (name == "topic" && item.text() != source_topic) {
       SLUICE_CHECK(check_topic(item.text()));
       output.topic = item.text();

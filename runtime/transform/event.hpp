@@ -9,6 +9,7 @@ namespace sluice::transform {
 struct Event {
   const RecordView* source = nullptr;
   std::string_view source_topic{};
+  TimestampUs read_at{};  // stands in for a missing origin time
   Value value{};
   Value loaded_metadata{};  // null until metadata() is called
   bool tombstone = false;
@@ -17,6 +18,8 @@ struct Event {
 
   // The object {key, headers, timestamp, topic}. Header names may repeat in it.
   Value& metadata(Arena& arena);
+  // The payload as one line: as it was written if no step has changed it, otherwise as to_text() gives it.
+  [[nodiscard]] Result<std::string_view> payload_text(Arena& arena) const;
   // A copy with another payload and its own metadata.
   [[nodiscard]] Event with_value(Value payload, Arena& arena) const;
   // Writes the key, headers, timestamp and topic to `output`, which starts as a copy of the source.

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <sluice/base64.hpp>
 #include <sluice/utf8.hpp>
 
@@ -80,7 +81,7 @@ class ValueBuilder {
     for (const char c : json.substr(0, offset)) tracker.step(c);
     if (tracker.quoted || bad_hex_digit) {
       const bool cut = !bad_hex_digit && !tracker.escaped && (offset == json.size() || static_cast<unsigned char>(json[offset]) < ' ');
-      return expected(cut ? "a closing quote" : "a valid escape sequence or surrogate pair");
+      return expected(cut ? "a closing quote" : "a valid escape sequence");
     }
     // An incomplete number or word is reported at its start.
     const std::size_t start = json.substr(0, offset).find_last_not_of("0123456789+-.Eaeflnrstu") + 1;
@@ -149,13 +150,41 @@ bool write_json_value(const Value& value, std::string& out, std::size_t depth, s
   return true;
 }
 
+// The code unit of the \uXXXX escape that starts the text; 0 if there is none.
+unsigned escaped_code_unit(std::string_view text) {
+  unsigned unit = 0;
+  if (text.size() < 6 || !text.starts_with("\\u")) return 0;
+  return std::from_chars(text.data() + 2, text.data() + 6, unit, 16).ptr == text.data() + 6 ? unit : 0;
+}
+
+// Replaces lone surrogate escapes and bytes that are not UTF-8 with U+FFFD. Empty if there are none.
+std::optional<std::string> with_valid_characters(std::string_view json) {
+  std::string out;
+  std::size_t copied = 0;
+  for (std::size_t at = 0; at < json.size();) {
+    const std::string_view rest = json.substr(at);
+    const unsigned half = escaped_code_unit(rest) & 0xFC00;
+    std::size_t length = rest.starts_with("\\\\") ? 2 : utf8_character_bytes(rest);
+    if (half == 0xD800 && (escaped_code_unit(rest.substr(6)) & 0xFC00) == 0xDC00) {
+      length = 12;
+    } else if (half == 0xD800 || half == 0xDC00 || length == 0) {
+      out.append(json.substr(copied, at - copied)).append(length == 0 ? "\xEF\xBF\xBD" : "\\ufffd");
+      length = length == 0 ? 1 : 6;
+      copied = at + length;
+    }
+    at += length;
+  }
+  if (copied == 0) return std::nullopt;
+  return out.append(json.substr(copied));
+}
+
 }  // namespace
 
 Result<Value> parse_json(std::string_view text, Arena& arena) {
   ValueBuilder builder(arena);
   const auto [error, offset] = detail::read_json(text, builder);
   if (!error) return builder.root();
-  if (!is_utf8(text)) return fail(Errc::kDecode, "invalid JSON: the text is not UTF-8");
+  if (const auto repaired = with_valid_characters(text)) return parse_json(arena.copy(*repaired), arena);
   if (arena.over_limit()) return fail(Errc::kLimit, fmt::format("the decoded JSON needs more than {} MiB", kWorkBytesMax >> 20));
   if (error == boost::json::error::too_deep)
     return fail(Errc::kLimit, fmt::format("the JSON is nested more than {} levels deep", kDepthMax));

@@ -11,7 +11,7 @@
 namespace sluice::transform {
 
 // Parses one document, after an optional BOM. The result points into `text` and `arena`. A repeated field name keeps its last value.
-// Errors: Errc::kDecode, Errc::kLimit.
+// Half of a surrogate pair, and a byte in a string that is not UTF-8, become U+FFFD. Errors: Errc::kDecode, Errc::kLimit.
 [[nodiscard]] Result<Value> parse_json(std::string_view text, Arena& arena);
 // Appends compact JSON to `out`. Errors: Errc::kLimit.
 [[nodiscard]] Result<void> write_json(const Value& value, std::string& out);

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <memory>
 #include <optional>
 #include <sluice/json_pointer.hpp>
 #include <string>
@@ -14,6 +15,8 @@
 #include "runtime/transform/value.hpp"
 
 namespace sluice::transform {
+
+class FieldWatch;
 
 struct ConfigError {
   std::string pointer{};  // RFC 6901, such as "/transforms/2/program"; for a missing key, the pointer of its table
@@ -68,6 +71,9 @@ class Options {
   // Reports an invalid value, else an unknown key with the nearest known one, else a missing key.
   [[nodiscard]] Configured<void> finish() const;
 
+  // Each Path that is read from this table adds its watch.
+  [[nodiscard]] std::vector<std::shared_ptr<FieldWatch>>& watches() { return watches_; }
+
  private:
   [[nodiscard]] const config::Schema* schema_of(std::string_view key) const;
 
@@ -76,6 +82,7 @@ class Options {
   std::vector<const config::Schema*> keys_;
   std::optional<ConfigError> error_;
   std::optional<ConfigError> missing_;
+  std::vector<std::shared_ptr<FieldWatch>> watches_;
 };
 
 // `did you mean "x"?` if one of `known` is close to `name`; otherwise `use one of: ...`.

@@ -6,6 +6,9 @@
 #include <algorithm>
 
 #include "runtime/base/parse_number.hpp"
+#include "runtime/transform/changes/unchanged.hpp"
+#include "runtime/transform/fields/field_walk.hpp"
+#include "runtime/transform/fields/field_watch.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace sluice::transform {
@@ -45,50 +48,54 @@ std::optional<std::vector<Path::Segment>> parse_segments(std::string_view rest) 
   return std::nullopt;
 }
 
+// Follows the segments exactly. A path into an unchanged TOAST value ends at its placeholder.
 Value* descend(Value* value, Path::Segments segments) {
   for (const Path::Segment& segment : segments) {
+    if (is_unchanged(*value)) break;
     if (segment.type == SegmentType::kName) {
       value = value->find(segment.name);
     } else {
-      value = segment.index < value->items().size() ? &value->items()[segment.index] : nullptr;
+      value = segment.type == SegmentType::kIndex && segment.index < value->items().size() ? &value->items()[segment.index] : nullptr;
     }
     if (value == nullptr) break;
   }
   return value;
 }
 
-Result<void> visit_matches(Value& value, Path::Segments segments, const Path::Visitor& visit) {
-  if (segments.empty()) return visit(value);
+Result<void> create_field(Value& at, Path::Segments segments, Value value, Arena& arena) {
+  if (segments.empty()) {
+    at = value;
+    return {};
+  }
+  if (is_unchanged(at)) return fail(Errc::kDecode, std::string(kUnchangedHint));
+  SLUICE_TRY(auto document, parse_embedded(at, arena));
+  if (document) {
+    SLUICE_CHECK(create_field(*document, segments, value, arena));
+    return store_embedded(*document, at, arena);
+  }
   const Path::Segment& segment = segments.front();
-  if (segment.type == SegmentType::kIndex) {
-    Value* const item = descend(&value, segments.first(1));
-    return item == nullptr ? Result<void>() : visit_matches(*item, segments.subspan(1), visit);
-  }
-  const bool every = segment.type == SegmentType::kEvery;
-  for (Field& field : value.fields()) {
-    if (every || field.name == segment.name) SLUICE_CHECK(visit_matches(field.value, segments.subspan(1), visit));
-  }
-  for (Value& item : value.items()) SLUICE_CHECK(visit_matches(item, segments.subspan(every ? 1 : 0), visit));
-  return {};
+  if (Value* const child = descend(&at, segments.first(1))) return create_field(*child, segments.subspan(1), value, arena);
+  if (segment.type != SegmentType::kName) return fail(Errc::kDecode, fmt::format("there is no item {}", segment.index));
+  if (at.is(Kind::kNull)) at = Value::object();
+  if (!at.is(Kind::kObject))
+    return fail(Errc::kDecode, fmt::format("the parent of '{}' is {}, not an object", segment.name, describe(at.kind())));
+  at.append(arena, segment.name, {});
+  return create_field(at.fields().back().value, segments.subspan(1), value, arena);
 }
 
-void erase_children(Value& parent, const Path::Segment& segment) {
-  if (!parent.is_container()) return;
-  if (segment.type == SegmentType::kEvery) {
-    parent.truncate(0);
-  } else if (segment.type == SegmentType::kIndex) {
-    if (segment.index < parent.items().size()) parent.erase(segment.index);
-  } else {
-    for (Value& item : parent.items()) erase_children(item, segment);
-    for (std::size_t i = parent.fields().size(); i-- > 0;) {
-      if (parent.fields()[i].name == segment.name) parent.erase(i);
-    }
-  }
+Error path_error(std::string_view action, std::string_view path, const Error& error) {
+  return {error.is(Errc::kLimit) ? Errc::kLimit : Errc::kDecode, fmt::format("{} '{}': {}", action, path, error.message())};
+}
+
+Error name_taken(const Path& from, const Path& to) {
+  return {Errc::kDecode,
+          fmt::format("cannot rename '{}': '{}' already exists; set overwrite = true to replace it", from.text(), to.text())};
 }
 
 }  // namespace
 
-Path::Path(std::string_view text, Options& options, std::string_view key, Matches matches) : text_(text) {
+Path::Path(std::string_view text, Options& options, std::string_view key, Matches matches)
+    : text_(text), matches_(matches), watch_(options.watches().emplace_back(std::make_shared<FieldWatch>(text_))) {
   auto segments = parse_segments(text);
   if (!segments) {
     options.reject(key, fmt::format("'{}' is not a field path; write it like user.name, items[0].sku or \"dotted.name\"", text));
@@ -99,6 +106,8 @@ Path::Path(std::string_view text, Options& options, std::string_view key, Matche
   if (!in_payload() && std::ranges::count(roots, '$' + segments_.front().name) == 0) {
     options.reject(key, fmt::format("'{}' is not record metadata; {}", text, suggest('$' + segments_.front().name, roots)));
   }
+  if (starts_at("headers") && segments_.size() > 2)
+    flat_header_ = {segments_.front(), {.name = dotted_name(std::span(segments_).subspan(1))}};
   if (matches == Matches::kOne && std::ranges::count(segments_, SegmentType::kEvery, &Segment::type) > 0) {
     options.reject(key, fmt::format("'{}' must name one field here, so it cannot contain [*]", text));
   }
@@ -111,130 +120,232 @@ std::vector<Path> Path::list(Options& options) {
   return paths;
 }
 
-Result<void> Path::check_payload(const Event& event, Arena& arena) const {
-  if (event.value.is_container() || event.tombstone || !in_payload() || is_payload()) return {};
-  std::string hint = "parse it first or set input_format";
-  if (event.value.text().starts_with('{')) {
-    if (const auto json = parse_json(event.value.text(), arena); !json) hint = json.error().message();
-  }
-  return fail(Errc::kDecode, fmt::format("the payload is {}, so it has no field '{}'; {}", describe(event.value.kind()), text_, hint));
+bool Path::starts_at(std::string_view metadata) const {
+  return !in_payload() && !segments_.empty() && segments_.front().name == metadata;
 }
 
-Value& Path::writable_root(Event& event, Arena& arena) const {
-  if (!in_payload()) return event.metadata(arena);
-  event.modified = true;
-  return event.value;
+Value& Path::root(Event& event, Arena& arena) const {
+  return in_payload() ? event.value : event.metadata(arena);
+}
+
+Result<void> Path::check_root(Event& event, Arena& arena) const {
+  const bool in_key = starts_at("key") && segments_.size() > 1;
+  if (!in_key && (event.tombstone || !in_payload() || is_payload())) return {};
+  const Value* const value = in_key ? event.metadata(arena).find("key") : &event.value;
+  if (value == nullptr || value->is_container() || (in_key && value->is(Kind::kNull))) return {};
+  std::string hint = in_key ? "a key with fields is JSON" : "parse it first or set input_format";
+  if (in_key || value->text().starts_with('{')) {
+    const auto json = parse_json(value->text(), arena);
+    if (in_key && json && json->is_container() && value->is(Kind::kString)) return {};
+    if (!json && value->text().starts_with('{')) hint = json.error().message();
+  }
+  return fail(Errc::kDecode,
+              fmt::format("the {} is {}, so it has no field '{}'; {}", in_key ? "key" : "payload", describe(value->kind()), text_, hint));
+}
+
+Result<void> Path::check_payload(Event& event, Arena& arena) const {
+  SLUICE_CHECK(check_root(event, arena));
+  if (matches_ == Matches::kMany || skips(event) || descend(&root(event, arena), segments_) != nullptr) return {};
+  bool in_array = false;
+  const auto note = [&](FieldMatch& match) -> Result<void> {
+    in_array = in_array || match.in_array;
+    return {};
+  };
+  if (const auto walked = read_fields(root(event, arena), segments_, arena, note); !walked)
+    return fail(path_error("field", text_, walked.error()));
+  if (!in_array) return {};
+  return fail(Errc::kDecode, fmt::format("'{}' passes through an array but must name one field; add an index, or split the array", text_));
+}
+
+void Path::note(const WalkResult& walked, Event& event, Arena& arena) const {
+  if (walked.matches > 0) {
+    watch_->found();
+  } else if (!walked.inconclusive) {
+    watch_->missed(root(event, arena), segments_, arena);
+  }
+}
+
+WalkResult Path::locate(Event& event, Arena& arena, const Value*& found) const {
+  Value& start = root(event, arena);
+  found = descend(&start, segments_);
+  if (found != nullptr) return {.matches = 1};
+  if (!start.is_container()) return {.inconclusive = true};
+  const auto keep_first = [&](FieldMatch& match) -> Result<void> {
+    if (found == nullptr && !match.in_array) found = std::construct_at(static_cast<Value*>(arena.allocate(sizeof(Value))), match.value);
+    return {};
+  };
+  return read_fields(start, segments_, arena, keep_first).value_or(WalkResult{.inconclusive = true});
+}
+
+const Value* Path::peek(Event& event, Arena& arena) const {
+  const Value* found = nullptr;
+  if (!skips(event)) locate(event, arena, found);
+  return found;
 }
 
 const Value* Path::find(Event& event, Arena& arena) const {
-  return skips(event) ? nullptr : descend(in_payload() ? &event.value : &event.metadata(arena), segments_);
+  const Value* found = nullptr;
+  if (!skips(event)) note(locate(event, arena, found), event, arena);
+  return found;
+}
+
+Result<const Value*> Path::lookup(Event& event, Arena& arena) const {
+  const Value* const found = find(event, arena);
+  if (found == nullptr) SLUICE_CHECK(check_payload(event, arena));
+  return found;
 }
 
 Result<Value> Path::require(Event& event, Arena& arena) const {
-  if (const Value* const value = find(event, arena)) return *value;
+  if (const Value* const value = peek(event, arena)) return *value;
   SLUICE_CHECK(check_payload(event, arena));
   return fail(Errc::kDecode,
               fmt::format("the {} has no field '{}'; use `when` to skip such records", event.tombstone ? "tombstone" : "record", text_));
 }
 
-Result<void> Path::set(Event& event, Arena& arena, Value value) const {
+Result<void> Path::read(Event& event, Arena& arena, const Visitor& visit) const {
+  if (skips(event) || (in_payload() && !is_payload() && !event.value.is_container())) return {};
+  SLUICE_CHECK(check_root(event, arena));
+  const auto walked = read_fields(root(event, arena), segments_, arena, [&](FieldMatch& match) { return visit(match.value); });
+  if (!walked) return fail(path_error("field", text_, walked.error()));
+  note(*walked, event, arena);
+  return {};
+}
+
+void Path::observe(Event& event, Arena& arena) const {
+  if (!watch_->was_found()) std::ignore = read(event, arena, [](Value&) { return Result<void>(); });
+}
+
+void Path::allow_missing() const {
+  watch_->allow_missing();
+}
+
+Result<void> Path::edit(Event& event, Arena& arena, const MatchVisitor& visit) const {
   if (skips(event)) return {};
-  SLUICE_CHECK(check_payload(event, arena));
-  Value* at = &writable_root(event, arena);
-  for (const Segment& segment : segments_) {
-    if (Value* const child = descend(at, {&segment, 1})) {
-      at = child;
-      continue;
-    }
-    if (segment.type != SegmentType::kName)
-      return fail(Errc::kDecode, fmt::format("cannot set '{}': there is no item {}", text_, segment.index));
-    if (at->is(Kind::kNull)) *at = Value::object();
-    if (!at->is(Kind::kObject)) {
-      return fail(Errc::kDecode,
-                  fmt::format("cannot set '{}': the parent of '{}' is {}, not an object", text_, segment.name, describe(at->kind())));
-    }
-    at->append(arena, segment.name, {});
-    at = &at->fields().back().value;
+  SLUICE_CHECK(check_root(event, arena));
+  event.modified = event.modified || in_payload();
+  const auto walked = edit_fields(root(event, arena), segments_, arena, visit);
+  if (!walked) return fail(path_error("field", text_, walked.error()));
+  note(*walked, event, arena);
+  const Value* const headers = starts_at("key") ? event.metadata(arena).find("headers") : nullptr;
+  if (headers == nullptr) return {};
+  // The events of a key change carry the other key in a header, which must still match the edited keys.
+  for (Field& header : headers->fields()) {
+    if (header.name != "__debezium.oldkey" && header.name != "__debezium.newkey") continue;
+    Value holder = Value::object();
+    holder.append(arena, "key", header.value);
+    if (const auto edited = edit_fields(holder, segments_, arena, visit); !edited) return fail(path_error("field", text_, edited.error()));
+    header.value = holder.fields().empty() ? Value() : holder.fields()[0].value;
   }
-  *at = value;
+  return {};
+}
+
+Result<void> Path::set(Event& event, Arena& arena, Value value) const {
+  if (skips(event) || descend(&root(event, arena), segments_) != nullptr || segments_.size() < 2) return create(event, arena, value);
+  SLUICE_CHECK(check_root(event, arena));
+  bool replaced = false;
+  const auto replace_first = [&](FieldMatch& match) -> Result<void> {
+    if (!match.in_array && !std::exchange(replaced, true)) match.value = value;
+    return {};
+  };
+  event.modified = event.modified || in_payload();
+  if (const auto walked = edit_fields(root(event, arena), segments_, arena, replace_first); !walked)
+    return fail(path_error("cannot set", text_, walked.error()));
+  if (!replaced) return create(event, arena, value);
+  watch_->found();
+  return {};
+}
+
+Result<void> Path::create(Event& event, Arena& arena, Value value) const {
+  if (skips(event)) return {};
+  SLUICE_CHECK(check_root(event, arena));
+  event.modified = event.modified || in_payload();
+  watch_->found();
+  Value& start = root(event, arena);
+  Segments route = segments_;
+  if (!flat_header_.empty() && descend(&start, segments_) == nullptr) route = flat_header_;
+  if (const auto created = create_field(start, route, value, arena); !created)
+    return fail(path_error("cannot set", text_, created.error()));
   return {};
 }
 
 Result<void> Path::update(Event& event, Arena& arena, const Visitor& visit) const {
-  if (skips(event)) return {};
-  SLUICE_CHECK(check_payload(event, arena));
-  const auto visited = visit_matches(writable_root(event, arena), segments_, visit);
-  if (visited) return {};
-  return fail(visited.error().is(Errc::kLimit) ? Errc::kLimit : Errc::kDecode,
-              fmt::format("field '{}': {}", text_, visited.error().message()));
+  return edit(event, arena, [&](FieldMatch& match) { return is_unchanged(match.value) ? Result<void>() : visit(match.value); });
+}
+
+Result<void> Path::convert_to(const Path& target, Event& event, Arena& arena, const Visitor& convert) const {
+  const auto unless_null = [&](Value& value) { return value.is(Kind::kNull) ? Result<void>() : convert(value); };
+  if (target.text_ == text_) return update(event, arena, unless_null);
+  SLUICE_TRY(const Value* const found, lookup(event, arena));
+  if (found == nullptr || found->is(Kind::kNull)) return {};
+  Value value = found->clone(arena);
+  if (const auto converted = is_unchanged(value) ? Result<void>() : convert(value); !converted)
+    return fail(path_error("field", text_, converted.error()));
+  if (value.is(Kind::kNull) && target.starts_at("timestamp")) return {};
+  return target.set(event, arena, value);
 }
 
 Result<void> Path::erase(Event& event, Arena& arena) const {
-  SLUICE_CHECK(check_payload(event, arena));
-  Value& root = writable_root(event, arena);
-  if (is_payload()) {
-    root = Value::object();
-    return {};
-  }
-  return visit_matches(root, segments().first(segments_.size() - 1), [this](Value& parent) -> Result<void> {
-    erase_children(parent, segments_.back());
+  return edit(event, arena, [](FieldMatch& match) -> Result<void> {
+    match.remove = true;
+    if (match.parent == nullptr) match.value = Value::object();
     return {};
   });
 }
 
-Result<void> Path::move_to(const Path& target, Event& event, Arena& arena) const {
-  const Value* const found = find(event, arena);
-  if (found == nullptr || target.skips(event)) return check_payload(event, arena);
+bool Path::is_sibling_of(const Path& other) const {
   const auto named = [](const Path& path) {
-    return path.in_payload() && !path.is_payload() && path.segments_.back().type == SegmentType::kName;
+    const bool has_parent = path.in_payload() ? !path.is_payload() : path.starts_at("key") && path.segments_.size() > 1;
+    return has_parent && path.segments_.back().type == SegmentType::kName;
   };
   const auto parent = [](const Path& path) { return path.segments().first(path.segments_.size() - 1); };
-  if (named(*this) && named(target) && std::ranges::equal(parent(*this), parent(target)) && target.find(event, arena) == nullptr) {
-    for (Field& field : descend(&writable_root(event, arena), parent(*this))->fields()) {
-      if (&field.value == found) field.name = target.segments_.back().name;
+  return named(*this) && named(other) && in_payload() == other.in_payload() && std::ranges::equal(parent(*this), parent(other));
+}
+
+Result<void> Path::rename_in_place(const Path& target, Event& event, Arena& arena, bool overwrite) const {
+  bool taken = false;
+  SLUICE_CHECK(edit(event, arena, [&](FieldMatch& match) -> Result<void> {
+    // A dotted name keeps its prefix.
+    const std::string_view prefix = match.field->name.substr(0, match.field->name.size() - segments_.back().name.size());
+    const std::string_view name = arena.copy(std::string(prefix) + target.segments_.back().name);
+    Value* const existing = match.parent->find(name);
+    if (existing == nullptr || existing == &match.value) {
+      match.field->name = name;
+    } else {
+      *existing = match.value;
+      match.remove = true;
+      taken = true;
     }
     return {};
-  }
+  }));
+  if (taken && !overwrite) return fail(name_taken(*this, target));
+  return {};
+}
+
+Result<void> Path::move_to(const Path& target, Event& event, Arena& arena, bool overwrite) const {
+  if (is_sibling_of(target)) return rename_in_place(target, event, arena, overwrite);
+  SLUICE_CHECK(check_payload(event, arena));
+  const Value* const found = find(event, arena);
+  if (found == nullptr || target.skips(event)) return {};
   const Value value = *found;
+  const bool guarded = !overwrite && target.in_payload() && !target.is_payload() && !is_payload();
+  // "a.b" may move to a.b, although that path also finds the dotted name.
+  if (guarded && dotted_name(segments_) != dotted_name(target.segments_) && target.peek(event, arena) != nullptr)
+    return fail(name_taken(*this, target));
   SLUICE_CHECK(erase(event, arena));
+  if (guarded && target.peek(event, arena) != nullptr) return fail(name_taken(*this, target));
   return target.set(event, arena, value);
 }
 
-TextTemplate::TextTemplate(std::string_view text, Options& options, std::string_view key) {
-  while (!text.empty()) {
-    const bool doubled = text.starts_with("{{") || text.starts_with("}}");
-    if (doubled || text.front() != '{') {
-      literals_.back() += text.front();
-      text.remove_prefix(doubled ? 2 : 1);
-      continue;
+std::string dotted_name(Path::Segments segments) {
+  std::string name;
+  for (const Path::Segment& segment : segments) {
+    if (segment.type == SegmentType::kName) {
+      name.append(name.empty() ? "" : ".").append(segment.name);
+    } else {
+      name += segment.type == SegmentType::kEvery ? "[*]" : fmt::format("[{}]", segment.index);
     }
-    const std::size_t close = text.find('}');
-    if (close == std::string_view::npos) {
-      options.reject(key, "the template has a '{' without a '}'; write '{{' for a literal brace");
-      return;
-    }
-    paths_.emplace_back(text.substr(1, close - 1), options, key);
-    literals_.emplace_back();
-    text.remove_prefix(close + 1);
   }
-}
-
-Result<std::string_view> TextTemplate::render(Event& event, Arena& arena) const {
-  if (paths_.empty()) return literals_.front();
-  std::string out = literals_.front();
-  for (std::size_t i = 0; i < paths_.size(); ++i) {
-    SLUICE_TRY(const Value value, paths_[i].require(event, arena));
-    if (value.is(Kind::kNull)) return fail(Errc::kDecode, fmt::format("the template needs '{}', which is null", paths_[i].text()));
-    SLUICE_TRY(const auto text, to_text(value, arena));
-    out.append(text).append(literals_[i + 1]);
-    if (out.size() > kWorkBytesMax)
-      return fail(Errc::kLimit, fmt::format("the template makes more than {} MiB of text", kWorkBytesMax >> 20));
-  }
-  return arena.copy(out);
-}
-
-std::string TextTemplate::sample() const {
-  return fmt::format("{}", fmt::join(literals_, "x"));
+  return name;
 }
 
 }  // namespace sluice::transform

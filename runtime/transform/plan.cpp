@@ -68,14 +68,8 @@ Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& c
   if (table.find("type") == nullptr)
     return std::unexpected(ConfigError{pointer, R"(a transform needs a "type", such as "filter" or "jq")"});
   Options options(table, pointer);
-  static const Keys kStageKeys{required_key("type"), optional_key("name"), optional_key("when", KeyKind::kAny)};
-  options.declare(kStageKeys);
-  const std::string_view type = options.text("type");
-  plan.stages.push_back({fmt::format("transforms[{}] ({})", plan.stages.size(), options.text("name", type)),
-                         Condition::read(options, "when"), make_step(type, options, chain)});
-  if (type == "route") plan.stages.back().markers = MarkerRule::kRoute;
-  if (type == "unwrap_envelope") plan.stages.back().markers = MarkerRule::kDrop;
-  plan.routes = plan.routes || type == "route" || may_write_topic(table);
+  plan.stages.push_back(Stage::read(options, plan.stages.size(), chain));
+  plan.routes = plan.routes || options.text("type") == "route" || may_write_topic(table);
   return options.finish();
 }
 

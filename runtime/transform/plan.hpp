@@ -2,21 +2,10 @@
 // The compiled configuration of a chain.
 #pragma once
 
-#include "runtime/transform/condition.hpp"
 #include "runtime/transform/key_formats.hpp"
-#include "runtime/transform/steps/step.hpp"
+#include "runtime/transform/stage.hpp"
 
 namespace sluice::transform {
-
-// What a step does with a change source's markers, which a mirroring sink must receive in order with the events.
-enum class MarkerRule : std::uint8_t { kPass, kRoute, kDrop };
-
-struct Stage {
-  std::string name{};
-  std::optional<Condition> when{};
-  StepPtr step{};
-  MarkerRule markers = MarkerRule::kPass;
-};
 
 struct Plan {
   Arena configuration{};  // codecs and steps point into it

@@ -4,12 +4,26 @@
 #include <sluice/change_event.hpp>
 #include <sluice/outcome.hpp>
 
+#include "unavailable_value.hpp"
+
 namespace sluice {
 namespace {
 
 // Removes the wrapper that Kafka Connect's JsonConverter adds.
 JsonValue without_connect_schema(JsonValue value) {
   return value["schema"].exists() && value["payload"].kind() == JsonKind::kObject ? value["payload"] : value;
+}
+
+static_assert(cdc::kUnavailableValue == detail::kUnavailableText);
+
+bool is_unavailable_column(JsonValue value) {
+  if (value.kind() == JsonKind::kArray) return detail::is_unavailable_array(value);
+  if (value.kind() != JsonKind::kObject) return detail::is_unavailable_text(value.text());
+  std::size_t members = 0;
+  for (const JsonValue member : value) {
+    if (++members > 1 || !detail::is_unavailable_member(member.key(), member.text())) return false;
+  }
+  return members == 1;
 }
 
 std::optional<ChangePosition> read_position(const Record& record, JsonValue source) {
@@ -146,7 +160,7 @@ void ChangeEventReader::read_row(const Record& record, std::string_view op, std:
   std::set<std::string_view> unchanged;
   for (const JsonValue name : event_.envelope["unchanged"]) unchanged.insert(name.text());
   const std::size_t missing = std::erase_if(event_.values, [&](JsonValue value) {
-    return unchanged.contains(value.key()) || (event_.source_columns.empty() && value.text() == cdc::kUnavailableValue);
+    return unchanged.contains(value.key()) || (event_.source_columns.empty() && is_unavailable_column(value));
   });
   event_.is_partial = missing > 0;
   if (record.has_key()) {

@@ -7,6 +7,7 @@
 #include "core/base/clock.hpp"
 #include "core/base/random.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/transform/fields/field_walk.hpp"
 #include "runtime/transform/instant.hpp"
 #include "runtime/transform/steps/step.hpp"
 
@@ -20,6 +21,7 @@ using ValueProducer = std::function<Produced(Event&, Arena&)>;
 struct Assignment {
   Path target;
   ValueProducer produce;
+  bool nests = false;  // copies "a.b" to a.b, so the target must not match the dotted name
 };
 
 // RFC 9562.
@@ -56,15 +58,20 @@ std::vector<Assignment> read_assignments(Options& options) {
   }
   for (const auto& [target, value] : read_path_table(options, "computed")) all.push_back({target, computed_value(value.text(), options)});
   for (const auto& [target, value] : read_path_table(options, "copy")) {
-    all.push_back({target, [source = Path(value.text(), options, "copy")](Event& event, Arena& arena) -> Produced {
-                     const Value* const found = source.find(event, arena);
-                     if (found == nullptr) return std::nullopt;
-                     return found->clone(arena);
-                   }});
+    const Path source(value.text(), options, "copy");
+    const auto copy = [source](Event& event, Arena& arena) -> Produced {
+      SLUICE_TRY(const Value* const found, source.lookup(event, arena));
+      if (found == nullptr) return std::nullopt;
+      return found->clone(arena);
+    };
+    all.push_back({target, copy, dotted_name(source.segments()) == dotted_name(target.segments())});
   }
   for (const auto& [target, value] : read_path_table(options, "templates")) {
     if (!value.is(Kind::kString)) options.reject("templates", "a template must be a string");
-    all.push_back({target, [form = TextTemplate(value.text(), options, "templates")](Event& event, Arena& arena) -> Produced {
+    all.push_back({target,
+                   [form = TextTemplate(value.text(), options, "templates"), in_payload = target.in_payload()](Event& event,
+                                                                                                               Arena& arena) -> Produced {
+                     if (in_payload && form.reads_only_unchanged(event, arena)) return unchanged_placeholder();
                      SLUICE_TRY(const auto text, form.render(event, arena));
                      return string_or_bytes(text);
                    }});
@@ -77,11 +84,12 @@ StepPtr assigning_step(Options& options) {
   const std::string_view mode = options.text("mode");
   return editing_step([all = read_assignments(options), always = mode == "always", if_exists = mode == "if_exists"](
                           Event& event, Arena& arena) -> Result<void> {
-    for (const auto& [target, produce] : all) {
+    for (const auto& [target, produce, nests] : all) {
       SLUICE_CHECK(target.check_payload(event, arena));
-      if (target.skips(event) || (!always && (target.find(event, arena) != nullptr) != if_exists)) continue;
+      if (target.skips(event) || (if_exists && target.find(event, arena) == nullptr)) continue;
+      if (!always && !if_exists && target.peek(event, arena) != nullptr) continue;
       SLUICE_TRY(const auto value, produce(event, arena));
-      if (value) SLUICE_CHECK(target.set(event, arena, *value));
+      if (value) SLUICE_CHECK(nests ? target.create(event, arena, *value) : target.set(event, arena, *value));
       SLUICE_CHECK(check_memory(arena));
     }
     return {};
@@ -105,35 +113,48 @@ struct KeepTree {
     node->whole = true;
   }
 
-  // Returns false if the value itself is to be removed.
-  bool prune(Value& value) const {
+  void prune(Value& value, Arena& arena) const {
     Nodes pending;
     for (const KeepTree& child : children) pending.push_back(&child);
-    return whole || prune_members(pending, value);
+    if (!whole) prune_members(pending, value, arena);
   }
 
-  // Prunes the field `name`, or an array's item. A name passes through arrays.
-  static bool prune_member(const Nodes& nodes, std::optional<std::string_view> name, Value& value) {
+  // Adds the nodes that remain after the field `name`, which may have dots. Returns true if the whole field is kept.
+  bool follow(std::string_view name, Nodes& pending) const {
+    if (segment.type == Path::Segment::Type::kEvery || name == segment.name) {
+      for (const KeepTree& child : children) pending.push_back(&child);
+      return whole;
+    }
+    if (!name.starts_with(segment.name) || name[segment.name.size()] != '.') return false;
+    return std::ranges::any_of(children, [&](const KeepTree& child) {
+      return child.segment.type == Path::Segment::Type::kName && child.follow(name.substr(segment.name.size() + 1), pending);
+    });
+  }
+
+  // Prunes the field `name`, or an array's item. A name passes through arrays. Returns false if the member is to be removed.
+  static bool prune_member(const Nodes& nodes, std::optional<std::string_view> name, Value& value, Arena& arena) {
     Nodes pending;
     for (const KeepTree* node : nodes) {
-      if (node->segment.type == Path::Segment::Type::kEvery || name == node->segment.name) {
-        if (node->whole) return true;
-        for (const KeepTree& child : node->children) pending.push_back(&child);
-      } else if (!name) {
+      if (!name && node->segment.type != Path::Segment::Type::kEvery) {
         pending.push_back(node);
+      } else if (node->follow(name.value_or(""), pending)) {
+        return true;
       }
     }
-    return !pending.empty() && prune_members(pending, value);
+    if (pending.empty() || is_unchanged(value)) return !pending.empty();
+    auto document = name ? parse_embedded(value, arena).value_or(std::nullopt) : std::nullopt;
+    if (!document) return prune_members(pending, value, arena);
+    return prune_members(pending, *document, arena) && store_embedded(*document, value, arena);
   }
 
-  static bool prune_members(const Nodes& nodes, Value& value) {
+  static bool prune_members(const Nodes& nodes, Value& value, Arena& arena) {
     if (!value.is_container()) return false;
     std::size_t kept = 0;
     for (Value& item : value.items()) {
-      if (prune_member(nodes, std::nullopt, item)) value.items()[kept++] = item;
+      if (prune_member(nodes, std::nullopt, item, arena)) value.items()[kept++] = item;
     }
     for (Field& field : value.fields()) {
-      if (prune_member(nodes, field.name, field.value)) value.fields()[kept++] = field;
+      if (prune_member(nodes, field.name, field.value, arena)) value.fields()[kept++] = field;
     }
     value.truncate(kept);
     return true;
@@ -151,7 +172,7 @@ struct Flattener {
     if (arena.over_limit()) return;  // the chain then fails the record
     const std::size_t length = prefix.size();
     prefix += name;
-    if (value.fields().empty() && (!arrays || value.items().empty())) {
+    if ((value.fields().empty() && (!arrays || value.items().empty())) || is_unchanged(value)) {
       flat.append(arena, arena.copy(prefix), value);
     } else {
       prefix += separator;
@@ -163,7 +184,13 @@ struct Flattener {
 };
 
 StepPtr make_delete_fields(Options& options) {
-  return editing_step([paths = Path::list(options)](Event& event, Arena& arena) -> Result<void> {
+  auto paths = Path::list(options);
+  // Removing an item shifts the later ones. Items therefore go last: the deepest first, and from the end of their array.
+  std::ranges::sort(paths, std::greater(), [](const Path& path) {
+    const bool is_item = !path.is_payload() && path.segments().back().type == Path::Segment::Type::kIndex;
+    return is_item ? std::pair(path.segments().size(), path.segments().back().index) : std::pair(kDepthMax + 1, std::size_t{0});
+  });
+  return editing_step([paths](Event& event, Arena& arena) -> Result<void> {
     for (const Path& path : paths) SLUICE_CHECK(path.erase(event, arena));
     return {};
   });
@@ -174,14 +201,7 @@ StepPtr make_rename_fields(Options& options) {
   for (const auto& [from, to] : read_path_table(options, "fields")) moves.emplace_back(from, Path(to.text(), options, "fields"));
   if (moves.empty()) options.reject("fields", R"("fields" must map old names to new ones, such as { msg = "message" })");
   return editing_step([moves, overwrite = options.flag("overwrite")](Event& event, Arena& arena) -> Result<void> {
-    for (const auto& [from, to] : moves) {
-      const bool guarded = !overwrite && to.in_payload() && !to.is_payload() && !from.is_payload();
-      if (guarded && to.find(event, arena) != nullptr && from.find(event, arena) != nullptr) {
-        return fail(Errc::kDecode,
-                    fmt::format("cannot rename '{}': '{}' already exists; set overwrite = true to replace it", from.text(), to.text()));
-      }
-      SLUICE_CHECK(from.move_to(to, event, arena));
-    }
+    for (const auto& [from, to] : moves) SLUICE_CHECK(from.move_to(to, event, arena, overwrite));
     return {};
   });
 }
@@ -195,10 +215,12 @@ StepPtr make_keep_fields(Options& options) {
     }
     tree.add(path.segments());
   }
-  return editing_step([tree, paths](Event& event, Arena& arena) {
-    tree.prune(event.value);
+  return editing_step([tree, paths](Event& event, Arena& arena) -> Result<void> {
+    SLUICE_CHECK(paths.front().check_payload(event, arena));
+    for (const Path& path : paths) path.observe(event, arena);
+    tree.prune(event.value, arena);
     event.modified = true;
-    return paths.front().check_payload(event, arena);
+    return {};
   });
 }
 
@@ -211,6 +233,7 @@ StepPtr make_flatten(Options& options) {
       Flattener flattener{separator, arrays, arena};
       for (const Field& field : value.fields()) flattener.add(field.name, field.value);
       SLUICE_CHECK(check_memory(arena));
+      flattener.flat.set_type_tag(value.type_tag());
       value = flattener.flat;
       if (const auto name = value.merge_duplicates()) {
         return fail(Errc::kDecode, fmt::format("two fields flatten to '{}'; choose another separator", clean_text(*name, 80)));

@@ -31,6 +31,8 @@ StepPtr parsing_step(Options& options, LineParser parser) {
   const Path target(options.text("target", source.text()), options, "target");
   return editing_step([source, target, parse = std::move(parser)](Event& event, Arena& arena) -> Result<void> {
     if (source.skips(event) || target.skips(event)) return {};
+    if (const Value* const text = source.peek(event, arena); text != nullptr && is_unchanged(*text))
+      return target.is_payload() || !target.in_payload() ? Result<void>() : target.set(event, arena, text->clone(arena));
     SLUICE_TRY(const auto line, line_to_parse(source, event, arena));
     SLUICE_TRY(const Value parsed, parse(line, arena));
     if (source.is_payload() && target.in_payload()) event.value = Value::object();

@@ -2,18 +2,15 @@
 // Facts about a record that several steps need.
 #pragma once
 
-#include <chrono>
-
 #include "runtime/transform/event.hpp"
 
 namespace sluice::transform {
 
-// $timestamp, or the current time if the record has none.
+// The value of $timestamp.
 [[nodiscard]] inline std::int64_t record_time_us(const Event& event) {
   const Value* const current = event.loaded_metadata.find("timestamp");
   const std::int64_t time = current != nullptr ? current->to_int64().value_or(0) : event.source->origin_timestamp.value();
-  if (time != 0) return time;
-  return std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now()).time_since_epoch().count();
+  return time != 0 ? time : event.read_at.value();
 }
 
 }  // namespace sluice::transform

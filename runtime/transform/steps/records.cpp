@@ -30,7 +30,8 @@ struct EnvelopeUnwrapper {
     if (deleted && deletes == "drop") return {};
     SLUICE_TRY(Event row, extract_row(event, deleted, arena));
     for (const auto& [target, source] : copies) {
-      if (const Value* const value = source.find(event, arena)) SLUICE_CHECK(target.set(row, arena, value->clone(arena)));
+      SLUICE_TRY(const Value* const value, source.lookup(event, arena));
+      if (value != nullptr && !is_unchanged(*value)) SLUICE_CHECK(target.set(row, arena, value->clone(arena)));
     }
     out.push_back(row);
     return {};
@@ -54,8 +55,7 @@ struct EnvelopeUnwrapper {
     }
     Event row = event.with_value(copies.empty() ? *found : found->clone(arena), arena);
     // The placeholder for an unchanged TOAST value must not overwrite the real value downstream.
-    const auto removed = std::ranges::remove(row.value.fields(), std::string_view("__debezium_unavailable_value"),
-                                             [](const Field& field) { return field.value.text(); });
+    const auto removed = std::ranges::remove_if(row.value.fields(), is_unchanged, &Field::value);
     row.value.truncate(row.value.fields().size() - removed.size());
     if (deletes == "rewrite") row.value.set(arena, "__deleted", Value::boolean(deleted));
     return row;
@@ -71,10 +71,11 @@ StepPtr make_filter(Options& options) {
   }
   return emitting_step(
       [condition = keep ? *keep : *drop, wanted = keep.has_value()](Event& event, Arena& arena, Events& out) -> Result<void> {
-        for (const Path& path : condition.payload_paths()) SLUICE_CHECK(path.check_payload(event, arena));
+        SLUICE_CHECK(condition.check_payload(event, arena));
         // A tombstone has no fields to test, and dropping it would lose a delete.
         const bool exempt = event.tombstone && !condition.payload_paths().empty() && !condition.tests_tombstone();
-        if (exempt || condition.holds(event, arena) == wanted) out.push_back(event);
+        SLUICE_TRY(const bool holds, exempt ? Result<bool>(wanted) : condition.evaluate(event, arena));
+        if (holds == wanted) out.push_back(event);
         return {};
       });
 }
@@ -87,6 +88,7 @@ StepPtr make_split(Options& options) {
       return {};
     }
     SLUICE_TRY(const Value array, path.require(event, arena));
+    if (is_unchanged(array)) return fail(Errc::kDecode, fmt::format("cannot split '{}': {}", path.text(), kUnchangedHint));
     if (!array.is(Kind::kArray))
       return fail(Errc::kDecode, fmt::format("cannot split '{}': it is {}, not an array", path.text(), describe(array.kind())));
     if (array.items().size() > kFanOutMax) {
@@ -125,6 +127,7 @@ StepPtr make_set_key(Options& options) {
     } else {
       if (path.skips(event)) return {};
       SLUICE_TRY(key, path.require(event, arena));
+      if (is_unchanged(key)) return fail(Errc::kDecode, fmt::format("the key needs '{}', but {}", path.text(), kUnchangedHint));
     }
     event.metadata(arena).set(arena, "key", key.clone(arena));
     return {};

@@ -2,6 +2,8 @@
 // One configured transform, and the factory of each type.
 #pragma once
 
+#include "runtime/transform/changes/unchanged.hpp"
+#include "runtime/transform/fields/text_template.hpp"
 #include "runtime/transform/path.hpp"
 
 namespace sluice::transform {
@@ -50,7 +52,7 @@ StepPtr editing_step(Function function) {
 
 struct StepType {
   std::string_view name;
-  Keys keys;  // beside type, name and when
+  Keys keys;  // beside type, name, when and on_error
   // Reports errors through the options. After an error the result must not be used.
   std::function<StepPtr(Options&, const ChainOptions&)> make;
 };

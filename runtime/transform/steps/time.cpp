@@ -77,12 +77,10 @@ StepPtr make_timestamp(Options& options) {
   const Path source(options.text("field"), options, "field");
   const Path target(options.text("target", source.text()), options, "target");
   return editing_step([source, target, converter = TimeConverter(options, source, target)](Event& event, Arena& arena) -> Result<void> {
-    const Value* const value = source.find(event, arena);
-    if (value == nullptr || value->is(Kind::kNull)) return source.check_payload(event, arena);
-    const auto time = converter.convert(*value, event, arena);
-    if (!time) return fail(Errc::kDecode, fmt::format("field '{}': {}", source.text(), time.error().message()));
-    if (time->is(Kind::kNull) && target.text() == "$timestamp") return {};
-    return target.set(event, arena, *time);
+    return source.convert_to(target, event, arena, [&](Value& value) -> Result<void> {
+      SLUICE_TRY(value, converter.convert(value, event, arena));
+      return {};
+    });
   });
 }
 

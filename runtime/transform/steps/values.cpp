@@ -11,7 +11,7 @@
 
 #include "runtime/transform/decimal.hpp"
 #include "runtime/transform/json.hpp"
-#include "runtime/transform/pattern.hpp"
+#include "runtime/transform/steps/mask.hpp"
 #include "runtime/transform/steps/step.hpp"
 
 namespace sluice::transform {
@@ -45,17 +45,11 @@ std::string trimmed_lowercase(std::string_view text) {
 
 Result<Value> cast_to_number(std::string_view text, Arena& arena) {
   if (is_json_number(text)) return Value::number(text);
-  std::string number = trimmed_lowercase(text);
-  if (number.empty()) return Value();
-  if (number == "true" || number == "false") return Value::number(number == "true" ? "1" : "0");
-  const bool negative = number.starts_with('-');
-  std::size_t start = negative || number.starts_with('+') ? 1 : 0;
-  while (number[start] == '0' && number[start + 1] >= '0' && number[start + 1] <= '9') ++start;
-  const char first = number[start];
-  number = fmt::format("{}{}{}", negative ? "-" : "", first == '.' ? "0" : "", number.substr(start));
-  if (first == '-' || !is_json_number(number))
-    return fail(Errc::kDecode, "the value is not a number such as 1234.5, with no thousands separator or unit");
-  return Value::number(arena.copy(number));
+  const std::string word = trimmed_lowercase(text);
+  if (word.empty()) return Value();
+  if (word == "true" || word == "false") return Value::number(word == "true" ? "1" : "0");
+  if (const auto number = normalize_number(word)) return Value::number(arena.copy(*number));
+  return fail(Errc::kDecode, "the value is not a number such as 1234.5, with no thousands separator or unit");
 }
 
 Result<Value> cast_to_integer(std::string_view text, Arena& arena) {
@@ -88,50 +82,6 @@ Conversion find_cast(std::string_view type, Options& options) {
   return {};
 }
 
-// Empty if the text has no more than `count` characters, so that a short value is never shown whole.
-std::string_view last_characters(std::string_view text, std::int64_t count) {
-  std::size_t at = text.size();
-  while (at > 0 && count > 0) {
-    if ((static_cast<unsigned char>(text[--at]) & 0xC0) != 0x80) --count;
-  }
-  return at == 0 ? "" : text.substr(at);
-}
-
-struct Masker {
-  std::string_view replacement;
-  std::int64_t keep_last;
-  std::shared_ptr<const RE2> pattern;
-
-  // Masks the matches in every scalar below `value`.
-  Result<void> mask_matches(Value& value, Arena& arena) const {
-    for (Value& item : value.items()) SLUICE_CHECK(mask_matches(item, arena));
-    for (Field& field : value.fields()) SLUICE_CHECK(mask_matches(field.value, arena));
-    const std::string_view text = value.text();
-    std::string out;
-    std::size_t copied = 0;
-    re2::StringPiece match;
-    for (std::size_t at = 0; at < text.size() && out.size() <= kWorkBytesMax;) {
-      if (!pattern->Match(for_re2(text), at, text.size(), RE2::UNANCHORED, &match, 1)) break;
-      const auto start = static_cast<std::size_t>(match.data() - text.data());
-      at = start + std::max<std::size_t>(match.size(), 1);
-      if (match.empty()) continue;
-      out.append(text.substr(copied, start - copied))
-          .append(replacement)
-          .append(last_characters(text.substr(start, match.size()), keep_last));
-      copied = at;
-    }
-    if (copied > 0) value = string_or_bytes(arena.copy(out.append(text.substr(copied))));
-    return check_memory(arena);
-  }
-
-  Result<void> mask(Value& value, Arena& arena) const {
-    if (pattern) return mask_matches(value, arena);
-    if (!value.is(Kind::kNull))
-      value = string_or_bytes(arena.copy(std::string(replacement).append(last_characters(value.text(), keep_last))));
-    return check_memory(arena);
-  }
-};
-
 std::shared_ptr<EVP_MAC_CTX> keyed_sha256(std::string_view secret) {
   const std::unique_ptr<EVP_MAC, decltype(&EVP_MAC_free)> mac(EVP_MAC_fetch(nullptr, "HMAC", nullptr), EVP_MAC_free);
   if (!mac) return nullptr;
@@ -149,15 +99,6 @@ StepPtr make_cast(Options& options) {
   if (casts.empty()) options.reject("fields", R"("fields" must map fields to types, such as { status = "integer" })");
   return editing_step([casts](Event& event, Arena& arena) -> Result<void> {
     for (const auto& [path, convert] : casts) SLUICE_CHECK(convert_matches(path, convert, event, arena));
-    return {};
-  });
-}
-
-StepPtr make_mask(Options& options) {
-  const Masker masker{options.text("replacement"), options.integer("keep_last"),
-                      options.find("pattern") != nullptr ? read_pattern(options, "pattern") : nullptr};
-  return editing_step([masker, paths = Path::list(options)](Event& event, Arena& arena) -> Result<void> {
-    for (const Path& path : paths) SLUICE_CHECK(path.update(event, arena, [&](Value& value) { return masker.mask(value, arena); }));
     return {};
   });
 }

@@ -26,10 +26,10 @@ TEST(Chain, JsonIsStrict) {
          {"[01]", "!byte 3"},
          {"[1,]", "!a value"},
          {"{} {}", "!the end"},
-         {"`\\ud83d`", "!surrogate"},
+         {"`\\ud83d`", "`\xEF\xBF\xBD`"},
          {"`a\tb`", "!quote"},
          {"`\xFF`", "!UTF-8"},
-         {"", "!input_format"}},
+         {"x", "!input_format"}},
         "`input_format`:`json`,`output_format`:`json`,");
 }
 

@@ -40,7 +40,7 @@ TEST(Parsers, AccessLog) {
           "{`remote_addr`:`::1`,`remote_user`:null,`time`:`2026-03-01T12:30:45Z`,`method`:null,`path`:`\\\\x16`,`protocol`:null,"
           "`status`:400,`bytes`:null,`referer`:null,`user_agent`:null}"},
          {"site:80 ::1 - - [01/Mar/2026:12:30:45 +0000] `-` 400 0", "!custom log format"},
-         {"", "!invalid access log"}});
+         {"-", "!invalid access log"}});
 }
 
 TEST(Parsers, ContainerLog) {

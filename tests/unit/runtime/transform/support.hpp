@@ -54,6 +54,25 @@ inline std::vector<std::string> run_batch(Chain& chain, std::vector<std::string>
   return shown;
 }
 
+struct Metadata {
+  std::optional<std::string> key{};
+  std::vector<std::pair<std::string, std::string>> headers{};
+};
+
+inline std::string run_one(const std::string& steps, const std::string& payload, const Metadata& metadata) {
+  const std::string text = json(payload);
+  const std::string key = json(metadata.key.value_or(""));
+  Headers headers;
+  for (const auto& [name, value] : metadata.headers) EXPECT_TRUE(headers.add(name, as_bytes(json(value))).has_value());
+  RecordView record;
+  record.headers = headers.view();
+  if (metadata.key) record.key = as_bytes(key);
+  if (payload != "TOMBSTONE") record.payload = as_bytes(text);
+  std::string shown;
+  chain_of(steps)->run({&record, 1}, {.topic = "in"}, [&](std::size_t, const Transformed& result) { shown = show(result); });
+  return shown;
+}
+
 struct Example {
   std::string_view input;
   std::string_view expected;  // "!text" means a failure whose message contains the text

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/transform/stage.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "runtime/transform/changes/change_records.hpp"
+#include "runtime/transform/changes/unchanged_guard.hpp"
+#include "runtime/transform/fields/field_watch.hpp"
+
+namespace sluice::transform {
+namespace {
+
+bool hides_data(std::string_view type) {
+  return type == "mask" || type == "hash" || type == "delete_fields" || type == "keep_fields";
+}
+
+FailureRule read_failure_rule(Options& options, std::string_view type) {
+  const std::string_view rule = options.text("on_error");
+  if (rule == "pass" && hides_data(type))
+    options.reject("on_error", fmt::format(R"({} cannot pass a record on with the data that it should hide; use "fail" or "drop")", type));
+  if (rule == "pass") return FailureRule::kPass;
+  return rule == "drop" ? FailureRule::kDrop : FailureRule::kFail;
+}
+
+// A jq program that names the placeholder or the list of unchanged columns deals with them itself.
+bool needs_unchanged_guard(Options& options, std::string_view type) {
+  return type == "jq" && !options.text("program").contains("unavailable_value") && !options.text("program").contains(".unchanged");
+}
+
+void mark_failed_step(Event& event, std::string_view step, Arena& arena) {
+  Value& metadata = event.metadata(arena);
+  const Value* const found = metadata.find("headers");
+  Value headers = found != nullptr && found->is(Kind::kObject) ? *found : Value::object();
+  headers.append(arena, kStepFailedHeader, Value::string(step));
+  metadata.set(arena, "headers", headers);
+}
+
+}  // namespace
+
+Stage Stage::read(Options& options, std::size_t index, const ChainOptions& chain) {
+  static const Keys kStageKeys{required_key("type"), optional_key("name"), optional_key("when", KeyKind::kAny),
+                               choice_key("on_error", {"fail", "pass", "drop"}), optional_key("warn_missing", KeyKind::kBool, "true")};
+  options.declare(kStageKeys);
+  const std::string_view type = options.text("type");
+  Stage stage{.name = fmt::format("transforms[{}] ({})", index, options.text("name", type)), .when = Condition::read(options, "when")};
+  const std::size_t condition_paths = options.watches().size();
+  stage.step = make_step(type, options, chain);
+  if (stage.step && needs_unchanged_guard(options, type)) stage.step = guard_unchanged(std::move(stage.step));
+  if (type == "route") stage.markers = MarkerRule::kRoute;
+  if (type == "unwrap_envelope") stage.markers = MarkerRule::kDrop;
+  stage.on_error = read_failure_rule(options, type);
+  stage.hides = hides_data(type) && type != "keep_fields";
+  const auto& watches = options.watches();
+  // A step that only edits the tested field leaves an unchanged TOAST value alone, whatever the test says.
+  const auto is_first = [&](const auto& watch) { return watch->path() == watches.front()->path(); };
+  if (stage.when && watches.size() > condition_paths && std::ranges::all_of(watches, is_first)) stage.when->accept_unchanged();
+  if (options.flag("warn_missing")) stage.watches = watches;
+  return stage;
+}
+
+Result<bool> Stage::selects(Event& event, Arena& arena) const {
+  if (markers != MarkerRule::kRoute && is_change_marker(*event.source)) return false;
+  if (!when) return true;
+  SLUICE_CHECK(check_memory(arena));
+  SLUICE_TRY(const bool holds, when->evaluate(event, arena));
+  // Malformed JSON has no fields, so it would slip past a conditional mask.
+  if (!holds) SLUICE_CHECK(when->check_payload(event, arena));
+  return holds;
+}
+
+Result<void> Stage::run(Event& event, const Result<bool>& selected, Arena& arena, Events& out,
+                        std::vector<ToleratedFailure>& tolerated) const {
+  if (is_change_marker(*event.source)) {
+    // A route that needs the payload leaves the marker in its topic.
+    const bool routed = selected.value_or(false) && step->apply(event, arena, out);
+    if (!routed && markers != MarkerRule::kDrop) out.push_back(event);
+    return {};
+  }
+  if (selected && !*selected) {
+    out.push_back(event);
+    return {};
+  }
+  // Steps edit in place, and may fail halfway.
+  Event original = event;
+  if (on_error == FailureRule::kPass) {
+    original.value = event.value.clone(arena);
+    original.loaded_metadata = event.loaded_metadata.clone(arena);
+  }
+  const std::size_t size = out.size();
+  auto applied = selected ? step->apply(event, arena, out) : fail(selected.error());
+  if (applied || on_error == FailureRule::kFail || applied.error().kind() == ErrorKind::kRetry || arena.over_limit()) return applied;
+  out.resize(size);
+  if (tolerated.empty() || tolerated.back().step != name) tolerated.push_back({name, applied.error(), on_error == FailureRule::kDrop});
+  if (on_error == FailureRule::kPass) mark_failed_step(out.emplace_back(original), name, arena);
+  return {};
+}
+
+void Stage::take_field_reports(std::vector<FieldReport>& out) const {
+  for (const auto& watch : watches) {
+    auto report = watch->take_report();
+    if (!report) continue;
+    report->step = name;
+    report->hides = hides;
+    out.push_back(*std::move(report));
+  }
+}
+
+}  // namespace sluice::transform

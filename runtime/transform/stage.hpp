@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+// A step with the keys that all transforms have: its name, its condition and its failure rule.
+#pragma once
+
+#include "runtime/transform/condition.hpp"
+#include "runtime/transform/steps/step.hpp"
+
+namespace sluice::transform {
+
+// Names a step that failed on the record and passed it on. It repeats for several steps.
+inline constexpr std::string_view kStepFailedHeader = "sluice.failed_step";
+
+// What a step does with a change source's markers, which a mirroring sink must receive in order with the events.
+enum class MarkerRule : std::uint8_t { kPass, kRoute, kDrop };
+enum class FailureRule : std::uint8_t { kFail, kPass, kDrop };
+
+struct Stage {
+  std::string name{};
+  std::optional<Condition> when{};
+  StepPtr step{};
+  MarkerRule markers = MarkerRule::kPass;
+  FailureRule on_error = FailureRule::kFail;
+  bool hides = false;                                  // the step hides sensitive data
+  std::vector<std::shared_ptr<FieldWatch>> watches{};  // of the paths in the step and in `when`
+
+  // Reads transforms[index], and reports errors through the options.
+  [[nodiscard]] static Stage read(Options& options, std::size_t index, const ChainOptions& chain);
+
+  // Whether the step applies to the event.
+  [[nodiscard]] Result<bool> selects(Event& event, Arena& arena) const;
+  // Appends what becomes of the event to `out`. `selected` is the result of selects(). An error fails the record.
+  [[nodiscard]] Result<void> run(Event& event, const Result<bool>& selected, Arena& arena, Events& out,
+                                 std::vector<ToleratedFailure>& tolerated) const;
+  void take_field_reports(std::vector<FieldReport>& out) const;
+};
+
+}  // namespace sluice::transform

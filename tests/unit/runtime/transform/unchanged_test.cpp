@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+// Steps must not turn the placeholder of an unchanged TOAST column into a value.
+#include "tests/unit/runtime/transform/support.hpp"
+
+namespace sluice::transform::test {
+namespace {
+
+const std::string kToasted = "`__debezium_unavailable_value`";
+
+std::vector<std::string> placeholder_forms() {
+  std::string numbers;
+  for (const char c : kToasted.substr(1, kToasted.size() - 2)) numbers += (numbers.empty() ? "[" : ",") + std::to_string(c);
+  return {kToasted,
+          "`X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==`",
+          "`5f5f646562657a69756d5f756e617661696c61626c655f76616c7565`",
+          "[" + kToasted + "]",
+          "[`b68a35a7-17ad-35b3-af2a-ae46edb4545a`]",
+          "{" + kToasted + ":" + kToasted + "}",
+          R"(`{\`__debezium_unavailable_value\`:\`__debezium_unavailable_value\`}`)",
+          numbers + "]"};
+}
+
+std::string update_of(const std::string& columns, const std::string& unchanged = "") {
+  return "{`op`:`u`,`after`:{`id`:1," + columns + "}" + (unchanged.empty() ? "" : ",`unchanged`:[" + unchanged + "]") + "}";
+}
+
+}  // namespace
+
+TEST(UnchangedColumns, EveryFormSurvivesEveryValueStep) {
+  std::vector<std::string> events;
+  for (const std::string& form : placeholder_forms()) events.push_back(update_of("`t`:" + form));
+  for (const std::string& step : std::vector<std::string>{
+           "{`type`:`mask`,`fields`:[`after.t`,`after.t[*]`,`after.t[0]`]}", "{`type`:`mask`,`fields`:[`.`,`after`],`pattern`:`[b-f5]+`}",
+           "{`type`:`parse_json`,`field`:`after.t`}", "{`type`:`timestamp`,`field`:`after.t`}",
+           "{`type`:`hash`,`fields`:`after.t`,`secret`:`k`}", "{`type`:`cast`,`fields`:{`after.t`:`integer`}}",
+           "{`type`:`flatten`,`field`:`after`,`arrays`:true}", "{`type`:`flatten`,`field`:`after.t`}",
+           "{`type`:`delete_fields`,`fields`:`after.t[*]`}", "{`type`:`keep_fields`,`fields`:[`op`,`after.id`,`after.t.x`]}",
+           "{`type`:`mask`,`fields`:`after.t`,`when`:{`field`:`after.t`,`matches`:`.`}}", jq(".after.t |= (tojson | ascii_upcase)")}) {
+    EXPECT_EQ(run_batch(*chain_of(step), events), events) << step;
+    EXPECT_EQ(run_batch(*chain_of(step + ",{`type`:`unwrap_envelope`}"), events), std::vector<std::string>(events.size(), "{`id`:1}"))
+        << step;
+  }
+}
+
+TEST(UnchangedColumns, SimilarValuesAreOrdinary) {
+  check("{`type`:`mask`,`fields`:`t`}",
+        {{"{`t`:[95,95]}", "{`t`:`***`}"}, {"{`t`:[" + kToasted + ",`x`]}", "{`t`:`***`}"}, {"{`t`:[]}", "{`t`:`***`}"}});
+}
+
+TEST(UnchangedColumns, TheListFollowsTheColumns) {
+  const std::string event = update_of("`t`:" + kToasted, "`t`");
+  const std::string renamed = update_of("`n`:" + kToasted, "`n`");
+  const std::string copied = update_of("`t`:" + kToasted + ",`n`:" + kToasted, "`t`,`n`");
+  check("{`type`:`rename_fields`,`fields`:{`after.t`:`after.n`}}", {{event, renamed}});
+  check(jq("{op, after: {id: .after.id, n: .after.t}}"), {{event, renamed}});
+  check("{`type`:`add_fields`,`copy`:{`after.n`:`after.t.x`}}", {{event, copied}});
+  check("{`type`:`add_fields`,`templates`:{`after.n`:`<{after.t}>`}}", {{event, copied}});
+  check("{`type`:`keep_fields`,`fields`:[`op`,`after`]}", {{event, event}});
+  check("{`type`:`add_fields`,`fields`:{`after.t`:0}}", {{event, "{`op`:`u`,`after`:{`id`:1,`t`:0},`unchanged`:[]}"}});
+  const std::string lookalike = update_of("`t`:" + kToasted + ",`real`:" + kToasted, "`t`");
+  check("{`type`:`delete_fields`,`fields`:`x`}", {{lookalike, lookalike}});
+}
+
+TEST(UnchangedColumns, StepsThatNeedTheValueFail) {
+  const std::string event = update_of("`t`:" + kToasted);
+  for (const std::string& step : std::vector<std::string>{
+           "{`type`:`filter`,`keep`:{`field`:`after.t`,`contains`:`x`}}",
+           "{`type`:`mask`,`fields`:`after.id`,`when`:{`field`:`after.t.x`,`equals`:1}}",
+           "{`type`:`add_fields`,`templates`:{`n`:`{after.id} {after.t}`}}", "{`type`:`add_fields`,`fields`:{`after.t.x`:1}}",
+           "{`type`:`set_key`,`field`:`after.t`}", "{`type`:`route`,`topic`:`t{after.t}`}", "{`type`:`split`,`field`:`after.t`}",
+           jq(".after.n = (.after.t | length)"), jq("select(.after.t | length < 20)")})
+    check(step, {{event, "!REPLICA IDENTITY FULL"}});
+  check("{`type`:`filter`,`drop`:{`any`:[{`field`:`after.t`,`equals`:1},{`field`:`after.id`,`equals`:1}]}}", {{event, ""}});
+  check("{`type`:`filter`,`drop`:{`field`:`after.t`,`equals`:" + kToasted + "}}", {{event, ""}});
+  check(jq(".at = now | .text = (.after | tojson) | keys"), {{event, "[`after`,`at`,`op`,`text`]"}, {"{}", "[`at`,`text`]"}});
+  EXPECT_FALSE(run_batch(*chain_of(jq(".at = now | .text = (.after | tojson)")), {event}).front().starts_with("FAILED"));
+}
+
+}  // namespace sluice::transform::test
