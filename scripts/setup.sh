@@ -10,7 +10,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 build_packages=(
-  libcsv-dev libflatbuffers-dev libprotobuf-dev libprotoc-dev libjs-chart.js
+  libflatbuffers-dev libprotobuf-dev libprotoc-dev libjs-chart.js
   clang-19 libclang-rt-19-dev mold ccache libjemalloc2 cmake ninja-build pkg-config git ca-certificates python3 dpkg-dev file
   g++ libtomlplusplus-dev libfmt-dev libspdlog-dev libcli11-dev
   liblz4-dev libzstd-dev

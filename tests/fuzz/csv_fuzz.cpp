@@ -7,19 +7,19 @@
 #include <sluice/csv_writer.hpp>
 #include <sluice/json_document.hpp>
 
-#include "reading/csv_rows.hpp"
+#include "connectors/lib/readers/csv_rows.hpp"
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace sluice;
-  using file_source::CsvRows;
+  using readers::CsvRows;
   const std::string input(data, data + size);
   std::string row = "a|";
   append_csv_field(input, '|', false, row);
   CsvParser parser('|');
   if (parser.parse(row) != CsvParser::Row::kComplete || parser.fields() != std::vector<std::string>{"a", input}) std::abort();
 
-  const file_source::CsvOptions options{.header_line = static_cast<std::uint32_t>(size % 3)};
+  const readers::CsvOptions options{.header_line = static_cast<std::uint32_t>(size % 3)};
   CsvRows rows(options);
   JsonDocument document;
   std::istringstream lines(input);
@@ -27,7 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for (std::string line; std::getline(lines, line);) {
       if (rows.add_line(line) == CsvRows::Step::kRow && document.parse(rows.text()).kind() != JsonKind::kObject) std::abort();
     }
-  } catch (const file_source::CsvError&) {
+  } catch (const readers::CsvError&) {
     return 0;
   }
   return 0;

@@ -40,6 +40,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string input(reinterpret_cast<const char*>(data), size);
   check_state(input, 1);
   check_state(input, 2);
+  check_state(input, 3);
   check_glob(input);
   if (files::parse_log_name(input).family == 0) std::abort();
   return 0;

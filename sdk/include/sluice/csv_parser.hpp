@@ -1,78 +1,141 @@
 // SPDX-License-Identifier: Apache-2.0
-// Splits CSV rows into fields with libcsv. It is header-only, so that only its users have to link `csv`.
+// Splits CSV rows into fields.
 #pragma once
 
-#include <csv.h>
-
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace sluice {
 
-// Spaces belong to their field, unless `trim_spaces` drops those outside quotes. Not thread-safe.
+struct CsvDialect {
+  char delimiter = ',';
+  bool trim_spaces = false;  // drops the spaces outside quotes
+  bool quoting = true;       // false: a quote is an ordinary character
+  // Makes the next character, or a line end, part of the field; '\0' for none. A backslash also has \t, \n, \r, \b, \f, \v, \0 and \Z, and
+  // the field \N is null.
+  char escape = '\0';
+  std::vector<std::string> null_values = {};  // compared with each unquoted field as it was written
+};
+
+// A quote inside an unquoted field is an ordinary character. A field that starts with a quote and continues after the closing one, such as
+// `"a" or "b"`, is kept as written. Not thread-safe.
 class CsvParser {
  public:
   enum class Row : std::uint8_t { kComplete, kOpenQuote, kMalformed };
 
-  explicit CsvParser(char delimiter, bool trim_spaces = false) : delimiter_(delimiter), trim_spaces_(trim_spaces) {}
-  CsvParser(const CsvParser&) = delete;
-  CsvParser& operator=(const CsvParser&) = delete;
-  ~CsvParser() { csv_free(&parser_); }
+  explicit CsvParser(char delimiter, bool trim_spaces = false) : dialect_{.delimiter = delimiter, .trim_spaces = trim_spaces} {}
+  explicit CsvParser(CsvDialect dialect) : dialect_(std::move(dialect)) {}
 
-  // `text` has no final line end. After kOpenQuote, the next call continues the same row. Several rows at once are malformed.
+  // `text` has no final line end. After kOpenQuote, which an escaped line end also gives, the next call continues the same row. Several
+  // rows at once are malformed.
   [[nodiscard]] Row parse(std::string_view text) {
-    const bool continued = state_ == Row::kOpenQuote;
-    if (!continued) restart(CSV_STRICT);
-    state_ = feed(text);
-    // A stray quote, as in 5" disk, is accepted only within one line, where it cannot swallow other rows.
-    if (state_ == Row::kMalformed && !continued && text.find('\n') == std::string_view::npos) {
-      restart(0);
-      if (feed(text) == Row::kComplete) state_ = Row::kComplete;
+    if (state_ != Row::kOpenQuote) {
+      fields_.clear();
+      nulls_.clear();
+      if (text.empty()) return state_ = Row::kComplete;
     }
-    return state_;
+    for (bool continued = state_ == Row::kOpenQuote;; continued = false) {
+      state_ = continued ? continue_field(text) : read_field(text);
+      if (state_ != Row::kComplete || text.empty()) return state_;
+      text.remove_prefix(1);
+    }
   }
   [[nodiscard]] const std::vector<std::string>& fields() const { return fields_; }
+  [[nodiscard]] bool is_null(std::size_t field) const { return nulls_[field]; }
+  // Tells one cause of kMalformed from the others.
+  [[nodiscard]] bool has_too_many_fields() const { return fields_.size() > kFieldsMax; }
 
   // A row with more fields is malformed.
   static constexpr std::size_t kFieldsMax = 16'384;
 
  private:
-  void restart(unsigned char options) {
-    csv_free(&parser_);
-    csv_init(&parser_, static_cast<unsigned char>(options | CSV_REPALL_NL));
-    csv_set_delim(&parser_, static_cast<unsigned char>(delimiter_));
-    csv_set_space_func(&parser_, [](unsigned char) { return 0; });
-    if (trim_spaces_) csv_set_space_func(&parser_, [](unsigned char c) { return c == ' ' ? 1 : 0; });
-    csv_set_term_func(&parser_, [](unsigned char c) { return c == '\n' ? 1 : 0; });
-    fields_.clear();
-    rows_ = 0;
-  }
-
-  Row feed(std::string_view text) {
-    // libcsv grows its buffer by a fixed step, which would be quadratic.
-    csv_set_blk_size(&parser_, csv_get_buffer_size(&parser_) + text.size() + 2);
-    for (const std::string_view part : {text, std::string_view("\n")}) {
-      if (!part.empty() && csv_parse(&parser_, part.data(), part.size(), on_field, on_row, this) != part.size()) return Row::kMalformed;
-      if (rows_ > 0 && part.data() == text.data()) return Row::kMalformed;
+  // These functions consume the front of `text`. After kComplete, it is empty or starts with the delimiter.
+  Row read_field(std::string_view& text) {
+    fields_.emplace_back();
+    nulls_.push_back(false);
+    if (has_too_many_fields()) return Row::kMalformed;
+    skip_spaces(text);
+    const std::string_view start = text;
+    quoted_ = dialect_.quoting && text.starts_with('"');
+    if (quoted_) {
+      text.remove_prefix(1);
+      if (const Row row = read_quoted(text); row != Row::kMalformed) return row;
+      // The field is kept only if its quotes hid no delimiter, because its end is then certain.
+      const std::string_view inside = start.substr(0, start.size() - text.size());
+      if (inside.find(dialect_.delimiter) != std::string_view::npos) return Row::kMalformed;
+      fields_.back().clear();
+      quoted_ = false;
+      text = start;
     }
-    if (fields_.size() > kFieldsMax) return Row::kMalformed;
-    return rows_ == 0 ? Row::kOpenQuote : Row::kComplete;
+    const Row row = read_plain(text);
+    std::string_view written = start.substr(0, start.size() - text.size());
+    for (std::string& field = fields_.back(); dialect_.trim_spaces && written.ends_with(' ') && field.ends_with(' '); field.pop_back()) {
+      written.remove_suffix(1);
+    }
+    nulls_.back() = (dialect_.escape == '\\' && written == "\\N") || std::ranges::count(dialect_.null_values, written) > 0;
+    return row;
   }
 
-  static void on_field(void* data, std::size_t size, void* self) {
-    std::vector<std::string>& fields = static_cast<CsvParser*>(self)->fields_;
-    if (fields.size() <= kFieldsMax) fields.emplace_back(std::string_view(static_cast<const char*>(data), size));
+  Row continue_field(std::string_view& text) {
+    fields_.back() += '\n';
+    return quoted_ ? read_quoted(text) : read_plain(text);
   }
-  static void on_row(int /*terminator*/, void* self) { ++static_cast<CsvParser*>(self)->rows_; }
 
-  char delimiter_;
-  bool trim_spaces_;
-  csv_parser parser_{};
+  Row read_quoted(std::string_view& text) {
+    while (!text.empty()) {
+      const char c = take(text);
+      if (c != '"') {
+        append(c, text);
+      } else if (text.starts_with('"')) {
+        fields_.back() += take(text);
+      } else {
+        skip_spaces(text);
+        return text.empty() || text.front() == dialect_.delimiter ? Row::kComplete : Row::kMalformed;
+      }
+    }
+    return Row::kOpenQuote;
+  }
+
+  Row read_plain(std::string_view& text) {
+    while (!text.empty() && text.front() != dialect_.delimiter) {
+      const char c = take(text);
+      if (c == '\n') return Row::kMalformed;
+      if (is_escape(c) && text.empty()) return Row::kOpenQuote;
+      append(c, text);
+    }
+    return Row::kComplete;
+  }
+
+  void append(char c, std::string_view& text) {
+    using std::string_view_literals::operator""sv;
+    if (is_escape(c)) {
+      if (text.empty()) return;
+      c = take(text);
+      const std::size_t letter = dialect_.escape == '\\' ? "tnrbfv0Z"sv.find(c) : std::string_view::npos;
+      if (letter != std::string_view::npos) c = "\t\n\r\b\f\v\0\x1A"sv[letter];
+    }
+    fields_.back() += c;
+  }
+
+  [[nodiscard]] bool is_escape(char c) const { return c == dialect_.escape && c != '\0'; }
+  void skip_spaces(std::string_view& text) const {
+    while (dialect_.trim_spaces && dialect_.delimiter != ' ' && text.starts_with(' ')) text.remove_prefix(1);
+  }
+  static char take(std::string_view& text) {
+    const char c = text.front();
+    text.remove_prefix(1);
+    return c;
+  }
+
+  CsvDialect dialect_;
   Row state_ = Row::kComplete;
-  std::size_t rows_ = 0;
+  bool quoted_ = false;  // the last field
   std::vector<std::string> fields_;
+  std::vector<bool> nulls_;
 };
 
 }  // namespace sluice

@@ -2,16 +2,12 @@
 #include <sluice/csv_writer.hpp>
 
 namespace sluice {
-namespace {
-
 bool starts_like_formula(std::string_view text) {
   const std::size_t first = text.find_first_not_of(' ');
   if (first == std::string_view::npos) return false;
   if (text[first] == '-') return text.find_first_not_of("0123456789.,", first + 1) != std::string_view::npos;
   return std::string_view("=+@\t\r\n").find(text[first]) != std::string_view::npos;
 }
-
-}  // namespace
 
 bool is_csv_delimiter(std::string_view text) {
   return text.size() == 1 && text.find_first_of("\t !#$%&()*+,-./:;<=>?@[\\]^_`{|}~") == 0;

@@ -263,6 +263,17 @@ class Csv(FormatTest):
         results = convert(config, JSON, [b"a,b,c", b"1,2", b"1,2\n3", b'1,2,"3'])
         self.assertEqual([result.split()[0] for result in results], ["filtered", "bad", "bad", "bad"])
 
+    def test_null_markers_and_escapes(self):
+        config = {"type": "csv", "columns": ["a", "b", "c"]}
+        tsv = {**config, "delimiter": "\t", "quoting": "none"}
+        for settings, row, line in [({**config, "null_values": [""]}, {"a": None, "b": "", "c": "x"}, b',"",x'),
+                                    ({**config, "null_values": ["NA"], "escape": "\\"}, {"a": None, "b": "NA", "c": "\\,"}, b'NA,"NA","\\\\,"'),
+                                    ({**tsv, "escape": "\\"}, {"a": None, "b": "\\N", "c": '"x\ty\n'}, b'\\N\t\\\\N\t"x\\ty\\n')]:
+            self.assertEqual(encode(settings, row), line)
+            self.assertEqual(decode(settings, line), row)
+        self.assertIn("set `escape`", encode(tsv, {"a": "x\ty"}))
+        self.assertIn("null_values", encode({**tsv, "null_values": ["NA"]}, {"a": "NA"}))
+
 
 class ScriptedRegistry(http.server.BaseHTTPRequestHandler):
     def respond(self):

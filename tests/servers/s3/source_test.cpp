@@ -2,6 +2,7 @@
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>
 
+#include "connectors/sources/file_source/tests/samples.hpp"
 #include "s3_source.hpp"
 #include "tests/servers/s3/test_bucket.hpp"
 
@@ -73,6 +74,33 @@ TEST_F(S3SourceTest, ReportsATruncatedObjectAndDoesNotRepeatItsLines) {
   restart();
   EXPECT_THAT(take(), ElementsAre("b"));
   EXPECT_EQ(source->host().conditions().at(0).subject, "a.gz");
+}
+
+TEST_F(S3SourceTest, EachCsvObjectKeepsItsHeaderOverRestarts) {
+  bucket.client().put("a", "id,note\n1,\"two\nlines\"\n2,NULL");
+  bucket.client().put("b", gzip_compress("x;y\n3;4\n5;6\n"));
+  for (const char* wanted :
+       {R"({"id":"1","note":"two\nlines"})", R"({"id":"2","note":null})", R"({"x":"3","y":"4"})", R"({"x":"5","y":"6"})"}) {
+    restart(R"("format":"csv","csv":{"null_values":["NULL"]})");
+    EXPECT_THAT(take(1), ElementsAre(wanted));
+  }
+  EXPECT_THAT(take(), ElementsAre());
+}
+
+TEST_F(S3SourceTest, DetectsTheFormatOfEachObjectAndResumesInIt) {
+  using namespace file_source;
+  bucket.client().put("a", "PAR1\x15\x04\nrows\n");
+  bucket.client().put("b", avro_header() + avro_block({1, 2}) + avro_block({3}));
+  bucket.client().put("c", "[\n4," + std::string(5 << 20, ' ') + "5,\n6\n]");
+  bucket.client().put("d.csv", "\"7\n8\"\n");
+  bucket.client().put("e", text_of({cri("stdout P a"), cri("stderr F x"), cri("stdout F b")}));
+  bucket.client().put("f", gzip_compress("{\n}\ntext\n"));
+  for (const std::string& wanted : Lines{"1", "2", "3", "4", "5", "6", "\"7\n8\"", cri("stderr F x"), cri("stdout F ab"), "{}", "text"}) {
+    restart();
+    EXPECT_THAT(take(1), ElementsAre(wanted));
+  }
+  EXPECT_THAT(take(), ElementsAre());
+  EXPECT_THAT(source->host().conditions().at(0).text, ::testing::HasSubstr("/a: the content is Parquet"));
 }
 
 TEST_F(S3SourceTest, ReportsTheObjectLimitAndSkipsNothing) {

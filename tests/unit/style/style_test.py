@@ -48,7 +48,8 @@ INCLUDES = dict(CORE)
 INCLUDES.update({
     "tests/simulation/storage": ["core/base", "core/storage"],
     "sdk": ["sluice/"],
-    "connectors/lib": ["sluice/"],
+    "connectors/lib": ["sluice/", "connectors/lib/readers/avro/datum_reader.hpp"],
+    "connectors/lib/readers/avro": ["runtime/transform/format/avro/avro.hpp"],  # ADR 34
     "connectors/sources": ["sluice/", "connectors/lib"],
     "connectors/sinks": ["sluice/", "connectors/lib"],
     "templates": ["sluice/"],
@@ -177,7 +178,7 @@ def check_layout(files, findings):
             findings.append((path, 1, "its folder has no include rule"))
     for folder, allowed in INCLUDES.items():
         ranks = [RUNTIME_PARTS.index(path.split("/")[1]) for path in [folder, *allowed] if path.startswith("runtime/")]
-        if ranks and max(ranks) > ranks[0]:
+        if folder.startswith("runtime/") and max(ranks) > ranks[0]:
             findings.append((folder, 1, f"its include rule allows runtime/{RUNTIME_PARTS[max(ranks)]}, a higher part"))
 
 

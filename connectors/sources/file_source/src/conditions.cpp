@@ -36,9 +36,14 @@ void Conditions::add_unreadable(const std::string& path, const std::string& reas
 }
 
 void Conditions::add_read_error(const TrackedFile& file) {
-  if (!file.is_csv_error()) return add_unreadable(file.path(), file.error());
-  add({"file.unreadable", file.path(), Severity::kError, file.error(),
-       "Correct the file or the csv settings. With csv.keep_bad_rows = true, malformed rows are delivered as text."});
+  if (!file.bad_content()) return add_unreadable(file.path(), file.error());
+  const char* hint = "Reading continues when the file changes. Correct, replace or delete it, or choose another `format`.";
+  if (file.bad_content() == readers::ReadError::Cause::kCsv) {
+    hint = "Correct the file or the csv settings. With csv.keep_bad_rows = true, malformed rows are delivered as text.";
+  } else if (file.bad_content() == readers::ReadError::Cause::kBinary) {
+    hint = "Add it to `exclude`. Avro containers need format = \"auto\" or \"avro\". encoding = \"binary\" splits any bytes at LF.";
+  }
+  add({"file.unreadable", file.path(), Severity::kError, file.error(), hint});
 }
 
 void Conditions::add_problems(const Listing& listing) {
@@ -66,6 +71,11 @@ void Conditions::add_partial_line(const TrackedFile& file, const TailOptions& op
   const std::string otherwise = wait_ns ? fmt::format("has been unmodified for {} ({})", format_duration(Duration(*wait_ns / 1'000'000)),
                                                       by_rotation ? "rotated_wait" : "partial_line_wait")
                                         : "is rotated (partial_line_wait is \"never\")";
+  if (!file.is_line_based()) {
+    return add({"file.partial_line", file.path(), Severity::kInfo,
+                fmt::format("{} is incomplete; its last {} bytes are waiting for the rest", file.path(), file.partial_line_bytes()),
+                "It is reported as truncated if the file " + otherwise + "."});
+  }
   add({"file.partial_line", file.path(), Severity::kInfo,
        fmt::format("the last line of {} ({} bytes) is waiting for its newline", file.path(), file.partial_line_bytes()),
        "It is delivered when the newline arrives or the file " + otherwise + "."});
@@ -74,12 +84,13 @@ void Conditions::add_partial_line(const TrackedFile& file, const TailOptions& op
 Condition compressed_condition(const FoundFile& file, std::string_view format) {
   return {"file.compressed", file.path, file.name.numbered ? Severity::kInfo : Severity::kWarning,
           fmt::format("{} is skipped because it is compressed ({})", file.path, format),
-          format == "gzip" ? "Set `gzip = true` to read it, or add it to `exclude`." : "Decompress it, or add it to `exclude`."};
+          format == "gzip" || format == "zstd" ? "Set `compression = \"auto\"` to read it, or add it to `exclude`."
+                                               : "Decompress it, or add it to `exclude`."};
 }
 
 Condition bad_gzip_condition(const std::string& path, const GzipError& error) {
   return {"file.bad_gzip", path, error.cause() == GzipError::Cause::kTruncated ? Severity::kWarning : Severity::kError,
-          fmt::format("cannot read {}: {}", path, error.what()), "It is read once it is complete and passes `gzip -t`."};
+          fmt::format("cannot read {}: {}", path, error.what()), "It is read once it is complete and passes `gzip -t` or `zstd -t`."};
 }
 
 Condition too_many_files_condition(const std::string& path, std::size_t limit) {

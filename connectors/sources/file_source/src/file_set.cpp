@@ -72,6 +72,11 @@ FileSet::Rescan FileSet::rescan(const Now& now) {
   return scan_.result;
 }
 
+bool FileSet::is_closed_archive(std::string_view path) const {
+  const readers::Compression format = readers::compression_of_name(path);
+  return format != readers::Compression::kNone && !readers::includes(options_.compression, format);
+}
+
 void FileSet::leave_to_others() {
   std::erase_if(scan_.listing.files, [&](const auto& file) {
     if (options_.all->reads(file.first, file.second.path)) return false;
@@ -105,8 +110,12 @@ void FileSet::update(const TrackedFilePtr& file) {
   }
   if (file->state() == TrackedFile::State::kMoved || file->state() == TrackedFile::State::kReplaced) return remove(file, /*missing=*/true);
   if (!file->is_finished(scan_.now)) return;
-  context_.log(LogLevel::kInfo, fmt::format("finished reading the rotated or deleted file {}", file->path()));
-  remove(file, /*missing=*/false);
+  if (file->bad_content()) {
+    context_.log(LogLevel::kWarn, fmt::format("an unreadable file was deleted or moved away: {}", file->error()));
+  } else {
+    context_.log(LogLevel::kInfo, fmt::format("finished reading the rotated or deleted file {}", file->path()));
+  }
+  remove(file, /*missing=*/file->bad_content() && file->status().linked);
 }
 
 void FileSet::remove(const TrackedFilePtr& file, bool missing) {
@@ -123,7 +132,7 @@ void FileSet::remove(const TrackedFilePtr& file, bool missing) {
                                               file->path(), position.point.offset));
     copies_.add_truncated(*file);
     position.id.inode = 0;
-  } else if (!file->content().is_gzip() && file->has_undelivered_data() && file->status().size > position.point.offset) {
+  } else if (!file->content().is_compressed() && file->has_undelivered_data() && file->status().size > file->delivered_bytes()) {
     scan_.vanished.push_back(file);
   }
   if (file->is_rotated() && !file->has_undelivered_data() && watermarks_.times().contains(position.family)) {
@@ -214,14 +223,13 @@ std::vector<FoundFile> FileSet::search_rotations() {
   std::erase_if(found, [&](const FoundFile& file) {
     if (watermarks_.is_examined(file)) return true;
     if (rotated.contains(file.name.family) || (!rotated.empty() && history_.is_inode_missing(file.status.id.inode))) return false;
-    // A log that continues at its stored position was not rotated. Only an archive can be left over, from when gzip was off.
-    if (resumed.contains(file.name.family) && !file.path.ends_with(".gz")) return true;
+    // A log that continues at its stored position was not rotated. Only an archive can be left over, from when archives were not read.
+    if (resumed.contains(file.name.family) && readers::compression_of_name(file.path) == readers::Compression::kNone) return true;
     return !watermarks_.is_newer(file) || copies_.is_ignored(file.status);
   });
   std::vector<FoundFile> archives;
   for (const FoundFile& file : found) {
-    if (!options_.gzip && file.path.ends_with(".gz") && watermarks_.is_newer(file))
-      archives.push_back(found_file(file.path, file.status, false));
+    if (is_closed_archive(file.path) && watermarks_.is_newer(file)) archives.push_back(found_file(file.path, file.status, false));
   }
   admit_all(found, Accept::kOwnPosition);
   admit_all(found, Accept::kCopy);
@@ -235,8 +243,9 @@ std::vector<FoundFile> FileSet::search_rotations() {
     const auto time = last_read.find(file.name.family);
     const bool follows_last_read = file.name.numbered && time != last_read.end() && file.status.modified_ns > time->second;
     if (!follows_last_read && !watermarks_.is_newer(file)) return true;
-    if (!patterns_.is_excluded(file.path)) return !options_.gzip && file.path.ends_with(".gz");
-    if (options_.gzip) watermarks_.set_examined(file.status, file.name.family, file.path);
+    if (!patterns_.is_excluded(file.path)) return is_closed_archive(file.path);
+    if (options_.compression != readers::Compression::kNone && !is_closed_archive(file.path))
+      watermarks_.set_examined(file.status, file.name.family, file.path);
     return true;
   });
   return found;
@@ -255,7 +264,7 @@ void FileSet::examine_archive(FoundFile& file) {
   try {
     if (!file.content.open()) return;
     const Point compressed_end = file.content.end_point();
-    file.content.use_gzip(context_.stop());
+    file.content.decompress(readers::compression_of_name(file.path), context_.stop());
     const Point end = file.content.end_point();
     if (end.offset > 0 && !history_.has_point(file.name.family, compressed_end)) {
       if (copies_tracked_file(file, end)) return;
@@ -284,7 +293,7 @@ void FileSet::update_watermarks(bool all_seen) {
     const FilePosition& position = file->position();
     const std::int64_t modified_ns = file->status().modified_ns;
     if (file->is_rotated() || file->name().rotated) {
-      if (file->has_undelivered_data() && file->status().size != position.point.offset)
+      if (file->has_undelivered_data() && file->status().size != file->delivered_bytes())
         watermarks_.hold_below(position.family, modified_ns);
       continue;
     }
@@ -349,17 +358,20 @@ bool FileSet::admit(FoundFile& file, Accept accept, std::uint64_t new_serial) {
   if (!position && accept == Accept::kOwnPosition) return false;
   FilePosition fresh{.serial = new_serial, .family = file.name.family, .was_active = !file.name.numbered};
   if (!position && options_.start_at_end) {
-    fresh.point = file.content.is_gzip() ? file.gzip_end : last_line_end(file.content, options_.tail.scan.lines);
-  } else if (!position && (file.name.rotated || file.content.is_gzip())) {
+    fresh.point = file.content.is_compressed() ? file.compressed_end : last_record_end(file.content, options_.tail.scan);
+  } else if (!position && (file.name.rotated || file.content.is_compressed())) {
     const Point end = file.content.end_point();
     // An empty file may be a copy in progress.
     const bool has_original = active_families_.contains(fresh.family) || history_.has_family(fresh.family);
     if (end.offset == 0 && has_original) return true;
     if (copies_tracked_file(file, end)) return true;
     position = history_.take_original(file);
-    if (accept == Accept::kAny && copies_.was_delivered(file, file.content.is_gzip() ? end.offset : file.content.status().size)) {
+    // A position that holds back container messages must stay as it is.
+    const bool holds_back = position && readers::resume_offset({position->point.offset, position->point.detail}) < position->point.offset;
+    if (accept == Accept::kAny && !holds_back &&
+        copies_.was_delivered(file, file.content.is_compressed() ? end.offset : file.content.status().size)) {
       position = position.value_or(fresh);
-      position->point = file.content.is_gzip() ? file.gzip_end : file.content.end_point();
+      position->point = file.content.is_compressed() ? file.compressed_end : file.content.end_point();
     }
     scan_.result.must_save = scan_.result.must_save || position.has_value();
   }
@@ -380,14 +392,15 @@ bool FileSet::open_as_text(FoundFile& file) {
   }
   file.status = file.content.status();
   const std::string head = file.content.read(0, kFingerprintBytes);
-  const std::string_view format = detect_compression(head);
+  const readers::Compression compression = readers::compression_of_content(head);
+  const std::string_view format = compression == readers::Compression::kZstd ? "zstd" : detect_compression(head);
   if (is_sink_position(file.path, head)) {
     skip(file, std::nullopt);
     return false;
   }
-  if (format == "gzip" && options_.gzip) {
-    file.gzip_end = file.content.point_at(file.status.size).value_or(Point{});
-    file.content.use_gzip(context_.stop());
+  if (readers::includes(options_.compression, compression)) {
+    file.compressed_end = file.content.point_at(file.status.size).value_or(Point{});
+    file.content.decompress(compression, context_.stop());
   } else if (!format.empty() && options_.tail.scan.lines.encoding != "binary") {
     skip(file, compressed_condition(file, format));
     return false;
@@ -397,7 +410,7 @@ bool FileSet::open_as_text(FoundFile& file) {
 
 bool FileSet::copies_tracked_file(FoundFile& file, const Point& end) {
   const auto family = families_.find(file.name.family);
-  if (family == families_.end() || (!file.content.is_gzip() && !active_families_.contains(family->first))) return false;
+  if (family == families_.end() || (!file.content.is_compressed() && !active_families_.contains(family->first))) return false;
   std::vector<TrackedFilePtr> originals;
   for (const auto& [id, original] : family->second) {
     if (CopyDetector::is_plausible(file, *original)) originals.push_back(original);
@@ -444,7 +457,10 @@ void FileSet::order_generations() {
       generations.emplace(std::pair(!member->is_rotated() && !member->name().rotated, member->position().serial), member);
     }
     TrackedFilePtr previous;
-    for (const auto& [order, member] : generations) member->read_after(std::exchange(previous, member));
+    for (const auto& [order, member] : generations) {
+      if (previous) previous->set_successor(member);
+      member->read_after(std::exchange(previous, member));
+    }
   }
   // A symbolic link can be pointed at a file of another family.
   for (const TrackedFilePtr& file : scan_.added) {
@@ -469,7 +485,7 @@ void FileSet::collect_conditions() {
   for (const TrackedFilePtr& file : scan_.vanished) {
     if (!history_.is_inode_missing(file->position().id.inode)) continue;
     context_.log(LogLevel::kWarn, fmt::format("{} was deleted or moved away with {} unread bytes while it was closed; raise max_files",
-                                              file->path(), file->status().size - file->position().point.offset));
+                                              file->path(), file->status().size - file->delivered_bytes()));
   }
 }
 

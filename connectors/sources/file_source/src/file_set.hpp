@@ -26,7 +26,7 @@ struct FileSetOptions {
   std::vector<std::string> exclude = {};
   TailOptions tail = {};
   std::size_t max_open_files = 1;
-  bool gzip = false;
+  readers::Compression compression = readers::Compression::kNone;
   bool start_at_end = false;  // applies to the files of the first scan
   AllFolders* all = nullptr;  // if `paths` are of one folder, and others are read by others
 };
@@ -76,6 +76,8 @@ class FileSet {
   // The evidence that lets admit() track a file. Each level includes the earlier ones.
   enum class Accept : std::uint8_t { kOwnPosition, kCopy, kAny };
 
+  // True if the name is that of a gzip or zstd file, and that compression is not read.
+  [[nodiscard]] bool is_closed_archive(std::string_view path) const;
   void leave_to_others();
   void update(const TrackedFilePtr& file);
   void remove(const TrackedFilePtr& file, bool missing);
@@ -86,7 +88,7 @@ class FileSet {
   [[nodiscard]] std::vector<FoundFile> search_rotations();
   // True if the family's active file has a fingerprint, so that no rotation can go unnoticed.
   [[nodiscard]] bool is_anchored(std::uint32_t family) const;
-  // Reports an archive with unread lines while gzip is off.
+  // Reports an archive with unread lines if its compression is not read.
   void examine_archive(FoundFile& file);
   void update_watermarks(bool all_seen);
   // Removes the files that need no further attempt from `found`.

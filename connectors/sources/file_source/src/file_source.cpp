@@ -9,10 +9,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <iterator>
-#include <set>
 #include <system_error>
 
-#include <sluice/csv_writer.hpp>
 #include <sluice/split_name.hpp>
 
 #include "file_reader.hpp"
@@ -52,58 +50,36 @@ void validate_patterns(const std::string& pointer, const std::vector<std::string
   }
 }
 
-std::optional<CsvOptions> csv_options(const FileSourceConfig& config) {
-  const CsvConfig& csv = config.csv;
-  if (config.format != FileFormat::kCsv) {
-    if (csv != CsvConfig{}) throw ConfigError("/csv", "the csv settings need format = \"csv\"");
-    return std::nullopt;
-  }
-  if (MultilineRule(config.multiline).enabled()) throw ConfigError("/multiline", "multiline cannot be combined with format = \"csv\"");
-  if (csv.delimiter != "auto" && !is_csv_delimiter(csv.delimiter)) {
-    throw ConfigError("/csv/delimiter", "the delimiter must be \"auto\", \"\\t\" or one punctuation character other than a quote");
-  }
-  if (std::set(csv.columns.begin(), csv.columns.end()).size() < csv.columns.size())
-    throw ConfigError("/csv/columns", "a column is listed twice");
-  return CsvOptions{.delimiter = csv.delimiter, .header_line = csv.header_line, .columns = csv.columns, .keep_bad_rows = csv.keep_bad_rows};
-}
-
 // Throws ConfigError.
 TailOptions tail_options(const FileSourceConfig& config) {
-  try {
-    validate_encoding(config.encoding);
-  } catch (const TextError& e) {
-    throw ConfigError("/encoding", e.what());
-  }
+  const readers::Options scan{.format = config.format,
+                              .lines = {.max_line_bytes = config.max_line_bytes.bytes, .cut_long_lines = true, .encoding = config.encoding},
+                              .long_line = config.long_line,
+                              .multiline = readers::MultilineRule(config.multiline),
+                              .csv = config.csv,
+                              .array_field = config.array_field};
+  scan.check();
   const std::optional<Duration> wait = parse_duration(config.partial_line_wait);
   if (!wait && config.partial_line_wait != "never") {
     throw ConfigError("/partial_line_wait", fmt::format("\"{}\" is not a duration", config.partial_line_wait),
                       "Use a value such as \"30s\" or \"5m\", or \"never\".");
   }
-  const LineOptions lines{.max_line_bytes = config.max_line_bytes.bytes, .cut_long_lines = true, .encoding = config.encoding};
-  return {.scan = {.lines = lines, .long_line = config.long_line, .multiline = MultilineRule(config.multiline), .csv = csv_options(config)},
+  return {.scan = scan,
           .rotated_wait_ns = time_after_ns(0, config.rotated_wait),
           .partial_line_wait_ns = wait ? std::optional(time_after_ns(0, *wait)) : std::nullopt,
           .multiline_timeout_ns = time_after_ns(0, config.multiline.timeout)};
 }
 
 FileSetOptions file_set_options(const FileSourceConfig& config) {
-  FileSetOptions options{.paths = config.paths, .exclude = config.exclude, .tail = tail_options(config), .gzip = config.gzip};
-  if (config.gzip && config.exclude == default_exclusions()) std::erase(options.exclude, "*.gz");
+  FileSetOptions options{.paths = config.paths, .exclude = config.exclude, .tail = tail_options(config), .compression = config.compression};
+  if (config.exclude == default_exclusions()) {
+    std::erase_if(options.exclude,
+                  [&](const std::string& glob) { return includes(config.compression, readers::compression_of_name(glob)); });
+  }
   return options;
 }
 
 }  // namespace
-
-void CsvConfig::bind(Binding<CsvConfig>& b) {
-  b.optional("delimiter", &CsvConfig::delimiter, "auto", {.min = 1, .max = 16},
-             "One character, or `auto` to detect a comma, semicolon, tab or vertical bar in each file's header.");
-  b.optional("header_line", &CsvConfig::header_line, 0, {0, 10'000},
-             "Line number of the header. 0 takes the first row with two or more values.");
-  b.optional("columns", &CsvConfig::columns, std::vector<std::string>{}, {.min = 0, .max = 16'384},
-             "Column names for files without a header. With header_line, they replace the header's names.");
-  b.optional("keep_bad_rows", &CsvConfig::keep_bad_rows, false,
-             "Deliver a malformed row as text with the header `file.csv_error`, instead of stopping the file there.");
-}
 
 void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.required("paths", &FileSourceConfig::paths, {.min = 1, .max = 256},
@@ -111,14 +87,19 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.path_pattern("paths");
   b.optional("exclude", &FileSourceConfig::exclude, default_exclusions(), {.min = 0, .max = 256},
              "Glob patterns of files to skip. A pattern with a slash matches the path; others match the file name.");
-  b.optional("start_at", &FileSourceConfig::start_at, StartAt::kBeginning,
+  b.optional("start_from", &FileSourceConfig::start_from, StartFrom::kEarliest,
              "Where to start in the files that exist when the connector first runs. Later files are always read in full.");
+  b.value_alias("start_from", "beginning", "earliest");
+  b.value_alias("start_from", "end", "latest");
+  b.alias("start_at", "start_from");
   b.optional("encoding", &FileSourceConfig::encoding, "auto", {.min = 1, .max = 64},
              "`auto` (UTF-8, UTF-16 or UTF-32), `binary`, or an iconv name such as `windows-1252`.");
-  b.optional("gzip", &FileSourceConfig::gzip, false, "Read gzip files, and drop `*.gz` from the default `exclude`.");
+  b.optional("compression", &FileSourceConfig::compression, readers::Compression::kNone,
+             "Which compressed files to read and to drop from the default `exclude`. `auto` is gzip and zstd, detected by content.");
+  b.alias("gzip", "compression", {{"true", "gzip"}, {"false", "none"}});
   b.optional("max_line_bytes", &FileSourceConfig::max_line_bytes, 1 * kMiB, {Size{1}, 64 * kMiB},
-             "Maximum size of a line or multiline record.");
-  b.optional("long_line", &FileSourceConfig::long_line, LongLine::kCut,
+             "Maximum size of a line, multiline record, CSV row or JSON value.");
+  b.optional("long_line", &FileSourceConfig::long_line, readers::LongLine::kCut,
              "Whether to truncate a longer line, skip it, or stop with an error.");
   b.optional("partial_line_wait", &FileSourceConfig::partial_line_wait, "5m", {.min = 1, .max = 64},
              "A last line without a newline is delivered once the file has been unmodified for this long. A duration or `never`.");
@@ -129,8 +110,10 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.optional("split_by_folder", &FileSourceConfig::split_by_folder, false,
              "Read each directory independently, so that several `workers` can share the work.");
   b.section("multiline", &FileSourceConfig::multiline, "Joins related lines, such as a stack trace, into one record.");
-  b.optional("format", &FileSourceConfig::format, FileFormat::kLines,
-             "`lines` delivers each line as text; `csv` delivers each row as a JSON object.");
+  b.optional("format", &FileSourceConfig::format, readers::FileFormat::kAuto,
+             "How files are divided into records. `auto` reads lines, and recognises Avro containers, indented JSON and container logs.");
+  b.optional("array_field", &FileSourceConfig::array_field, "", {.min = 0, .max = 1024},
+             "For `json_values`: the member of each top-level object whose array holds the records.");
   b.section("csv", &FileSourceConfig::csv, "How to read CSV files.");
 }
 
@@ -145,9 +128,9 @@ void FileSourceConfig::validate() const {
   for (std::size_t i = 0; i < exclude.size(); ++i) validate_patterns(fmt::format("/exclude/{}", i), {}, {exclude[i]});
   (void)tail_options(*this);
   // A split without a state may be a directory that was created while the daemon was stopped. Its lines must not be skipped.
-  if (split_by_folder && start_at == StartAt::kEnd) {
-    throw ConfigError("/start_at", "start_at = \"end\" cannot be combined with split_by_folder",
-                      "Run once with start_at alone, then replace it with split_by_folder. The positions carry over.");
+  if (split_by_folder && start_from == StartFrom::kLatest) {
+    throw ConfigError("/start_from", "start_from = \"latest\" cannot be combined with split_by_folder",
+                      "Run once with start_from alone, then replace it with split_by_folder. The positions carry over.");
   }
 }
 
@@ -210,7 +193,7 @@ std::vector<std::string> FileSource::splits() {
 
 std::unique_ptr<SplitReader> FileSource::read_split(const Split& split) {
   FileSetOptions options = options_;
-  options.start_at_end = config_.start_at == StartAt::kEnd && !split.state;
+  options.start_at_end = config_.start_from == StartFrom::kLatest && !split.state;
   // The log and the other connectors need descriptors too.
   const std::size_t share = descriptor_limit() / 2 / std::max<std::size_t>(1, folders_.size());
   options.max_open_files = std::clamp<std::size_t>(share, 1, config_.max_files);

@@ -22,44 +22,25 @@
 
 namespace sluice::file_source {
 
-constexpr auto enum_names(LongLine) {
-  return std::to_array<EnumName<LongLine>>({{"cut", LongLine::kCut}, {"skip", LongLine::kSkip}, {"stop", LongLine::kStop}});
+enum class StartFrom : std::uint8_t { kEarliest, kLatest };
+
+constexpr auto enum_names(StartFrom) {
+  return std::to_array<EnumName<StartFrom>>({{"earliest", StartFrom::kEarliest}, {"latest", StartFrom::kLatest}});
 }
-
-enum class StartAt : std::uint8_t { kBeginning, kEnd };
-
-constexpr auto enum_names(StartAt) {
-  return std::to_array<EnumName<StartAt>>({{"beginning", StartAt::kBeginning}, {"end", StartAt::kEnd}});
-}
-
-enum class FileFormat : std::uint8_t { kLines, kCsv };
-
-constexpr auto enum_names(FileFormat) {
-  return std::to_array<EnumName<FileFormat>>({{"lines", FileFormat::kLines}, {"csv", FileFormat::kCsv}});
-}
-
-struct CsvConfig {
-  std::string delimiter = "auto";
-  std::uint32_t header_line = 0;
-  std::vector<std::string> columns;
-  bool keep_bad_rows = false;
-
-  static void bind(Binding<CsvConfig>& b);
-  bool operator==(const CsvConfig&) const = default;
-};
 
 struct FileSourceConfig {
   std::vector<std::string> paths;
   std::vector<std::string> exclude;
-  StartAt start_at = StartAt::kBeginning;
+  StartFrom start_from = StartFrom::kEarliest;
   std::string encoding;
-  bool gzip = false;
+  readers::Compression compression = readers::Compression::kNone;
   std::string partial_line_wait;
-  MultilineConfig multiline;
-  FileFormat format = FileFormat::kLines;
-  CsvConfig csv;
+  readers::MultilineConfig multiline;
+  readers::FileFormat format = readers::FileFormat::kAuto;
+  readers::CsvOptions csv;
+  std::string array_field;
   Size max_line_bytes;
-  LongLine long_line = LongLine::kCut;
+  readers::LongLine long_line = readers::LongLine::kCut;
   Duration rotated_wait{0};
   std::uint32_t max_files = 0;
   bool split_by_folder = false;

@@ -15,6 +15,7 @@ inline constexpr std::size_t kFingerprintBytes = 1024;
 struct Point {
   std::uint64_t offset = 0;
   std::uint64_t fingerprint = 0;  // 0 at offset 0
+  std::uint64_t detail = 0;       // see readers::Position
 
   friend bool operator==(const Point&, const Point&) = default;
 };

@@ -51,7 +51,7 @@ FilePosition take_version_1_position(std::string_view& in) {
   return file;
 }
 
-FilePosition take_position(std::string_view& in, const FileId& previous) {
+FilePosition take_position(std::string_view& in, const FileId& previous, std::uint32_t version) {
   FilePosition file;
   const std::uint64_t tag = take_varint(in);
   file.serial = tag >> kStateFlagBits;
@@ -61,6 +61,7 @@ FilePosition take_position(std::string_view& in, const FileId& previous) {
   file.point.offset = take_varint(in);
   file.point.fingerprint = take_state_integer(in, 8);
   file.family = static_cast<std::uint32_t>(take_state_integer(in, 4));
+  if (version > 2) file.point.detail = take_varint(in);
   return file;
 }
 
@@ -104,6 +105,7 @@ std::string encode_state(const SourceState& state) {
     put_varint(out, file.point.offset);
     put_state_integer(out, file.point.fingerprint, 8);
     put_state_integer(out, file.family, 4);
+    put_varint(out, file.point.detail);
     previous = file.id;
   }
   put_watermarks(out, state.watermarks);
@@ -120,7 +122,8 @@ SourceState decode_state(std::string_view bytes, std::uint32_t version) {
   std::set<FileId> seen;
   FileId previous;
   for (std::uint64_t count = take_state_integer(bytes, 4); count > 0; --count) {
-    const FilePosition& file = state.files.emplace_back(version == 1 ? take_version_1_position(bytes) : take_position(bytes, previous));
+    const FilePosition& file =
+        state.files.emplace_back(version == 1 ? take_version_1_position(bytes) : take_position(bytes, previous, version));
     if (file.serial == 0 || file.serial >= state.next_serial) {
       throw CorruptState(fmt::format("the stored state has file serial {}, outside the range 1 to {}", file.serial, state.next_serial - 1));
     }

@@ -14,7 +14,7 @@
 
 namespace sluice::file_source {
 
-inline constexpr std::uint32_t kStateVersion = 2;
+inline constexpr std::uint32_t kStateVersion = 3;
 
 struct FilePosition {
   FileId id = {};            // inode 0: the file was overwritten, so its content can only reappear in a copy

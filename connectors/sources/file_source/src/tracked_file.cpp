@@ -12,13 +12,19 @@ namespace {
 // An old modification time counts only after the file was seen unchanged for this long, because a file server's clock may be wrong.
 constexpr std::uint64_t kTrustModifiedTimeNs = 1'000'000'000;
 
+const char* format_clause(readers::ReadError::Cause cause) {
+  if (cause == readers::ReadError::Cause::kCsv) return " as CSV";
+  if (cause == readers::ReadError::Cause::kJson) return " as JSON";
+  return cause == readers::ReadError::Cause::kAvro ? " as Avro" : "";
+}
+
 }  // namespace
 
 TrackedFile::TrackedFile(FoundFile found, const FilePosition& position, const TailOptions& options, const Now& now)
     : options_(options),
       content_(std::move(found.content)),
       position_(position),
-      gzip_end_(found.gzip_end),
+      compressed_end_(found.compressed_end),
       path_(std::move(found.path)),
       name_(found.name),
       key_(fmt::format("{:x}-{:x}-{}", position.id.device, position.id.inode, position.serial)),
@@ -30,8 +36,9 @@ TrackedFile::TrackedFile(FoundFile found, const FilePosition& position, const Ta
 
 void TrackedFile::observe(const FileStatus& status, const Now& now) {
   if (status == status_) return;
-  // A gzip file that changed has to be identified again.
-  if (content_.is_gzip() && status.linked && state_ == State::kReadable) state_ = State::kMoved;
+  // A compressed file that changed has to be identified again.
+  if (content_.is_compressed() && status.linked && state_ == State::kReadable) state_ = State::kMoved;
+  stopped_ = stopped_ && status.size == status_.size && status.modified_ns == status_.modified_ns;
   status_ = status;
   quiet_since_ns_ = now.monotonic_ns;
   unread_ = true;
@@ -49,7 +56,7 @@ void TrackedFile::refresh(const Now& now) {
 }
 
 Flush TrackedFile::due_flush(const Now& now) const {
-  if (content_.is_gzip()) return {.partial_line = true, .multiline = true, .file_size = UINT64_MAX};
+  if (content_.is_compressed()) return {.partial_line = true, .multiline = true, .file_size = UINT64_MAX};
   std::uint64_t quiet_ns = now.monotonic_ns - quiet_since_ns_;
   const bool abandoned = is_rotated() && quiet_ns >= options_.rotated_wait_ns;
   const bool timed_out = quiet_ns >= options_.multiline_timeout_ns;
@@ -62,13 +69,14 @@ Flush TrackedFile::due_flush(const Now& now) const {
 }
 
 bool TrackedFile::has_work(const Now& now) const {
-  if (state_ != State::kReadable) return false;
+  if (state_ != State::kReadable || stopped_) return false;
   if (unread_ || !scanner_) return unread_;
+  if (scanner_->awaits_successor()) return true;
   const Flush flush = due_flush(now);
   return (flush.partial_line && scanner_->partial_line_bytes() > 0) || (flush.multiline && scanner_->has_multiline());
 }
 
-ScanResult TrackedFile::read(const Now& now, RecordConsumer& consumer) {
+ScanResult TrackedFile::read(const Now& now, readers::Consumer& consumer) {
   try {
     if (content_.open()) return scan(now, consumer);
     state_ = State::kMoved;
@@ -76,34 +84,38 @@ ScanResult TrackedFile::read(const Now& now, RecordConsumer& consumer) {
     fail(e.what());
   } catch (const GzipError& e) {
     fail(fmt::format("cannot read {}: {}", path_, e.what()));
-  } catch (const CsvError& e) {
-    fail(fmt::format("cannot read {} as CSV: {}", path_, e.what()));
-    bad_csv_ = true;
+  } catch (const readers::ReadError& e) {
+    fail(fmt::format("cannot read {}{}: {}", path_, format_clause(e.cause()), e.what()));
+    bad_content_ = e.cause();
+    stopped_ = true;
   } catch (const TextError& e) {
     fail(fmt::format("cannot read {}: {}", path_, e.what()));
     // The file was empty when it was found, and has to be classified again.
-    if (e.cause() == TextError::Cause::kCompressed && !content_.is_gzip()) state_ = State::kReplaced;
+    if (e.cause() == TextError::Cause::kCompressed && !content_.is_compressed()) state_ = State::kReplaced;
   }
   return ScanResult::kEnd;
 }
 
-ScanResult TrackedFile::scan(const Now& now, RecordConsumer& consumer) {
+ScanResult TrackedFile::scan(const Now& now, readers::Consumer& consumer) {
   ScanResult result = ScanResult::kEnd;
-  if (!content_.is_gzip() || position_.point != gzip_end_) {
+  if (!content_.is_compressed() || position_.point != compressed_end_) {
     if (!scanner_) scanner_ = std::make_unique<RecordScanner>(content_, options_.scan, position_.point);
-    result = scanner_->scan(due_flush(now), consumer);
+    const TrackedFilePtr next = successor_.lock();
+    const bool has_next = next && next->state_ != State::kRetired && !next->scanner_;
+    result = scanner_->scan(due_flush(now), consumer, has_next ? Successor{&next->content_, &next->position_.point} : Successor{});
     if (result != ScanResult::kChanged) head_ = scanner_->head();
   }
   error_.clear();
+  bad_content_.reset();
   unread_ = result != ScanResult::kEnd;
   if (result == ScanResult::kChanged || result == ScanResult::kTooLong) {
     scanner_.reset();
     verify();
   }
   if (unread_) return result;
-  drained_ = true;
+  drained_ = !scanner_ || !scanner_->awaits_successor();
   if (scanner_ && scanner_->partial_line_bytes() == 0 && !scanner_->has_multiline()) scanner_.reset();
-  if (content_.is_gzip()) position_.point = gzip_end_;
+  if (content_.is_compressed()) position_.point = compressed_end_;
   content_.release_buffers();
   return result;
 }
@@ -115,7 +127,7 @@ void TrackedFile::verify() {
 void TrackedFile::fail(std::string error) {
   state_ = State::kFailed;
   error_ = std::move(error);
-  bad_csv_ = false;
+  bad_content_.reset();
   scanner_.reset();
   unread_ = true;
 }
@@ -135,10 +147,11 @@ void TrackedFile::rewind(const Point& point) {
   position_.point = point;
   unread_ = true;
   drained_ = false;
+  stopped_ = false;
 }
 
 void TrackedFile::drop_read_ahead() {
-  if (unread_ && !content_.is_gzip()) scanner_.reset();
+  if (unread_ && !content_.is_compressed()) scanner_.reset();
 }
 
 void TrackedFile::set_path(const std::string& path, const Now& now) {
@@ -166,10 +179,12 @@ void TrackedFile::read_after(const TrackedFilePtr& predecessor) {
 
 bool TrackedFile::must_wait() const {
   const TrackedFilePtr other = predecessor_.lock();
-  return other && !other->drained_ && other->state_ != State::kFailed && other->state_ != State::kRetired;
+  return other && !other->drained_ && !other->stopped_ && other->state_ != State::kFailed && other->state_ != State::kRetired;
 }
 
 bool TrackedFile::is_finished(const Now& now) const {
+  // An operator clears the condition of an unreadable file by deleting or moving it. A rotated one is found again by its name.
+  if (!matched_ && stopped_ && (!status_.linked || !name_.rotated)) return true;
   return !matched_ && !has_undelivered_data() && now.monotonic_ns - quiet_since_ns_ >= options_.rotated_wait_ns;
 }
 

@@ -14,7 +14,7 @@
 namespace sluice::file_source {
 
 struct TailOptions {
-  ScanOptions scan = {};
+  readers::Options scan = {};
   std::uint64_t rotated_wait_ns = 0;
   std::optional<std::uint64_t> partial_line_wait_ns = {};  // nothing means never
   std::uint64_t multiline_timeout_ns = 0;
@@ -31,8 +31,8 @@ struct FoundFile {
   FileStatus status;
   LogName name;
   FileContent content;
-  bool matched = true;  // false if it was found only as a rotation of a matching file
-  Point gzip_end = {};  // the end of a gzip file's compressed bytes
+  bool matched = true;        // false if it was found only as a rotation of a matching file
+  Point compressed_end = {};  // the end of a compressed file's stored bytes
 };
 
 // One file that is being tailed: its position, whether it has unread data, and when its held-back data is due. Worker only.
@@ -41,7 +41,7 @@ class TrackedFile {
   enum class State : std::uint8_t {
     kReadable,
     kFailed,    // see error(); the next rescan retries
-    kMoved,     // closed and no longer at its path, or a gzip file that changed
+    kMoved,     // closed and no longer at its path, or a compressed file that changed
     kReplaced,  // truncated or overwritten
     kRetired,   // removed from the FileSet
   };
@@ -55,7 +55,7 @@ class TrackedFile {
   void refresh(const Now& now);
   [[nodiscard]] bool has_work(const Now& now) const;
   // Opens the file if necessary. A failure changes state() and does not throw.
-  [[nodiscard]] ScanResult read(const Now& now, RecordConsumer& consumer);
+  [[nodiscard]] ScanResult read(const Now& now, readers::Consumer& consumer);
   // Returns to an earlier position().point.
   void rewind(const Point& point);
   // Frees the read-ahead of a file that has to wait for its next turn.
@@ -71,15 +71,22 @@ class TrackedFile {
   // This file waits until `predecessor`, if any, has been read to its end once more.
   void read_after(const std::shared_ptr<TrackedFile>& predecessor);
   [[nodiscard]] bool must_wait() const;
+  // The next generation of the same log.
+  void set_successor(const std::shared_ptr<TrackedFile>& successor) { successor_ = successor; }
+  [[nodiscard]] std::shared_ptr<TrackedFile> successor() const { return successor_.lock(); }
   // No pattern matches the file, all of it was read, and it has been unmodified for rotated_wait.
   [[nodiscard]] bool is_finished(const Now& now) const;
   [[nodiscard]] bool has_undelivered_data() const { return unread_ || scanner_ != nullptr; }
-  [[nodiscard]] bool is_decompressing() const { return content_.is_gzip() && scanner_ != nullptr && !must_wait(); }
+  [[nodiscard]] bool is_decompressing() const { return content_.is_compressed() && scanner_ != nullptr && !must_wait(); }
   [[nodiscard]] std::uint64_t partial_line_bytes() const { return scanner_ && !unread_ ? scanner_->partial_line_bytes() : 0; }
 
   [[nodiscard]] State state() const { return state_; }
   [[nodiscard]] const std::string& error() const { return error_; }
-  [[nodiscard]] bool is_csv_error() const { return bad_csv_; }
+  // Set if the content is at fault. The file is not read again until it changes.
+  [[nodiscard]] std::optional<readers::ReadError::Cause> bad_content() const { return bad_content_; }
+  [[nodiscard]] bool is_line_based() const { return !scanner_ || scanner_->is_line_based(); }
+  // Everything before this offset was delivered.
+  [[nodiscard]] std::uint64_t delivered_bytes() const { return readers::resume_offset({position_.point.offset, position_.point.detail}); }
   [[nodiscard]] const FilePosition& position() const { return position_; }
   [[nodiscard]] const FileStatus& status() const { return status_; }
   [[nodiscard]] const std::string& path() const { return path_; }
@@ -94,13 +101,13 @@ class TrackedFile {
 
  private:
   [[nodiscard]] Flush due_flush(const Now& now) const;
-  [[nodiscard]] ScanResult scan(const Now& now, RecordConsumer& consumer);
+  [[nodiscard]] ScanResult scan(const Now& now, readers::Consumer& consumer);
   void fail(std::string error);
 
   const TailOptions& options_;
   FileContent content_;
   FilePosition position_;
-  Point gzip_end_;  // the position of a finished gzip file, which a restart can verify without decompressing it
+  Point compressed_end_;  // the position of a finished compressed file, which a restart can verify without decompressing it
   std::string path_;
   LogName name_;
   std::string key_;
@@ -110,10 +117,12 @@ class TrackedFile {
   std::uint64_t quiet_since_ns_;
   std::unique_ptr<RecordScanner> scanner_;
   std::weak_ptr<TrackedFile> predecessor_;
+  std::weak_ptr<TrackedFile> successor_;
+  std::optional<readers::ReadError::Cause> bad_content_;
   State state_ = State::kReadable;
   bool matched_;
   bool renamed_ = false;
-  bool bad_csv_ = false;
+  bool stopped_ = false;  // has not changed since bad_content_ was found
   bool unread_ = true;
   bool drained_ = false;  // reached its end since a successor began to wait
 };

@@ -1,42 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "object_reader.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace sluice::s3 {
 namespace {
 
 constexpr std::size_t kOutputBytes = 256 << 10;
-// A line cut here exceeds the largest max_record_bytes (8 MiB) even in UTF-32, so the daemon never takes it for a whole record.
-constexpr std::size_t kLineBytesMax = 33 << 20;
 
 }  // namespace
 
-ObjectReader::ObjectReader(Client& client, ObjectInfo object, std::uint64_t start, const std::string& encoding)
-    : client_(client),
-      object_(std::move(object)),
-      start_(start),
-      lines_({.max_line_bytes = kLineBytesMax, .cut_long_lines = true, .encoding = encoding}) {}
-
-const DecodedLine* ObjectReader::peek() {
-  while (!line_ || line_->end_offset <= start_) {
-    line_ = lines_.next();
-    if (!line_) return nullptr;
-  }
-  return &*line_;
+ObjectReader::ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options)
+    : client_(client), object_(std::move(object)), options_(options) {
+  restart(start);
 }
 
-bool ObjectReader::fill() {
-  if (finished_) return false;
-  if (input_.empty() && !output_pending_ && downloaded_ < object_.size) download();
-  if (!input_.empty() || output_pending_) {
-    lines_.feed(gzip_ || zstd_ ? decompress() : std::exchange(input_, {}));
-  } else if (downloaded_ >= object_.size) {
-    if (inside_frame_) throw std::runtime_error("the compressed data is truncated");
-    lines_.finish();
-    finished_ = true;
+void ObjectReader::restart(readers::Position start) {
+  reader_.emplace(options_, object_.key, start);
+  resume_ = readers::resume_offset(start);
+  downloaded_ = decoded_ = 0;
+  input_ = {};
+  decompressor_.reset();
+  output_pending_ = false;
+}
+
+ObjectReader::Step ObjectReader::read(readers::Consumer& consumer) {
+  const bool at_end = input_.empty() && !output_pending_ && downloaded_ >= object_.size;
+  readers::Step step = reader_->drain(consumer);
+  if (step == readers::Step::kMore && at_end) {
+    const bool whole = !decompressor_ || decompressor_->complete();
+    step = reader_->flush({.end = whole, .groups = whole}, consumer);
+    if (step == readers::Step::kMore && !whole) throw std::runtime_error("the compressed data is truncated");
+    if (step == readers::Step::kMore) return Step::kEnd;
   }
-  return true;
+  if (step == readers::Step::kFull) return Step::kFull;
+  step == readers::Step::kRestart ? restart(position()) : fill();
+  return Step::kMore;
+}
+
+void ObjectReader::fill() {
+  if (input_.empty() && !output_pending_) download();
+  std::string_view chunk = decompressor_ ? decompress() : std::exchange(input_, {});
+  const std::string_view earlier = chunk.substr(0, resume_ - std::min(resume_, decoded_));
+  decoded_ += chunk.size();
+  chunk.remove_prefix(earlier.size());
+  if (reader_->needs_review() && !earlier.empty()) {
+    reader_->review(earlier);
+    if (!reader_->needs_review()) reader_->begin();
+  }
+  if (!chunk.empty()) reader_->feed(chunk);
+  if (!decompressor_ && !reader_->needs_review() && resume_ > decoded_) downloaded_ = decoded_ = resume_;
 }
 
 void ObjectReader::download() {
@@ -44,36 +58,14 @@ void ObjectReader::download() {
   range_ = client_.read(object_, downloaded_);
   input_ = range_;
   downloaded_ += range_.size();
-  if (!first) return;
-  const std::string_view compression = detect_compression(range_);
-  if (compression == "gzip") {
-    gzip_ = std::make_unique<GzipDecoder>();
-  } else if (compression == "zstd" || range_.starts_with("\x50\x2A\x4D\x18")) {  // pzstd starts with a skippable frame
-    zstd_.reset(ZSTD_createDCtx());
-    if (!zstd_) throw std::bad_alloc();
-  } else if (start_ > downloaded_) {
-    lines_.resume(range_, start_);
-    downloaded_ = start_;
-    input_ = {};
-  }
+  const readers::Compression compression = first ? readers::compression_of_content(range_) : readers::Compression::kNone;
+  if (compression != readers::Compression::kNone) decompressor_.emplace(compression);
 }
 
 std::string_view ObjectReader::decompress() {
   output_.resize(kOutputBytes);
-  std::size_t size = 0;
-  if (gzip_) {
-    size = gzip_->read(input_, output_.data(), output_.size());
-    inside_frame_ = !gzip_->complete();
-  } else {
-    ZSTD_inBuffer input{input_.data(), input_.size(), 0};
-    ZSTD_outBuffer output{output_.data(), output_.size(), 0};
-    const std::size_t result = ZSTD_decompressStream(zstd_.get(), &output, &input);
-    if (ZSTD_isError(result) != 0) throw std::runtime_error(std::string("invalid zstd data: ") + ZSTD_getErrorName(result));
-    input_.remove_prefix(input.pos);
-    size = output.pos;
-    inside_frame_ = result != 0;
-  }
-  output_pending_ = inside_frame_ && size == output_.size();
+  const std::size_t size = decompressor_->read(input_, output_.data(), output_.size());
+  output_pending_ = !decompressor_->complete() && size == output_.size();
   return {output_.data(), size};
 }
 

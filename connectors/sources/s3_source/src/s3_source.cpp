@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "object_records.hpp"
+
 namespace sluice::s3 {
 namespace {
 
@@ -129,19 +131,24 @@ bool S3Source::read_object(SourceWriter& writer) {
     return true;
   }
   if (!scan_.reader) {
-    scan_.reader =
-        std::make_unique<ObjectReader>(client_, object, state_.partial.contains(id) ? state_.partial.at(id) : 0, settings_.encoding);
+    const readers::Position start = state_.partial.contains(id) ? state_.partial.at(id) : readers::Position{};
+    scan_.reader = std::make_unique<ObjectReader>(client_, object, start, reader_options_);
   }
-  for (; const DecodedLine* line = scan_.reader->peek(); scan_.reader->pop()) {
-    const std::string end_offset = std::to_string(line->end_offset);
-    const std::array headers{Header("s3.etag", object.etag), Header("s3.end_offset", end_offset)};
-    const SourceRecord record{
-        .key = object.key, .payload = line->text, .headers = headers, .format = static_cast<Format>(settings_.format)};
-    if (writer.append(record) == AppendResult::kFull) return false;
-    state_.partial[id] = line->end_offset;
+  const auto save_position = [this, key = id, before = scan_.reader->position()] {
+    if (scan_.reader->position() == before) return;
+    state_.partial[key] = scan_.reader->position();
     state_changed_ = true;
+  };
+  ObjectRecords records(object, settings_.line_format(), writer, context_);
+  ObjectReader::Step progress{};
+  try {
+    progress = scan_.reader->read(records);
+  } catch (...) {
+    save_position();  // the records before the error are in the batch
+    throw;
   }
-  if (scan_.reader->fill()) return true;
+  save_position();
+  if (progress != ObjectReader::Step::kEnd) return progress == ObjectReader::Step::kMore;
   if (rescan) {
     state_.done.insert(id);
   } else {

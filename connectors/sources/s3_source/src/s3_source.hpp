@@ -23,7 +23,7 @@ struct Scan {
   std::unique_ptr<ObjectReader> reader{};  // of the queue's front
 };
 
-// Lists a prefix page by page and emits the lines of each object that its state does not cover.
+// Lists a prefix page by page and emits the records of each object that its state does not cover.
 class S3Source final : public Source {
  public:
   using Config = SourceSettings;
@@ -51,6 +51,7 @@ class S3Source final : public Source {
   void clear_unreadable(ObjectId id);
 
   Config settings_;
+  readers::Options reader_options_ = settings_.reader_options();
   Context& context_;
   Client client_;
   SourceState state_;

@@ -5,8 +5,6 @@
 
 #include <algorithm>
 
-#include <sluice/line_decoder.hpp>
-
 namespace sluice::s3 {
 
 void SourceSettings::bind(Binding<SourceSettings>& b) {
@@ -19,7 +17,12 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
              "Pause between listings.");
   b.optional("page_size", &SourceSettings::page_size, 1000, {1, 1000}, "Keys per list request.");
   b.optional("max_objects", &SourceSettings::max_objects, 100'000, {1, 100'000}, "Maximum number of objects that `rescan` tracks.");
-  b.optional("format", &SourceSettings::format, MessageFormat::kText, "Format label of the records. The source does not validate it.");
+  b.optional(
+      "format", &SourceSettings::format, ObjectFormat::kAuto,
+      "How objects are divided into records. `text` and `raw` are lines with that label. `json` is `auto` with lines labelled as JSON.");
+  b.optional("array_field", &SourceSettings::array_field, "", {.min = 0, .max = 1024},
+             "For `json_values`: the member of each top-level object whose array holds the records.");
+  b.section("csv", &SourceSettings::csv, "How to read CSV objects.");
   b.optional("encoding", &SourceSettings::encoding, "auto",
              "`auto` (UTF-8, UTF-16 or UTF-32), `binary`, or an iconv name such as `windows-1252`.");
   bind_client(b);
@@ -27,11 +30,26 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
 
 void SourceSettings::validate() const {
   validate_client();
-  try {
-    validate_encoding(encoding);
-  } catch (const TextError& error) {
-    throw ConfigError("/encoding", error.what());
-  }
+  reader_options().check();
+}
+
+readers::Options SourceSettings::reader_options() const {
+  using readers::FileFormat;
+  // A line cut here exceeds the largest max_record_bytes (8 MiB) even in UTF-32, so the daemon never takes it for a whole record.
+  constexpr std::size_t kLineBytesMax = 33 << 20;
+  // In the order of ObjectFormat.
+  constexpr std::array kFormats{FileFormat::kLines, FileFormat::kAuto,       FileFormat::kLines, FileFormat::kAuto,
+                                FileFormat::kCsv,   FileFormat::kJsonValues, FileFormat::kAvro,  FileFormat::kContainer};
+  return {.format = kFormats.at(static_cast<std::size_t>(format)),
+          .lines = {.max_line_bytes = kLineBytesMax, .cut_long_lines = true, .encoding = encoding},
+          .csv = csv,
+          .array_field = array_field,
+          .allows_binary = format == ObjectFormat::kRaw};
+}
+
+Format SourceSettings::line_format() const {
+  if (format == ObjectFormat::kRaw) return Format::kRaw;
+  return format == ObjectFormat::kJson ? Format::kJson : Format::kText;
 }
 
 bool SourceSettings::selects(const std::string& key) const {

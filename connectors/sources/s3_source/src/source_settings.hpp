@@ -3,9 +3,9 @@
 
 #include <vector>
 
-#include <sluice/message_format.hpp>
 #include <sluice/record.hpp>
 
+#include "connectors/lib/readers/reader.hpp"
 #include "connectors/lib/s3/client_settings.hpp"
 
 namespace sluice::s3 {
@@ -16,6 +16,21 @@ constexpr auto enum_names(Discovery) {
   return std::to_array<EnumName<Discovery>>({{"rescan", Discovery::kRescan}, {"ascending", Discovery::kAscending}});
 }
 
+// kRaw and kText are lines. kJson is kAuto with lines that are labelled as JSON.
+enum class ObjectFormat : std::uint8_t { kRaw, kJson, kText, kAuto, kCsv, kJsonValues, kAvro, kContainer };
+
+constexpr auto enum_names(ObjectFormat) {
+  using enum ObjectFormat;
+  return std::to_array<EnumName<ObjectFormat>>({{"auto", kAuto},
+                                                {"raw", kRaw},
+                                                {"json", kJson},
+                                                {"text", kText},
+                                                {"csv", kCsv},
+                                                {"json_values", kJsonValues},
+                                                {"avro", kAvro},
+                                                {"container", kContainer}});
+}
+
 struct SourceSettings : ClientSettings {
   std::string prefix{};
   std::vector<std::string> include{};
@@ -24,11 +39,16 @@ struct SourceSettings : ClientSettings {
   Duration scan_interval{};
   std::uint32_t page_size = 0;
   std::uint32_t max_objects = 0;
-  MessageFormat format = MessageFormat::kText;
+  ObjectFormat format = ObjectFormat::kAuto;
+  readers::CsvOptions csv{};
+  std::string array_field{};
   std::string encoding{};
 
   static void bind(Binding<SourceSettings>& b);
   void validate() const;
+  [[nodiscard]] readers::Options reader_options() const;
+  // The label of records that the reader has not converted to JSON.
+  [[nodiscard]] Format line_format() const;
   [[nodiscard]] bool selects(const std::string& key) const;
 };
 

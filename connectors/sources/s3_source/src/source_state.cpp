@@ -32,7 +32,9 @@ std::string SourceState::encode() const {
   out += R"(,"after":)";
   append_json_string(after, out);
   out += R"(,"partial":{)";
-  for (const auto& [id, offset] : partial) out += fmt::format(R"({}"{}":{})", out.back() == '{' ? "" : ",", id, offset);
+  for (const auto& [id, at] : partial) out += fmt::format(R"({}"{}":{})", out.back() == '{' ? "" : ",", id, at.offset);
+  out += R"(},"detail":{)";
+  for (const auto& [id, at] : partial) out += fmt::format(R"({}"{}":{})", out.back() == '{' ? "" : ",", id, at.detail);
   out += "}}\n";
   for (const ObjectId id : done) {
     for (std::size_t byte = 0; byte < sizeof id; ++byte) out += static_cast<char>(id >> (8 * byte));
@@ -52,7 +54,8 @@ SourceState SourceState::decode(std::string_view bytes) {
   }
   require_valid(header["location"].exists() && header["after"].exists() && header["partial"].kind() == JsonKind::kObject);
   SourceState state{.location = std::string(header["location"].text()), .after = std::string(header["after"].text())};
-  for (const JsonValue entry : header["partial"]) state.partial[state_number(entry.key())] = state_number(entry.text());
+  for (const JsonValue entry : header["partial"]) state.partial[state_number(entry.key())].offset = state_number(entry.text());
+  for (const JsonValue entry : header["detail"]) state.partial[state_number(entry.key())].detail = state_number(entry.text());
   for (bytes.remove_prefix(newline + 1); bytes.size() >= sizeof(ObjectId); bytes.remove_prefix(sizeof(ObjectId))) {
     ObjectId id = 0;
     for (std::size_t byte = 0; byte < sizeof id; ++byte) id |= ObjectId{static_cast<unsigned char>(bytes[byte])} << (8 * byte);

@@ -62,10 +62,14 @@ BatchReader::Result BatchReader::read_round(const PollRequest& request, const No
       continue;
     }
     route_.partition = partition;
-    undo.emplace_back(file, file->position().point);
+    const Point before = file->position().point;
+    undo.emplace_back(file, before);
+    if (const TrackedFilePtr successor = file->successor()) undo.emplace_back(successor, successor->position().point);
     const ScanResult scanned = read_file(file, now);
     // The next round starts after this batch's first file, so that files of other partitions get their turn.
-    if (is_first && writer_->handed_out() > 0) last_served_ = id;
+    // A file keeps its turn within an Avro block, which it would otherwise decode again for every batch.
+    const bool within_block = scanned == ScanResult::kFull && !file->is_line_based() && file->position().point.offset == before.offset;
+    if (is_first && writer_->handed_out() > 0 && !within_block) last_served_ = id;
     if (scanned == ScanResult::kTooLong && writer_->handed_out() == 0) {
       throw ConnectorError("file.line_too_long",
                            fmt::format("{}: the line at byte {} is longer than max_line_bytes ({})", file->path(),
@@ -83,8 +87,8 @@ BatchReader::Result BatchReader::read_round(const PollRequest& request, const No
 
 bool BatchReader::is_blocked(const TrackedFilePtr& file) const {
   if (file->must_wait()) return true;
-  // One gzip file at a time: each needs its own buffers until it is finished.
-  const TrackedFilePtr other = file->content().is_gzip() ? last_gzip_.lock() : nullptr;
+  // One compressed file at a time: each needs its own buffers until it is finished.
+  const TrackedFilePtr other = file->content().is_compressed() ? last_compressed_.lock() : nullptr;
   return other && other != file && other->is_decompressing();
 }
 
@@ -95,7 +99,7 @@ ScanResult BatchReader::read_file(const TrackedFilePtr& file, const Now& now) {
   const bool was_open = file->content().is_open();
   const ScanResult result = file->read(now, *this);
   if (!was_open) files_.open_files().add(file, now);
-  if (file->content().is_gzip()) last_gzip_ = file;
+  if (file->content().is_compressed()) last_compressed_ = file;
   if (result == ScanResult::kFull) {
     if (const TrackedFilePtr other = last_full_.lock(); other && other != file) other->drop_read_ahead();
     last_full_ = file;
@@ -103,7 +107,7 @@ ScanResult BatchReader::read_file(const TrackedFilePtr& file, const Now& now) {
   return result;
 }
 
-bool BatchReader::consume(const FileRecord& record) {
+bool BatchReader::consume(const readers::Record& record) {
   std::string uncut_bytes;
   if (record.uncut_bytes > 0) {
     uncut_bytes = std::to_string(record.uncut_bytes);
@@ -120,15 +124,12 @@ bool BatchReader::consume(const FileRecord& record) {
   return result != AppendResult::kFull;
 }
 
-void BatchReader::title_skipped(std::uint64_t last_line) {
-  context_.log(
-      LogLevel::kWarn,
-      fmt::format("{}: skipped a title up to line {} and took the next row as the CSV header; set csv.header_line to choose the header",
-                  file_->path(), last_line));
+void BatchReader::warn(std::string_view text) {
+  context_.log(LogLevel::kWarn, fmt::format("{}: {}", file_->path(), text));
 }
 
 void BatchReader::rewind(Undo& undo) {
-  for (const auto& [file, point] : undo) file->rewind(point);
+  for (auto it = undo.rbegin(); it != undo.rend(); ++it) it->first->rewind(it->second);
   undo.clear();
 }
 

@@ -16,7 +16,7 @@ namespace sluice::file_source {
 //
 // All records of a batch go to one partition. The host then stores them in one log entry with the state, so each line is stored exactly
 // once. Files whose keys hash to the same partition share a batch.
-class BatchReader final : private RecordConsumer {
+class BatchReader final : private readers::Consumer {
  public:
   struct Result {
     bool full = false;
@@ -40,9 +40,9 @@ class BatchReader final : private RecordConsumer {
   [[nodiscard]] Result read_round(const PollRequest& request, const Now& now, Undo& undo);
   [[nodiscard]] bool is_blocked(const TrackedFilePtr& file) const;
   [[nodiscard]] ScanResult read_file(const TrackedFilePtr& file, const Now& now);
-  [[nodiscard]] bool consume(const FileRecord& record) override;
+  [[nodiscard]] bool consume(const readers::Record& record) override;
   void line_skipped() override { skipped_lines_.add(); }
-  void title_skipped(std::uint64_t last_line) override;
+  void warn(std::string_view text) override;
   static void rewind(Undo& undo);
 
   FileSet& files_;
@@ -52,7 +52,7 @@ class BatchReader final : private RecordConsumer {
   std::deque<Undo> in_flight_;
   FileId last_served_;
   std::weak_ptr<TrackedFile> last_full_;
-  std::weak_ptr<TrackedFile> last_gzip_;
+  std::weak_ptr<TrackedFile> last_compressed_;
 
   // Valid during fill.
   SourceWriter* writer_ = nullptr;

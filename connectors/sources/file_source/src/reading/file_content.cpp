@@ -19,10 +19,16 @@ bool FileContent::open() {
   return is_open();
 }
 
+FileContent FileContent::reopened() const {
+  FileContent content(id_, path_);
+  content.decompress(compression_, stop_);
+  return content;
+}
+
 std::size_t FileContent::read(std::uint64_t offset, char* out, std::size_t count) {
-  if (!is_gzip()) return read_at(file_, path_, out, count, offset);
+  if (!is_compressed()) return read_at(file_, path_, out, count, offset);
   if (inflation_ && offset == 0 && count <= inflation_->head.size()) return inflation_->head.copy(out, count);
-  if (!inflation_ || offset < inflation_->output_offset) inflation_ = std::make_unique<Inflation>();
+  if (!inflation_ || offset < inflation_->output_offset) inflation_ = std::make_unique<Inflation>(compression_);
   for (std::string skipped; inflation_->output_offset < offset;) {
     skipped.resize(std::min<std::uint64_t>(kChunkBytes, offset - inflation_->output_offset));
     if (inflate(skipped.data(), skipped.size()) < skipped.size()) return 0;
@@ -41,14 +47,15 @@ std::size_t FileContent::inflate(char* out, std::size_t count) {
   std::unique_ptr<Inflation> stream = std::move(inflation_);
   std::size_t done = 0;
   while (true) {
-    if (gzip_stop_->stop_requested()) throw CancelledError();
+    if (stop_.stop_requested()) throw CancelledError();
     done += stream->decoder.read(stream->unread, out + done, count - done);
     if (done == count) break;
     stream->input.resize(std::min<std::uint64_t>(kChunkBytes, compressed_limit_ - stream->input_offset));
     stream->unread = {stream->input.data(), read_at(file_, path_, stream->input.data(), stream->input.size(), stream->input_offset)};
     stream->input_offset += stream->unread.size();
     if (!stream->unread.empty()) continue;
-    if (!stream->decoder.complete()) throw GzipError(GzipError::Cause::kTruncated, "the gzip data is truncated or still being written");
+    if (!stream->decoder.complete())
+      throw GzipError(GzipError::Cause::kTruncated, "the compressed data is truncated or still being written");
     break;
   }
   stream->head.append(out, std::min(done, kFingerprintBytes - stream->head.size()));
@@ -67,8 +74,8 @@ std::optional<Point> FileContent::point_at(std::uint64_t offset) {
 
 std::optional<Point> FileContent::decompressed_point(const Point& compressed) {
   FileContent prefix(id_, path_);
-  if (!is_gzip() || !prefix.open() || !prefix.contains(compressed)) return std::nullopt;
-  prefix.use_gzip(*gzip_stop_);
+  if (!is_compressed() || !prefix.open() || !prefix.contains(compressed)) return std::nullopt;
+  prefix.decompress(compression_, stop_);
   prefix.compressed_limit_ = compressed.offset;
   try {
     return prefix.end_point();
@@ -78,7 +85,7 @@ std::optional<Point> FileContent::decompressed_point(const Point& compressed) {
 }
 
 Point FileContent::end_point() {
-  if (!is_gzip()) return point_at(status().size).value_or(Point{});
+  if (!is_compressed()) return point_at(status().size).value_or(Point{});
   std::string tail;
   for (std::uint64_t size = 0;;) {
     const std::string chunk = read(size, kChunkBytes);

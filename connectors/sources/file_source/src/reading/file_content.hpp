@@ -7,8 +7,7 @@
 #include <stop_token>
 #include <string>
 
-#include <sluice/gzip.hpp>
-
+#include "connectors/lib/readers/decompressor.hpp"
 #include "fingerprint.hpp"
 #include "posix.hpp"
 
@@ -30,8 +29,13 @@ class FileContent {
   void set_path(std::string path) { path_ = std::move(path); }
 
   // From now on, offsets count decompressed bytes. Reading backwards restarts the decompression; `stop` ends a long seek.
-  void use_gzip(std::stop_token stop) { gzip_stop_ = std::move(stop); }
-  [[nodiscard]] bool is_gzip() const { return gzip_stop_.has_value(); }
+  void decompress(readers::Compression format, std::stop_token stop) {
+    compression_ = format;
+    stop_ = std::move(stop);
+  }
+  [[nodiscard]] bool is_compressed() const { return compression_ != readers::Compression::kNone; }
+  // The same content, closed and with buffers of its own.
+  [[nodiscard]] FileContent reopened() const;
   void release_buffers() { inflation_.reset(); }
 
   // The functions below need an open file.
@@ -42,15 +46,17 @@ class FileContent {
   [[nodiscard]] std::string read(std::uint64_t offset, std::size_t count);
   // Nothing if the content is shorter than `offset`.
   [[nodiscard]] std::optional<Point> point_at(std::uint64_t offset);
-  [[nodiscard]] bool contains(const Point& point) { return point_at(point.offset) == point; }
-  // Decompresses and verifies a gzip file completely.
+  [[nodiscard]] bool contains(const Point& point) { return point_at(point.offset) == Point{point.offset, point.fingerprint}; }
+  // Decompresses and verifies a compressed file completely.
   [[nodiscard]] Point end_point();
-  // If a gzip file's compressed bytes contain `compressed` and a member ends there, returns the same place in the decompressed bytes.
+  // If a compressed file's stored bytes contain `compressed` and a member ends there, returns the same place in the decompressed bytes.
   [[nodiscard]] std::optional<Point> decompressed_point(const Point& compressed);
 
  private:
   struct Inflation {
-    GzipDecoder decoder;
+    explicit Inflation(readers::Compression format) : decoder(format) {}
+
+    readers::Decompressor decoder;
     std::string input;
     std::string_view unread;
     std::uint64_t input_offset = 0;
@@ -64,7 +70,8 @@ class FileContent {
   std::string path_;
   FileHandle file_;
   std::uint64_t compressed_limit_ = UINT64_MAX;
-  std::optional<std::stop_token> gzip_stop_;
+  readers::Compression compression_ = readers::Compression::kNone;
+  std::stop_token stop_;
   std::unique_ptr<Inflation> inflation_;
 };
 

@@ -12,10 +12,12 @@ constexpr std::uint64_t kRememberedScans = 3;
 }  // namespace
 
 bool CopyDetector::is_plausible(const FoundFile& file, TrackedFile& original) {
-  if (original.content().is_gzip() || original.state() != TrackedFile::State::kReadable) return false;
-  if (!file.content.is_gzip() && (!original.position().was_active || original.name().numbered)) return false;
+  if (original.content().is_compressed() || original.state() != TrackedFile::State::kReadable) return false;
+  if (!file.content.is_compressed() && (!original.position().was_active || original.name().numbered)) return false;
   // After copytruncate, logrotate dates the archive before the copy that it compresses.
-  if (file.content.is_gzip() && (!original.status().linked || file.content.path() == original.content().path() + ".gz")) return true;
+  const std::string& path = file.content.path();
+  if (file.content.is_compressed() && (!original.status().linked || path.substr(0, path.rfind('.')) == original.content().path()))
+    return true;
   // An earlier generation with the same lines is not a copy. gzip keeps the modification time of its input.
   const std::int64_t original_since_ns = std::min(original.status().created_ns, original.status().modified_ns);
   return std::min(file.status.created_ns, file.status.modified_ns) >= original_since_ns;

@@ -18,7 +18,7 @@ LogName parse_log_name(std::string_view path) {
   return {.family = std::max(1U, static_cast<std::uint32_t>(XXH3_64bits(base.data(), base.size()))),
           .numbered = numbered,
           .rotated = base.size() < path.size(),
-          .copy_rank = path.ends_with(".gz") ? 2 : static_cast<int>(numbered)};
+          .copy_rank = path.ends_with(".gz") || path.ends_with(".zst") ? 2 : static_cast<int>(numbered)};
 }
 
 }  // namespace sluice::file_source

@@ -11,7 +11,7 @@ struct LogName {
   std::uint32_t family = 0;  // hash of the path without those suffixes; stored in the state; never 0
   bool numbered = false;     // has a number or date suffix
   bool rotated = false;      // has any of those suffixes
-  int copy_rank = 0;         // 0 active, 1 numbered, 2 gzip: rotation only copies a file to a higher rank
+  int copy_rank = 0;         // 0 active, 1 numbered, 2 compressed: rotation only copies a file to a higher rank
 };
 
 [[nodiscard]] LogName parse_log_name(std::string_view path);

@@ -13,7 +13,7 @@ constexpr std::size_t kMaxKeptForArchives = 1024;
 
 // The position of a finished gzip file refers to its compressed bytes. If members were appended since, it is translated.
 std::optional<Point> locate(FoundFile& file, const Point& point) {
-  if (file.content.is_gzip() && point == file.gzip_end) return point;
+  if (file.content.is_compressed() && point == file.compressed_end) return point;
   if (const std::optional<Point> earlier_end = file.content.decompressed_point(point)) return earlier_end;
   return file.content.contains(point) ? std::optional(point) : std::nullopt;
 }
@@ -87,7 +87,8 @@ std::optional<FilePosition> PositionHistory::take_own(FoundFile& file, const std
       position.was_active = true;
     }
     // Without delivered bytes there is no fingerprint, and only the name can confirm the inode.
-    const bool verifiable = position.point.offset > 0 || (position.family == file.name.family && !file.matched && !file.content.is_gzip());
+    const bool verifiable =
+        position.point.offset > 0 || (position.family == file.name.family && !file.matched && !file.content.is_compressed());
     if (const std::optional<Point> point = verifiable && !own ? locate(file, position.point) : std::nullopt) {
       take(serial);
       position.point = *point;
@@ -113,7 +114,8 @@ std::optional<FilePosition> PositionHistory::find_original(FoundFile& copy) cons
   for (const std::uint64_t serial : serials(by_family_, copy.name.family)) {
     const FilePosition& position = by_serial_.at(serial);
     // Numbered files that were written as such (part-1, part-2) are not copies of each other.
-    if (position.point.offset > 0 && (position.was_active || copy.content.is_gzip())) by_offset.emplace(position.point.offset, serial);
+    if (position.point.offset > 0 && (position.was_active || copy.content.is_compressed()))
+      by_offset.emplace(position.point.offset, serial);
   }
   std::optional<std::uint64_t> furthest;
   for (const auto& [offset, serial] : by_offset) {

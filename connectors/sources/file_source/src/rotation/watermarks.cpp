@@ -78,7 +78,7 @@ void Watermarks::trim(const std::set<std::uint32_t>& gone) {
 Condition unread_archive_condition(const std::string& path, std::uint64_t unread_bytes) {
   return {"file.unread_archive", path, Severity::kWarning,
           fmt::format("{} has {} bytes that were compressed before they were read", path, unread_bytes),
-          "Set `gzip = true` and reload before the archive is deleted. A custom `exclude` must not match it."};
+          "Set `compression = \"auto\"` and reload before the archive is deleted. A custom `exclude` must not match it."};
 }
 
 }  // namespace sluice::file_source

@@ -27,7 +27,7 @@ class Watermarks {
   // Keeps this scan from raising the watermark to the time of an unread file.
   void hold_below(std::uint32_t family, std::int64_t modified_ns);
 
-  // Records that a file needs no further examination until it changes. `unread_bytes` of it cannot be read because gzip is off.
+  // Records that a file needs no further examination until it changes. `unread_bytes` of it cannot be read because it is compressed.
   void set_examined(const FileStatus& status, std::uint32_t family, const std::string& path, std::uint64_t unread_bytes = 0);
   // The result lasts only while every scan asks for it.
   [[nodiscard]] bool is_examined(const FoundFile& file);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "reading/multiline.hpp"
+#include "connectors/lib/readers/multiline.hpp"
 
 #include <re2/re2.h>
 
-namespace sluice::file_source {
+namespace sluice::readers {
 
 void MultilineConfig::bind(Binding<MultilineConfig>& b) {
   b.optional("start_pattern", &MultilineConfig::start_pattern, "", {.min = 0, .max = 4096},
@@ -16,7 +16,7 @@ void MultilineConfig::bind(Binding<MultilineConfig>& b) {
 }
 
 MultilineRule::MultilineRule(const MultilineConfig& config)
-    : match_continues_(!config.continue_pattern.empty()), max_lines_(config.max_lines) {
+    : match_continues_(!config.continue_pattern.empty()), max_lines_(config.max_lines), timeout_(config.timeout) {
   const char* pointer = match_continues_ ? "/multiline/continue_pattern" : "/multiline/start_pattern";
   if (match_continues_ && !config.start_pattern.empty()) {
     throw ConfigError(pointer, "start_pattern and continue_pattern are both set", "Remove one of them.");
@@ -34,4 +34,4 @@ bool MultilineRule::continues(std::string_view line, std::uint32_t lines_so_far)
   return lines_so_far < max_lines_ && re2::RE2::PartialMatch({line.data(), line.size()}, *pattern_) == match_continues_;
 }
 
-}  // namespace sluice::file_source
+}  // namespace sluice::readers

@@ -12,7 +12,7 @@ namespace re2 {
 class RE2;
 }
 
-namespace sluice::file_source {
+namespace sluice::readers {
 
 struct MultilineConfig {
   std::string start_pattern;
@@ -31,12 +31,14 @@ class MultilineRule {
   explicit MultilineRule(const MultilineConfig& config);
 
   [[nodiscard]] bool enabled() const { return pattern_ != nullptr; }
+  [[nodiscard]] Duration timeout() const { return timeout_; }
   [[nodiscard]] bool continues(std::string_view line, std::uint32_t lines_so_far) const;
 
  private:
   std::shared_ptr<const re2::RE2> pattern_;
   bool match_continues_ = false;
   std::uint32_t max_lines_ = 0;
+  Duration timeout_{0};
 };
 
-}  // namespace sluice::file_source
+}  // namespace sluice::readers

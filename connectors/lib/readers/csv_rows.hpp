@@ -3,28 +3,22 @@
 
 #include <cstdint>
 #include <optional>
-#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <sluice/csv_parser.hpp>
 
-namespace sluice::file_source {
+#include "connectors/lib/readers/reader.hpp"
 
-struct CsvOptions {
-  std::string delimiter = "auto";
-  std::uint32_t header_line = 0;  // 0 = detect
-  std::vector<std::string> columns = {};
-  bool keep_bad_rows = false;
-};
+namespace sluice::readers {
 
 // The file cannot be read further as CSV. what() names the cause and the setting that helps.
-struct CsvError : std::runtime_error {
-  using std::runtime_error::runtime_error;
+struct CsvError : ReadError {
+  explicit CsvError(const std::string& message) : ReadError(Cause::kCsv, message) {}
 };
 
-// Turns the lines of one CSV file into JSON objects of strings. The choice of header never depends on later lines, so rereading the
+// Turns the lines of one CSV file into JSON objects. The choice of header never depends on later lines, so rereading the
 // start of the file finds the same header however much has been appended.
 class CsvRows {
  public:
@@ -50,6 +44,9 @@ class CsvRows {
 
  private:
   [[nodiscard]] Step find_header();
+  [[nodiscard]] CsvDialect dialect(char delimiter, bool padded = false) const;
+  [[nodiscard]] bool is_empty_row(const std::vector<std::string>& cells) const;
+  [[nodiscard]] bool may_be_several_rows() const;
   void skip_title();
   void set_header(const std::vector<std::string>& cells);
   [[nodiscard]] Step convert(const std::vector<std::string>& cells);
@@ -57,6 +54,7 @@ class CsvRows {
 
   const CsvOptions& options_;
   std::string delimiters_;  // the candidates
+  char delimiter_ = ',';
   std::optional<CsvParser> parser_;
   std::vector<std::string> header_cells_;
   std::vector<std::string> names_;
@@ -71,4 +69,4 @@ class CsvRows {
   std::string padded_delimiter_;  // set if a detected header has a space after each delimiter
 };
 
-}  // namespace sluice::file_source
+}  // namespace sluice::readers

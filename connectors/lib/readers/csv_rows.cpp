@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "reading/csv_rows.hpp"
+#include "connectors/lib/readers/csv_rows.hpp"
 
 #include <fmt/format.h>
 
@@ -11,10 +11,11 @@
 #include <sluice/json_document.hpp>
 #include <sluice/utf8.hpp>
 
-namespace sluice::file_source {
+namespace sluice::readers {
 namespace {
 
 constexpr std::uint32_t kHeaderSearchLines = 20;
+constexpr const char* kQuoteAdvice = R"(; if the file has no quoting, set csv.quoting = "none", and for \" inside quotes, set csv.escape)";
 constexpr const char* kNotUtf8 = "is not valid UTF-8; set `encoding`, for example to \"windows-1252\"";
 
 std::string_view trim_cell(std::string_view cell) {
@@ -36,7 +37,16 @@ bool is_number_or_date(std::string_view cell) {
 CsvRows::CsvRows(const CsvOptions& options) : options_(options), delimiters_(options.delimiter == "auto" ? ",;\t|" : options.delimiter) {
   if (options.columns.empty() || options.header_line > 0) return;
   names_ = options.columns;
-  parser_.emplace(delimiters_.front());
+  delimiter_ = delimiters_.front();
+  parser_.emplace(dialect(delimiter_));
+}
+
+CsvDialect CsvRows::dialect(char delimiter, bool padded) const {
+  return {.delimiter = delimiter,
+          .trim_spaces = padded,
+          .quoting = options_.quoting != Quoting::kNone,
+          .escape = options_.escape.empty() ? '\0' : options_.escape.front(),
+          .null_values = options_.null_values};
 }
 
 CsvRows::Step CsvRows::add_line(std::string_view line) {
@@ -50,8 +60,34 @@ CsvRows::Step CsvRows::add_line(std::string_view line) {
   const CsvParser::Row row = parser_->parse(line);
   open_ = row == CsvParser::Row::kOpenQuote;
   if (open_) return Step::kPending;
-  if (row == CsvParser::Row::kMalformed) return reject("has a misplaced quote or more than 16384 fields");
+  if (parser_->has_too_many_fields()) return reject("has more fields than the limit of 16384");
+  if (row == CsvParser::Row::kMalformed) return reject(fmt::format("has a misplaced quote{}", kQuoteAdvice));
+  if (may_be_several_rows()) {
+    return reject(
+        R"(has a quoted cell whose lines each look like a row; set csv.quoting to "none" if they are rows, otherwise to "double")");
+  }
   return convert(parser_->fields());
+}
+
+// Databases separate with tabs or vertical bars without quoting. A cell that starts with a quote then swallows the rows up to the next
+// quote.
+bool CsvRows::may_be_several_rows() const {
+  if (options_.quoting != Quoting::kAuto || (delimiter_ != '\t' && delimiter_ != '|') || names_.size() < 2) return false;
+  std::size_t rows = 0;
+  for (std::size_t start = 0, end = 0; start < row_.size(); start = end + 1) {
+    end = std::min(row_.find('\n', start), row_.size());
+    const std::string_view line = std::string_view(row_).substr(start, end - start);
+    if (line.empty()) continue;
+    if (line.size() == row_.size() || std::ranges::count(line, delimiter_) + 1 < std::ssize(names_)) return false;
+    ++rows;
+  }
+  return rows > 1;
+}
+
+// With null markers or without quoting, a row of empty cells is a row of a table, not a spreadsheet's padding.
+bool CsvRows::is_empty_row(const std::vector<std::string>& cells) const {
+  if (options_.null_values.empty() && options_.quoting != Quoting::kNone) return count_filled(cells) == 0;
+  return cells.size() != names_.size() && count_filled(cells) == 0;
 }
 
 CsvRows::Step CsvRows::find_header() {
@@ -66,8 +102,9 @@ CsvRows::Step CsvRows::find_header() {
   std::string fitting;
   open_ = false;
   for (const char delimiter : delimiters_) {
-    CsvParser parser(delimiter);
+    CsvParser parser(dialect(delimiter));
     const CsvParser::Row row = parser.parse(row_);
+    if (parser.has_too_many_fields()) throw CsvError(fmt::format("the header in line {} has more columns than the limit of 16384", lines_));
     open_ = open_ || row == CsvParser::Row::kOpenQuote;
     const auto is_torn = [&](const std::string& cell) { return delimiters_.size() > 1 && cell.find('"') != std::string::npos; };
     if (row != CsvParser::Row::kComplete || count_filled(parser.fields()) < 2) continue;
@@ -87,7 +124,7 @@ CsvRows::Step CsvRows::find_header() {
                                lines_, fitting[0], fitting[1]));
   }
   const char delimiter = (fitting.empty() ? delimiters_ : fitting).front();
-  CsvParser parser(delimiter);
+  CsvParser parser(dialect(delimiter));
   if (parser.parse(row_) != CsvParser::Row::kComplete) throw CsvError(fmt::format("the header in line {} has a misplaced quote", lines_));
   // A header typed as "a, b, c" shows that the spaces belong to the delimiter.
   const std::vector<std::string>& cells = parser.fields();
@@ -98,7 +135,8 @@ CsvRows::Step CsvRows::find_header() {
     throw CsvError(fmt::format("line {} may be the header, or a value with a comma in a single column; set csv.header_line", lines_));
   }
   if (padded && options_.header_line == 0) padded_delimiter_ = {delimiter, ' '};
-  parser_.emplace(delimiter, padded);
+  delimiter_ = delimiter;
+  parser_.emplace(dialect(delimiter, padded));
   if (parser_->parse(row_) != CsvParser::Row::kComplete) throw CsvError(fmt::format("the header in line {} has an open quote", lines_));
   set_header(parser_->fields());
   return Step::kSkip;
@@ -143,7 +181,7 @@ void CsvRows::require_header() const {
 
 CsvRows::Step CsvRows::convert(const std::vector<std::string>& cells) {
   // Concatenated files repeat their header.
-  if (count_filled(cells) == 0 || (names_.size() > 1 && cells == header_cells_)) return Step::kSkip;
+  if (is_empty_row(cells) || (names_.size() > 1 && cells == header_cells_)) return Step::kSkip;
   if (!is_utf8(row_)) return reject(kNotUtf8);
   if (cells.size() < names_.size() || count_filled(std::span(cells).subspan(names_.size())) > 0) {
     if (lines_ == 0) return reject(fmt::format("has {} fields, but csv.columns has {}; check csv.delimiter", cells.size(), names_.size()));
@@ -158,7 +196,11 @@ CsvRows::Step CsvRows::convert(const std::vector<std::string>& cells) {
     if (i > 0) json_ += ',';
     append_json_string(names_[i], json_);
     json_ += ':';
-    append_json_string(cells[i], json_);
+    if (parser_->is_null(i)) {
+      json_ += "null";
+    } else {
+      append_json_string(cells[i], json_);
+    }
   }
   json_ += '}';
   return Step::kRow;
@@ -167,7 +209,7 @@ CsvRows::Step CsvRows::convert(const std::vector<std::string>& cells) {
 CsvRows::Step CsvRows::abandon_row() {
   require_header();
   open_ = false;
-  return reject("has a quote that is never closed");
+  return reject(fmt::format("has a quote that is never closed{}", kQuoteAdvice));
 }
 
 CsvRows::Step CsvRows::reject(std::string problem) {
@@ -175,4 +217,4 @@ CsvRows::Step CsvRows::reject(std::string problem) {
   return Step::kBadRow;
 }
 
-}  // namespace sluice::file_source
+}  // namespace sluice::readers

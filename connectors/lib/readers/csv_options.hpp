@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <sluice/binding.hpp>
+
+namespace sluice::readers {
+
+enum class Quoting : std::uint8_t { kAuto, kDouble, kNone };
+
+constexpr auto enum_names(Quoting) {
+  return std::to_array<EnumName<Quoting>>({{"auto", Quoting::kAuto}, {"double", Quoting::kDouble}, {"none", Quoting::kNone}});
+}
+
+// The `csv` table of a connector's settings.
+struct CsvOptions {
+  std::string delimiter = "auto";
+  std::uint32_t header_line = 0;  // 0 = detect
+  std::vector<std::string> columns = {};
+  Quoting quoting = Quoting::kAuto;
+  std::string escape = {};
+  std::vector<std::string> null_values = {};
+  bool keep_bad_rows = false;
+
+  static void bind(Binding<CsvOptions>& b);
+  // Throws ConfigError. `used` tells whether the connector's format is CSV.
+  void check(bool used) const;
+  bool operator==(const CsvOptions&) const = default;
+};
+
+}  // namespace sluice::readers

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+// Tells the format of an input from its first bytes.
+#pragma once
+
+#include <string_view>
+
+#include "connectors/lib/readers/decoder.hpp"
+
+namespace sluice::readers {
+
+// Holds the longest line that Docker writes.
+inline constexpr std::size_t kDetectionWindowBytes = 128 * 1024;
+inline constexpr std::string_view kAvroMagic = "Obj\x01";
+
+struct Sample {
+  std::string_view head;
+  std::string_view encoding;
+  bool idle = false;      // no more bytes are available now
+  bool complete = false;  // none will follow
+  bool overlong = false;  // the head is longer than a line may be
+};
+
+// Returns kUnknown if more bytes are needed. Otherwise returns `configured`, unless that is kUnknown.
+// Throws ReadError for binary content and TextError for compressed content.
+[[nodiscard]] Kind detect_kind(const Sample& sample, Kind configured);
+
+}  // namespace sluice::readers

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/reader.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <utility>
+
+#include "connectors/lib/readers/decoder.hpp"
+#include "connectors/lib/readers/detection.hpp"
+
+namespace sluice::readers {
+namespace {
+
+// Enough for the encoding and the kind of line end.
+constexpr std::size_t kKnownHeadBytes = 1024;
+
+bool has_csv_name(std::string_view name) {
+  for (const std::string_view suffix : {".gz", ".zst"}) {
+    if (name.ends_with(suffix)) name.remove_suffix(suffix.size());
+  }
+  const auto same = [](unsigned char given, char wanted) { return std::tolower(given) == wanted; };
+  return name.size() >= 4 && std::ranges::equal(name.substr(name.size() - 4), std::string_view(".csv"), same);
+}
+
+bool reads_raw_bytes(const Options& options) {
+  return options.allows_binary || options.lines.encoding == "binary";
+}
+
+Kind configured_kind(const Options& options) {
+  switch (options.format) {
+    case FileFormat::kAuto:
+      return reads_raw_bytes(options) ? Kind::kLines : Kind::kUnknown;
+    case FileFormat::kLines:
+      return Kind::kLines;
+    case FileFormat::kCsv:
+      return Kind::kCsv;
+    case FileFormat::kJsonValues:
+      return Kind::kJson;
+    case FileFormat::kAvro:
+      return Kind::kAvro;
+    case FileFormat::kContainer:
+      return Kind::kContainer;
+  }
+  return Kind::kUnknown;
+}
+
+// The kind, if the content need not be examined. An input keeps the kind that was detected at its start.
+Kind known_kind(const Options& options, const Position& position) {
+  const Kind configured = configured_kind(options);
+  const Kind stored = kind_of(position);
+  if (configured != Kind::kUnknown) {
+    return configured == stored || configured == Kind::kAvro || reads_raw_bytes(options) ? configured : Kind::kUnknown;
+  }
+  const bool needs_plain_lines = options.multiline.enabled() && (stored == Kind::kJson || stored == Kind::kContainer);
+  return stored == Kind::kCsv || stored > Kind::kContainer || needs_plain_lines ? Kind::kUnknown : stored;
+}
+
+std::unique_ptr<Decoder> make_decoder(Kind kind, const Start& start) {
+  switch (kind) {
+    case Kind::kCsv:
+      return make_csv_decoder(start);
+    case Kind::kJson:
+      return make_json_decoder(start);
+    case Kind::kAvro:
+      return make_avro_decoder(start);
+    case Kind::kContainer:
+      return make_container_decoder(start);
+    default:
+      return make_lines_decoder(start);
+  }
+}
+
+}  // namespace
+
+void Options::check() const {
+  try {
+    validate_encoding(lines.encoding);
+  } catch (const TextError& error) {
+    throw ConfigError("/encoding", error.what());
+  }
+  csv.check(format == FileFormat::kCsv);
+  if (multiline.enabled() && (format == FileFormat::kCsv || format == FileFormat::kJsonValues || format == FileFormat::kAvro)) {
+    throw ConfigError("/multiline", "multiline needs format = \"auto\", \"lines\" or \"container\"");
+  }
+  if (!array_field.empty() && format != FileFormat::kJsonValues)
+    throw ConfigError("/array_field", "array_field needs format = \"json_values\"");
+}
+
+Reader::Reader(const Options& options, std::string_view name, Position start)
+    : options_(options), start_(start), csv_name_(has_csv_name(name)), needs_review_(resume_offset(start) > 0) {}
+
+Reader::~Reader() = default;
+
+void Reader::choose(bool idle, bool complete) {
+  const Kind configured = configured_kind(options_);
+  Kind kind = known_kind(options_, start_);
+  if (kind == Kind::kUnknown) {
+    const bool overlong = head_.size() > options_.lines.max_line_bytes;
+    kind = detect_kind({.head = head_, .encoding = options_.lines.encoding, .idle = idle, .complete = complete, .overlong = overlong},
+                       configured);
+    if (kind == Kind::kUnknown) return;
+    if (configured == Kind::kUnknown && kind != Kind::kAvro && options_.multiline.enabled()) {
+      if (kind == Kind::kContainer) {
+        warning_ = "multiline is applied to whole lines of this container log; set format = \"container\" to apply it to the messages";
+      }
+      kind = Kind::kLines;
+    }
+  } else if (head_.size() < 4 && !idle && !complete) {
+    return;
+  }
+  line_based_ = kind != Kind::kJson && kind != Kind::kAvro;
+  const bool detected = options_.format == FileFormat::kAuto;
+  // After a hole, the bytes that were fed are not the start of the input.
+  const std::string_view head = hole_ > 0 && line_based_ ? std::string_view("\0\0\0\0", 4) : head_;
+  decoder_ = make_decoder(kind, {.options = options_,
+                                 .head = head,
+                                 .position = hole_ > 0 ? Position{hole_, 0} : start_,
+                                 .detected = detected,
+                                 .joins_quotes = detected && csv_name_ && !options_.multiline.enabled() && !reads_raw_bytes(options_)});
+}
+
+void Reader::review(std::string_view chunk) {
+  reviewed_ += chunk.size();
+  const bool last = chunk.empty() || reviewed_ >= resume_offset(start_);
+  if (!decoder_) {
+    chunk = head_.append(chunk);
+    if (!last && head_.size() < kKnownHeadBytes) return;
+    choose(/*idle=*/false, last || head_.size() >= kDetectionWindowBytes);
+    if (!decoder_) return;
+  }
+  needs_review_ = decoder_->review(chunk, last) && !last;
+  head_ = std::string();
+}
+
+void Reader::begin(const LineContext& context) {
+  if (decoder_) decoder_->begin(context);
+}
+
+void Reader::skip_hole(std::uint64_t bytes) {
+  hole_ += bytes;
+}
+
+void Reader::feed(std::string_view chunk) {
+  if (decoder_) {
+    decoder_->feed(chunk);
+    head_.clear();
+    head_.shrink_to_fit();
+    return;
+  }
+  head_.append(chunk);
+  if (start_.offset > 0 || known_kind(options_, start_) != Kind::kUnknown) return;
+  // UTF-32 can start with three NUL bytes.
+  const std::size_t zeros = std::min(head_.find_first_not_of('\0'), head_.size());
+  if (zeros < 4 && hole_ == 0) return;
+  head_.erase(0, zeros);
+  hole_ += zeros;
+}
+
+void Reader::choose_and_feed(bool idle, bool complete, Consumer& consumer) {
+  if (decoder_ || head_.empty()) return;
+  choose(idle, complete);
+  if (!decoder_) return;
+  if (!warning_.empty()) consumer.warn(warning_);
+  decoder_->begin({});
+  decoder_->feed(head_);
+}
+
+Step Reader::drain(Consumer& consumer) {
+  choose_and_feed(/*idle=*/false, /*complete=*/false, consumer);
+  return decoder_ ? decoder_->drain(consumer) : Step::kMore;
+}
+
+Step Reader::flush(const Flush& flush, Consumer& consumer) {
+  choose_and_feed(/*idle=*/true, flush.end, consumer);
+  if (!decoder_) return Step::kMore;
+  const Step step = decoder_->drain(consumer);
+  return step == Step::kMore ? decoder_->flush(flush, consumer) : step;
+}
+
+Step Reader::complete_from(std::string_view head, Position& position, Consumer& consumer) {
+  return decoder_ ? decoder_->complete_from(head, position, consumer) : Step::kMore;
+}
+
+Position Reader::position() const {
+  if (!decoder_) return start_;
+  const Position position = decoder_->position();
+  return position.offset == hole_ ? start_ : position;
+}
+
+Held Reader::held() const {
+  if (decoder_) return decoder_->held();
+  const bool only_mark = head_ == "\xEF\xBB\xBF" || head_ == "\xFF\xFE" || head_ == "\xFE\xFF";
+  return {.unfinished_bytes = only_mark ? 0 : head_.size(), .undecided_bytes = head_.size()};
+}
+
+}  // namespace sluice::readers

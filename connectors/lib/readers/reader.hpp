@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+
+#include <sluice/line_decoder.hpp>
+
+#include "connectors/lib/readers/csv_options.hpp"
+#include "connectors/lib/readers/multiline.hpp"
+
+namespace sluice::readers {
+
+enum class FileFormat : std::uint8_t { kAuto, kLines, kCsv, kJsonValues, kAvro, kContainer };
+
+constexpr auto enum_names(FileFormat) {
+  return std::to_array<EnumName<FileFormat>>({{"auto", FileFormat::kAuto},
+                                              {"lines", FileFormat::kLines},
+                                              {"csv", FileFormat::kCsv},
+                                              {"json_values", FileFormat::kJsonValues},
+                                              {"avro", FileFormat::kAvro},
+                                              {"container", FileFormat::kContainer}});
+}
+
+// What happens to a line longer than max_line_bytes.
+enum class LongLine : std::uint8_t { kCut, kSkip, kStop };
+
+constexpr auto enum_names(LongLine) {
+  return std::to_array<EnumName<LongLine>>({{"cut", LongLine::kCut}, {"skip", LongLine::kSkip}, {"stop", LongLine::kStop}});
+}
+
+struct Options {
+  FileFormat format = FileFormat::kAuto;
+  LineOptions lines = {.cut_long_lines = true};
+  LongLine long_line = LongLine::kCut;
+  MultilineRule multiline = {};
+  CsvOptions csv = {};
+  std::string array_field = {};  // for kJsonValues: the member of each top-level object that holds the records
+  bool allows_binary = false;    // binary content is split at LF bytes like text
+
+  // Throws ConfigError, with pointers to the keys that both connectors use.
+  void check() const;
+};
+
+// The input cannot be read further. what() names the cause and the setting that helps; the caller adds the name of the input.
+class ReadError : public std::runtime_error {
+ public:
+  enum class Cause : std::uint8_t { kBinary, kCsv, kJson, kAvro };
+
+  ReadError(Cause cause, const std::string& message) : std::runtime_error(message), cause_(cause) {}
+  [[nodiscard]] Cause cause() const { return cause_; }
+
+ private:
+  Cause cause_;
+};
+
+// Tells which records of an input were consumed. Connectors store both numbers.
+struct Position {
+  std::uint64_t offset = 0;
+  std::uint64_t detail = 0;  // the format and its state at `offset`; 0 if unknown
+
+  friend bool operator==(const Position&, const Position&) = default;
+};
+
+// Where reading continues. In a container log, that is the start of the earliest unfinished message, which can precede the offset.
+[[nodiscard]] std::uint64_t resume_offset(const Position& position);
+
+struct Record {
+  std::string_view text = {};
+  std::uint64_t end_offset = 0;
+  std::uint64_t uncut_bytes = 0;  // 0 unless the line was cut
+  bool partial = false;           // its end has not been seen
+  bool continued = false;         // the rest of a record that was delivered as partial
+  bool json = false;
+  std::string_view csv_error = {};
+};
+
+class Consumer {
+ public:
+  virtual ~Consumer() = default;
+  // Returns false if the batch is full. The record is then offered again.
+  [[nodiscard]] virtual bool consume(const Record& record) = 0;
+  virtual void line_skipped() {}
+  virtual void warn(std::string_view /*text*/) {}
+};
+
+enum class Step : std::uint8_t {
+  kMore,     // everything that was fed is consumed or held
+  kFull,     // the consumer refused a record
+  kTooLong,  // stopped at a long line, with LongLine::kStop
+  kRestart,  // the format changes here; continue with a new Reader at position()
+  kWaiting,  // from complete_from: the rest of a message has not been written yet
+};
+
+// What to deliver without waiting for more input.
+struct Flush {
+  bool end = false;     // everything; the input cannot be fed further
+  bool groups = false;  // multiline records
+};
+
+// What a reader holds back until more input or a Flush comes.
+struct Held {
+  std::uint64_t unfinished_bytes = 0;  // of a line, row, value, block or message
+  std::uint64_t undecided_bytes = 0;   // the last bytes fed, while the format is unknown
+  std::uint64_t group_end = 0;         // an offset that position() can still move to
+  bool group = false;                  // a multiline record
+  bool message_parts = false;          // see complete_from
+};
+
+// The bytes around the resume offset, if an earlier reader may have flushed an unfinished line there.
+struct LineContext {
+  char last = '\n';           // the last character before the offset
+  bool after_return = false;  // that is a CR, and no LF follows it
+};
+
+class Decoder;
+
+// Turns the bytes of one file or object into records, in bounded memory and however the bytes are divided into chunks. Not thread-safe.
+//
+//   while (reader.needs_review()) reader.review(next bytes, from byte 0 up to resume_offset(start) at most);
+//   reader.begin();
+//   for (each chunk from resume_offset(start)) { reader.feed(chunk); reader.drain(consumer); }
+//   reader.flush({.end = true, .groups = true}, consumer);
+//
+// Any step may throw ReadError or TextError. Only position() is valid afterwards.
+class Reader {
+ public:
+  // `options` must outlive the reader. `name` is the input's path or key.
+  Reader(const Options& options, std::string_view name, Position start = {});
+  Reader(const Reader&) = delete;
+  Reader& operator=(const Reader&) = delete;
+  ~Reader();
+
+  // A resumed reader first needs the start of the input, for its encoding and header.
+  [[nodiscard]] bool needs_review() const { return needs_review_; }
+  void review(std::string_view chunk);
+  void begin(const LineContext& context = {});
+  // Before the first feed of an input that is read from its start: passes over that many NUL bytes.
+  void skip_hole(std::uint64_t bytes);
+
+  // `chunk` must stay valid, and feed must not be called again, until drain has returned kMore.
+  void feed(std::string_view chunk);
+  [[nodiscard]] Step drain(Consumer& consumer);
+  // Call it whenever all available input is drained. Repeat it after kFull.
+  [[nodiscard]] Step flush(const Flush& flush, Consumer& consumer);
+  // Completes the container messages that a rotation has split. `head` is the start of the next file, and `position` is that file's
+  // position, which moves past the parts that were used.
+  [[nodiscard]] Step complete_from(std::string_view head, Position& position, Consumer& consumer);
+
+  [[nodiscard]] Position position() const;
+  [[nodiscard]] Held held() const;
+  // False for JSON and Avro, whose records cannot be found from the end of the input. Valid once the format is known.
+  [[nodiscard]] bool is_line_based() const { return line_based_; }
+
+ private:
+  // Creates the decoder, unless more of the input is needed to choose it.
+  void choose(bool idle, bool complete);
+  void choose_and_feed(bool idle, bool complete, Consumer& consumer);
+
+  const Options& options_;
+  Position start_;
+  bool csv_name_;
+  bool needs_review_;
+  bool line_based_ = true;
+  std::uint64_t reviewed_ = 0;
+  std::uint64_t hole_ = 0;
+  std::string head_;
+  std::string warning_;
+  std::unique_ptr<Decoder> decoder_;
+};
+
+}  // namespace sluice::readers
