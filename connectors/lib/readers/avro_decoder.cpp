@@ -53,7 +53,7 @@ struct Framing {
 class AvroFileDecoder final : public Decoder {
  public:
   explicit AvroFileDecoder(const Start& start)
-      : offset_(resume_offset(start.position)), consumed_(detail_of(start.position, Kind::kAvro)), resumed_(offset_ > 0) {}
+      : offset_(resume_offset(start.position)), consumed_(detail_of(start.position, Kind::kAvro)) {}
 
   bool review(std::string_view chunk, bool last) override {
     buffer_ += chunk;
@@ -69,7 +69,10 @@ class AvroFileDecoder final : public Decoder {
   void feed(std::string_view chunk) override { buffer_.erase(0, std::exchange(used_, 0)).append(chunk); }
 
   Step drain(Consumer& consumer) override {
-    if (!datums_ && !read_header()) return Step::kMore;
+    if (!datums_) {
+      if (!read_header()) return Step::kMore;
+      offset_ += used_;
+    }
     while (block_bytes_ > 0 || load_block()) {
       for (; consumed_ < count_; ++consumed_) {
         while (decoded_ <= consumed_) decode_datum();
@@ -124,7 +127,6 @@ class AvroFileDecoder final : public Decoder {
       stop(fmt::format("the header: {}", error.what()));
     }
     used_ = buffer_.size() - in.rest.size();
-    if (!resumed_) offset_ = used_;
     return true;
   }
 
@@ -164,7 +166,6 @@ class AvroFileDecoder final : public Decoder {
 
   std::uint64_t offset_;    // of the current block
   std::uint64_t consumed_;  // its data that the consumer has taken
-  bool resumed_;
   std::string buffer_;
   std::size_t used_ = 0;
   std::string sync_;

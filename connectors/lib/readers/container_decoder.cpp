@@ -72,15 +72,17 @@ struct Joined {
   std::uint32_t messages = 1;
   bool docker = false;
   bool partial = false;
+  bool ends_in_return = false;
 
   [[nodiscard]] bool empty() const { return prefix.empty(); }
   [[nodiscard]] std::size_t size() const { return prefix.size() + body.size() + suffix.size(); }
 
   void add_part(const ContainerLine& line, std::uint64_t offset, bool had_return) {
     if (empty()) *this = {.prefix = std::string(line.prefix), .suffix = std::string(line.suffix), .start = offset, .docker = line.docker};
+    // A CR at the end of a part is data, unless the file has CRLF line ends.
+    if (std::exchange(ends_in_return, had_return) && !had_return && !docker) body += '\r';
     body += line.body;
     partial = line.partial;
-    if (partial && had_return && !docker) body += '\r';
   }
 
   void add_message(const Joined& message) {

@@ -58,7 +58,7 @@ void TrackedFile::refresh(const Now& now) {
 Flush TrackedFile::due_flush(const Now& now) const {
   if (content_.is_compressed()) return {.partial_line = true, .multiline = true, .file_size = UINT64_MAX};
   std::uint64_t quiet_ns = now.monotonic_ns - quiet_since_ns_;
-  const bool abandoned = is_rotated() && quiet_ns >= options_.rotated_wait_ns;
+  const bool abandoned = (is_rotated() || (scanner_ && scanner_->awaits_successor())) && quiet_ns >= options_.rotated_wait_ns;
   const bool timed_out = quiet_ns >= options_.multiline_timeout_ns;
   if (quiet_ns >= kTrustModifiedTimeNs && now.wall_ns > status_.modified_ns) {
     quiet_ns = std::max(quiet_ns, static_cast<std::uint64_t>(now.wall_ns) - static_cast<std::uint64_t>(status_.modified_ns));

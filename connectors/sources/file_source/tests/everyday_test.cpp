@@ -241,7 +241,8 @@ TEST_F(FileSourceEveryday, KeepsMultilineRecordsWholeThroughRejectionsAndRestart
 
 TEST(FileSourceConfig, RejectsBadValuesWithoutIo) {
   for (const char* setting :
-       {R"("encoding": "klingon")", R"("partial_line_wait": "soon")", R"("multiline": {"start_pattern": "["})",
+       {R"("encoding": "klingon")", R"("array_field": "a")", R"("format": "csv", "csv": {"escape": "ab"})",
+        R"("partial_line_wait": "soon")", R"("multiline": {"start_pattern": "["})",
         R"("multiline": {"start_pattern": "a", "continue_pattern": "b"})", R"("start_at": "end", "split_by_folder": true)",
         R"("exclude": ["{a,b,c,d}{a,b,c,d}{a,b,c,d}{a,b,c,d}{a,b}"])"}) {
     EXPECT_THROW((void)parse_config<FileSourceConfig>(R"({"paths": ["/a"], )"s + setting + "}"), ConfigError) << setting;

@@ -159,6 +159,18 @@ TEST_F(FileSourceFormats, APartThatTheNextFileDoesNotCompleteIsDeliveredAfterRot
   EXPECT_EQ(after(31), (Lines{docker("a"), docker(R"(error\n)", "stderr")}));
 }
 
+TEST_F(FileSourceFormats, ADockerLineIsJoinedAcrossARotationWhileTheSourceIsStopped) {
+  const std::string part(16'384, 'x');
+  folder_.write("0.log", text_of({docker(R"(first\n)")}));
+  start_on("0.log");
+  EXPECT_EQ(drain(), Lines{docker(R"(first\n)")});
+  folder_.append("0.log", text_of({docker(part)}));
+  rotate();
+  folder_.write("0.log", text_of({docker(R"(end\n)"), docker(R"(next\n)")}));
+  restart();
+  EXPECT_EQ(drain(), (Lines{docker(part + R"(end\n)"), docker(R"(next\n)")}));
+}
+
 TEST_F(FileSourceFormats, MultilineSeesMessagesOnlyWithTheContainerFormat) {
   const Lines lines{cri("stderr F Error"), cri("stderr F  at a")};
   folder_.write("a.log", text_of(lines));

@@ -193,6 +193,10 @@ TEST(Readers, ContainerPartsAreJoinedPerStream) {
               {docker(R"(ERR\n)", "stderr"), docker(R"(very long\\n message\n)")});
 }
 
+TEST(Readers, ContainerLogsMayHaveCrlfLineEnds) {
+  expect_read(text_of({cri("stdout P a\r"), cri("stdout F b\r")}), {}, {cri("stdout F ab")});
+}
+
 TEST(Readers, DetectionJoinsOnlyTheLinesThatDockerCut) {
   const std::string part(16'384, 'x');
   expect_read(text_of({docker(part), docker(R"(y\n)"), docker("a"), docker("b")}), {}, {docker(part + R"(y\n)"), docker("a"), docker("b")});

@@ -163,7 +163,7 @@ void RecordScanner::update_points() {
   const readers::Position position = reader_.position();
   if (position.offset != point_.offset) point_ = point_at(position.offset);
   point_.detail = position.detail;
-  group_end_ = point_at(reader_.held().group_end);
+  if (const std::uint64_t offset = reader_.held().group_end; offset > 0) group_end_ = point_at(offset);
 }
 
 Point last_record_end(FileContent& content, const readers::Options& options) {
