@@ -107,7 +107,8 @@ BatchingConfig bind_batching(const Reader& reader) {
           .flush_interval = reader.duration({"batching", "flush_interval"}),
           .min_interval = reader.duration({"batching", "min_interval"}),
           .records_is_default = !reader.is_written({"batching", "max_records"}),
-          .unacked_records_is_default = !reader.is_written({"batching", "max_unacked_records"})};
+          .unacked_records_is_default = !reader.is_written({"batching", "max_unacked_records"}),
+          .flush_interval_is_default = !reader.is_written({"batching", "flush_interval"})};
 }
 
 std::string topic_or_pattern(const Reader& stream) {

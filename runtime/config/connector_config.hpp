@@ -64,6 +64,7 @@ struct BatchingConfig {
   std::chrono::milliseconds min_interval{50};
   bool records_is_default = false;  // the configuration leaves the limit out
   bool unacked_records_is_default = false;
+  bool flush_interval_is_default = false;
   friend bool operator==(const BatchingConfig&, const BatchingConfig&) = default;
 };
 

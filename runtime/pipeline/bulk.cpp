@@ -18,6 +18,12 @@ config::BatchingConfig effective_batching(config::BatchingConfig configured, boo
   return configured;
 }
 
+config::BatchingConfig object_batching(config::BatchingConfig configured) {
+  if (configured.flush_interval_is_default) configured.flush_interval = std::chrono::minutes(5);
+  if (configured.unacked_records_is_default) configured.unacked_records_max = 1'000'000;
+  return configured;
+}
+
 void PollPacer::polled(Instant now, std::uint64_t records, bool full) {
   if (full || records >= kLargePollRecords) backlog_until_ = now + kBacklogMemory;
 }

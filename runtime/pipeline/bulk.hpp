@@ -13,6 +13,8 @@ namespace sluice::pipeline {
 // Returns the limits that apply to a connector. For a bulk connector, record limits that the configuration leaves out are ten times
 // their defaults. Other connectors keep the defaults and are never paced.
 [[nodiscard]] config::BatchingConfig effective_batching(config::BatchingConfig configured, bool bulk);
+// Returns the limits of a sink that writes objects. Unless they are configured, it is flushed after five minutes or a million records.
+[[nodiscard]] config::BatchingConfig object_batching(config::BatchingConfig configured);
 
 // Spaces out the polls of a lightly loaded source, so that records share an append and its fsync.
 class PollPacer {

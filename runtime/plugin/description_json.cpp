@@ -36,6 +36,7 @@ json::object connector_json(const ConnectorDescriptor& connector) {
           {"node_local", connector.node_local},
           {"bulk", connector.bulk},
           {"can_wait", connector.can_wait},
+          {"writes_objects", connector.writes_objects},
           {"actions", std::move(actions)},
           {"batches_in_flight_max", connector.batches_in_flight_max},
           {"state_version", connector.state_version},
@@ -66,6 +67,7 @@ ConnectorDescriptor connector_of(const json::object& object) {
   connector.refusal = text_of(object, "refusal");
   connector.config_schema_json = text_of(object, "config_schema");
   connector.can_wait = object.at("can_wait").as_bool();
+  connector.writes_objects = object.contains("writes_objects") && object.at("writes_objects").as_bool();
   for (const json::value& action : object.at("actions").as_array()) {
     connector.actions.push_back({.name = text_of(action.as_object(), "name"),
                                  .summary = text_of(action.as_object(), "summary"),

@@ -61,6 +61,7 @@ struct ConnectorDescriptor {
   std::vector<std::string> required_extensions;  // of the host, by id
   std::string refusal;                           // why this host cannot run the connector (an extension it lacks), or empty
   bool can_wait = false;                         // sources: the origin keeps unread data
+  bool writes_objects = false;                   // sinks: each flush ends an immutable object
   std::vector<ActionDescriptor> actions{};
 
   // Null if there is no such action.

@@ -308,7 +308,11 @@ class Daemon {
       provider_ = std::make_unique<definitions::Provider>(*config_.definitions.provider, *definitions_);
   }
 
-  std::vector<pipeline::Change> apply(const pipeline::DesiredState& desired, bool dry_run) {
+  std::vector<pipeline::Change> apply(pipeline::DesiredState desired, bool dry_run) {
+    if (options_.until_drained) {
+      // The run would otherwise wait minutes for the last flush of a sink that writes objects.
+      for (auto& connector : desired.connectors) connector.config.batching.flush_interval_is_default = false;
+    }
     auto changes = placer_->apply(desired, dry_run);
     if (drain_watch_ && !dry_run) drain_watch_->watch(desired);
     return changes;

@@ -190,7 +190,8 @@ Schema batching_schema() {
               {.name = "flush_interval",
                .kind = Kind::kDuration,
                .description = "Sinks that buffer, such as those that write objects: how long accepted records may wait for a flush. 0 "
-                              "flushes when idle and at least every second. The unacked limits, a pause and a shutdown flush earlier.",
+                              "flushes when idle and at least every second. The unacked limits, a pause and a shutdown flush earlier. "
+                              "s3_sink defaults to 5m.",
                .default_toml = "\"0s\"",
                .minimum = 0,
                .maximum = 3600 * kSecondMs},

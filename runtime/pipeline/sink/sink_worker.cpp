@@ -146,6 +146,7 @@ LaneOptions SinkWorker::lane_options() const {
   options.ordering = config().ordering;
   options.failure = config().failure;
   options.batching = effective_batching(config().batching, descriptor_.bulk);
+  if (descriptor_.writes_objects) options.batching = object_batching(options.batching);
   if (transformer_) options.batching.records_max = config().batching.records_max;  // as for a source
   options.record_delays = context_.retries.record;
   options.own_positions = descriptor_.own_positions;

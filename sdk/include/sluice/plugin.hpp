@@ -41,7 +41,8 @@ struct Descriptor {
   std::uint32_t state_version = 1;
   bool node_local = false;
   bool bulk = false;
-  bool can_wait = false;  // sources: the origin keeps unread data, see abi/traits.h
+  bool can_wait = false;        // sources: the origin keeps unread data, see abi/traits.h
+  bool writes_objects = false;  // sinks: each flush ends an immutable object, see abi/traits.h
 };
 
 namespace detail {
@@ -60,6 +61,7 @@ struct Registration {
   std::span<const sluice_action> actions = {};
   std::string (*act)(void* connector, const ActionRequest& request) = nullptr;  // `connector` points to the Sink or Source base
   std::string (*act_detached)(std::string_view config_json, Context& context, const ActionRequest& request) = nullptr;
+  bool writes_objects = false;
 };
 
 inline constexpr const char* kAsyncSinkExtensions[] = {SLUICE_EXTENSION_ASYNC_COMPLETE};
@@ -128,6 +130,7 @@ template <Connector T>
   r.completes_later = std::derived_from<T, AsyncSink>;
   r.has_splits = std::derived_from<T, SplitSource>;
   r.can_wait = !kIsSink && kFrom.can_wait;
+  r.writes_objects = kIsSink && kFrom.writes_objects;
   if constexpr (requires {
                   { T::kActions[0] } -> std::convertible_to<Action>;
                 })

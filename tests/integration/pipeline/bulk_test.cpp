@@ -22,6 +22,13 @@ TEST(BulkLimits, OnlyLimitsThatTheConfigurationLeavesOutGrow) {
   EXPECT_EQ(effective_batching(batching, true), batching);
 }
 
+TEST(BulkLimits, ASinkThatWritesObjectsIsFlushedRarelyUnlessConfigured) {
+  const auto defaults = object_batching({.unacked_records_is_default = true, .flush_interval_is_default = true});
+  EXPECT_EQ(defaults.flush_interval, std::chrono::minutes(5));
+  EXPECT_EQ(defaults.unacked_records_max, 1'000'000U);
+  EXPECT_EQ(object_batching({}), config::BatchingConfig{});
+}
+
 TEST(BulkLimits, PollsArePacedOnlyWithoutARecentBacklog) {
   PollPacer pacer(50ms);
   pacer.polled(10s, 3, false);

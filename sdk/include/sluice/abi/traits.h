@@ -15,6 +15,8 @@ extern "C" {
 
 // Sources: the origin keeps unread data. The host pauses the source instead of letting retention delete records that a sink has not read.
 #define SLUICE_TRAIT_CAN_WAIT (UINT64_C(1) << 0)
+// Sinks: each flush ends an immutable object. Unless the configuration says otherwise, the host flushes only every few minutes.
+#define SLUICE_TRAIT_WRITES_OBJECTS (UINT64_C(1) << 1)
 
 // Static lifetime. `index` is the connector's index in sluice_connector_factory.
 typedef struct sluice_traits_factory {
