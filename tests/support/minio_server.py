@@ -44,7 +44,7 @@ class Minio:
 
     def start(self):
         environment = {"HOME": str(self.root), "MINIO_ROOT_USER": USER, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_UPDATE": "off",
-                       "MINIO_CALLHOME_ENABLE": "off", "MINIO_BROWSER": "off"}
+                       "MINIO_CALLHOME_ENABLE": "off", "MINIO_BROWSER": "off", "MINIO_KMS_SECRET_KEY": f"test-key:{'A' * 43}="}
         with open(self.root / "log", "ab") as log:
             self.process = subprocess.Popen([PROGRAM, "server", "--quiet", "--address", f"127.0.0.1:{self.port}", "--certs-dir", self.root / "certs",
                                              self.root / "data"], env=environment, stdout=log, stderr=log)

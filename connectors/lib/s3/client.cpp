@@ -2,8 +2,12 @@
 #include "connectors/lib/s3/client.hpp"
 
 #include <fmt/format.h>
+#include <openssl/evp.h>
 
 #include <algorithm>
+#include <array>
+
+#include <sluice/base64.hpp>
 
 namespace sluice::s3 {
 namespace {
@@ -26,27 +30,54 @@ std::string escape_dot_segments(std::string path) {
   return path;
 }
 
+// The digest is not used for security, so a FIPS system may compute it too.
+std::string content_md5(std::string_view body) {
+  std::array<unsigned char, 16> digest{};
+  if (EVP_Q_digest(nullptr, "MD5", "-fips", body.data(), body.size(), digest.data(), nullptr) == 0) return "";
+  return base64_encode(std::string(digest.begin(), digest.end()));
+}
+
 }  // namespace
 
 Client::Client(const ClientSettings& settings, Context& context)
-    : settings_(settings), context_(context), address_(settings.address()), http_(client_options(settings), context.stop()) {}
+    : settings_(settings),
+      context_(context),
+      address_(settings.address()),
+      credentials_(settings.aws, settings.http_options(), context.stop()),
+      http_(client_options(settings), context.stop()) {}
+
+aws::Credentials Client::credentials() {
+  try {
+    return credentials_.get();
+  } catch (const aws::CredentialError& error) {
+    throw ConnectorError("s3.no_credentials", error.what(), {.hint = error.outcome().hint});
+  }
+}
 
 const HttpResult& Client::send(std::string_view method, const std::string& key, const Fields& query, Fields headers,
                                std::string_view body) {
   headers["host"] = address_.host;
-  CanonicalRequest request{method, address_.path + encode_path(key), encode_query(query), std::move(headers), body};
+  if (method == "PUT") {
+    if (std::string digest = content_md5(body); !digest.empty()) headers["content-md5"] = std::move(digest);
+  }
+  aws::Request request{method, address_.path + aws::encode_path(key), query, std::move(headers), body};
+  const aws::Credentials signer = credentials();
   // The server checks the signature against real time, whatever clock the host provides.
-  sign(request, load_credentials(settings_.credentials), settings_.region, std::time(nullptr));
+  aws::sign(request, signer, {.service = "s3", .region = settings_.aws.region, .now = std::time(nullptr)});
   std::vector<HttpHeader> views;
   views.reserve(request.headers.size());
   for (const auto& [name, value] : request.headers) views.push_back({name, value});
-  const std::string url = address_.scheme + address_.host + escape_dot_segments(request.path) + (query.empty() ? "" : "?") + request.query;
+  const std::string url =
+      address_.scheme + address_.host + escape_dot_segments(request.path) + (query.empty() ? "" : "?") + aws::encode_query(query);
   const HttpResult& result =
       http_.perform({.method = method, .url = url, .headers = views, .body = body, .deadline_ns = context_.deadline_ns()});
   context_.throw_if_cancelled();
 
   const std::string operation = fmt::format("{} s3://{}/{}", method, settings_.bucket, key);
   if (const auto failure = http_outcome(result, true)) {
+    for (const char* code : {"<Code>ExpiredToken", "<Code>InvalidToken", "<Code>InvalidAccessKeyId", "<Code>TokenRefreshRequired"}) {
+      if (result.body.find(code) != std::string::npos) credentials_.invalidate();
+    }
     if (result.end == HttpEnd::kAnswered) throw_error_response(operation, result.body, result.status, result.retry_after);
     throw ConnectorError(failure->code, operation + ": " + failure->text, {.hint = failure->hint});
   }
@@ -65,7 +96,10 @@ ListPage Client::list(const ListRequest& request) {
   } else if (!request.start_after.empty()) {
     query["start-after"] = request.start_after;
   }
-  return parse_listing(send("GET", "", query).body);
+  const HttpResult& response = send("GET", "", query);
+  ListPage page = parse_listing(response.body);
+  page.server_time_us = parse_http_date(response.header("Date"));
+  return page;
 }
 
 bool Client::exists(const std::string& key) {

@@ -7,11 +7,14 @@
 
 #include <sluice/context.hpp>
 
+#include "connectors/lib/aws/credential_provider.hpp"
+#include "connectors/lib/aws/signature.hpp"
 #include "connectors/lib/s3/client_settings.hpp"
 #include "connectors/lib/s3/responses.hpp"
-#include "connectors/lib/s3/signature.hpp"
 
 namespace sluice::s3 {
+
+using aws::Fields;
 
 struct ListRequest {
   std::string prefix{};
@@ -48,6 +51,7 @@ class Client {
   void abort_upload(const Upload& upload);
 
  private:
+  [[nodiscard]] aws::Credentials credentials();
   // The response is valid until the next request.
   const HttpResult& send(std::string_view method, const std::string& key, const Fields& query = {}, Fields headers = {},
                          std::string_view body = {});
@@ -55,6 +59,7 @@ class Client {
   const ClientSettings& settings_;
   Context& context_;
   BucketAddress address_;
+  aws::CredentialProvider credentials_;
   HttpClient http_;
 };
 

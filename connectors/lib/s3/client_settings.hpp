@@ -7,7 +7,7 @@
 #include <sluice/http_settings.hpp>
 #include <sluice/retry_call.hpp>
 
-#include "connectors/lib/s3/credentials.hpp"
+#include "connectors/lib/aws/settings.hpp"
 
 namespace sluice::s3 {
 
@@ -23,24 +23,31 @@ struct BucketAddress {
   std::string path{};    // ends with a slash
 };
 
+struct AwsTable : aws::Settings {
+  static void bind(Binding<AwsTable>& b) { bind_keys(b, "us-east-1"); }
+};
+
 // The keys that both S3 connectors have.
 struct ClientSettings : HttpSettings {
   std::string bucket{};
-  std::string region{};
-  std::string endpoint{};
+  std::string url{};
   Addressing addressing = Addressing::kAuto;
-  CredentialSettings credentials{};
+  AwsTable aws{};
   RetryKeys connect{};
 
   template <typename Config>
   static void bind_client(Binding<Config>& b) {
     b.template required<std::string>("bucket", &Config::bucket, {.min = 3, .max = 255}, "Name of an existing bucket.");
-    b.template optional<std::string>("region", &Config::region, "us-east-1", {.min = 1, .max = 64}, "Region of the bucket.");
-    b.template optional<std::string>("endpoint", &Config::endpoint, "", "URL of an S3-compatible server, without a path. Empty means AWS.");
+    b.template optional<std::string>("url", &Config::url, "", "URL of an S3-compatible server, without a path. Empty means AWS.");
     b.template optional<Addressing>(
         "addressing", &Config::addressing, Addressing::kAuto,
-        "Whether the bucket goes in the URL's path or host. `auto` uses the path with a custom endpoint or a dotted bucket name.");
-    b.template section<CredentialSettings>("credentials", &Config::credentials, "Credentials that sign the requests.");
+        "Whether the bucket goes in the URL's path or host. `auto` uses the path with a custom `url` or a dotted bucket name.");
+    b.template section<AwsTable>("aws", &Config::aws, "AWS credentials, region and role.");
+    b.alias("endpoint", "url");
+    b.alias("region", "aws.region");
+    for (const std::string key : {"access_key_id", "secret_access_key", "session_token", "profile", "file"}) {
+      b.alias("credentials." + key, "aws." + key);
+    }
     bind_http(b);
     bind_connect<Config>(b, &Config::connect);
   }

@@ -4,8 +4,13 @@
 #include <fmt/format.h>
 
 #include <charconv>
+#include <ctime>
 #include <pugixml.hpp>
 #include <sstream>
+
+#include <sluice/time/rfc3339.hpp>
+
+#include "connectors/lib/aws/responses.hpp"
 
 namespace sluice::s3 {
 namespace {
@@ -14,9 +19,10 @@ const char* hint_for(std::string_view code, int status) {
   if (code == "NoSuchBucket") return "create the bucket, or correct the bucket setting";
   if (code == "RequestTimeTooSkewed") return "synchronise this machine's clock";
   if (code == "ExpiredToken") return "renew the temporary credentials";
-  if (code == "AuthorizationHeaderMalformed" || status / 100 == 3) return "set region to the bucket's region, and check endpoint";
+  if (code == "AuthorizationHeaderMalformed" || status / 100 == 3) return "set aws.region to the bucket's region, and check url";
+  if (code.starts_with("KMS.")) return "check the KMS key and the permissions kms:GenerateDataKey and kms:Decrypt";
   if (status == 403) return "check the credentials and their permissions on the bucket";
-  if (code.empty() && status < 500) return "check the scheme and port of endpoint: it must be the S3 API, not a web console";
+  if (code.empty() && status < 500) return "check the scheme and port of url: it must be the S3 API, not a web console";
   return "";
 }
 
@@ -63,7 +69,7 @@ void throw_error_response(std::string_view operation, std::string_view xml, int 
   // The other elements can echo the session token.
   const std::string code = document.child("Error").child_value("Code");
   const std::string reason = code.empty() ? "not an S3 response" : code + ": " + document.child("Error").child_value("Message");
-  throw S3Error(code, fmt::format("{} failed (HTTP {}): {}", operation, status, reason.substr(0, 500)),
+  throw S3Error(code, fmt::format("{} failed (HTTP {}): {}", operation, status, aws::mask_secrets(reason, {})),
                 {.hint = hint_for(code, status), .http_status = status, .retry_after = retry_after});
 }
 
@@ -74,10 +80,17 @@ ListPage parse_listing(std::string_view xml) {
   ListPage page;
   for (const pugi::xml_node object : root.children("Contents")) {
     const std::string key = required_text(object, "Key");
-    page.objects.push_back({encoded ? form_decode(key) : key, required_text(object, "ETag"), required_size(object)});
+    page.objects.push_back({encoded ? form_decode(key) : key, required_text(object, "ETag"), required_size(object),
+                            rfc3339_to_us(object.child_value("LastModified")).value_or(0)});
   }
   if (root.child("IsTruncated").text().as_bool()) page.next_token = required_text(root, "NextContinuationToken");
   return page;
+}
+
+std::int64_t parse_http_date(const std::string& text) {
+  std::tm time{};
+  if (::strptime(text.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &time) == nullptr) return 0;
+  return std::int64_t{::timegm(&time)} * 1'000'000;
 }
 
 std::string parse_upload_id(std::string_view xml) {

@@ -28,15 +28,19 @@ struct ObjectInfo {
   std::string key{};
   std::string etag{};
   std::uint64_t size = 0;
+  std::int64_t modified_us = 0;  // 0 if unknown; on AWS, the start of the upload
 };
 
 struct ListPage {
   std::vector<ObjectInfo> objects{};
-  std::string next_token{};  // empty on the last page
+  std::string next_token{};         // empty on the last page
+  std::int64_t server_time_us = 0;  // 0 if unknown
 };
 
 [[noreturn]] void throw_error_response(std::string_view operation, std::string_view xml, int status, Duration retry_after = {});
 [[nodiscard]] ListPage parse_listing(std::string_view xml);
+// Returns 0 if the value of a Date header is invalid.
+[[nodiscard]] std::int64_t parse_http_date(const std::string& text);
 [[nodiscard]] std::string parse_upload_id(std::string_view xml);
 // Builds a CompleteMultipartUpload request from the ETag header of each part, in order.
 [[nodiscard]] std::string completion_request(const std::vector<std::string>& etags);

@@ -69,9 +69,13 @@ class PluginRestrictions {
   }
 
   void s3(const Tree& settings) {
-    const Tree* credentials = settings.find("credentials");
-    if (credentials == nullptr || (string_at(*credentials, "access_key_id").empty() && string_at(*credentials, "file").empty()))
-      needs_ambient(settings, "`credentials.access_key_id` or `credentials.file`");
+    for (const char* table : {"aws", "credentials"}) {
+      const Tree* keys = settings.find(table);
+      const auto is_set = [&](const char* key) { return keys != nullptr && !string_at(*keys, key).empty(); };
+      // The connector refuses each of these in combination with another provider.
+      if (is_set("access_key_id") || is_set("file") || is_set("web_identity_token_file")) return;
+    }
+    needs_ambient(settings, "`aws.access_key_id`, `aws.file` or `aws.web_identity_token_file`");
   }
 
  private:

@@ -127,7 +127,7 @@ class SinkSample(Sample):
         if restore:
             self.daemon.command("restore", "--in-place")
         self.start_daemon()
-        self.daemon.define(self.name, self.plugin, settings, topics=topics)
+        self.daemon.define(self.name, self.plugin, settings, 'batching.flush_interval = "0s"' if self.plugin == "s3_sink" else "", topics)
         total = self.thaw("log.json")[stage]["data" if topics == self.DATA else "changes"]
         self.wait(lambda: self.progress() >= total, f"{total} committed records")
         self.assertEqual((self.progress(), self.dead_lettered()), (total, 0))

@@ -5,9 +5,10 @@ foreach(name sink source)
   target_link_libraries(s3_${name}_test PRIVATE s3_${name}_objects sluice::sdk_testing GTest::gmock GTest::gtest_main)
   target_compile_definitions(s3_${name}_test PRIVATE SLUICE_CONNECTOR_DIR="${CMAKE_SOURCE_DIR}/connectors/${name}s/s3_${name}")
   sluice_use_pch(s3_${name}_test sluice_test_pch)
-  add_test(NAME S3.${name}_offline COMMAND s3_${name}_test --gtest_filter=Offline.*)
+  add_test(NAME S3.${name}_offline COMMAND s3_${name}_test --gtest_filter=*Offline*)
   set_tests_properties(S3.${name}_offline PROPERTIES LABELS integration)
 endforeach()
+target_sources(s3_source_test PRIVATE discovery_test.cpp)
 
 sluice_test(aws_test SOURCES aws_test.cpp LABELS integration DEPS sluice_aws sluice::sdk_testing)
 

@@ -6,8 +6,10 @@ import os
 import signal
 import subprocess
 import tempfile
+import threading
 import unittest
 from contextlib import closing
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from unittest import mock
 
@@ -53,17 +55,25 @@ restart.max_delay = "1s"
 stream = "s3"
 topic = "lines"
 [plugin_config]
-endpoint = "{self.server.endpoint}"
+url = "{self.server.endpoint}"
 bucket = "{bucket or self.bucket}"
-credentials = {{ {credentials} }}
+aws = {{ {credentials} }}
 {settings}
 """)
 
     def source(self, settings="", **more):
         self.connector("source", "in", f'prefix = "in/"\nscan_interval = "100ms"\npage_size = 3\n{settings}', **more)
 
-    def sink(self, key, settings='format = "raw"', **more):
-        self.connector("sink", key, f'path_template = "{key}/Zürich +&/dt={{date}}"\n{settings}', **more)
+    def sink(self, key, settings='format = "raw"', options="", flush="0s", path="Zürich +&/dt={date}", **more):
+        options += f'\nbatching.flush_interval = "{flush}"' if flush else ""
+        self.connector("sink", key, f'path_template = "{key}/{path}"\n{settings}', options, **more)
+
+    def temporary_keys(self, *statements):
+        """Credentials from MinIO's STS, limited to the given actions and resources if there are any."""
+        allowed = [{"Effect": "Allow", "Action": action, "Resource": f"arn:aws:s3:::{self.bucket}{path}"} for action, path in statements]
+        policy = {"Policy": json.dumps({"Version": "2012-10-17", "Statement": allowed})} if allowed else {}
+        with closing(self.server.client("sts")) as sts:
+            return sts.assume_role(RoleArn="arn:minio:iam:::role/test", RoleSessionName="test", **policy)["Credentials"]
 
     def put(self, key, body):
         self.server.s3.put_object(Bucket=self.bucket, Key=f"in/{key}", Body=body)
@@ -95,8 +105,8 @@ credentials = {{ {credentials} }}
     def test_drivers(self):
         for name in ("s3_sink_test", "s3_source_test"):
             with self.subTest(name):
-                subprocess.run([f"{BUILD}/bin/{name}", "--gtest_brief=1"], env={**os.environ, "SLUICE_TEST_S3_PORT": str(self.server.port)},
-                               check=True, timeout=300)
+                subprocess.run([f"{BUILD}/bin/{name}", "--gtest_brief=1", "--gtest_filter=-*Offline*"],
+                               env={**os.environ, "SLUICE_TEST_S3_PORT": str(self.server.port)}, check=True, timeout=300)
 
     def test_untidy_keys_and_content(self):
         text = "één\r\n\r\ntwo"
@@ -122,7 +132,7 @@ credentials = {{ {credentials} }}
         self.source()
         for name in ("none", "gzip", "zstd"):
             self.sink(name, f'format = "raw"\npart_size = "5MiB"\ncompression = "{name}"',
-                      options='batching = { linger = "1m", max_records = 120, max_bytes = "16MiB" }')
+                      options='batching.linger = "1m"\nbatching.max_records = 120\nbatching.max_bytes = "16MiB"')
         self.daemon.start()
         for name in ("none", "gzip", "zstd"):
             self.assertTrue(self.lines(name, 120) == lines, name)
@@ -131,16 +141,102 @@ credentials = {{ {credentials} }}
     def test_flush_interval_rolls_a_slow_topic_by_time(self):
         self.put("slow", b"line\n" * 10)
         self.source(options="rate_limit.records_per_second = 5\nbatching.max_records = 1")
-        self.sink("out", options='batching.flush_interval = "3s"')
+        self.sink("out", flush="3s")
         self.daemon.start()
         self.assertEqual(self.lines("out", 10), [b"line"] * 10)
         self.assertLess(len(self.objects("out")), 4)
 
+    def test_default_settings_hold_a_slow_topic_but_do_not_delay_a_batch_run(self):
+        self.put("slow", b"line\n" * 10)
+        self.source(options="rate_limit.records_per_second = 10\nbatching.max_records = 1")
+        self.sink("out", flush=None, path="all", options='isolation = "process"')
+        self.daemon.start()
+        self.wait_for_status("out", '"lag_records": 10')
+        self.wait(lambda: self.daemon.status("out")["bytes_out"], "records in the sink")
+        self.assertEqual(self.objects("out"), [])
+        self.assertEqual((self.daemon.stop(), len(self.objects("out"))), (0, 1))
+        self.put("batch", b"more")
+        self.daemon.command("run", "--until-drained", "--idle-seconds", "1")
+        self.assertEqual(self.lines("out", 11), [*[b"line"] * 10, b"more"])
+
+    def test_encryption_storage_class_and_object_lock(self):
+        self.bucket += "-locked"
+        self.server.s3.create_bucket(Bucket=self.bucket, ObjectLockEnabledForBucket=True)
+        self.server.s3.put_object_lock_configuration(Bucket=self.bucket, ObjectLockConfiguration={
+            "ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}}})
+        self.put("1", b"audit")
+        self.source()
+        self.sink("out", 'format = "raw"\nkms_key_id = "test-key"\nstorage_class = "REDUCED_REDUNDANCY"')
+        self.sink("misspelt", 'storage_class = "CHEAP"')
+        self.daemon.start()
+        self.assertEqual(self.lines("out", 1), [b"audit"])
+        data, state = (self.server.s3.head_object(Bucket=self.bucket, Key=self.objects(name)[0]["Key"]) for name in ("out", "_sluice"))
+        self.assertEqual((data["ServerSideEncryption"], data["StorageClass"]), ("aws:kms", "REDUCED_REDUNDANCY"))
+        self.assertEqual((state["SSEKMSKeyId"], state.get("StorageClass")), ("arn:aws:kms:test-key", None))
+        self.wait_for_status("misspelt", "InvalidStorageClass")
+
+    def test_doctor_names_the_missing_permission(self):
+        read = [("s3:ListBucket", ""), ("s3:GetObject", "/*")]
+        write = ["s3:PutObject", "s3:AbortMultipartUpload"]
+        cases = {"readonly": (read, "s3:PutObject"), "stateonly": ([*read, (write, "/_sluice/*")], "s3:PutObject"),
+                 "noabort": ([*read, ("s3:PutObject", "/*")], "s3:AbortMultipartUpload"), "noget": ([read[0], (write, "/*")], "s3:GetObject"),
+                 "enough": ([*read, (write, "/*")], "opened successfully")}
+        for key, (statements, _) in cases.items():
+            keys = self.temporary_keys(*statements)
+            self.sink(key, credentials=f'access_key_id = "{keys["AccessKeyId"]}", secret_access_key = "{keys["SecretAccessKey"]}", '
+                                       f'session_token = "{keys["SessionToken"]}"')
+        report = self.daemon.run("doctor")[1]
+        for key, (_, finding) in cases.items():
+            self.assertRegex(report, f"connector {key} .*{finding}")
+        self.assertNotIn("Contents", self.server.s3.list_objects_v2(Bucket=self.bucket))
+
+    def test_roles(self):
+        """The container agent is a mock. Its first credentials are revoked long before their expiry."""
+        keys = self.temporary_keys()
+        valid = {"AccessKeyId": keys["AccessKeyId"], "SecretAccessKey": keys["SecretAccessKey"], "Token": keys["SessionToken"],
+                 "Expiration": keys["Expiration"].isoformat()}
+        answers = [valid | {"AccessKeyId": "revoked"}]
+
+        class Agent(BaseHTTPRequestHandler):
+            def do_GET(self):
+                self.send_response(200)
+                self.end_headers()
+                self.wfile.write(json.dumps(answers.pop() if answers else valid).encode())
+
+        agent = self.enterContext(HTTPServer(("127.0.0.1", 0), Agent))
+        threading.Thread(target=agent.serve_forever, daemon=True).start()
+        self.addCleanup(agent.shutdown)
+        role = f'role_arn = "arn:minio:iam:::role/test", sts_url = "{self.server.endpoint}"'
+        self.put("1", b"line")
+        self.source(credentials=f"{KEYS}, {role}")
+        self.sink("out", credentials=f'provider = "container", container_url = "http://127.0.0.1:{agent.server_port}/"')
+        self.sink("refused", credentials=f'access_key_id = "{USER}", secret_access_key = "wrong-secret", {role}')
+        self.daemon.start()
+        self.assertEqual(self.lines("out", 1), [b"line"])
+        self.wait_for_status("refused", "s3.no_credentials")
+        for secret in (SECRET, "wrong-secret", keys["SecretAccessKey"], keys["SessionToken"]):
+            self.assertNotIn(secret, self.daemon.read("daemon.log"))
+
+    def test_kills_with_several_writers_and_directories_lose_and_repeat_nothing(self):
+        self.source('discovery = "modified"\nformat = "json"', options="rate_limit.records_per_second = 1000\nbatching.max_records = 70")
+        self.sink("out", 'format = "raw"\nobject_size = "1KiB"', path="app={field.app}")
+        expected = []
+        for kill in range(5):
+            for writer in "ba":
+                lines = [b'{"app":%d,"n":"%s-%d-%d"}' % (n % 3, writer.encode(), kill, n) for n in range(200)]
+                expected += lines
+                self.put(f"{writer}/{9 - kill}", b"\n".join(lines))
+            before = len(self.objects("out"))
+            self.daemon.start()
+            self.wait(lambda before=before: len(self.objects("out")) > before, "progress")
+            self.daemon.stop(signal.SIGKILL)
+        self.daemon.command("run", "--until-drained", "--idle-seconds", "1.5")
+        self.assertEqual(sorted(self.lines("out", len(expected))), sorted(expected))
+
     def test_tls_and_credentials(self):
         self.server = self.start_server(tls=True)
         self.server.s3.create_bucket(Bucket=self.bucket)
-        with closing(self.server.client("sts")) as sts:
-            role = sts.assume_role(RoleArn="arn:minio:iam:::role/test", RoleSessionName="test")["Credentials"]
+        role = self.temporary_keys()
         self.enterContext(mock.patch.dict(os.environ, AWS_ACCESS_KEY_ID=role["AccessKeyId"], AWS_SECRET_ACCESS_KEY=role["SecretAccessKey"],
                                           AWS_SESSION_TOKEN=role["SessionToken"]))
 
@@ -149,14 +245,16 @@ credentials = {{ {credentials} }}
                                          "[default]\r\naws_access_key_id = other")
 
         write_profile(SECRET)
-        trusted = f'format = "raw"\nca_file = "{self.server.certificate}"'
+        trusted = f'format = "raw"\ntls.ca_file = "{self.server.certificate}"'
         self.source(trusted, credentials="")
         self.sink("out", trusted, credentials='file = "../profile", profile = "lake"')
         self.sink("untrusted")
         self.sink("missing", trusted, bucket="missing")
+        self.server.s3.put_object(Bucket=self.bucket, Key="in/0", Body=b"x", SSECustomerAlgorithm="AES256", SSECustomerKey="k" * 32)
         self.put("1", b"before")
         self.daemon.start()
         self.assertEqual(self.lines("out", 1), [b"before"])
+        self.wait_for_status("in", "cannot read s3://" + self.bucket + "/in/0")
         self.wait_for_status("untrusted", "certificate")
         self.wait_for_status("missing", "NoSuchBucket")
         write_profile("outdated-secret")

@@ -31,9 +31,8 @@ class TestBucket {
   TestBucket() { client_.put("", ""); }
 
   [[nodiscard]] std::string config(const std::string& options) const {
-    return fmt::format(R"({{"endpoint":"{}","bucket":"{}","credentials":{{"access_key_id":"{}","secret_access_key":"{}"}},{}}})",
-                       proxy_.url(), settings_.bucket, settings_.credentials.access_key_id,
-                       settings_.credentials.secret_access_key.reveal(), options);
+    return fmt::format(R"({{"url":"{}","bucket":"{}","aws":{{"access_key_id":"{}","secret_access_key":"{}"}},{}}})", proxy_.url(),
+                       settings_.bucket, settings_.aws.access_key_id, settings_.aws.secret_access_key.reveal(), options);
   }
   [[nodiscard]] Client& client() { return client_; }
   [[nodiscard]] testing::LoopbackServer& proxy() { return proxy_; }
@@ -43,6 +42,8 @@ class TestBucket {
     fault_ = fault;
     failing_request_ = requests_ + n;
   }
+  // Answers requests whose target contains `text` with AccessDenied.
+  void deny(const char* text) { denied_ = text; }
   void hang() { hang_from_ = requests_.load(); }
   void let_go() { hang_from_ = SIZE_MAX; }
   [[nodiscard]] bool wait_until_hanging(Duration timeout) const { return proxy_.wait_for_requests(hang_from_ + 1, timeout); }
@@ -53,7 +54,7 @@ class TestBucket {
     for (const auto& [name, value] : request.headers) headers.push_back({name, value});
     HttpClient http({.max_body = 16 * kMiB}, {});
     const HttpResult& result =
-        http.perform({.method = request.method, .url = settings_.endpoint + request.target, .headers = headers, .body = request.body});
+        http.perform({.method = request.method, .url = settings_.url + request.target, .headers = headers, .body = request.body});
     return {.status = result.status, .body = result.body, .headers = {{"ETag", result.header("ETag")}}};
   }
 
@@ -63,16 +64,19 @@ class TestBucket {
     const char* port = std::getenv("SLUICE_TEST_S3_PORT");  // NOLINT(concurrency-mt-unsafe): no test modifies the environment
     if (port == nullptr) throw std::runtime_error("run this test through s3_test.py, which starts the server");
     ClientSettings settings;
-    settings.endpoint = fmt::format("http://127.0.0.1:{}", port);
+    settings.url = fmt::format("http://127.0.0.1:{}", port);
     settings.bucket = fmt::format("driver-{}-{}", ::getpid(), ++count);
-    settings.region = "us-east-1";
-    settings.credentials.access_key_id = "sluice-test";
-    settings.credentials.secret_access_key = Secret("test/only+secret");
+    settings.aws.region = "us-east-1";
+    settings.aws.access_key_id = "sluice-test";
+    settings.aws.secret_access_key = Secret("test/only+secret");
     return settings;
   }
   testing::HttpReply reply(const testing::HttpSeen& request) {
     const std::size_t number = requests_++;
     if (number >= hang_from_) return {.action = testing::HttpReply::Action::kHang};
+    if (const char* text = denied_; text != nullptr && request.target.contains(text)) {
+      return {.status = 403, .body = "<Error><Code>AccessDenied</Code></Error>"};
+    }
     if (number != failing_request_) return forward(request);
     if (fault_ == Fault::kLostResponse) (void)forward(request);
     return {.status = fault_ == Fault::kErrorWithStatus200 ? 200 : 503, .body = "<Error><Code>SlowDown</Code></Error>"};
@@ -85,6 +89,7 @@ class TestBucket {
   std::atomic<std::size_t> requests_ = 0;
   std::atomic<std::size_t> failing_request_ = SIZE_MAX;
   std::atomic<std::size_t> hang_from_ = SIZE_MAX;
+  std::atomic<const char*> denied_ = nullptr;
   std::atomic<Fault> fault_ = Fault::kBusy;
   testing::LoopbackServer proxy_{[this](const testing::HttpSeen& request) { return reply(request); }};
 };

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "key_template.hpp"
 
-#include <sluice/http/service.hpp>
-#include <sluice/name_template.hpp>
+#include <sluice/http/url.hpp>
+#include <sluice/outcome.hpp>
 
 namespace sluice::s3 {
 
@@ -20,16 +20,20 @@ std::string as_directory(std::string path, const char* pointer) {
   return path;
 }
 
-std::string expand_path(std::string_view path_template, const Batch::Location& location, std::time_t time) {
-  // Changing `escape`, `doubled_braces` or `pad_year` would move the objects of existing configurations.
-  constexpr NameTemplate::Dialect kDialect{
-      .placeholders = "{stream}, {topic}, {partition}, {date}, {year}, {month}, {day}, {hour} or {minute}",
-      .escape = key_segment,
-      .doubled_braces = false,
-      .pad_year = true};
+// Changing the dialect would move the objects of existing configurations.
+PathTemplate::PathTemplate(std::string_view pattern)
+    : name_("/path_template", pattern, {.escape = key_segment, .doubled_braces = false, .pad_year = true}) {
+  (void)example();
+}
+
+std::string PathTemplate::directory(const NameTemplate::Input& input) {
   std::string path;
-  NameTemplate("/path_template", path_template, kDialect).render({.location = location, .time = time}, path);
+  name_.render(input, path);
   return as_directory(std::move(path), "/path_template");
+}
+
+std::string PathTemplate::example() const {
+  return as_directory(name_.example(), "/path_template");
 }
 
 }  // namespace sluice::s3

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <ctime>
 #include <string>
 #include <string_view>
 
-#include <sluice/record.hpp>
+#include <sluice/name_template.hpp>
 
 namespace sluice::s3 {
 
@@ -13,7 +12,21 @@ namespace sluice::s3 {
 [[nodiscard]] std::string key_segment(std::string_view name);
 // Returns `path` with a final slash, unless it is empty. Throws ConfigError at `pointer` for an empty, "." or ".." segment.
 [[nodiscard]] std::string as_directory(std::string path, const char* pointer);
-// Expands `path_template` to a directory, in UTC. Throws ConfigError if the template is invalid.
-[[nodiscard]] std::string expand_path(std::string_view path_template, const Batch::Location& location, std::time_t time);
+
+// The `path_template` setting. One thread at a time.
+class PathTemplate {
+ public:
+  // Throws ConfigError.
+  explicit PathTemplate(std::string_view pattern);
+
+  // Returns the directory, with times in UTC. Throws RecordError if the record lacks a value.
+  [[nodiscard]] std::string directory(const NameTemplate::Input& input);
+  [[nodiscard]] bool uses_content() const { return name_.uses_content(); }
+  // A directory with "x" for every placeholder.
+  [[nodiscard]] std::string example() const;
+
+ private:
+  NameTemplate name_;
+};
 
 }  // namespace sluice::s3

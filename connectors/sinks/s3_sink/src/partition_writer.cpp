@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
-#include <sluice/json_document.hpp>
 #include <sluice/record_json.hpp>
 
 #include "compression.hpp"
@@ -13,23 +13,33 @@
 namespace sluice::s3 {
 namespace {
 
+constexpr std::size_t kKeyBytesMax = 1024;
+constexpr std::size_t kKeySuffixBytesMax = 53;    // two offsets and the extension
+constexpr std::size_t kSegmentBytesMax = 255;     // MinIO refuses a longer one only when the upload is completed
+constexpr std::size_t kOffsetBytesMax = 1 << 20;  // bounds the state object
+
+bool has_long_segment(std::string_view directory) {
+  for (std::size_t slash = 0; (slash = directory.find('/')) != std::string_view::npos; directory.remove_prefix(slash + 1)) {
+    if (slash > kSegmentBytesMax) return true;
+  }
+  return false;
+}
+
 // Offsets repeat in another cluster, a restored log and a recreated topic. The hash keeps their objects apart.
 std::string file_stem(const Assignment& part, std::string_view connector) {
   const std::string identity = fmt::format("{}/{}/{}/{}/{}", part.cluster_id(), connector, part.stream(), part.topic(), part.incarnation());
-  return fmt::format("{:.128}-{}-{:.16}", key_segment(part.topic()), part.partition(), sha256_hex(identity));
-}
-
-[[noreturn]] void throw_corrupt_state(const std::string& key) {
-  throw FatalError("s3.corrupt_state", "the state object " + key + " is corrupt or was written by a newer version",
-                   {.hint = "delete it to resume at the committed offset, which can repeat records"});
+  return fmt::format("{:.128}-{}-{:.16}", key_segment(part.topic()), part.partition(), aws::sha256_hex(identity));
 }
 
 }  // namespace
 
-PartitionWriter::PartitionWriter(const SinkSettings& settings, Client& client, Context& context, const Assignment& part)
+PartitionWriter::PartitionWriter(const SinkSettings& settings, Client& client, WriteAccess& access, Context& context,
+                                 const Assignment& part)
     : settings_(settings),
       client_(client),
+      access_(access),
       context_(context),
+      path_(settings.path_template),
       stem_(file_stem(part, context.connector_key())),
       state_key_(fmt::format("{}{}/{}.json", settings.state_directory(), key_segment(context.connector_key()), stem_)),
       durable_next_(part.committed_next()) {
@@ -39,20 +49,27 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, Client& client, C
 void PartitionWriter::recover() {
   const auto text = client_.get(state_key_);
   if (!text) return;
-  JsonDocument document;
-  JsonValue state;
-  try {
-    state = document.parse(*text);
-  } catch (const RecordError&) {
-    throw_corrupt_state(state_key_);
+  const auto state = Announcement::decode(*text);
+  if (!state) {
+    throw FatalError("s3.corrupt_state", "the state object " + state_key_ + " is corrupt or was written by a newer version",
+                     {.hint = "delete it to resume at the committed offset, which can repeat records"});
   }
-  const Upload attempt{std::string(state["key"].text()), std::string(state["upload_id"].text())};
-  const std::int64_t from = state["from"].as_int64().value_or(-1);
-  const std::int64_t next = state["next"].as_int64().value_or(-1);
-  if (state["version"].as_int64() != 1 || from < 0 || next <= from || attempt.key.empty() || attempt.id.empty())
-    throw_corrupt_state(state_key_);
-  if (durable_next_ >= static_cast<std::uint64_t>(next)) return;
-  durable_next_ = std::max(durable_next_, static_cast<std::uint64_t>(abort_or_confirm(attempt) ? next : from));
+  bool complete = true;
+  for (const AnnouncedObject& object : state->objects) {
+    const bool known = object.upload.id.empty() || durable_next_ >= state->next;
+    if (known || abort_or_confirm(object.upload)) {
+      written_.push_back({{object.upload.key}, object.offsets});
+    } else {
+      complete = false;
+    }
+  }
+  durable_next_ = std::max(durable_next_, complete ? state->next : state->from);
+  std::erase_if(written_, [&](const AnnouncedObject& object) { return object.offsets.next() <= durable_next_; });
+  for (const AnnouncedObject& object : written_) {
+    std::vector<std::uint64_t>& offsets = written_offsets_[object.upload.key.substr(0, object.upload.key.rfind('/') + 1)];
+    std::ranges::copy(object.offsets.values(), std::back_inserter(offsets));
+    std::ranges::sort(offsets);
+  }
 }
 
 bool PartitionWriter::abort_or_confirm(const Upload& attempt) {
@@ -60,67 +77,134 @@ bool PartitionWriter::abort_or_confirm(const Upload& attempt) {
   return client_.exists(attempt.key);
 }
 
-void PartitionWriter::announce(const Upload& attempt, std::uint64_t next) {
-  std::string state = fmt::format(R"({{"version":1,"from":{},"next":{},"key":)", durable_next_, next);
-  append_json_string(attempt.key, state);
-  state += R"(,"upload_id":)";
-  append_json_string(attempt.id, state);
-  client_.put(state_key_, state + "}\n", {{"content-type", "application/json"}});
+bool PartitionWriter::is_written(const std::string& directory, std::uint64_t offset) const {
+  const auto found = written_offsets_.find(directory);
+  return found != written_offsets_.end() && std::ranges::binary_search(found->second, offset);
 }
 
-const std::string& PartitionWriter::directory_of(const Batch& batch, const Record& record) {
+void PartitionWriter::set_directory(const Batch& batch, const Record& record, std::string& directory) {
   const std::chrono::microseconds time(settings_.path_time == PathTime::kOrigin ? record.event_time_us() : record.timestamp_us());
   const auto minute = std::chrono::floor<std::chrono::minutes>(time);
-  if (record.is_redriven() || directory_time_ != minute) {
-    directory_ = expand_path(settings_.path_template, batch.origin_of(record), std::chrono::seconds(minute).count());
-    directory_time_ = record.is_redriven() ? std::nullopt : std::optional(minute);
+  const bool cacheable = !record.is_redriven() && !path_.uses_content();
+  if (!cacheable || cached_time_ != minute) {
+    cached_directory_ = path_.directory({batch.origin_of(record), std::chrono::seconds(minute).count(), &record});
+    cached_time_ = cacheable ? std::optional(minute) : std::nullopt;
   }
-  return directory_;
+  directory = cached_directory_;
+  if (!path_.uses_content() || objects_.contains(directory)) return;
+  if (directory.size() + stem_.size() + kKeySuffixBytesMax > kKeyBytesMax || has_long_segment(directory)) {
+    throw RecordError(
+        "record.invalid_name",
+        fmt::format("the record's directory has {} bytes; the limits are 255 for one level and 1024 for the key", directory.size()));
+  }
+  if (const std::string state = settings_.state_directory(); directory.starts_with(state) && !path_.example().starts_with(state)) {
+    throw RecordError("record.invalid_name", "the record's directory " + directory + " is inside state_prefix");
+  }
+  access_.check_directory(directory);
+}
+
+bool PartitionWriter::has_space_for_directories() const {
+  // Log time only advances, so its previous directory is finished.
+  const bool interleaved = path_.uses_content() || settings_.path_time == PathTime::kOrigin;
+  const auto added = std::ranges::count_if(directories_, [&](const std::string& directory) { return !objects_.contains(directory); });
+  if (added > 0 && offset_bytes_ >= kOffsetBytesMax) return false;
+  return added == 0 || objects_.size() + static_cast<std::size_t>(added) <= (interleaved ? settings_.max_open_objects : 1);
 }
 
 std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
   const bool raw = settings_.format == LineFormat::kRaw;
   const std::uint64_t offset = batch[first].offset();
   std::uint32_t end = first;
-  for (; end < batch.size() && batch[end].offset() == offset; ++end) {
-    if (raw && batch[end].is_tombstone()) {
+  while (end < batch.size() && batch[end].offset() == offset) ++end;
+  directories_.resize(end - first);
+  for (std::uint32_t i = first; i < end; ++i) {
+    if (raw && batch[i].is_tombstone()) {
       throw RecordError("s3.tombstone", "a tombstone has no payload to write in the raw format", {.hint = "set format = \"ndjson\""});
     }
+    set_directory(batch, batch[i], directories_[i - first]);
   }
-  const std::string& directory = directory_of(batch, batch[first]);
-  if (object_ && (object_->sealed || object_->directory != directory || object_->body.size() >= settings_.object_size.bytes)) upload();
-  if (!object_) object_ = OpenObject{.directory = directory, .first = offset, .last = offset, .body = {}, .sealed = false, .attempt = {}};
+  if (closed_ || !has_space_for_directories()) upload();
   for (std::uint32_t i = first; i < end; ++i) {
+    if (is_written(directories_[i - first], offset)) continue;
+    OpenObject& object = objects_[directories_[i - first]];
+    if (object.body.empty()) object.first = offset;
     if (raw) {
-      object_->body += batch[i].payload_or_empty();
+      object.body += batch[i].payload_or_empty();
     } else {
-      append_record_json(batch, batch[i], settings_.nested_payload, object_->body);
+      append_record_json(batch, batch[i], settings_.nested_payload, object.body);
     }
-    object_->body += '\n';
+    object.body += '\n';
+    object.last = offset;
+    const std::size_t before = object.offsets.bytes().size();
+    object.offsets.add(offset);
+    offset_bytes_ += object.offsets.bytes().size() - before;
+    closed_ = closed_ || object.body.size() >= settings_.object_size.bytes ||
+              (objects_.size() + written_.size() > 1 && offset_bytes_ >= kOffsetBytesMax);
   }
-  object_->last = offset;
+  accepted_next_ = offset + 1;
   return end;
 }
 
+std::size_t PartitionWriter::buffered_bytes() const {
+  std::size_t total = 0;
+  for (const auto& [directory, object] : objects_) total += object.body.size();
+  return total;
+}
+
 void PartitionWriter::seal(OpenObject& object) const {
+  if (object.sealed) return;
   if (settings_.compression == Compression::kGzip) object.body = compress_gzip(object.body, context_);
   if (settings_.compression == Compression::kZstd) object.body = compress_zstd(object.body, context_);
   object.sealed = true;
 }
 
-void PartitionWriter::upload() {
-  if (!object_) return;
-  OpenObject& object = *object_;
-  if (!object.sealed) seal(object);
-  if (!object.attempt || !abort_or_confirm(*object.attempt)) {
-    // With both offsets in the key, a stale writer can never replace an object with a shorter one.
-    const std::string key = fmt::format("{}{}-{:020}-{}{}", object.directory, stem_, object.first, object.last, settings_.extension());
-    const Upload& attempt = object.attempt.emplace(client_.create_upload(key, {{"content-type", settings_.content_type()}}));
-    announce(attempt, object.last + 1);
-    client_.complete_upload(attempt, object.body, settings_.part_size.bytes);
+void PartitionWriter::announce() {
+  Announcement state{.from = durable_next_, .next = accepted_next_, .objects = written_};
+  for (auto& [directory, object] : objects_) {
+    seal(object);
+    if (object.in_doubt) {
+      object.complete = abort_or_confirm(*object.attempt);
+      if (!object.complete) object.attempt.reset();
+      object.in_doubt = false;
+    }
+    if (!object.attempt) {
+      // With both offsets in the key, a stale writer can never replace an object with a shorter one.
+      const std::string key = fmt::format("{}{}-{:020}-{}{}", directory, stem_, object.first, object.last, settings_.extension());
+      object.attempt = client_.create_upload(key, settings_.object_headers());
+    }
+    state.objects.push_back({*object.attempt, object.offsets});
   }
-  durable_next_ = object.last + 1;
-  object_.reset();
+  if (std::ranges::all_of(objects_, [](const auto& entry) { return entry.second.complete; })) return;
+  client_.put(state_key_, state.encode(), settings_.state_headers());
+}
+
+void PartitionWriter::send(OpenObject& object) {
+  if (object.complete) return;
+  object.in_doubt = true;
+  try {
+    client_.complete_upload(*object.attempt, object.body, settings_.part_size.bytes);
+  } catch (const S3Error& error) {
+    // A lifecycle rule removes all uploads of a long outage.
+    for (auto& [directory, other] : objects_) other.in_doubt = other.in_doubt || (!other.complete && error.is("NoSuchUpload"));
+    throw;
+  }
+  object.in_doubt = false;
+  object.complete = true;
+}
+
+void PartitionWriter::upload() {
+  if (!objects_.empty()) {
+    closed_ = true;
+    announce();
+    for (auto& [directory, object] : objects_) send(object);
+    access_.wrote_data();
+  }
+  durable_next_ = std::max(durable_next_, accepted_next_);
+  objects_.clear();
+  offset_bytes_ = 0;
+  closed_ = false;
+  std::erase_if(written_, [&](const AnnouncedObject& object) { return object.offsets.next() <= durable_next_; });
+  if (written_.empty()) written_offsets_.clear();
 }
 
 }  // namespace sluice::s3

@@ -7,12 +7,13 @@ namespace sluice::s3 {
 
 void S3Sink::open() {
   client_.check_access(settings_.state_directory());
+  access_.check_at_open();
 }
 
 void S3Sink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
   std::map<PartitionId, PartitionWriter> added;  // a failed call assigns nothing
   for (std::size_t i = 0; i < parts.size(); ++i) {
-    resume_next[i] = added.try_emplace(id_of(parts[i]), settings_, client_, context_, parts[i]).first->second.durable_next();
+    resume_next[i] = added.try_emplace(id_of(parts[i]), settings_, client_, access_, context_, parts[i]).first->second.durable_next();
   }
   writers_.merge(added);
 }

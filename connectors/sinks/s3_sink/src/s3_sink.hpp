@@ -10,16 +10,18 @@
 
 namespace sluice::s3 {
 
-// Keeps one open object per assigned partition, within a shared memory limit.
+// Keeps the open objects of each assigned partition, within a shared memory limit.
 class S3Sink final : public Sink {
  public:
   using Config = SinkSettings;
   static constexpr Descriptor kDescriptor{.id = "s3_sink",
                                           .summary = "Writes records to S3 objects, without duplicates after a replay",
                                           .own_positions = true,
-                                          .parallel = true};
+                                          .parallel = true,
+                                          .writes_objects = true};
 
-  S3Sink(Config settings, Context& context) : settings_(std::move(settings)), context_(context), client_(settings_, context) {}
+  S3Sink(Config settings, Context& context)
+      : settings_(std::move(settings)), context_(context), client_(settings_, context), access_(settings_, client_, context) {}
 
   void open() override;
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
@@ -39,6 +41,7 @@ class S3Sink final : public Sink {
   Config settings_;
   Context& context_;
   Client client_;
+  WriteAccess access_;
   std::map<PartitionId, PartitionWriter> writers_;
 };
 

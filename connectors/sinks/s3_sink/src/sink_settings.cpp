@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sink_settings.hpp"
 
+#include <algorithm>
+
 #include "key_template.hpp"
 
 namespace sluice::s3 {
@@ -23,13 +25,30 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.optional("part_size", &SinkSettings::part_size, 8 * kMiB, {5 * kMiB, 128 * kMiB},
              "Size of a multipart upload part. Each part must upload within `timeout`.");
   b.optional("buffer_size", &SinkSettings::buffer_size, 128 * kMiB, {kKiB, 16 * kGiB},
-             "Upload the largest open object early when all of a worker's objects together exceed this size.");
+             "Upload the fullest partition early when a worker's open objects together exceed this size.");
+  b.optional("max_open_objects", &SinkSettings::max_open_objects, 100, {1, 1000},
+             "Directories that one partition fills at a time. One more makes it upload them all.");
+  b.optional("encryption", &SinkSettings::encryption, Encryption::kBucket,
+             "Server-side encryption. `bucket` leaves it to the bucket's default.");
+  b.optional("kms_key_id", &SinkSettings::kms_key_id, "", "ID, alias or ARN of the KMS key. Setting it makes `sse_kms` the default.");
+  b.optional("storage_class", &SinkSettings::storage_class, "", "Storage class of data objects, such as `STANDARD_IA`.");
+  b.optional("acl", &SinkSettings::acl, "", "Canned ACL, such as `bucket-owner-full-control`.");
+  b.normalize([](SinkSettings& settings) {
+    if (!settings.kms_key_id.empty() && settings.encryption == Encryption::kBucket) settings.encryption = Encryption::kKms;
+  });
   bind_client(b);
 }
 
 void SinkSettings::validate() const {
   validate_client();
-  (void)expand_path(path_template, {"stream", "topic", 0}, 0);
+  (void)PathTemplate(path_template);
+  if (encryption == Encryption::kS3 && !kms_key_id.empty())
+    throw ConfigError("/kms_key_id", "sse_s3 does not use a KMS key", "set encryption = \"sse_kms\"");
+  for (const auto& [pointer, value] : Fields{{"/kms_key_id", kms_key_id}, {"/storage_class", storage_class}, {"/acl", acl}}) {
+    if (std::ranges::any_of(value, [](char c) { return c <= ' ' || c > '~'; }))
+      throw ConfigError(pointer, "the value must be ASCII without spaces");
+    NameTemplate::refuse(pointer, value);
+  }
   (void)state_directory();
 }
 
@@ -46,6 +65,25 @@ std::string SinkSettings::extension() const {
 std::string SinkSettings::content_type() const {
   if (compression != Compression::kNone) return compression == Compression::kGzip ? "application/gzip" : "application/zstd";
   return format == LineFormat::kNdjson ? "application/x-ndjson" : "text/plain";
+}
+
+Fields SinkSettings::state_headers() const {
+  // A bucket policy can require these on every object.
+  Fields headers{{"content-type", "application/json"}};
+  if (encryption != Encryption::kBucket) {
+    const char* kms = encryption == Encryption::kKms ? "aws:kms" : "aws:kms:dsse";
+    headers["x-amz-server-side-encryption"] = encryption == Encryption::kS3 ? "AES256" : kms;
+  }
+  if (!kms_key_id.empty()) headers["x-amz-server-side-encryption-aws-kms-key-id"] = kms_key_id;
+  if (!acl.empty()) headers["x-amz-acl"] = acl;
+  return headers;
+}
+
+Fields SinkSettings::object_headers() const {
+  Fields headers = state_headers();
+  headers["content-type"] = content_type();
+  if (!storage_class.empty()) headers["x-amz-storage-class"] = storage_class;
+  return headers;
 }
 
 }  // namespace sluice::s3

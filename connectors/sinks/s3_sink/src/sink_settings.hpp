@@ -3,7 +3,7 @@
 
 #include <sluice/settings/output_format.hpp>
 
-#include "connectors/lib/s3/client_settings.hpp"
+#include "connectors/lib/s3/client.hpp"
 
 namespace sluice::s3 {
 
@@ -11,6 +11,15 @@ enum class PathTime : std::uint8_t { kLog, kOrigin };
 
 constexpr auto enum_names(PathTime) {
   return std::to_array<EnumName<PathTime>>({{"log", PathTime::kLog}, {"origin", PathTime::kOrigin}});
+}
+
+enum class Encryption : std::uint8_t { kBucket, kS3, kKms, kKmsDualLayer };
+
+constexpr auto enum_names(Encryption) {
+  return std::to_array<EnumName<Encryption>>({{"bucket", Encryption::kBucket},
+                                              {"sse_s3", Encryption::kS3},
+                                              {"sse_kms", Encryption::kKms},
+                                              {"dsse_kms", Encryption::kKmsDualLayer}});
 }
 
 struct SinkSettings : ClientSettings {
@@ -23,12 +32,20 @@ struct SinkSettings : ClientSettings {
   Size object_size{};
   Size part_size{};
   Size buffer_size{};
+  std::uint32_t max_open_objects = 0;
+  Encryption encryption = Encryption::kBucket;
+  std::string kms_key_id{};
+  std::string storage_class{};
+  std::string acl{};
 
   static void bind(Binding<SinkSettings>& b);
   void validate() const;
   [[nodiscard]] std::string state_directory() const;
   [[nodiscard]] std::string extension() const;
   [[nodiscard]] std::string content_type() const;
+  // The headers that create a state object and a data object.
+  [[nodiscard]] Fields state_headers() const;
+  [[nodiscard]] Fields object_headers() const;
 };
 
 }  // namespace sluice::s3

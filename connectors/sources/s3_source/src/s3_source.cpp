@@ -4,6 +4,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
+#include <tuple>
+
+#include <sluice/time/rfc3339.hpp>
 
 #include "object_records.hpp"
 
@@ -12,9 +16,20 @@ namespace {
 
 constexpr int kStepsPerPoll = 128;
 constexpr std::uint64_t kPollNsMax = 5'000'000'000;
+constexpr std::size_t kSkippedKeysMax = 100;
+constexpr int kObjectAttemptsMax = 3;
+constexpr std::int64_t kDayUs = 86'400'000'000;
 
 ObjectId object_id(const std::string& bucket, const ObjectInfo& object) {
-  return std::stoull(sha256_hex(fmt::format("{}\n{}\n{}", bucket, object.etag, object.key)).substr(0, 16), nullptr, 16);
+  return std::stoull(aws::sha256_hex(fmt::format("{}\n{}\n{}", bucket, object.etag, object.key)).substr(0, 16), nullptr, 16);
+}
+
+bool is_older(const ListedObject& a, const ListedObject& b) {
+  return std::tie(a.second.modified_us, a.second.key) < std::tie(b.second.modified_us, b.second.key);
+}
+
+std::uint64_t due_after(const Context& context, Duration pause) {
+  return context.monotonic_ns() + static_cast<std::uint64_t>(std::chrono::nanoseconds(pause).count());
 }
 
 }  // namespace
@@ -22,8 +37,26 @@ ObjectId object_id(const std::string& bucket, const ObjectInfo& object) {
 void S3Source::open(std::optional<std::string_view> state) {
   if (state) state_ = SourceState::decode(*state);
   const std::string location = fmt::format("s3://{}/{}", settings_.bucket, settings_.prefix);
-  if (state_.location != location || settings_.discovery != Discovery::kAscending) state_.after.clear();
+  const bool moved = state_.location != location;
+  const Discovery discovery = settings_.discovery;
+  relocated_ = moved || (discovery != Discovery::kModified && !state_.ledger.cursor_key.empty()) ||
+               (discovery == Discovery::kAscending && !state_.done.empty());
+  if (moved || discovery == Discovery::kRescan) {
+    state_.after.clear();
+    state_.skipped.clear();
+  }
+  if (moved || discovery != Discovery::kModified) state_.ledger = {};
+  if (state_.after.empty()) state_.counts = {.known = discovery == Discovery::kAscending};
   state_.location = location;
+  if (!state && settings_.start_from == QueueStart::kLatest) {
+    state_.skip_until_us = context_.wall_us();
+    state_changed_ = true;
+  }
+  if (state_.gaps.count > 0 && state_.gaps.found_us < rfc3339_to_us(settings_.acknowledge_gaps_before).value_or(0)) {
+    state_.gaps = {};
+    state_changed_ = true;
+  }
+  show_gaps();
   stored_state_ = state_.encode();
   client_.check_access(settings_.prefix);
 }
@@ -43,15 +76,22 @@ void S3Source::poll(const PollRequest& /*request*/, SourceWriter& writer) {
   if (!std::exchange(state_changed_, false)) return;
   pending_state_ = state_.encode();
   writer.set_state(pending_state_);
-  if (!writer.expects_result()) stored_state_ = pending_state_;
+  if (!writer.expects_result()) on_result(0, BatchResult::kAcked);
 }
 
 void S3Source::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
   if (result == BatchResult::kAcked) {
     stored_state_ = pending_state_;
+    ledger_.commit();
     return;
   }
+  // The listing could not show some gaps again.
+  Gaps gaps = std::move(state_.gaps);
   state_ = SourceState::decode(stored_state_);
+  state_changed_ = gaps.count != state_.gaps.count;
+  state_.gaps = std::move(gaps);
+  ledger_.roll_back();
+  audit_.reset();
   scan_ = {};
   // The batch may have held the readable start of a corrupt object.
   for (auto& [id, object] : unreadable_) object.retry = true;
@@ -59,53 +99,176 @@ void S3Source::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
 
 bool S3Source::step(SourceWriter& writer) {
   context_.throw_if_cancelled();
-  if (context_.monotonic_ns() < scan_.due_ns) return false;
+  if (context_.monotonic_ns() < scan_.due_ns) return audit_page();
   if (scan_.queue.empty()) {
-    scan_.listed_all ? finish_scan() : list_page();
+    if (!scan_.begun) begin_scan();
+    if (!scan_.skipped.empty()) {
+      look_up_skipped();
+    } else {
+      scan_.listed_all ? finish_scan() : list_page();
+    }
     return true;
   }
   try {
-    return read_object(writer);
+    const bool more = read_object(writer);
+    scan_.failures = 0;
+    return more;
   } catch (const S3Error& error) {
-    if (error.is("NoSuchKey") || error.is("PreconditionFailed")) {
-      context_.log(LogLevel::kWarn, scan_.queue.front().second.key + " was deleted or replaced before it was read to its end");
-      next_object();
-      if (settings_.discovery == Discovery::kAscending) scan_ = {};  // a later key must not move the cursor past the replacement
-    } else if (error.is("AccessDenied") || error.is("InvalidObjectState")) {
-      skip_unreadable(error.what(), true);
-    } else {
-      throw;
-    }
+    handle_read_error(error);
   } catch (const std::runtime_error& error) {
     skip_unreadable(error.what(), false);
   }
   return true;
 }
 
+void S3Source::handle_read_error(const S3Error& error) {
+  const auto& [id, object] = scan_.queue.front();
+  if (error.is("NoSuchKey") || error.is("PreconditionFailed")) {
+    report_gap(object.key + " was deleted or replaced before it was read to its end");
+    state_.partial.erase(id);
+    state_.ledger.pending.erase(id);
+    next_object();
+    if (settings_.discovery == Discovery::kAscending) scan_ = {};  // a later key must not move the cursor past the replacement
+    return;
+  }
+  if (!error.is("AccessDenied") && !error.is("InvalidObjectState")) {
+    const bool refused = error.outcome().http_status == 400 && !error.is("RequestTimeout");
+    const bool throttled = error.is("SlowDown") || error.outcome().http_status == 429;
+    if (throttled || (!refused && ++scan_.failures < kObjectAttemptsMax)) throw S3Error(error);
+    // Throws if the server or the credentials are at fault.
+    (void)client_.list({.prefix = settings_.prefix, .max_keys = 1});
+  }
+  skip_unreadable(error.what(), true);
+}
+
+bool S3Source::audit_page() {
+  if (settings_.discovery != Discovery::kAscending || settings_.audit_interval == Duration{0} || state_.after.empty()) return false;
+  if (context_.monotonic_ns() < audit_due_ns_) return false;
+  if (!audit_) audit_.emplace(state_);
+  if (!audit_->step(client_, settings_)) return true;
+  if (const std::string late = audit_->finish(state_); !late.empty()) report_gap(late);
+  audit_.reset();
+  audit_due_ns_ = due_after(context_, settings_.audit_interval);
+  state_changed_ = true;
+  return false;
+}
+
+void S3Source::begin_scan() {
+  scan_.begun = true;
+  scan_.unlisted = state_.done;
+  scan_.unlisted.insert(state_.ledger.pending.begin(), state_.ledger.pending.end());
+  for (const auto& [id, offset] : state_.partial) scan_.unlisted.insert(id);
+  for (const auto& [id, object] : unreadable_) scan_.unlisted.insert(id);
+  if (settings_.discovery == Discovery::kAscending) scan_.skipped = state_.skipped;
+  ledger_.begin_listing();
+}
+
 void S3Source::list_page() {
-  ListPage page =
-      client_.list({.prefix = settings_.prefix, .start_after = state_.after, .token = scan_.token, .max_keys = settings_.page_size});
-  if (scan_.token.empty()) {
-    scan_.unlisted = state_.done;
-    for (const auto& [id, offset] : state_.partial) scan_.unlisted.insert(id);
-    for (const auto& [id, object] : unreadable_) scan_.unlisted.insert(id);
-  }
-  for (ObjectInfo& object : page.objects) {
-    const ObjectId id = object_id(settings_.bucket, object);
-    scan_.unlisted.erase(id);
-    const auto failed = unreadable_.find(id);
-    if (state_.done.contains(id) || (failed != unreadable_.end() && !failed->second.retry)) continue;
-    if (object.size > 0 && settings_.selects(object.key)) scan_.queue.emplace_back(id, std::move(object));
-  }
+  const std::string after = settings_.discovery == Discovery::kAscending ? state_.after : "";
+  ListPage page = client_.list({.prefix = settings_.prefix, .start_after = after, .token = scan_.token, .max_keys = settings_.page_size});
+  if (scan_.token.empty() && !page.next_token.empty()) scan_.started_us = page.server_time_us;
+  for (ObjectInfo& object : page.objects) consider(std::move(object));
   scan_.token = std::move(page.next_token);
   scan_.listed_all = scan_.token.empty();
+  if (scan_.listed_all && settings_.discovery == Discovery::kModified) ledger_.is_rebuilt() ? queue_by_time() : rebuild_ledger();
+}
+
+void S3Source::consider(ObjectInfo object) {
+  const bool by_time = settings_.discovery == Discovery::kModified;
+  ObjectId id = object_id(settings_.bucket, object);
+  scan_.unlisted.erase(id);
+  if (by_time) {
+    auto begun = state_.partial.extract(id);  // by another kind of discovery
+    id += static_cast<ObjectId>(object.modified_us);
+    scan_.unlisted.erase(id);
+    if (!begun.empty()) state_.partial[id] = begun.mapped();
+  }
+  if (!settings_.selects(object) || (by_time ? !ledger_.note_listed(id, object) : state_.done.contains(id))) return;
+  const auto failed = unreadable_.find(id);
+  if (failed != unreadable_.end() && !failed->second.retry) return;
+  if (!by_time) {
+    scan_.queue.emplace_back(id, std::move(object));
+  } else if (failed != unreadable_.end()) {
+    scan_.retries.emplace_back(id, std::move(object));
+  } else if (scan_.started_us == 0 || object.modified_us < scan_.started_us || object.modified_us > scan_.started_us + kDayUs) {
+    // Objects that were written during the listing wait for the next one. Earlier pages lack their peers, which would all be late.
+    scan_.unread.emplace_back(id, std::move(object));
+    if (scan_.unread.size() == std::size_t{2} * settings_.max_objects) drop_newest_unread();
+  }
+}
+
+void S3Source::look_up_skipped() {
+  const std::string key = *scan_.skipped.begin();
+  ListPage page = client_.list({.prefix = key, .max_keys = 1});
+  scan_.skipped.erase(key);
+  const bool exists = !page.objects.empty() && page.objects.front().key == key;
+  if (!exists || !settings_.selects(page.objects.front())) {
+    state_.skipped.erase(key);
+    state_changed_ = true;
+  }
+  if (exists) consider(std::move(page.objects.front()));
+}
+
+void S3Source::drop_newest_unread() {
+  std::ranges::sort(scan_.unread, is_older);
+  if (scan_.unread.size() <= settings_.max_objects) return;
+  scan_.unread.resize(settings_.max_objects);
+  scan_.truncated = true;
+}
+
+void S3Source::queue_by_time() {
+  if (ledger_.forget_unlisted()) state_changed_ = true;
+  drop_newest_unread();
+  for (const auto& [id, object] : scan_.unread) {
+    if (!ledger_.is_behind_cursor(object)) break;
+    ledger_.add_pending(id, object);
+    state_changed_ = true;
+  }
+  std::ranges::move(scan_.unread, std::back_inserter(scan_.queue));
+  std::ranges::move(scan_.retries, std::back_inserter(scan_.queue));
+  scan_.unread = {};
+}
+
+void S3Source::rebuild_ledger() {
+  for (const Ledger::Doubt& doubt : ledger_.rebuild()) {
+    const std::string text = fmt::format(
+        "too many objects with a time from {} to {} changed while the source was stopped ({:+} in all), so any new ones among them are not "
+        "read",
+        us_to_rfc3339(doubt.from_us), us_to_rfc3339(doubt.to_us), doubt.growth);
+    if (doubt.to_us == state_.ledger.cursor_us || doubt.growth >= 0) {
+      report_gap(text);
+    } else {
+      context_.log(LogLevel::kWarn, text);
+      context_.set_condition({.code = "s3.unverified",
+                              .text = text,
+                              .hint = "this is expected if a lifecycle rule deleted old objects; to read an object, upload it again"});
+    }
+  }
+  state_changed_ = true;
+  scan_ = {};
 }
 
 void S3Source::finish_scan() {
   for (const ObjectId id : scan_.unlisted) {
-    state_.done.erase(id);
-    state_.partial.erase(id);
+    const bool last_begun = state_.partial.erase(id) > 0 && state_.partial.empty() && !state_.partial_key.empty();
+    const bool was_read = state_.done.erase(id) > 0;
+    state_.ledger.pending.erase(id);
+    // Removing an unreadable object is the operator's answer to its condition.
+    if (!was_read && !unreadable_.contains(id) && !relocated_) {
+      report_gap((last_begun ? state_.partial_key : "an object") + " was deleted or replaced before it was read to its end");
+    }
     clear_unreadable(id);
+    state_changed_ = true;
+  }
+  relocated_ = false;
+  if (ledger_.advance_periods()) state_changed_ = true;
+  const bool took_over = settings_.discovery == Discovery::kModified && !state_.after.empty();
+  if (!scan_.truncated && (took_over || (state_.skip_until_us != 0 && !scan_.over_limit))) {
+    state_.skip_until_us = 0;
+    if (took_over) {
+      state_.after.clear();
+      state_.skipped.clear();
+    }
     state_changed_ = true;
   }
   const auto show = [&](bool holds, const Condition& condition) {
@@ -114,29 +277,39 @@ void S3Source::finish_scan() {
   show(scan_.over_limit, {.code = "s3.too_many_objects",
                           .severity = Severity::kError,
                           .text = fmt::format("{} has more than {} objects; the rest are waiting", state_.location, settings_.max_objects),
-                          .hint = "remove objects that were read, narrow the prefix, or set discovery = \"ascending\""});
-  show(state_.done.empty() && state_.after.empty() && unreadable_.empty(), {.code = "s3.no_objects",
-                                                                            .severity = Severity::kInfo,
-                                                                            .text = "no object matches under " + state_.location,
-                                                                            .hint = "check prefix, include and exclude"});
-  scan_ = {.due_ns = context_.monotonic_ns() + static_cast<std::uint64_t>(std::chrono::nanoseconds(settings_.scan_interval).count())};
+                          .hint = "set discovery = \"modified\", which continues where rescan stopped"});
+  show(state_.done.empty() && state_.after.empty() && state_.ledger.cursor_key.empty() && unreadable_.empty(),
+       {.code = "s3.no_objects",
+        .severity = Severity::kInfo,
+        .text = "no object matches under " + state_.location,
+        .hint = "check prefix, include, exclude and start_time"});
+  scan_ = {.due_ns = scan_.truncated ? 0 : due_after(context_, settings_.scan_interval)};
+}
+
+bool S3Source::counts_as_read(const ObjectInfo& object) const {
+  if (state_.skip_until_us != 0 && object.modified_us <= state_.skip_until_us) return true;
+  if (settings_.discovery != Discovery::kModified) return false;
+  if (object.key <= state_.after) return !state_.skipped.contains(object.key);
+  return !state_.done.empty() && state_.done.contains(object_id(settings_.bucket, object));
 }
 
 bool S3Source::read_object(SourceWriter& writer) {
-  const auto& [id, object] = scan_.queue.front();
-  const bool rescan = settings_.discovery == Discovery::kRescan;
-  if (rescan && state_.done.size() >= settings_.max_objects) {
+  const auto is_full = [&] { return settings_.discovery == Discovery::kRescan && state_.done.size() >= settings_.max_objects; };
+  while (!scan_.queue.empty() && !is_full() && counts_as_read(scan_.queue.front().second)) finish_object();
+  if (scan_.queue.empty()) return true;
+  if (is_full()) {
     scan_.over_limit = true;
     scan_.queue.clear();
     return true;
   }
+  const auto& [id, object] = scan_.queue.front();
   if (!scan_.reader) {
     const readers::Position start = state_.partial.contains(id) ? state_.partial.at(id) : readers::Position{};
     scan_.reader = std::make_unique<ObjectReader>(client_, object, start, reader_options_);
   }
   const auto save_position = [this, key = id, before = scan_.reader->position()] {
     if (scan_.reader->position() == before) return;
-    state_.partial[key] = scan_.reader->position();
+    if (state_.partial.insert_or_assign(key, scan_.reader->position()).second) state_.partial_key = scan_.queue.front().second.key;
     state_changed_ = true;
   };
   ObjectRecords records(object, settings_.line_format(), writer, context_);
@@ -149,31 +322,71 @@ bool S3Source::read_object(SourceWriter& writer) {
   }
   save_position();
   if (progress != ObjectReader::Step::kEnd) return progress == ObjectReader::Step::kMore;
-  if (rescan) {
+  finish_object();
+  return true;
+}
+
+void S3Source::finish_object() {
+  const auto& [id, object] = scan_.queue.front();
+  if (settings_.discovery == Discovery::kRescan) {
     state_.done.insert(id);
+  } else if (settings_.discovery == Discovery::kModified) {
+    ledger_.add_read(id, object);
+    if (!state_.done.empty()) state_.done.erase(object_id(settings_.bucket, object));
   } else {
-    state_.after = object.key;
+    state_.after = std::max(state_.after, object.key);
+    state_.skipped.erase(object.key);
+    state_.counts.add(object.modified_us);
+    if (audit_) audit_->note_read(object);
   }
   state_.partial.erase(id);
   state_changed_ = true;
   clear_unreadable(id);
   next_object();
-  return true;
 }
 
 void S3Source::next_object() {
   scan_.reader.reset();
+  scan_.failures = 0;
   scan_.queue.pop_front();
+}
+
+void S3Source::report_gap(const std::string& text) {
+  context_.log(LogLevel::kError, text);
+  state_.gaps = {.count = state_.gaps.count + 1, .found_us = context_.wall_us(), .text = text};
+  state_changed_ = true;
+  show_gaps();
+}
+
+void S3Source::show_gaps() {
+  const Gaps& gaps = state_.gaps;
+  if (gaps.count == 0) return;
+  const std::string earlier = gaps.count > 1 ? fmt::format("; the log has {} earlier gap(s)", gaps.count - 1) : "";
+  context_.set_condition({.code = "s3.gap",
+                          .severity = Severity::kError,
+                          .text = fmt::format("unread data in {}: {}{}", state_.location, gaps.text, earlier),
+                          .hint = fmt::format("upload the missing objects again under new keys, or accept the loss; then add "
+                                              "acknowledge_gaps_before = \"{}\" to [plugin_config]",
+                                              us_to_rfc3339(gaps.found_us + 1))});
 }
 
 void S3Source::skip_unreadable(const std::string& reason, bool retry) {
   const auto& [id, object] = scan_.queue.front();
   const std::string text = fmt::format("cannot read s3://{}/{}: {}", settings_.bucket, object.key, reason);
-  const std::string hint =
-      retry ? "grant s3:GetObject, restore the object if it is archived, or exclude it" : "replace, delete or exclude the object";
-  if (settings_.discovery == Discovery::kAscending) {
-    scan_ = {};  // the cursor could never return to a skipped key
-    throw ConnectorError("s3.unreadable", text, {.hint = hint});
+  const std::string hint = retry ? "grant s3:GetObject and the use of its key, restore the object if it is archived, or exclude it"
+                                 : "replace, delete or exclude the object";
+  if (settings_.discovery == Discovery::kAscending && !state_.skipped.contains(object.key)) {
+    if (state_.skipped.size() >= kSkippedKeysMax) {
+      scan_ = {};  // the cursor must not pass this key
+      throw ConnectorError("s3.unreadable", text, {.hint = hint});
+    }
+    state_.skipped.insert(object.key);
+    state_.after = std::max(state_.after, object.key);
+    state_changed_ = true;
+  }
+  if (settings_.discovery == Discovery::kModified && !state_.ledger.pending.contains(id)) {
+    ledger_.add_pending(id, object);
+    state_changed_ = state_changed_ || state_.ledger.pending.contains(id);
   }
   if (unreadable_.insert_or_assign(id, Unreadable{object.key, retry}).second) context_.log(LogLevel::kError, text);
   context_.set_condition({.code = "s3.unreadable", .subject = object.key, .severity = Severity::kError, .text = text, .hint = hint});

@@ -6,21 +6,33 @@
 
 #include <sluice/plugin.hpp>
 
+#include "late_key_audit.hpp"
+#include "ledger.hpp"
 #include "object_reader.hpp"
 #include "source_settings.hpp"
 #include "source_state.hpp"
 
 namespace sluice::s3 {
 
+using ListedObject = std::pair<ObjectId, ObjectInfo>;
+
 // One pass over the listing.
 struct Scan {
   std::uint64_t due_ns = 0;
   std::string token{};
+  bool begun = false;
   bool listed_all = false;
   bool over_limit = false;
   std::set<ObjectId> unlisted{};  // tracked objects that this pass has not come across yet
-  std::deque<std::pair<ObjectId, ObjectInfo>> queue{};
+  std::deque<ListedObject> queue{};
   std::unique_ptr<ObjectReader> reader{};  // of the queue's front
+  int failures = 0;                        // of the queue's front, in a row
+  std::set<std::string> skipped{};         // ascending discovery: keys to look up again
+  // Modified discovery reads the oldest objects first, once the listing has ended.
+  std::vector<ListedObject> unread{};
+  std::vector<ListedObject> retries{};
+  std::int64_t started_us = 0;  // on the server's clock; 0 for a listing of one page
+  bool truncated = false;       // `unread` has dropped newer objects
 };
 
 // Lists a prefix page by page and emits the records of each object that its state does not cover.
@@ -41,11 +53,25 @@ class S3Source final : public Source {
     bool retry = false;  // false if the content itself is at fault
   };
 
-  // These two make at most one request, and return false if the poll should end.
+  // These three make at most one request, and return false if the poll should end.
   [[nodiscard]] bool step(SourceWriter& writer);
   [[nodiscard]] bool read_object(SourceWriter& writer);
+  [[nodiscard]] bool audit_page();
   void list_page();
+  void begin_scan();
+  void consider(ObjectInfo object);
+  void look_up_skipped();
+  void drop_newest_unread();
+  void queue_by_time();
+  void rebuild_ledger();
   void finish_scan();
+  // True for an object that start_from skips, or that another kind of discovery has read.
+  [[nodiscard]] bool counts_as_read(const ObjectInfo& object) const;
+  void finish_object();
+  // Rethrows the error unless it is the fault of the queue's front.
+  void handle_read_error(const S3Error& error);
+  void report_gap(const std::string& text);
+  void show_gaps();
   void next_object();
   void skip_unreadable(const std::string& reason, bool retry);
   void clear_unreadable(ObjectId id);
@@ -55,10 +81,14 @@ class S3Source final : public Source {
   Context& context_;
   Client client_;
   SourceState state_;
+  Ledger ledger_{state_.ledger};
   bool state_changed_ = false;
+  bool relocated_ = false;    // the settings changed, so that tracked objects may be missing from the first scan
   std::string stored_state_;  // where a nack rewinds to
   std::string pending_state_;
   Scan scan_;
+  std::optional<LateKeyAudit> audit_;
+  std::uint64_t audit_due_ns_ = 0;
   std::map<ObjectId, Unreadable> unreadable_;
 };
 

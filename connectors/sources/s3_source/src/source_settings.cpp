@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include <sluice/time/rfc3339.hpp>
+
 namespace sluice::s3 {
 
 void SourceSettings::bind(Binding<SourceSettings>& b) {
@@ -12,11 +14,19 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("include", &SourceSettings::include, {"*"}, "Read keys that match one of these globs. `*` also matches slashes.");
   b.optional("exclude", &SourceSettings::exclude, {"_sluice/*"}, "Skip keys that match one of these globs.");
   b.optional("discovery", &SourceSettings::discovery, Discovery::kRescan,
-             "`rescan` finds every new or replaced object; `ascending` finds only keys after the last one read.");
+             "`rescan` and `modified` find every new or replaced object; `ascending` finds only keys after the last one read.");
+  b.optional("start_from", &SourceSettings::start_from, QueueStart::kEarliest, "`latest` skips the objects that exist at the first start.");
+  b.optional("start_time", &SourceSettings::start_time, "", "RFC 3339 time. Skip objects with an earlier `LastModified`.");
+  b.normalize([](SourceSettings& settings) { settings.start_time_us = rfc3339_to_us(settings.start_time).value_or(0); });
+  b.optional("acknowledge_gaps_before", &SourceSettings::acknowledge_gaps_before, "",
+             "RFC 3339 time. Clears the gaps that were found before it.");
   b.optional("scan_interval", &SourceSettings::scan_interval, std::chrono::seconds(30), {Duration{10}, std::chrono::hours(24)},
              "Pause between listings.");
+  b.optional("audit_interval", &SourceSettings::audit_interval, std::chrono::hours(1), {Duration{0}, std::chrono::hours(24 * 30)},
+             "Pause between the full listings with which `ascending` reports late keys. 0 turns them off.");
   b.optional("page_size", &SourceSettings::page_size, 1000, {1, 1000}, "Keys per list request.");
-  b.optional("max_objects", &SourceSettings::max_objects, 100'000, {1, 100'000}, "Maximum number of objects that `rescan` tracks.");
+  b.optional("max_objects", &SourceSettings::max_objects, 100'000, {1, 100'000},
+             "Maximum number of objects that `rescan` tracks, or that `modified` reads between two listings.");
   b.optional(
       "format", &SourceSettings::format, ObjectFormat::kAuto,
       "How objects are divided into records. `text` and `raw` are lines with that label. `json` is `auto` with lines labelled as JSON.");
@@ -30,6 +40,11 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
 
 void SourceSettings::validate() const {
   validate_client();
+  for (const auto& [pointer, time] : {std::pair{"/start_time", start_time}, {"/acknowledge_gaps_before", acknowledge_gaps_before}}) {
+    if (!time.empty() && !rfc3339_to_us(time))
+      throw ConfigError(pointer, '"' + time + "\" is not an RFC 3339 time such as 2026-03-01T12:30:00Z");
+  }
+  if (!start_time.empty() && start_from == QueueStart::kLatest) throw ConfigError("/start_time", "set either `start_time` or `start_from`");
   reader_options().check();
 }
 
@@ -52,8 +67,9 @@ Format SourceSettings::line_format() const {
   return format == ObjectFormat::kJson ? Format::kJson : Format::kText;
 }
 
-bool SourceSettings::selects(const std::string& key) const {
-  const auto matches = [&](const std::string& glob) { return ::fnmatch(glob.c_str(), key.c_str(), 0) == 0; };
+bool SourceSettings::selects(const ObjectInfo& object) const {
+  if (object.size == 0 || (object.modified_us != 0 && object.modified_us < start_time_us)) return false;
+  const auto matches = [&](const std::string& glob) { return ::fnmatch(glob.c_str(), object.key.c_str(), 0) == 0; };
   return std::ranges::any_of(include, matches) && std::ranges::none_of(exclude, matches);
 }
 

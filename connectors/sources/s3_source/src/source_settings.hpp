@@ -3,17 +3,20 @@
 
 #include <vector>
 
+#include <sluice/queue/settings.hpp>
 #include <sluice/record.hpp>
 
 #include "connectors/lib/readers/reader.hpp"
 #include "connectors/lib/s3/client_settings.hpp"
+#include "connectors/lib/s3/responses.hpp"
 
 namespace sluice::s3 {
 
-enum class Discovery : std::uint8_t { kRescan, kAscending };
+enum class Discovery : std::uint8_t { kRescan, kAscending, kModified };
 
 constexpr auto enum_names(Discovery) {
-  return std::to_array<EnumName<Discovery>>({{"rescan", Discovery::kRescan}, {"ascending", Discovery::kAscending}});
+  return std::to_array<EnumName<Discovery>>(
+      {{"rescan", Discovery::kRescan}, {"ascending", Discovery::kAscending}, {"modified", Discovery::kModified}});
 }
 
 // kRaw and kText are lines. kJson is kAuto with lines that are labelled as JSON.
@@ -37,6 +40,11 @@ struct SourceSettings : ClientSettings {
   std::vector<std::string> exclude{};
   Discovery discovery = Discovery::kRescan;
   Duration scan_interval{};
+  Duration audit_interval{};
+  QueueStart start_from = QueueStart::kEarliest;
+  std::string start_time{};
+  std::int64_t start_time_us = 0;
+  std::string acknowledge_gaps_before{};
   std::uint32_t page_size = 0;
   std::uint32_t max_objects = 0;
   ObjectFormat format = ObjectFormat::kAuto;
@@ -49,7 +57,7 @@ struct SourceSettings : ClientSettings {
   [[nodiscard]] readers::Options reader_options() const;
   // The label of records that the reader has not converted to JSON.
   [[nodiscard]] Format line_format() const;
-  [[nodiscard]] bool selects(const std::string& key) const;
+  [[nodiscard]] bool selects(const ObjectInfo& object) const;
 };
 
 }  // namespace sluice::s3

@@ -24,6 +24,66 @@ std::uint64_t state_number(std::string_view text) {
   return number;
 }
 
+// The members that earlier releases did not write are 0 if they are missing.
+std::int64_t optional_number(JsonValue value) {
+  const std::int64_t number = value.exists() ? value.as_int64().value_or(-1) : 0;
+  require_valid(number >= 0 && number < INT64_MAX / 2);
+  return number;
+}
+
+std::set<ObjectId> take_ids(std::string_view& bytes, std::uint64_t count) {
+  require_valid(count <= bytes.size() / sizeof(ObjectId));
+  std::set<ObjectId> ids;
+  for (std::uint64_t i = 0; i < count; ++i) ids.insert(take_integer(bytes, sizeof(ObjectId)));
+  require_valid(ids.size() == count);
+  return ids;
+}
+
+std::string json_text(std::string_view text) {
+  std::string out;
+  append_json_string(text, out);
+  return out;
+}
+
+void encode_discovery(const SourceState& state, std::string& out) {
+  if (!state.partial.empty()) out += R"(,"partial_key":)" + json_text(state.partial_key);
+  for (const std::string& key : state.skipped) out += (key == *state.skipped.begin() ? R"(,"skipped":[)" : ",") + json_text(key);
+  if (!state.skipped.empty()) out += ']';
+  if (const KeyCounts& counts = state.counts; counts.known) {
+    out += fmt::format(R"(,"counts":{{"since":{},"newest":{},"total":{},"recent":{}}})", counts.since_us, counts.newest_us, counts.total,
+                       counts.recent);
+  }
+  if (const LedgerSummary& ledger = state.ledger; !ledger.cursor_key.empty()) {
+    out += fmt::format(R"(,"ledger":{{"time":{},"key":{},"split":{},"older":{},"recent":{},"pending":{}}})", ledger.cursor_us,
+                       json_text(ledger.cursor_key), ledger.split_us, ledger.older.count, ledger.recent.count, ledger.pending.size());
+  }
+  if (state.skip_until_us != 0) out += fmt::format(R"(,"skip_until":{})", state.skip_until_us);
+  if (const Gaps& gaps = state.gaps; gaps.count > 0) {
+    out += fmt::format(R"(,"gaps":{{"count":{},"found":{},"text":{}}})", gaps.count, gaps.found_us, json_text(gaps.text));
+  }
+}
+
+void decode_discovery(JsonValue header, std::string_view& bytes, SourceState& state) {
+  state.partial_key = header["partial_key"].text();
+  for (const JsonValue key : header["skipped"]) state.skipped.emplace(key.text());
+  const JsonValue counts = header["counts"];
+  state.counts = {counts.exists(), optional_number(counts["since"]), optional_number(counts["newest"]), optional_number(counts["total"]),
+                  optional_number(counts["recent"])};
+  state.skip_until_us = optional_number(header["skip_until"]);
+  const JsonValue gaps = header["gaps"];
+  state.gaps = {optional_number(gaps["count"]), optional_number(gaps["found"]), std::string(gaps["text"].text())};
+  const JsonValue stored = header["ledger"];
+  if (!stored.exists()) return;
+  LedgerSummary& ledger = state.ledger;
+  ledger.cursor_us = optional_number(stored["time"]);
+  ledger.cursor_key = stored["key"].text();
+  ledger.split_us = optional_number(stored["split"]);
+  ledger.older.count = optional_number(stored["older"]);
+  ledger.recent.count = optional_number(stored["recent"]);
+  ledger.pending = take_ids(bytes, state_number(stored["pending"].text()));
+  require_valid(!ledger.cursor_key.empty() && ledger.older.ids.decode(bytes) && ledger.recent.ids.decode(bytes));
+}
+
 }  // namespace
 
 std::string SourceState::encode() const {
@@ -35,10 +95,14 @@ std::string SourceState::encode() const {
   for (const auto& [id, at] : partial) out += fmt::format(R"({}"{}":{})", out.back() == '{' ? "" : ",", id, at.offset);
   out += R"(},"detail":{)";
   for (const auto& [id, at] : partial) out += fmt::format(R"({}"{}":{})", out.back() == '{' ? "" : ",", id, at.detail);
-  out += "}}\n";
-  for (const ObjectId id : done) {
-    for (std::size_t byte = 0; byte < sizeof id; ++byte) out += static_cast<char>(id >> (8 * byte));
-  }
+  out += '}';
+  encode_discovery(*this, out);
+  out += "}\n";
+  for (const ObjectId id : done) append_integer(id, sizeof id, out);
+  if (ledger.cursor_key.empty()) return out;
+  for (const ObjectId id : ledger.pending) append_integer(id, sizeof id, out);
+  ledger.older.ids.encode(out);
+  ledger.recent.ids.encode(out);
   return out;
 }
 
@@ -56,12 +120,10 @@ SourceState SourceState::decode(std::string_view bytes) {
   SourceState state{.location = std::string(header["location"].text()), .after = std::string(header["after"].text())};
   for (const JsonValue entry : header["partial"]) state.partial[state_number(entry.key())].offset = state_number(entry.text());
   for (const JsonValue entry : header["detail"]) state.partial[state_number(entry.key())].detail = state_number(entry.text());
-  for (bytes.remove_prefix(newline + 1); bytes.size() >= sizeof(ObjectId); bytes.remove_prefix(sizeof(ObjectId))) {
-    ObjectId id = 0;
-    for (std::size_t byte = 0; byte < sizeof id; ++byte) id |= ObjectId{static_cast<unsigned char>(bytes[byte])} << (8 * byte);
-    state.done.insert(id);
-  }
-  require_valid(bytes.empty() && state.done.size() == state_number(header["done"].text()));
+  bytes.remove_prefix(newline + 1);
+  state.done = take_ids(bytes, state_number(header["done"].text()));
+  decode_discovery(header, bytes, state);
+  require_valid(bytes.empty());
   return state;
 }
 

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "late_key_audit.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace sluice::s3 {
+
+LateKeyAudit::LateKeyAudit(const SourceState& state)
+    : last_key_(state.after),
+      skipped_(state.skipped),
+      expected_(state.counts),
+      found_{.since_us = state.counts.since_us},
+      renewed_{.known = true, .since_us = recent_since(state.counts.newest_us)} {}
+
+bool LateKeyAudit::step(Client& client, const SourceSettings& settings) {
+  ListPage page = client.list({.prefix = settings.prefix, .token = token_, .max_keys = settings.page_size});
+  for (const ObjectInfo& object : page.objects) {
+    if (object.key > last_key_) return true;
+    if (!settings.selects(object) || skipped_.contains(object.key)) continue;
+    found_.add(object.modified_us);
+    renewed_.add(object.modified_us);
+    if (object.modified_us > newest_.modified_us) newest_ = object;
+    if (newest_.modified_us - object.modified_us > suspect_lead_us_) {
+      suspect_lead_us_ = newest_.modified_us - object.modified_us;
+      suspect_ = newest_.key;
+    }
+  }
+  token_ = std::move(page.next_token);
+  return token_.empty();
+}
+
+std::string LateKeyAudit::finish(SourceState& state) const {
+  state.counts = renewed_;
+  const std::int64_t late = std::max(found_.total - expected_.total, found_.recent - expected_.recent);
+  if (!expected_.known || late <= 0) return "";
+  return fmt::format("at least {} object(s) were added or replaced before the key {} after it was read{}", late, last_key_,
+                     suspect_.empty() ? "" : ", probably " + suspect_);
+}
+
+}  // namespace sluice::s3
