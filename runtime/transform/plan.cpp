@@ -31,7 +31,8 @@ NamedCodec read_codec(Options& root, std::string_view key, const ChainOptions& c
   if (!codec && chain.codecs) codec = chain.codecs(type, options, direction);
   if (!codec && options.ok()) {
     options.reject("type", fmt::format("unknown format \"{}\"; {}", type,
-                                       suggest(type, {"auto", "json", "text", "raw", "csv", "avro", "protobuf", "flatbuffers"})));
+                                       suggest(type, {"auto", "json", "text", "raw", "csv", "avro", "protobuf", "flatbuffers",
+                                                      "json_schema", "connect_json"})));
   }
   if (const auto finished = options.finish(); !finished)
     root.reject({is_table ? finished.error().pointer : root.pointer(key), finished.error().message});

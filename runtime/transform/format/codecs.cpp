@@ -4,12 +4,14 @@
 #include <fmt/format.h>
 #include <sluice/abi/record.h>
 
-#include <sluice/duration.hpp>
-
 #include "runtime/transform/format/avro/avro.hpp"
+#include "runtime/transform/format/connect_json.hpp"
 #include "runtime/transform/format/csv_codec.hpp"
 #include "runtime/transform/format/flatbuffers.hpp"
+#include "runtime/transform/format/framing.hpp"
+#include "runtime/transform/format/json_schema.hpp"
 #include "runtime/transform/format/protobuf.hpp"
+#include "runtime/transform/format/registry_settings.hpp"
 #include "runtime/transform/format/schema_codec.hpp"
 
 namespace sluice::format {
@@ -33,8 +35,14 @@ class SchemaCodecBuilder {
       options_.declare(kAvroDecoderKeys);
       load("reader_schema", [&](const path& file) { reader = std::make_shared<AvroTypes>(valid_avro(text_of(file))); });
     }
-    settings_.parse = [reader, chosen](const SchemaTexts& texts) { return std::make_unique<AvroSchema>(texts, reader, chosen); };
-    load("schema", [&](const path& file) { settings_.schema = settings_.parse(valid_avro(text_of(file))); });
+    settings_.parse = [reader, chosen, framed = settings_.registry.has_value()](const SchemaTexts& texts) {
+      std::unique_ptr<Schema> schema = std::make_unique<AvroSchema>(texts, reader, chosen);
+      return framed ? with_confluent_bytes(std::move(schema)) : std::move(schema);
+    };
+    load("schema", [&](const path& file) {
+      settings_.schema = settings_.parse(valid_avro(text_of(file)));
+      record_name_ = avro_record_name(settings_.schema->registry_text());
+    });
     return finish("Avro", SLUICE_FORMAT_AVRO);
   }
 
@@ -46,11 +54,23 @@ class SchemaCodecBuilder {
     if (encodes_ || !chosen.framed) {
       static const Keys kProtobufMessageKeys{optional_key("message")};
       options_.declare(kProtobufMessageKeys);
-      chosen.message = text("message");
+      record_name_ = chosen.message = text("message");
     }
     settings_.parse = [chosen](const SchemaTexts& texts) { return parse_protobuf_schema(texts, chosen); };
     load("schema", [&](const path& file) { settings_.schema = load_protobuf_schema(file, chosen); });
     return finish("Protobuf", SLUICE_FORMAT_PROTOBUF);
+  }
+
+  std::unique_ptr<transform::Codec> json_schema() {
+    read_registry("JSON");
+    if (!settings_.registry) options_.reject("registry", R"(json_schema needs a "registry" URL; for unframed payloads, use "json")");
+    settings_.parse = parse_json_schema;
+    load("schema", [&](const path& file) {
+      settings_.schema = parse_json_schema({text_of(file)});
+      record_name_ = json_schema_title(settings_.schema->registry_text());
+    });
+    // With its framing, a payload is not JSON.
+    return finish("JSON Schema", SLUICE_FORMAT_RAW);
   }
 
   std::unique_ptr<transform::Codec> flatbuffers() {
@@ -106,25 +126,8 @@ class SchemaCodecBuilder {
     static const Keys kSchemaSourceKeys{optional_key("registry"), optional_key("schema")};
     options_.declare(kSchemaSourceKeys);
     if (options_.find("registry") == nullptr) return;
-    static const Keys kRegistryKeys{optional_key("username"),
-                                    {.name = "password", .is_secret = true},
-                                    {.name = "token", .is_secret = true},
-                                    optional_key("ca_file"),
-                                    ranged_key("timeout", KeyKind::kDuration, R"("5s")", 1, 60'000)};
-    options_.declare(kRegistryKeys);
-    RegistrySettings registry{.url = text("registry"),
-                              .schema_type = schema_type,
-                              .username = text("username"),
-                              .password = text("password"),
-                              .token = text("token")};
-    while (registry.url.ends_with('/')) registry.url.pop_back();
-    if (!is_registry_url(registry.url)) options_.reject("registry", "\"registry\" must be an http:// or https:// URL without a query");
-    if (registry.token.find_first_of("\r\n") != std::string::npos) options_.reject("token", "the token contains a line break");
-    load("ca_file", [&](const path& file) {
-      (void)read_schema_file(file);
-      registry.ca_file = file.string();
-    });
-    registry.timeout = parse_duration(options_.text("timeout")).value_or(Duration(0));
+    RegistrySettings registry = read_registry_settings(options_, base_dir_);
+    registry.schema_type = schema_type;
     settings_.registry.emplace(std::move(registry));
 
     const bool has_file = options_.find("schema") != nullptr;
@@ -136,8 +139,6 @@ class SchemaCodecBuilder {
     static const Keys kRegisterFileKeys{optional_key("subject"), optional_key("auto_register", KeyKind::kBool, "true")};
     static const Keys kUseVersionKeys{optional_key("subject"), ranged_key("version", KeyKind::kInteger, "", 1, INT32_MAX)};
     options_.declare(has_file ? kRegisterFileKeys : kUseVersionKeys);
-    settings_.subject = text("subject");
-    if (settings_.subject.empty()) options_.reject("subject", "writing with a registry needs a \"subject\", such as \"orders-value\"");
     if (has_file) {
       settings_.auto_register = options_.flag("auto_register");
     } else {
@@ -145,7 +146,20 @@ class SchemaCodecBuilder {
     }
   }
 
+  void read_subject() {
+    if (options_.find("subject") == nullptr) return;
+    try {
+      settings_.subject = SubjectTemplate(options_.text("subject"), record_name_);
+    } catch (const FormatError& e) {
+      options_.reject("subject", e.what());
+    }
+    if (settings_.subject.empty()) options_.reject("subject", R"("subject" cannot be empty; omit it to use the topic's subject)");
+    if (settings_.subject.reads_headers() && settings_.schema)
+      options_.reject("subject", R"(a subject with {header.NAME} chooses a registered schema; remove "schema")");
+  }
+
   std::unique_ptr<transform::Codec> finish(std::string_view name, std::uint16_t format) {
+    if (settings_.registry && encodes_) read_subject();
     if (!settings_.schema && !settings_.registry)
       options_.reject("schema", fmt::format("{} needs a \"schema\" file or a \"registry\" URL", name));
     settings_.name = name;
@@ -156,6 +170,7 @@ class SchemaCodecBuilder {
   transform::Options& options_;
   const path& base_dir_;
   bool encodes_;
+  std::string record_name_;  // for {record} in the subject
   SchemaCodec::Settings settings_{};
 };
 
@@ -165,9 +180,11 @@ transform::CodecFactory make_codec_factory(const std::filesystem::path& base_dir
   return
       [base_dir](std::string_view type, transform::Options& options, transform::Direction direction) -> std::unique_ptr<transform::Codec> {
         if (type == "csv") return make_csv_codec(options, direction);
+        if (type == "connect_json") return make_connect_json_codec(options, direction);
         SchemaCodecBuilder builder(options, direction, base_dir);
         if (type == "avro") return builder.avro();
         if (type == "protobuf") return builder.protobuf();
+        if (type == "json_schema") return builder.json_schema();
         return type == "flatbuffers" ? builder.flatbuffers() : nullptr;
       };
 }

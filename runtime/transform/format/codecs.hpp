@@ -7,7 +7,7 @@
 
 namespace sluice::format {
 
-// Makes the csv, avro, protobuf and flatbuffers codecs. Relative schema paths start at `base_dir`.
+// Makes the codecs that are not built into the chain. Relative schema paths start at `base_dir`.
 [[nodiscard]] transform::CodecFactory make_codec_factory(const std::filesystem::path& base_dir);
 
 }  // namespace sluice::format

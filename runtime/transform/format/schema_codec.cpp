@@ -2,40 +2,59 @@
 #include "runtime/transform/format/schema_codec.hpp"
 
 #include <fmt/format.h>
+#include <sluice/abi/record.h>
 
-#include "runtime/transform/format/wire.hpp"
+#include "runtime/transform/format/framing.hpp"
 
 namespace sluice::format {
 namespace {
 
-constexpr std::int64_t kFrameBytes = 5;
+constexpr std::size_t kSubjectsMax = 10'000;
 
 std::unexpected<Error> retry_later(const RegistryError& error) {
   return fail(Errc::kTimeout, fmt::format("schema registry: {}", error.what()));
 }
 
+// A serializer appends its header, so an earlier one describes the record's previous form.
+std::string_view last_header_value(const HeadersView& headers, std::string_view name) {
+  std::string_view value;
+  for (const HeaderView header : headers) {
+    if (header.name == name) value = as_text(header.value);
+  }
+  return value;
+}
+
 }  // namespace
 
-Schema& SchemaCodec::take_frame(std::string_view& payload) {
-  if (std::ssize(payload) < kFrameBytes || payload.front() != 0)
-    throw FormatError(
-        "the payload does not start with a zero byte and a schema id; for unframed payloads, use `schema` instead of `registry`");
-  std::uint32_t id = 0;
-  for (const char byte : take_bytes(payload, kFrameBytes)) id = id << 8 | static_cast<unsigned char>(byte);
-  if (const auto found = by_id_.find(id); found != by_id_.end()) return *found->second;
-  try {
-    // Never evicted: values decoded earlier in the batch point into their schema.
-    return *by_id_.emplace(id, settings_.parse(settings_.registry->schema(id))).first->second;
-  } catch (const FormatError& e) {
-    throw FormatError(fmt::format("schema {}: {}", id, e.what()));
+std::string_view SchemaCodec::schema_header() const {
+  if (!settings_.registry) return {};
+  return for_keys_ ? "__key_schema_id" : "__value_schema_id";
+}
+
+Schema& SchemaCodec::schema_of(const SchemaId& id) {
+  auto found = by_id_.find(id);
+  if (found == by_id_.end()) {
+    Fetched fetched;
+    try {
+      fetched.schema = settings_.parse(settings_.registry->schema(id));
+    } catch (const RegistryMiss& e) {
+      throw FormatError(fmt::format("schema {}: {}", id.text(), e.what()));
+    } catch (const FormatError& e) {
+      fetched.problem = fmt::format("schema {}: {}", id.text(), e.what());
+    }
+    found = by_id_.emplace(id, std::move(fetched)).first;
   }
+  if (!found->second.schema) throw FormatError(found->second.problem);
+  return *found->second.schema;
 }
 
 Result<std::optional<Value>> SchemaCodec::decode(const RecordView& record, Arena& arena) {
   try {
-    std::string_view payload = as_text(*record.payload);
-    Schema& schema = settings_.registry ? take_frame(payload) : *settings_.schema;
-    return schema.decode(payload, arena);
+    const std::string_view payload = as_text(*record.payload);
+    if (!settings_.registry) return settings_.schema->decode(payload, arena);
+    const bool has_indexes = settings_.format == SLUICE_FORMAT_PROTOBUF;
+    const Frame frame = read_frame(last_header_value(record.headers, schema_header()), payload, has_indexes, arena);
+    return schema_of(frame.id).decode(frame.body, arena);
   } catch (const FormatError& e) {
     return fail(Errc::kDecode, fmt::format("cannot decode {}: {}", settings_.name, e.what()));
   } catch (const RegistryError& e) {
@@ -43,31 +62,36 @@ Result<std::optional<Value>> SchemaCodec::decode(const RecordView& record, Arena
   }
 }
 
-void SchemaCodec::find_output_schema() {
-  const Registry& registry = *settings_.registry;
+SchemaCodec::Target SchemaCodec::find_target(const std::string& subject) {
+  Registry& registry = *settings_.registry;
   try {
-    if (settings_.schema) {
-      output_id_ = registry.id_of_schema(settings_.subject, settings_.schema->registry_text(), settings_.auto_register);
-      return;
-    }
-    const std::uint32_t id = registry.id_of_version(settings_.subject, settings_.version);
-    settings_.schema = settings_.parse(registry.schema(id));
-    output_id_ = id;
+    if (settings_.schema)
+      return {registry.id_of_schema(subject, settings_.schema->registry_text(), settings_.auto_register), settings_.schema.get()};
+    const std::uint32_t id = registry.id_of_version(subject, settings_.version);
+    return {id, &schema_of({.number = id})};
   } catch (const FormatError& e) {
-    // The configuration chose this schema, so the record is not at fault.
-    throw RegistryError(fmt::format("cannot use the schema of subject \"{}\": {}", settings_.subject, e.what()));
+    const std::string message = fmt::format("cannot use the schema of subject \"{}\": {}", subject, e.what());
+    // The record is at fault only if it chose the subject.
+    if (settings_.subject.reads_headers()) throw FormatError(message);
+    throw RegistryError(message);
   }
 }
 
-Result<transform::FormatLabel> SchemaCodec::encode(const Value& value, std::string& out) {
+SchemaCodec::Target SchemaCodec::target_for(const transform::Destination& to) {
+  if (!settings_.registry) return {.schema = settings_.schema.get()};
+  if (settings_.subject.empty()) settings_.subject = SubjectTemplate(for_keys_ ? "{topic}-key" : "{topic}-value", {});
+  const std::string subject = settings_.subject.render(to);
+  if (const auto found = by_subject_.find(subject); found != by_subject_.end()) return found->second;
+  if (by_subject_.size() >= kSubjectsMax) throw FormatError("the connector has reached the limit of 10,000 subjects");
+  return by_subject_.emplace(subject, find_target(subject)).first->second;
+}
+
+Result<transform::FormatLabel> SchemaCodec::encode_for(const transform::Destination& to, const Value& value, std::string& out) {
   try {
-    if (settings_.registry) {
-      if (!output_id_) find_output_schema();
-      out += '\0';
-      for (int shift = 24; shift >= 0; shift -= 8) out += static_cast<char>(*output_id_ >> shift);
-    }
-    settings_.schema->encode(value, out);
-    return transform::FormatLabel{settings_.format, output_id_.value_or(0)};
+    const Target target = target_for(to);
+    if (settings_.registry) append_frame(target.id, out);
+    target.schema->encode(value, out);
+    return transform::FormatLabel{settings_.format, target.id};
   } catch (const FormatError& e) {
     return fail(Errc::kDecode, fmt::format("cannot encode {}: {}", settings_.name, e.what()));
   } catch (const RegistryError& e) {

@@ -7,10 +7,11 @@
 
 #include "runtime/transform/codec.hpp"
 #include "runtime/transform/format/registry.hpp"
+#include "runtime/transform/format/subject.hpp"
 
 namespace sluice::format {
 
-// A codec whose schemas come from a file or a registry. With a registry, a payload starts with a zero byte and a big-endian 32-bit id.
+// A codec whose schemas come from a file or a registry. With a registry, it reads and writes the framing of framing.hpp.
 class SchemaCodec final : public transform::Codec {
  public:
   struct Settings {
@@ -19,7 +20,7 @@ class SchemaCodec final : public transform::Codec {
     std::unique_ptr<Schema> schema{};  // from a file; required without a registry
     std::optional<Registry> registry{};
     std::function<std::unique_ptr<Schema>(const SchemaTexts&)> parse{};
-    std::string subject{};
+    SubjectTemplate subject{};  // empty means {topic}-value, or {topic}-key
     std::int64_t version = 0;
     bool auto_register = false;
   };
@@ -27,18 +28,36 @@ class SchemaCodec final : public transform::Codec {
   explicit SchemaCodec(Settings settings) : settings_(std::move(settings)) {}
 
   Result<std::optional<Value>> decode(const RecordView& record, Arena& arena) override;
-  Result<transform::FormatLabel> encode(const Value& value, std::string& out) override;
+  Result<transform::FormatLabel> encode(const Value& value, std::string& out) override { return encode_for({}, value, out); }
+  Result<transform::FormatLabel> encode_for(const transform::Destination& to, const Value& value, std::string& out) override;
+  void use_for_keys() override { for_keys_ = true; }
+  void start_batch() override {
+    if (settings_.registry) settings_.registry->start_batch();
+  }
+  [[nodiscard]] std::string_view schema_header() const override;
   void cancel() override {
     if (settings_.registry) settings_.registry->cancel();
   }
 
  private:
-  [[nodiscard]] Schema& take_frame(std::string_view& payload);
-  void find_output_schema();
+  // The schema of an id never changes, so an unusable one is remembered too.
+  struct Fetched {
+    std::unique_ptr<Schema> schema{};
+    std::string problem{};
+  };
+  struct Target {
+    std::uint32_t id = 0;
+    Schema* schema = nullptr;
+  };
+
+  [[nodiscard]] Schema& schema_of(const SchemaId& id);
+  [[nodiscard]] Target target_for(const transform::Destination& to);
+  [[nodiscard]] Target find_target(const std::string& subject);
 
   Settings settings_;
-  std::map<std::uint32_t, std::unique_ptr<Schema>> by_id_;
-  std::optional<std::uint32_t> output_id_;
+  bool for_keys_ = false;
+  std::map<SchemaId, Fetched> by_id_;  // never evicted: values decoded earlier in the batch point into their schema
+  std::map<std::string, Target> by_subject_;
 };
 
 }  // namespace sluice::format

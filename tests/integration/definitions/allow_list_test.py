@@ -52,6 +52,9 @@ class AllowList(StandaloneTest):
             self.check(definition("c", "file_sink", path=path), problem)
             self.check(definition("c", "file_source", paths=[path]), problem)
             self.check(definition("c", top={"input_format": {"type": "avro", "schema": path}}), problem)
+            self.check(definition("c", top={"output_key_format": {"type": "avro", "schema": path}}), problem)
+            secured = {"type": "avro", "registry": "https://127.0.0.1:1", "tls": {"cert_file": path}}
+            self.check(definition("c", top={"input_key_format": secured}), problem)
         (self.files / "name").write_text(f"{self.outside}/new")
         self.check(definition("c", "file_sink", path=f"${{file:{self.files}/name}}"), "allowed_paths")
 

@@ -11,3 +11,6 @@ foreach(name IN ITEMS avro avro_property protobuf protobuf_property)
   sluice_python_test(Formats.${name} ${name}_test.py PYTHON /usr/bin/python3 ARGS $<TARGET_FILE:format_convert>)
   set_tests_properties(Formats.${name} PROPERTIES LABELS "integration" TIMEOUT 180)
 endforeach()
+
+sluice_python_test(Formats.registry registry_test.py)
+set_tests_properties(Formats.registry PROPERTIES LABELS "integration" TIMEOUT 300)

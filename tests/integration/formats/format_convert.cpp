@@ -29,6 +29,8 @@ std::unique_ptr<Codec> configure(std::string_view json, Direction direction, Are
 
 Result<std::string> convert(Codec& input, Codec& output, std::string_view payload) {
   Arena arena;
+  input.start_batch();
+  output.start_batch();
   RecordView record{};
   record.payload = as_bytes(payload);
   SLUICE_TRY(const std::optional<Value> value, input.decode(record, arena));

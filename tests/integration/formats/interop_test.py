@@ -346,10 +346,10 @@ class Registry(FormatTest):
             self.assertEqual(encode(config, value), payload)
             self.assertEqual([each[0] for each in self.requests], ["/subjects/o/versions/latest", "/schemas/ids/9", "/subjects/m/versions/2"])
 
-    def test_only_a_missing_id_is_the_fault_of_the_record(self):
+    def test_only_an_unusable_id_is_the_fault_of_the_record(self):
         outages = [(503, {}), (401, {}), (404, {"error_code": 404}), (200, "login page"), (200, {})]
-        config = self.serve("avro", *outages, (404, {"error_code": 40403}), {"schema": '"long"'})
-        results = convert(config, JSON, [frame(1) + b"\2"] * 7 + [b"unframed"])
+        config = self.serve("avro", *outages, {"schemaType": "JSON", "schema": "{}"}, {"schema": '"long"'})
+        results = convert(config, JSON, [frame(1) + b"\2"] * 6 + [frame(2) + b"\2", b"unframed"])
         self.assertEqual([result.split()[0] for result in results], ["retry"] * 5 + ["bad", b"1", "bad"])
         with socket.socket() as silent:
             silent.bind(("127.0.0.1", 0))

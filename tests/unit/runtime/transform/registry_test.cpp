@@ -21,7 +21,6 @@ class RegistryRequest : public ::testing::Test {
     ASSERT_EQ(bind(listener_, reinterpret_cast<sockaddr*>(&address), size), 0);
     ASSERT_EQ(getsockname(listener_, reinterpret_cast<sockaddr*>(&address), &size), 0);
     ASSERT_EQ(listen(listener_, 1), 0);
-    setenv("no_proxy", "*", 1);  // NOLINT(concurrency-mt-unsafe): no other thread runs
     url_ = "http://127.0.0.1:" + std::to_string(ntohs(address.sin_port));
   }
   void TearDown() override {

@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Installs Confluent's Python client from PyPI, and Apicurio Registry and Debezium from Maven Central, into the user's cache.
+# Run tests/servers/kafka/install.sh first. Safe to run again.
+set -euo pipefail
+
+here=$(cd "$(dirname "$0")" && pwd)
+target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/schema-registry # also named in python.sh and servers.py
+mkdir -p "$target"
+
+if ! cmp -s "$here/requirements.txt" "$target/venv/requirements.txt"; then
+  /usr/bin/python3 -m venv --clear "$target/venv"
+  "$target/venv/bin/pip" install --quiet --disable-pip-version-check --no-compile --requirement "$here/requirements.txt"
+  cp "$here/requirements.txt" "$target/venv/requirements.txt"
+fi
+
+if ! cmp -s "$here/pom.xml" "$target/java/pom.xml"; then
+  if ! command -v mvn >/dev/null; then
+    as_root=()
+    ((EUID == 0)) || as_root=(sudo)
+    "${as_root[@]}" apt-get update -qq
+    "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends maven
+  fi
+  staging=$(mktemp -d "$target/java.XXXXXX")
+  trap 'rm -rf "$staging"' EXIT
+  cp "$here/pom.xml" "$staging"
+  plugin=org.apache.maven.plugins:maven-dependency-plugin:3.6.1
+  MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn --batch-mode --quiet --strict-checksums --file "$staging/pom.xml" \
+    "$plugin:copy-dependencies" "$plugin:copy" -Dartifact=io.apicurio:apicurio-registry-app:2.3.1.Final:tar.gz:all \
+    -DoutputDirectory="$staging/debezium"
+  mkdir "$staging/apicurio"
+  tar -xzf "$staging"/debezium/apicurio-*.tar.gz -C "$staging/apicurio"
+  rm "$staging"/debezium/apicurio-*.tar.gz
+  rm -rf "$target/java"
+  mv -T "$staging" "$target/java"
+fi
+echo "The schema registry and its clients are in $target"
