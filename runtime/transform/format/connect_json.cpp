@@ -45,7 +45,10 @@ class ConnectSchema {
     kind_ = found->kind;
     logical_ = ConnectType::named(member(json, "name").text(), member(json, "parameters"));
     if (!logical_ && kind_ == ConnectKind::kBytes) logical_.meaning = ConnectType::Meaning::kBytes;
-    if (kind_ == ConnectKind::kArray) children_.emplace_back(member(json, "items"));
+    if (kind_ == ConnectKind::kArray) {
+      ConnectType& item = children_.emplace_back(member(json, "items")).logical_;
+      if (item.meaning == ConnectType::Meaning::kJson) item = {};
+    }
     if (kind_ == ConnectKind::kMap) {
       children_.emplace_back(member(json, "keys"));
       children_.emplace_back(member(json, "values"));

@@ -28,6 +28,7 @@ constexpr auto kConnectTypes = std::to_array<NamedConnectType>({
     {"org.apache.kafka.connect.data.Timestamp", {ConnectMeaning::kTimestamp, 3}},
     {"io.debezium.data.VariableScaleDecimal", {ConnectMeaning::kVariableDecimal, 0}},
     {"io.debezium.data.Bits", {ConnectMeaning::kBits, 0}},
+    {"io.debezium.data.Json", {ConnectMeaning::kJson, 0}},
     {"io.debezium.time.Date", {ConnectMeaning::kDate, 0}},
     {"io.debezium.time.Time", {ConnectMeaning::kTime, 3}},
     {"io.debezium.time.MicroTime", {ConnectMeaning::kTime, 6}},
@@ -93,8 +94,10 @@ class ConnectClock {
                        std::abs(ticks % second_), digits_);
   }
   [[nodiscard]] std::string timestamp(std::int64_t ticks, std::string_view zone) const {
-    if (digits_ < 9 && ticks == kDebeziumInfinity) return "infinity";
-    if (digits_ < 9 && ticks == kDebeziumMinusInfinity) return "-infinity";
+    // For a column with at most three fraction digits, Debezium may also scale the stand-in down to milliseconds.
+    const auto is = [&](std::int64_t stand_in) { return digits_ < 9 && (ticks == stand_in || (digits_ == 3 && ticks == stand_in / 1000)); };
+    if (is(kDebeziumInfinity)) return "infinity";
+    if (is(kDebeziumMinusInfinity)) return "-infinity";
     const std::int64_t day = second_ * 86'400;
     return date(ticks / day - (ticks % day < 0 ? 1 : 0), fmt::format("T{}{}", time((ticks % day + day) % day), zone));
   }
@@ -122,6 +125,14 @@ std::string connect_bytea(const std::string& bytes) {
     for (const int shift : {4, 0}) text += "0123456789abcdef"[static_cast<unsigned char>(byte) >> shift & 0xF];
   }
   return text;
+}
+
+// As text, a document would reach a jsonb column as one JSON string. A JSON string or null stays text, because its value would be taken
+// for a document or for SQL's NULL. So does the placeholder for an unchanged value.
+Value connect_document(const Value& value, Arena& arena) {
+  if (value.is_container()) return value;
+  const Value document = transform::parse_json(value.text(), arena).value_or(Value());
+  return document.is(Kind::kNull) || document.is(Kind::kString) ? checked_string(value.text()) : document;
 }
 
 }  // namespace
@@ -157,6 +168,8 @@ Value decode_connect_type(const ConnectType& type, const Value& value, Arena& ar
       return text(connect_bits(connect_bytes(value), type.digits));
     case ConnectMeaning::kBytes:
       return text(connect_bytea(connect_bytes(value)));
+    case ConnectMeaning::kJson:
+      return connect_document(value, arena);
     case ConnectMeaning::kNone:
       break;
   }

@@ -10,7 +10,8 @@ namespace sluice::format {
 
 struct ConnectType {
   // kBytes has no name. Use it for bytes without a logical type: they become PostgreSQL's `\x00ff`, because a column would store base64.
-  enum class Meaning : std::uint8_t { kNone, kDecimal, kVariableDecimal, kDate, kTime, kTimestamp, kLocalTimestamp, kBits, kBytes };
+  // Do not use kJson for an array's items: a nested array would become a dimension of a PostgreSQL array.
+  enum class Meaning : std::uint8_t { kNone, kDecimal, kVariableDecimal, kDate, kTime, kTimestamp, kLocalTimestamp, kBits, kBytes, kJson };
 
   Meaning meaning = Meaning::kNone;
   std::int64_t digits = 0;  // a decimal's scale, the fraction digits of a second, or the length of a bit string

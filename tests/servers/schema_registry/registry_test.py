@@ -30,7 +30,7 @@ UUID = "0b5d2c1e-7f3a-4b8e-9c6d-1a2b3c4d5e6f"
 UNAVAILABLE = "__debezium_unavailable_value"
 
 
-def record(name, **fields):
+def record(name, /, **fields):
     return {"type": "record", "name": name,
             "fields": [{"name": field, "type": kind} | ({"default": None} if isinstance(kind, list) else {}) for field, kind in fields.items()]}
 
@@ -155,16 +155,20 @@ class SchemaRegistry(unittest.TestCase):
         self.assert_rows("SELECT * FROM users", [f"{other}|b"])
 
     def test_unwrapped_envelopes_delete_by_key(self):
-        self.sql("CREATE TABLE devices (id int PRIMARY KEY, name text)")
-        events = [(1, change("c", "devices", after={"id": 1, "name": "a"})), (1, change("d", "devices")),
-                  (2, change("c", "devices", after={"id": 2, "name": "b"}))]
-        self.produce("devices", record("Key", id="int"), envelope(record("Value", id="int", name="string")), [({"id": n}, e) for n, e in events])
-        self.start(self.from_kafka("devices", input_format=self.avro, input_key_format=self.avro, transforms=[{"type": "unwrap_envelope"}]),
+        self.sql("CREATE TABLE devices (id int PRIMARY KEY, state jsonb, past jsonb[])")
+        document = connect("string", "io.debezium.data.Json")
+        row = record("Value", id="int", state=["null", document], past={"type": "array", "items": ["null", document]})
+        one = {"id": 1, "state": '{"on": true}', "past": ["[1]", "[2]"]}
+        events = [(1, change("c", "devices", after=one)), (1, change("d", "devices")), (2, change("c", "devices", after=one | {"id": 2}))]
+        self.produce("devices", record("Key", id="int"), envelope(row), [({"id": n}, e) for n, e in events])
+        avro = self.avro | {"connect_types": True}
+        self.start(self.from_kafka("devices", input_format=avro, input_key_format=avro, transforms=[{"type": "unwrap_envelope"}]),
                    self.to_postgres("upsert", "devices"))
-        self.assert_rows("SELECT * FROM devices", ["2|b"])
+        self.assert_rows("SELECT * FROM devices", ['2|{"on": true}|{[1],[2]}'])
 
     def test_json_schema_in_and_out(self):
-        key, value = {"title": "Key", "type": "integer"}, {"title": "Note", "type": "object"}
+        draft = {"$schema": "http://json-schema.org/draft-07/schema#"}
+        key, value = draft | {"title": "Key", "type": "integer"}, draft | {"title": "Note", "type": "object"}
         self.produce("notes", key, value, [(7, {"text": "é", "secret": 1})], JSONSerializer)
         for subject, schema in (("public_notes-key", key), ("public_notes-value", value)):
             self.client.register_schema(subject, Schema(json.dumps(schema), "JSON"))
@@ -193,7 +197,7 @@ class SchemaRegistry(unittest.TestCase):
         table = """CREATE TABLE typed (id numeric(6,2), day date, free numeric, many numeric[], at timestamp, at3 timestamp(3), zoned timestamptz,
             opens time, span interval, extra jsonb, u uuid, scan bytea, flags bit(10), ratio float8, big text, fallback text DEFAULT 'x',
             PRIMARY KEY (id, day));"""
-        insert = f"""INSERT INTO typed SELECT n / 4.0, '1969-12-31', -1e-20, '{{1.10,NULL,12345678901234567890.5}}', '1899-06-15 23:12:35.123897',
+        insert = f"""INSERT INTO typed SELECT n / 4.0, '1969-12-31', -1e-20, '{{1.25,NULL,12345678901234567890.5}}', '1899-06-15 23:12:35.123897',
             'infinity', '2024-03-01 12:00:00.5+01', '23:59:59.999999', '1 year 2 days 3 s', '{{"a": [1.10]}}', '{UUID}', '\\x00ff', '0000000101',
             'NaN', (SELECT string_agg(md5(i::text), '') FROM generate_series(1, 500) i), NULL FROM generate_series(%d, %d) n;"""
         self.sql("CREATE DATABASE origin")
@@ -206,7 +210,7 @@ class SchemaRegistry(unittest.TestCase):
         self.start(self.from_kafka("live.public.typed", input_format="connect_json", input_key_format="connect_json"), self.to_postgres("cdc"))
         query = "SELECT to_jsonb(typed) - 'big', md5(big) FROM typed ORDER BY id"
         self.assert_rows(query, self.sql(query, "origin"))
-        self.sql(insert % (4, 5) + "DELETE FROM typed WHERE id = 0.25; UPDATE typed SET free = 2.50 WHERE id = 0.5;", "origin")
+        self.sql(insert % (4, 5) + "DELETE FROM typed WHERE id = 0.25; UPDATE typed SET free = 2.5, at = 'infinity', at3 = '-infinity' WHERE id = 0.5;", "origin")
         self.assert_rows(query, self.sql(query, "origin"))
 
 

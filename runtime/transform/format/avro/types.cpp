@@ -107,7 +107,11 @@ const AvroType* AvroTypes::parse(const Value& json, std::string_view space) {
   type.kind = static_cast<AvroKind>(known - kAvroKindNames.begin());
   type.name = *known;
   if (type.kind == AvroKind::kArray || type.kind == AvroKind::kMap) {
+    const std::size_t first_inner = types_.size();
     type.children.push_back(parse(member(json, type.kind == AvroKind::kArray ? "items" : "values"), space));
+    for (std::size_t i = first_inner; type.kind == AvroKind::kArray && i < types_.size(); ++i) {
+      if (types_[i].connect.meaning == ConnectType::Meaning::kJson) types_[i].connect = {};
+    }
   } else if (type.kind >= AvroKind::kRecord) {
     parse_named(type, json, space);
   }

@@ -27,6 +27,7 @@ TEST(ConnectJson, LogicalTypesAreConverted) {
   EXPECT_EQ(read_connect(kConnectDecimal, "12.50"), "12.50");
   EXPECT_EQ(read_connect("{`type`:`int32`,`name`:`org.apache.kafka.connect.data.Time`}", "34200000"), "`09:30:00.000`");
   EXPECT_EQ(read_connect("{`type`:`int64`,`name`:`org.apache.kafka.connect.data.Timestamp`}", "-1"), "`1969-12-31T23:59:59.999Z`");
+  EXPECT_EQ(read_connect("{`type`:`int64`,`name`:`io.debezium.time.Timestamp`}", "9223372036825200"), "`infinity`");
   EXPECT_EQ(read_connect("{`type`:`bytes`}", "`AP8=`"), "`\\\\x00ff`");
   EXPECT_EQ(read_connect("{`type`:`int64`,`name`:`com.example.Id`}", "9007199254740993"), "9007199254740993");
 }
@@ -36,6 +37,13 @@ TEST(ConnectJson, ContainersAreConvertedAtAnyDepth) {
   EXPECT_EQ(read_connect("{`type`:`array`,`items`:{`type`:`struct`,`fields`:[" + date + "]}}", "[{`day`:1}]"), "[{`day`:`1970-01-02`}]");
   EXPECT_EQ(read_connect("{`type`:`map`,`keys`:{`type`:`string`},`values`:" + date + "}", "{`a`:0}"), "{`a`:`1970-01-01`}");
   EXPECT_EQ(read_connect("{`type`:`map`,`keys`:" + date + ",`values`:" + kConnectDecimal + "}", "[[0,`AQ==`]]"), "[[`1970-01-01`,0.01]]");
+}
+
+TEST(ConnectJson, AJsonColumnBecomesItsDocument) {
+  const std::string column = "{`type`:`string`,`name`:`io.debezium.data.Json`}";
+  EXPECT_EQ(read_connect(column, "`[1.10, {}]`"), "[1.10,{}]");
+  for (const char* text : {"`null`", "`\\`1\\``", "`__debezium_unavailable_value`"}) EXPECT_EQ(read_connect(column, text), text);
+  EXPECT_EQ(read_connect("{`type`:`array`,`items`:" + column + "}", "[`[1]`]"), "[`[1]`]");
 }
 
 TEST(ConnectJson, DefaultsAreNotAppliedAndNoFieldIsDropped) {
