@@ -80,7 +80,7 @@ void Options::check() const {
   }
   csv.check(format == FileFormat::kCsv);
   if (multiline.enabled() && (format == FileFormat::kCsv || format == FileFormat::kJsonValues || format == FileFormat::kAvro)) {
-    throw ConfigError("/multiline", "multiline needs format = \"auto\", \"lines\" or \"container\"");
+    throw ConfigError("/multiline", "multiline needs format = \"lines\" or \"container\"");
   }
   if (!array_field.empty() && format != FileFormat::kJsonValues)
     throw ConfigError("/array_field", "array_field needs format = \"json_values\"");

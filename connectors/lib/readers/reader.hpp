@@ -15,11 +15,11 @@
 
 namespace sluice::readers {
 
+// kAuto is the setting `lines` with detect_format.
 enum class FileFormat : std::uint8_t { kAuto, kLines, kCsv, kJsonValues, kAvro, kContainer };
 
 constexpr auto enum_names(FileFormat) {
-  return std::to_array<EnumName<FileFormat>>({{"auto", FileFormat::kAuto},
-                                              {"lines", FileFormat::kLines},
+  return std::to_array<EnumName<FileFormat>>({{"lines", FileFormat::kLines},
                                               {"csv", FileFormat::kCsv},
                                               {"json_values", FileFormat::kJsonValues},
                                               {"avro", FileFormat::kAvro},

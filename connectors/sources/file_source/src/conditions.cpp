@@ -41,7 +41,7 @@ void Conditions::add_read_error(const TrackedFile& file) {
   if (file.bad_content() == readers::ReadError::Cause::kCsv) {
     hint = "Correct the file or the csv settings. With csv.keep_bad_rows = true, malformed rows are delivered as text.";
   } else if (file.bad_content() == readers::ReadError::Cause::kBinary) {
-    hint = "Add it to `exclude`. Avro containers need format = \"auto\" or \"avro\". encoding = \"binary\" splits any bytes at LF.";
+    hint = "Add it to `exclude`. Avro containers need format = \"avro\". encoding = \"binary\" splits any bytes at LF.";
   }
   add({"file.unreadable", file.path(), Severity::kError, file.error(), hint});
 }

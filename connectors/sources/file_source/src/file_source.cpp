@@ -52,7 +52,8 @@ void validate_patterns(const std::string& pointer, const std::vector<std::string
 
 // Throws ConfigError.
 TailOptions tail_options(const FileSourceConfig& config) {
-  const readers::Options scan{.format = config.format,
+  const bool detects = config.detect_format && config.format == readers::FileFormat::kLines;
+  const readers::Options scan{.format = detects ? readers::FileFormat::kAuto : config.format,
                               .lines = {.max_line_bytes = config.max_line_bytes.bytes, .cut_long_lines = true, .encoding = config.encoding},
                               .long_line = config.long_line,
                               .multiline = readers::MultilineRule(config.multiline),
@@ -110,8 +111,9 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.optional("split_by_folder", &FileSourceConfig::split_by_folder, false,
              "Read each directory independently, so that several `workers` can share the work.");
   b.section("multiline", &FileSourceConfig::multiline, "Joins related lines, such as a stack trace, into one record.");
-  b.optional("format", &FileSourceConfig::format, readers::FileFormat::kAuto,
-             "How files are divided into records. `auto` reads lines, and recognises Avro containers, indented JSON and container logs.");
+  b.optional("format", &FileSourceConfig::format, readers::FileFormat::kLines, "How files are divided into records.");
+  b.optional("detect_format", &FileSourceConfig::detect_format, true,
+             "With lines as the format, recognise Avro containers, indented JSON and container logs, and read them as such.");
   b.optional("array_field", &FileSourceConfig::array_field, "", {.min = 0, .max = 1024},
              "For `json_values`: the member of each top-level object whose array holds the records.");
   b.section("csv", &FileSourceConfig::csv, "How to read CSV files.");

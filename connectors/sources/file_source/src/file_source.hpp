@@ -36,7 +36,8 @@ struct FileSourceConfig {
   readers::Compression compression = readers::Compression::kNone;
   std::string partial_line_wait;
   readers::MultilineConfig multiline;
-  readers::FileFormat format = readers::FileFormat::kAuto;
+  readers::FileFormat format = readers::FileFormat::kLines;
+  bool detect_format = true;
   readers::CsvOptions csv;
   std::string array_field;
   Size max_line_bytes;

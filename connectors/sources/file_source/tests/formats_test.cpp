@@ -119,6 +119,12 @@ TEST_F(FileSourceFormats, ALogThatStartsWithJsonIsTailedAsLines) {
   EXPECT_EQ(after(1), Lines{"started"});
 }
 
+TEST_F(FileSourceFormats, DetectionCanBeTurnedOff) {
+  folder_.write("a.json", "[\n1\n]\n");
+  start_on("a.json", R"(, "detect_format": false)");
+  EXPECT_EQ(drain(), (Lines{"[", "1", "]"}));
+}
+
 TEST_F(FileSourceFormats, AnUnfinishedMessageSurvivesARestartAndHoldsNothingElseBack) {
   folder_.write("0.log", text_of({cri("stdout P a"), cri("stderr F error")}));
   start_on("0.log");

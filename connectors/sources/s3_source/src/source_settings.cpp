@@ -27,9 +27,10 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("page_size", &SourceSettings::page_size, 1000, {1, 1000}, "Keys per list request.");
   b.optional("max_objects", &SourceSettings::max_objects, 100'000, {1, 100'000},
              "Maximum number of objects that `rescan` tracks, or that `modified` reads between two listings.");
-  b.optional(
-      "format", &SourceSettings::format, ObjectFormat::kAuto,
-      "How objects are divided into records. `text` and `raw` are lines with that label. `json` is `auto` with lines labelled as JSON.");
+  b.optional("format", &SourceSettings::format, ObjectFormat::kText,
+             "How objects are divided into records. `raw`, `json` and `text` are lines with that label, which is not validated.");
+  b.optional("detect_format", &SourceSettings::detect_format, true,
+             "With `text` or `json`, recognise Avro containers, indented JSON and container logs, and read them as such.");
   b.optional("array_field", &SourceSettings::array_field, "", {.min = 0, .max = 1024},
              "For `json_values`: the member of each top-level object whose array holds the records.");
   b.section("csv", &SourceSettings::csv, "How to read CSV objects.");
@@ -52,10 +53,12 @@ readers::Options SourceSettings::reader_options() const {
   using readers::FileFormat;
   // A line cut here exceeds the largest max_record_bytes (8 MiB) even in UTF-32, so the daemon never takes it for a whole record.
   constexpr std::size_t kLineBytesMax = 33 << 20;
-  // In the order of ObjectFormat.
-  constexpr std::array kFormats{FileFormat::kLines, FileFormat::kAuto,       FileFormat::kLines, FileFormat::kAuto,
-                                FileFormat::kCsv,   FileFormat::kJsonValues, FileFormat::kAvro,  FileFormat::kContainer};
-  return {.format = kFormats.at(static_cast<std::size_t>(format)),
+  FileFormat file_format = detect_format && format != ObjectFormat::kRaw ? FileFormat::kAuto : FileFormat::kLines;
+  if (format == ObjectFormat::kCsv) file_format = FileFormat::kCsv;
+  if (format == ObjectFormat::kJsonValues) file_format = FileFormat::kJsonValues;
+  if (format == ObjectFormat::kAvro) file_format = FileFormat::kAvro;
+  if (format == ObjectFormat::kContainer) file_format = FileFormat::kContainer;
+  return {.format = file_format,
           .lines = {.max_line_bytes = kLineBytesMax, .cut_long_lines = true, .encoding = encoding},
           .csv = csv,
           .array_field = array_field,

@@ -19,13 +19,12 @@ constexpr auto enum_names(Discovery) {
       {{"rescan", Discovery::kRescan}, {"ascending", Discovery::kAscending}, {"modified", Discovery::kModified}});
 }
 
-// kRaw and kText are lines. kJson is kAuto with lines that are labelled as JSON.
-enum class ObjectFormat : std::uint8_t { kRaw, kJson, kText, kAuto, kCsv, kJsonValues, kAvro, kContainer };
+// The first three are lines, and differ in the label of the records.
+enum class ObjectFormat : std::uint8_t { kRaw, kJson, kText, kCsv, kJsonValues, kAvro, kContainer };
 
 constexpr auto enum_names(ObjectFormat) {
   using enum ObjectFormat;
-  return std::to_array<EnumName<ObjectFormat>>({{"auto", kAuto},
-                                                {"raw", kRaw},
+  return std::to_array<EnumName<ObjectFormat>>({{"raw", kRaw},
                                                 {"json", kJson},
                                                 {"text", kText},
                                                 {"csv", kCsv},
@@ -47,7 +46,8 @@ struct SourceSettings : ClientSettings {
   std::string acknowledge_gaps_before{};
   std::uint32_t page_size = 0;
   std::uint32_t max_objects = 0;
-  ObjectFormat format = ObjectFormat::kAuto;
+  ObjectFormat format = ObjectFormat::kText;
+  bool detect_format = true;
   readers::CsvOptions csv{};
   std::string array_field{};
   std::string encoding{};
