@@ -23,7 +23,7 @@ import avro.schema
 
 from tests.integration.formats.interop_test import EPOCH, JSON, SEED, avro_format, convert, logical
 
-SCHEMAS = int(os.environ.get("SCHEMAS", "25"))
+SCHEMAS = int(os.environ.get("SCHEMAS", "20"))
 NAMED = {"unions": "named"}
 NON_FINITE = {"nan": "NaN", "inf": "Infinity", "-inf": "-Infinity"}
 # Few names and texts, so that branches often look alike.

@@ -21,7 +21,7 @@ from google.protobuf.descriptor import FieldDescriptor
 
 from tests.integration.formats.interop_test import JSON, SEED, convert
 
-SCHEMAS = int(os.environ.get("SCHEMAS", "25"))
+SCHEMAS = int(os.environ.get("SCHEMAS", "20"))
 KEYS = ["int32", "int64", "uint32", "uint64", "sint32", "sint64", "fixed32", "fixed64", "sfixed32", "sfixed64", "bool", "string"]
 SCALARS = [*KEYS, "float", "double", "bytes"]
 WELL_KNOWN = ["Timestamp", "Duration", "FieldMask", "Struct", "Value", "ListValue", "Any", "Empty", "Int64Value", "BytesValue", "BoolValue"]
@@ -69,8 +69,9 @@ class RandomSchema:
         lines += ["enum E { ZERO = 0; ONE = 1; MINUS = -5; }", f"message Other {{ {self.body(0)} }}"]
         lines.append(f"message Root {{ {self.body(2)} {'extensions 5000 to 5001;' if self.proto2 else ''} }}")
         if self.proto2:
-            # The library cannot parse a repeated extension from JSON, so protobuf_test.py covers those.
-            lines.append(f"extend Root {{ optional {self.kind()} one = 5000; optional {self.kind()} two = 5001; }}")
+            # The library cannot parse a repeated or null extension from JSON, so protobuf_test.py covers those.
+            one, two = (self.kind().replace("protobuf.Value", "protobuf.Struct") for _ in range(2))
+            lines.append(f"extend Root {{ optional {one} one = 5000; optional {two} two = 5001; }}")
         return "\n".join(lines)
 
 

@@ -72,6 +72,11 @@ class Mapping(unittest.TestCase):
         self.assertEqual(decode(config, payload), value)
         self.assertEqual(encode(config, value), payload)
 
+    def test_a_null_extension(self):
+        config = proto("extensions 1;", "extend M { optional google.protobuf.Value v = 1; }", 2)
+        self.assertEqual(encode(config, {"[v]": None}), b"\x0a\2\x08\0")
+        self.assertEqual(decode(config, b"\x0a\2\x08\0"), {"[v]": None})
+
     def test_a_number_that_a_proto2_enum_lacks(self):
         config = proto("enum E { A = 1; } optional E e = 1;", syntax=2)
         self.assertEqual(decode(config, b"\x08\x05"), {"e": 5})
