@@ -195,8 +195,8 @@ class ProtoReader {
     if (!content) throw FormatError(fmt::format("the schema lacks the type \"{:.200}\" of an Any; import its file", url));
     if (!content->ParseFromString(bytes)) throw FormatError("an Any is not a valid " + content->GetDescriptor()->full_name());
     // Nested Any values are copied once per level, so the copies count against the record's size.
-    if ((any_bytes_ += bytes.size()) > transform::kWorkBytesMax)
-      throw FormatError("the decoded record is larger than the limit of 256 MiB");
+    any_bytes_ += bytes.size();
+    if (any_bytes_ > transform::kWorkBytesMax) throw FormatError("the decoded record is larger than the limit of 256 MiB");
     ++open_anys_;
     if (form_of(*content->GetDescriptor()) == ProtoForm::kObject) {
       append_fields(*content, object, depth);
