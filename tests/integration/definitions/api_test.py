@@ -86,6 +86,13 @@ class Lifecycle(StandaloneTest):
         node.request("DELETE", "/api/v1/definitions/both", "{}")
         self.assertEqual([node.get("connectors/both")[field] for field in ("managed_by", "topics")], ["file", ["s/from_file"]])
 
+    def test_a_key_format_hides_its_secrets(self):
+        keys = {"type": "avro", "registry": f"http://{self.host}", "token": "hunter2-token", "proxy": f"http://me:hunter2-proxy@{self.host}"}
+        put(self.node, definition("keyed", top={"input_key_format": keys}))
+        shown = self.node.get("definitions/keyed")["definition"]
+        self.assertEqual(shown["input_key_format"], keys | {"token": "***", "proxy": f"http://***@{self.host}"})
+        self.assertEqual(put(self.node, shown)["action"], "unchanged")
+
     def test_masked_secrets_are_hidden_and_keep_their_values(self):
         node = self.node
         steps = [{"type": "hash", "fields": [name], "secret": f"hunter2-hash-secret-{name}"} for name in "ab"]
