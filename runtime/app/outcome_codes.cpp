@@ -15,12 +15,18 @@ std::span<const ErrorInfo> outcome_codes() {
       // The pipeline.
       {"config.rejected", kInvalidInput, "The connector file is invalid; the message gives the line. Fix it and run `sluice reload`."},
       {"pipeline.all_partitions_refused", kRetry, "All of the sink's partitions are offline. `sluice topic describe` shows why."},
+      {"pipeline.change_not_transformed", kGiveUp,
+       "A transform failed on a change event, so the copy of its table lacks that change. Fix the transform, then run `sluice connector "
+       "snapshot` for the table, which clears the condition."},
       {"pipeline.changes_expired", kConflict,
        "A mirror's sink skipped change records that retention had deleted. Run `sluice connector snapshot SOURCE TABLE...`. A seek of the "
        "sink clears the condition."},
       {"pipeline.dead_letter_ratio", kGiveUp,
        "The connector stopped because its dead-letter rate exceeded `failure.dead_letter.max_ratio`. Fix the cause of the last error, then "
        "run `sluice connector restart` and `sluice dlq retry`."},
+      {"pipeline.field_never_found", kInvalidInput,
+       "No record since the connector started had a field that a transform names. Correct the path, or set warn_missing = false on the "
+       "step. The first record with the field clears the condition."},
       {"pipeline.had_splits", kInvalidInput,
        "The source has stored positions per split but now runs without splits, so it would resume from an outdated position. Restore its "
        "previous configuration or use a new connector key."},
@@ -42,6 +48,8 @@ std::span<const ErrorInfo> outcome_codes() {
       {"pipeline.sink_behind", kRetry,
        "The source is paused because a sink's backlog has reached retention.hard_bytes. It resumes when the sink catches up. Fix the sink, "
        "or purge it if it will not return."},
+      {"pipeline.step_failures_ignored", kInvalidInput,
+       "A transform failed on some records and passed or dropped them, as its `on_error` says. The message has the last error."},
       {"pipeline.transform_failed", kInvalidInput,
        "A transform or format rejected the record, so `failure.record` applies. The message names the step. `sluice preview` shows the "
        "record after each step."},

@@ -7,9 +7,11 @@
 #include <fmt/format.h>
 
 #include "core/entry/limits.hpp"
+#include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/transforms/transform_config.hpp"
 #include "runtime/pipeline/sink/lane.hpp"
+#include "runtime/pipeline/transforms/transform_status.hpp"
 
 namespace sluice::pipeline {
 namespace {
@@ -47,6 +49,11 @@ bool has_cdc_position(const transform::Output& output) {
   return output.record.headers.find("postgres.generation") && as_text(output.record.payload.value_or(Bytes{})).contains("\"commit_lsn\"");
 }
 
+void log_raised(const config::ConnectorConfig& config, const std::vector<plugin::Condition>& raised) {
+  for (const plugin::Condition& condition : raised)
+    logging::Logger(config.key).warn("{} [{}] {}", condition.text, condition.code, condition.hint);
+}
+
 }  // namespace
 
 RecordOutputs check_outputs(const transform::Transformed& result, std::string_view topic, const config::ConnectorConfig& config) {
@@ -65,20 +72,26 @@ RecordOutputs check_outputs(const transform::Transformed& result, std::string_vi
   return out;
 }
 
-Result<std::unique_ptr<RecordTransformer>> RecordTransformer::create(const config::ConnectorConfig& config) {
+Result<std::unique_ptr<RecordTransformer>> RecordTransformer::create(const config::ConnectorConfig& config,
+                                                                     std::shared_ptr<TransformStatus> status, const Clock& clock) {
   SLUICE_TRY(auto chain, config::make_chain(config));
-  return std::make_unique<RecordTransformer>(config, std::move(chain));
+  // If the store is not ready, the first change event repeats this.
+  std::ignore = status->changes.refresh();
+  return std::make_unique<RecordTransformer>(config, std::move(chain), std::move(status), clock);
 }
 
-RecordTransformer::RecordTransformer(const config::ConnectorConfig& config, std::unique_ptr<transform::Chain> chain)
-    : config_(config), chain_(std::move(chain)) {}
+RecordTransformer::RecordTransformer(const config::ConnectorConfig& config, std::unique_ptr<transform::Chain> chain,
+                                     std::shared_ptr<TransformStatus> status, const Clock& clock)
+    : config_(config), chain_(std::move(chain)), status_(std::move(status)), clock_(clock) {}
 RecordTransformer::~RecordTransformer() = default;
 
-Result<std::vector<SharedOutputs>> RecordTransformer::run(std::span<const RecordView> records, std::span<const std::string_view> topics) {
+Result<std::vector<SharedOutputs>> RecordTransformer::run(std::span<const RecordView> records, std::span<const std::string_view> topics,
+                                                          std::span<const TimestampUs> stored_at) {
   std::vector<SharedOutputs> results;
   results.reserve(records.size());
   std::uint64_t bytes = 0;
   std::optional<std::string> unavailable;
+  std::vector<LostChanges::Observation> changes;
   const auto stopped = [&] { return unavailable || bytes > kTransformedBytesMax; };
   const auto receive = [&](std::size_t, const transform::Transformed& result) {
     if (stopped()) return;
@@ -88,15 +101,25 @@ Result<std::vector<SharedOutputs>> RecordTransformer::run(std::span<const Record
     }
     RecordOutputs outputs = check_outputs(result, topics[results.size()], config_);
     bytes += outputs.bytes;
-    if (!stopped()) results.push_back(std::make_shared<const RecordOutputs>(std::move(outputs)));
+    if (stopped()) return;
+    // A connector that stops at a failed record has not lost it.
+    const bool lost = outputs.failure ? config_.failure.record != config::Disposition::kStop
+                                      : std::ranges::any_of(result.tolerated, &transform::ToleratedFailure::dropped);
+    if (lost || !outputs.failure) LostChanges::observe(records[results.size()], lost, changes);
+    if (!result.tolerated.empty()) log_raised(config_, status_->steps.note(result.tolerated, clock_.wall()));
+    results.push_back(std::make_shared<const RecordOutputs>(std::move(outputs)));
   };
   while (results.size() < records.size() && !stopped()) {
     const std::size_t first = results.size();
     std::size_t count = 1;
     while (count < kChainRunRecordsMax && first + count < records.size() && topics[first + count] == topics[first]) ++count;
-    chain_->run(records.subspan(first, count), {.topic = topics[first]}, receive);
+    chain_->run(records.subspan(first, count),
+                {.topic = topics[first], .stored_at = stored_at.empty() ? stored_at : stored_at.subspan(first, count)}, receive);
   }
+  log_raised(config_, status_->steps.note(chain_->take_field_reports(), clock_.wall()));
   if (unavailable) return fail(sluice::Errc::kTimeout, *std::move(unavailable));
+  if (const auto noted = status_->changes.note(changes); !noted)
+    return fail(sluice::Errc::kTimeout, fmt::format("cannot store which tables lack a change: {}", noted.error().message()));
   return results;
 }
 

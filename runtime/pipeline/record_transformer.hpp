@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/clock.hpp"
 #include "core/entry/record.hpp"
 #include "runtime/config/connector_config.hpp"
 #include "runtime/plugin/outcome.hpp"
@@ -18,6 +19,8 @@ struct Transformed;
 }  // namespace sluice::transform
 
 namespace sluice::pipeline {
+
+struct TransformStatus;
 
 // Limits the output of one record, and of one poll or read.
 inline constexpr std::uint64_t kTransformedBytesMax = 32ULL << 20;
@@ -43,19 +46,24 @@ using SharedOutputs = std::shared_ptr<const RecordOutputs>;
 // Runs a connector's transforms with bounded memory. Worker thread only, except cancel().
 class RecordTransformer {
  public:
-  // `config` outlives the transformer.
-  [[nodiscard]] static Result<std::unique_ptr<RecordTransformer>> create(const config::ConnectorConfig& config);
-  RecordTransformer(const config::ConnectorConfig& config, std::unique_ptr<transform::Chain> chain);
+  // `config` and `clock` outlive the transformer.
+  [[nodiscard]] static Result<std::unique_ptr<RecordTransformer>> create(const config::ConnectorConfig& config,
+                                                                         std::shared_ptr<TransformStatus> status, const Clock& clock);
+  RecordTransformer(const config::ConnectorConfig& config, std::unique_ptr<transform::Chain> chain, std::shared_ptr<TransformStatus> status,
+                    const Clock& clock);
   ~RecordTransformer();
 
-  // `topics` has one entry per record. Returns the results of the longest prefix that fits kTransformedBytesMax, which is at least one
-  // record. An error is retryable and not the fault of a record.
-  [[nodiscard]] Result<std::vector<SharedOutputs>> run(std::span<const RecordView> records, std::span<const std::string_view> topics);
+  // `topics` has one entry per record, and so has `stored_at` for a sink. Returns the results of the longest prefix that fits
+  // kTransformedBytesMax, which is at least one record. An error is retryable and not the fault of a record.
+  [[nodiscard]] Result<std::vector<SharedOutputs>> run(std::span<const RecordView> records, std::span<const std::string_view> topics,
+                                                       std::span<const TimestampUs> stored_at = {});
   void cancel();
 
  private:
   const config::ConnectorConfig& config_;
   std::unique_ptr<transform::Chain> chain_;
+  std::shared_ptr<TransformStatus> status_;
+  const Clock& clock_;
 };
 
 }  // namespace sluice::pipeline

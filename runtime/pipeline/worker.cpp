@@ -101,7 +101,7 @@ Ending Worker::run() {
     return failed(std::move(outcome), /*restartable=*/true);
   }
   if (!config().transforms_json.empty()) {
-    auto transformer = RecordTransformer::create(config());
+    auto transformer = RecordTransformer::create(config(), context_.transform_status, *context_.clock);
     if (!transformer) return failed(to_outcome(transformer.error()), /*restartable=*/true);
     const std::lock_guard lock(watched_mutex_);
     transformer_ = *std::move(transformer);

@@ -11,6 +11,7 @@
 #include "runtime/api/http/record_json.hpp"
 #include "runtime/config/transforms/transform_config.hpp"
 #include "runtime/definitions/service.hpp"
+#include "runtime/pipeline/transforms/step_notices.hpp"
 #include "runtime/plugin/plugin.hpp"
 
 namespace sluice::http {
@@ -91,16 +92,22 @@ Result<Response> preview_transforms(Api& api, const Request& request) {
   const std::stop_callback on_stop(request.stop, [&] { chain->cancel(); });
   const auto deadline = api.clock.monotonic() + kPreviewTimeMax;
   std::string results;
+  pipeline::StepNotices notices(connector.secrets);
   for (const Record& record : records) {
     if (!results.empty()) results += ',';
     const RecordView view = record.view();
     chain->run({&view, 1}, {.topic = topic, .trace = true}, [&](std::size_t, const transform::Transformed& result) {
       results += preview_json(view, result.trace, pipeline::check_outputs(result, topic, connector));
+      notices.note(result.tolerated, {});
     });
     if (results.size() > kPreviewResponseBytesMax || api.clock.monotonic() > deadline)
       return fail(sluice::Errc::kLimit, "the preview exceeds 16 MiB or 30 seconds; send fewer or smaller records");
   }
-  return Response{.body = fmt::format("{{\"results\":[{}]}}\n", results)};
+  notices.note(chain->take_field_reports(), {});
+  json::array warnings;
+  for (const plugin::Condition& condition : notices.conditions())
+    warnings.emplace_back(json::object{{"code", condition.code}, {"text", condition.text}, {"hint", condition.hint}});
+  return Response{.body = fmt::format("{{\"results\":[{}],\"warnings\":{}}}\n", results, json::serialize(warnings))};
 }
 
 }  // namespace

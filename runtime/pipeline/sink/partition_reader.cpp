@@ -61,11 +61,13 @@ Result<std::vector<SharedOutputs>> PartitionReader::apply_transforms(client::Rea
   if (session_.transformer() == nullptr) return {};
   std::vector<RecordView> records;
   std::vector<std::string_view> topics;
+  std::vector<TimestampUs> stored_at;
   for (const client::LogRecord& stored : result.records) {
     records.push_back(stored.record);
+    stored_at.push_back(stored.timestamp);
     topics.emplace_back(redrive_end_ ? origins_.at(stored.offset).source.topic.topic : assignment_.topic.topic);
   }
-  SLUICE_TRY(auto outputs, session_.transformer()->run(records, topics));
+  SLUICE_TRY(auto outputs, session_.transformer()->run(records, topics, stored_at));
   if (outputs.size() < records.size()) {
     result.next = result.records[outputs.size()].offset;
     result.records.resize(outputs.size());

@@ -6,6 +6,7 @@
 
 #include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
 #include "runtime/pipeline/source/split_roster.hpp"
+#include "runtime/pipeline/transforms/transform_status.hpp"
 
 namespace sluice::pipeline {
 
@@ -70,8 +71,11 @@ Crew::Crew(const WorkerContext& context, bool paused, const std::optional<plugin
   const std::uint32_t count = context.config->workers;
   const auto dead_letters = std::make_shared<DeadLetterWriter>(context.store, *context.config, context.placement);
   const auto outcomes = std::make_shared<OutcomeWindow>(context.config->failure.dead_letter_ratio_max);
+  if (!context.config->transforms_json.empty())
+    transform_status_ = std::make_shared<TransformStatus>(*context.store, *context.clock, context.config->key, context.config->secrets);
   for (std::uint32_t index = 0; index < count; ++index) {
     WorkerContext own = context;
+    own.transform_status = transform_status_;
     own.share = {index, count};
     own.dead_letters = dead_letters;
     own.outcomes = outcomes;
@@ -87,6 +91,10 @@ ConnectorStatus Crew::snapshot() const {
   for (const auto& runner : runners_) instances.push_back(runner->snapshot());
   ConnectorStatus together = merged(instances);
   together.source = roster_->status();
+  if (transform_status_) {
+    std::ranges::move(transform_status_->changes.conditions(), std::back_inserter(together.conditions));
+    std::ranges::move(transform_status_->steps.conditions(), std::back_inserter(together.conditions));
+  }
   return together;
 }
 

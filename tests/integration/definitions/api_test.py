@@ -130,6 +130,8 @@ class Lifecycle(StandaloneTest):
         results = node.post("preview", definition=steps, records=[{"payload": text, "offset": 1} for text in ('{"n":2}', '{"n":1}', "{")])
         self.assertEqual([([out["payload"] for out in row["outputs"]], row["filtered"], bool(row["error"])) for row in results["results"]],
                          [(['{"n":3}'], False, False), ([], True, False), ([], False, True)])
+        masked = node.post("preview", definition={"transforms": [{"type": "mask", "fields": ["email"]}]}, records=[{"payload": '{"Email":1}'}])
+        self.assertIn("Did you mean 'Email'?", masked["warnings"][0]["hint"])
         self.assertEqual(node.post("preview", definition="", records=[{"payload": "{ }"}])["results"][0]["outputs"][0]["payload"], "{ }")
         put(node, definition("gen", "random_source", top={"transforms": [{"type": "route", "topic": "routed"}]}, count=1))
         eventually(lambda: ["s/gen", "s/routed"] in [row["topics"] for row in node.get("connectors")["connectors"]], "the routed topic")

@@ -25,6 +25,7 @@ Result<DryRun> DryRun::load(const std::filesystem::path& config_file, const std:
                   fmt::format("`{}` has no transforms or formats on this node; see {}", key, connector.origin.file));
     DryRun out;
     out.connector_ = connector;
+    out.notices_ = std::make_unique<pipeline::StepNotices>(connector.secrets);
     SLUICE_TRY(out.chain_, config::make_chain(connector));
     return out;
   }
@@ -36,8 +37,14 @@ DryRun::Report DryRun::run(const RecordView& record, std::string_view topic) {
   Report report;
   chain_->run({&record, 1}, {.topic = topic, .trace = true}, [&](std::size_t, const transform::Transformed& result) {
     report = {.outputs = pipeline::check_outputs(result, topic, connector_), .steps = result.trace};
+    notices_->note(result.tolerated, {});
   });
   return report;
+}
+
+std::vector<plugin::Condition> DryRun::conditions() {
+  notices_->note(chain_->take_field_reports(), {});
+  return notices_->conditions();
 }
 
 }  // namespace sluice::app

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "runtime/pipeline/record_transformer.hpp"
+#include "runtime/pipeline/transforms/step_notices.hpp"
 #include "runtime/transform/chain.hpp"
 
 namespace sluice::app {
@@ -21,10 +22,13 @@ class DryRun {
   [[nodiscard]] static Result<DryRun> load(const std::filesystem::path& config_file, const std::string& key);
   [[nodiscard]] const config::ConnectorConfig& connector() const { return connector_; }
   [[nodiscard]] Report run(const RecordView& record, std::string_view topic);
+  // The conditions that the records so far would raise in the daemon.
+  [[nodiscard]] std::vector<plugin::Condition> conditions();
 
  private:
   config::ConnectorConfig connector_;
   std::unique_ptr<transform::Chain> chain_;
+  std::unique_ptr<pipeline::StepNotices> notices_;
 };
 
 }  // namespace sluice::app

@@ -101,6 +101,7 @@ Result<ExitCode> preview(const Console& console, const PreviewOptions& options) 
     console.print(console.json() ? http::preview_json(record.view(), report.steps, report.outputs) + "\n" : preview_text(record, report));
     if (report.outputs.failure) code = ExitCode::kFailure;
   }
+  for (const plugin::Condition& condition : chain.conditions()) console.warn(fmt::format("{}. {}", condition.text, condition.hint));
   return code;
 }
 

@@ -40,7 +40,9 @@ export function previewPanel(getDefinition, getTopic) {
     const typed = samples.value.split('\n').filter(Boolean).map((payload) => ({ payload }));
     const topic = /^[^*?/]+\/[^*?/]+$/.exec(getTopic())?.[0];
     const records = typed.length ? typed : await newestRecords(topic ?? '');
-    return (await api.post('preview', { definition: getDefinition(), records, topic })).results.map(resultView);
+    /** @type {{ results: PreviewResult[], warnings: { text: string, hint: string }[] }} */
+    const answer = await api.post('preview', { definition: getDefinition(), records, topic });
+    return [...answer.warnings.map(({ text, hint }) => notice('warn', text, hint)), ...answer.results.map(resultView)];
   }
   return stack(
     field('Sample payloads', samples, 'One per line. Leave this empty to use recent records of the topic.'),

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/transforms/lost_changes.hpp"
+
+#include <fmt/format.h>
+#include <boost/json.hpp>
+
+#include "runtime/base/text.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/transform/json.hpp"
+
+namespace sluice::pipeline {
+namespace {
+
+// No connector key has two consecutive underscores.
+constexpr const char* kLostChangesSource = "sluice__lost_changes";
+constexpr std::size_t kLostTablesMax = 500;
+constexpr std::size_t kLostNameBytesMax = 256;
+// A worker on another node may have cleared an entry.
+constexpr std::chrono::seconds kLostChangesRefresh{30};
+
+transform::Value member_or_null(const transform::Value& object, std::string_view name) {
+  const transform::Value* const member = object.find(name);
+  return member != nullptr ? *member : transform::Value();
+}
+
+std::string member_text(const transform::Value& object, std::string_view name) {
+  return clean_text(member_or_null(object, name).text(), kLostNameBytesMax);
+}
+
+}  // namespace
+
+void LostChanges::observe(const RecordView& record, bool lost, std::vector<Observation>& out) {
+  const auto header = record.headers.find("sluice.table");
+  if (!header) return;
+  const bool gone = !record.payload && as_text(record.headers.find("sluice.marker").value_or(Bytes())).starts_with("gone");
+  if (!out.empty() && !gone && out.back().lost == lost && out.back().table_header == as_text(*header)) return;
+  out.push_back({as_text(*header), lost, gone});
+}
+
+LostChanges::Losses LostChanges::decode(const std::optional<client::SourceState>& state) {
+  Losses losses;
+  if (!state) return losses;
+  transform::Arena arena;
+  const transform::Value list = transform::parse_json(as_text(state->bytes), arena).value_or(transform::Value());
+  for (const transform::Value& item : list.items()) {
+    const auto text = [&](std::string_view name) { return std::string(member_or_null(item, name).text()); };
+    losses[text("source") + ' ' + text("table")] = {text("table"), text("source"), text("origin"),
+                                                    member_or_null(item, "version").to_int64().value_or(0),
+                                                    member_or_null(item, "since_us").to_int64().value_or(0)};
+  }
+  return losses;
+}
+
+std::string LostChanges::encode(const Losses& losses) {
+  boost::json::array items;
+  for (const auto& [name, loss] : losses) {
+    items.emplace_back(boost::json::object{
+        {"table", loss.table}, {"source", loss.source}, {"origin", loss.origin}, {"version", loss.version}, {"since_us", loss.since_us}});
+  }
+  return boost::json::serialize(items);
+}
+
+bool LostChanges::apply(const std::vector<Observation>& observations, Losses& losses) const {
+  bool changed = false;
+  transform::Arena arena;
+  for (const Observation& seen : observations) {
+    if (!seen.lost && losses.empty()) continue;
+    const auto info = transform::parse_json(seen.table_header, arena);
+    if (!info || info->find("name") == nullptr) continue;
+    Loss loss{fmt::format("{}.{}", member_text(*info, "schema"), member_text(*info, "name")), member_text(*info, "connector"),
+              member_text(*info, "origin"), member_or_null(*info, "version").to_int64().value_or(0), clock_.wall().value()};
+    const std::string name = loss.source + ' ' + loss.table;
+    const auto known = losses.find(name);
+    const bool is_newer = known == losses.end() || loss.origin != known->second.origin || loss.version > known->second.version;
+    if (seen.lost && is_newer && (known != losses.end() || losses.size() < kLostTablesMax)) {
+      losses[name] = std::move(loss);
+      changed = true;
+    } else if (!seen.lost && known != losses.end() && (is_newer || seen.table_is_gone)) {
+      losses.erase(known);
+      changed = true;
+    }
+  }
+  return changed;
+}
+
+Result<void> LostChanges::refresh() {
+  const std::lock_guard lock(store_mutex_);
+  if (read_at_ && (clock_.monotonic() - *read_at_ < kLostChangesRefresh || copy().empty())) return {};
+  const auto topic = store_.topics.describe_topic(dead_letter_topic(connector_));
+  if (!topic && !topic.error().is(client::Errc::kTopicNotFound)) return fail(topic.error());
+  if (topic) {
+    SLUICE_TRY(const auto state, store_.states.source_state(topic->partitions.front().ref, kLostChangesSource));
+    replace(decode(state));
+  }
+  read_at_ = clock_.monotonic();
+  return {};
+}
+
+Result<void> LostChanges::note(const std::vector<Observation>& observations) {
+  if (observations.empty()) return {};
+  // A failed read is repeated with the next batch, and a write reads the list anyway.
+  std::ignore = refresh();
+  if (Losses trial = copy(); !apply(observations, trial)) return {};
+  const std::lock_guard lock(store_mutex_);
+  auto topic = store_.topics.describe_topic(dead_letter_topic(connector_));
+  if (!topic && topic.error().is(client::Errc::kTopicNotFound)) topic = store_.topics.create_topic(dead_letter_topic(connector_), {});
+  if (!topic) return fail(topic.error());
+  const client::PartitionRef partition = topic->partitions.front().ref;
+  SLUICE_TRY(const auto begun, store_.states.begin_source(partition, {kLostChangesSource}));
+  Losses losses = decode(begun.state);
+  if (apply(observations, losses)) {
+    const std::string text = encode(losses);
+    const Bytes bytes = as_bytes(text);
+    client::AppendBatch batch;
+    SLUICE_CHECK(batch.set_state({.connector = kLostChangesSource,
+                                  .state_version = 1,
+                                  .sequence = begun.state ? begun.state->sequence + 1 : 1,
+                                  .bytes = ByteVector(bytes.begin(), bytes.end())},
+                                 begun.epoch));
+    SLUICE_CHECK(store_.writer.append(partition, std::move(batch)));
+  }
+  replace(std::move(losses));
+  return {};
+}
+
+LostChanges::Losses LostChanges::copy() const {
+  const std::lock_guard lock(mutex_);
+  return losses_;
+}
+
+void LostChanges::replace(Losses losses) {
+  const std::lock_guard lock(mutex_);
+  losses_ = std::move(losses);
+}
+
+std::vector<plugin::Condition> LostChanges::conditions() const {
+  std::vector<plugin::Condition> all;
+  for (const auto& [name, loss] : copy()) {
+    all.push_back(
+        {.code = "pipeline.change_not_transformed",
+         .subject = name,
+         .text = fmt::format("a transform failed on a change of table {}, so the destination lacks that change", loss.table),
+         .hint = fmt::format("Fix the transform; `sluice dlq list {}` shows the errors of dead letters. Then run `sluice connector "
+                             "snapshot {} {}`, which clears this warning.",
+                             connector_, loss.source, loss.table),
+         .since = TimestampUs(loss.since_us)});
+  }
+  return all;
+}
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "core/base/clock.hpp"
+#include "core/entry/record.hpp"
+#include "runtime/plugin/conditions.hpp"
+#include "runtime/store/store.hpp"
+
+namespace sluice::pipeline {
+
+// The tables of a change source whose events a connector's transforms have failed, so that a copy of them is wrong. A table stays listed
+// until an event of a newer snapshot passes. The list is a source state in the connector's dead-letter partition, so it outlasts restarts.
+// Thread-safe.
+class LostChanges {
+ public:
+  struct Observation {
+    std::string_view table_header;  // sluice.table
+    bool lost = false;
+    bool table_is_gone = false;
+  };
+
+  LostChanges(const store::Store& store, const Clock& clock, std::string connector)
+      : store_(store), clock_(clock), connector_(std::move(connector)) {}
+
+  // Appends the record's observation, if it is a change event or marker and differs from the last one.
+  static void observe(const RecordView& record, bool lost, std::vector<Observation>& out);
+
+  // Reads the stored list, unless that was done recently. Blocks.
+  [[nodiscard]] Result<void> refresh();
+  // Stores the effect of the observations. Call it before their records are settled. Blocks if the list changes.
+  [[nodiscard]] Result<void> note(const std::vector<Observation>& observations);
+  [[nodiscard]] std::vector<plugin::Condition> conditions() const;
+
+ private:
+  struct Loss {
+    std::string table{};  // with its schema
+    std::string source{};
+    std::string origin{};
+    std::int64_t version = 0;  // of the snapshot that the lost event followed
+    std::int64_t since_us = 0;
+  };
+  using Losses = std::map<std::string, Loss>;  // by source and table
+
+  [[nodiscard]] static Losses decode(const std::optional<client::SourceState>& state);
+  [[nodiscard]] static std::string encode(const Losses& losses);
+  // Returns whether `losses` has changed.
+  bool apply(const std::vector<Observation>& observations, Losses& losses) const;
+  [[nodiscard]] Losses copy() const;
+  void replace(Losses losses);
+
+  const store::Store& store_;
+  const Clock& clock_;
+  const std::string connector_;
+  std::mutex store_mutex_;  // held during a call of the store; taken before mutex_
+  std::optional<Clock::Monotonic> read_at_;
+  mutable std::mutex mutex_;
+  Losses losses_;
+};
+
+}  // namespace sluice::pipeline

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "runtime/pipeline/transforms/lost_changes.hpp"
+#include "runtime/pipeline/transforms/step_notices.hpp"
+
+namespace sluice::pipeline {
+
+// What the transforms of all workers of one connector add to its status.
+struct TransformStatus {
+  TransformStatus(const store::Store& store, const Clock& clock, const std::string& connector, const std::vector<std::string>& secrets)
+      : steps(secrets), changes(store, clock, connector) {}
+
+  StepNotices steps;
+  LostChanges changes;
+};
+
+}  // namespace sluice::pipeline
