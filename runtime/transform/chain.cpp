@@ -29,7 +29,9 @@ std::size_t stored_bytes(const RecordView& record) {
   return record.key.value_or(Bytes()).size() + record.payload.value_or(Bytes()).size() + record.headers.encoded().size();
 }
 
-bool is_blank(const RecordView& record) {
+// An empty binary message with a key is not a line: it may stand for a delete.
+bool is_blank_line(const RecordView& record) {
+  if (record.key && record.format == SLUICE_FORMAT_RAW) return false;
   return record.payload && as_text(*record.payload).find_first_not_of(" \t\r\n") == std::string_view::npos;
 }
 
@@ -197,7 +199,8 @@ class PlannedChain final : public Chain {
       }
       if (!result.failure) result.outputs = outputs_;
       // A blank line has nothing to parse and nothing to lose.
-      if (result.failure && result.failure->error.is(Errc::kDecode) && plan_.builtin_input && is_blank(chunk_[i])) result.failure.reset();
+      if (result.failure && result.failure->error.is(Errc::kDecode) && plan_.builtin_input && is_blank_line(chunk_[i]))
+        result.failure.reset();
       receive(start + i, result);
       output_arena_.reset();
     }

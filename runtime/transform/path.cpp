@@ -160,7 +160,7 @@ Result<void> Path::check_payload(Event& event, Arena& arena) const {
 void Path::note(const WalkResult& walked, Event& event, Arena& arena) const {
   if (walked.matches > 0) {
     watch_->found();
-  } else if (!walked.inconclusive) {
+  } else if (!walked.inconclusive || !in_payload()) {
     watch_->missed(root(event, arena), segments_, arena);
   }
 }
@@ -292,6 +292,17 @@ Result<void> Path::erase(Event& event, Arena& arena) const {
   });
 }
 
+// Removes only the field that find() gives, although the path may also match a dotted name.
+Result<void> Path::erase_found(Event& event, Arena& arena) const {
+  const Value* const exact = descend(&event.value, segments_);
+  bool removed = false;
+  return edit(event, arena, [&](FieldMatch& match) -> Result<void> {
+    match.remove = !removed && (exact != nullptr ? &match.value == exact : !match.in_array);
+    removed = removed || match.remove;
+    return {};
+  });
+}
+
 bool Path::is_sibling_of(const Path& other) const {
   const auto named = [](const Path& path) {
     const bool has_parent = path.in_payload() ? !path.is_payload() : path.starts_at("key") && path.segments_.size() > 1;
@@ -331,7 +342,7 @@ Result<void> Path::move_to(const Path& target, Event& event, Arena& arena, bool 
   // "a.b" may move to a.b, although that path also finds the dotted name.
   if (guarded && dotted_name(segments_) != dotted_name(target.segments_) && target.peek(event, arena) != nullptr)
     return fail(name_taken(*this, target));
-  SLUICE_CHECK(erase(event, arena));
+  SLUICE_CHECK(in_payload() && !is_payload() ? erase_found(event, arena) : erase(event, arena));
   if (guarded && target.peek(event, arena) != nullptr) return fail(name_taken(*this, target));
   return target.set(event, arena, value);
 }

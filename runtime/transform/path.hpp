@@ -73,6 +73,7 @@ class Path {
   WalkResult locate(Event& event, Arena& arena, const Value*& found) const;
   void note(const WalkResult& walked, Event& event, Arena& arena) const;
   [[nodiscard]] Result<void> edit(Event& event, Arena& arena, const MatchVisitor& visit) const;
+  [[nodiscard]] Result<void> erase_found(Event& event, Arena& arena) const;
   [[nodiscard]] Result<void> rename_in_place(const Path& target, Event& event, Arena& arena, bool overwrite) const;
 
   std::string text_;

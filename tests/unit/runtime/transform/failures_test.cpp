@@ -38,6 +38,7 @@ TEST(DamagedText, BlankLinesAreSkippedInsteadOfFailed) {
   check("{`type`:`delete_fields`,`fields`:`b`}", {{"", ""}, {" \r", ""}, {"x", "!no field"}});
   check("", {{"", ""}, {"\t", ""}}, "`input_format`:`json`,");
   check("{`type`:`set_key`,`template`:`k`}", {{" ", "  key=k"}});
+  EXPECT_TRUE(run_one("{`type`:`delete_fields`,`fields`:`b`}", "", {.key = "k"}).starts_with("FAILED"));
 }
 
 TEST(DamagedText, JsonKeepsItsFields) {

@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <array>
+#include <fmt/format.h>
 
+#include <array>
+#include <cstdlib>
+#include <sluice/json_document.hpp>
+
+#include "core/base/random.hpp"
 #include "tests/unit/runtime/transform/support.hpp"
 
 namespace sluice::transform::test {
@@ -18,7 +23,7 @@ TEST(Paths, DottedNamesMatchInEveryStep) {
   check("{`type`:`set_key`,`template`:`k{u.n}`}",
         {{flat, "{`u.n`:`1`,`x`:2} key=k1"}, {"{`u.n`:1,`u`:{`n`:2}}", "{`u.n`:1,`u`:{`n`:2}} key=k2"}});
   check("{`type`:`rename_fields`,`fields`:{`u.n`:`u.m`}}", {{flat, "{`u.m`:`1`,`x`:2}"}});
-  check("{`type`:`rename_fields`,`fields`:{`u.n`:`n`}}", {{flat, "{`x`:2,`n`:`1`}"}});
+  check("{`type`:`rename_fields`,`fields`:{`u.n`:`n`}}", {{flat, "{`x`:2,`n`:`1`}"}, {"{`u.n`:1,`u`:{`n`:2}}", "{`u.n`:1,`u`:{},`n`:2}"}});
 }
 
 TEST(Paths, DottedNameCanBecomeNested) {
@@ -49,6 +54,34 @@ TEST(Paths, ContinueIntoJsonText) {
   check("{`type`:`delete_fields`,`fields`:`m.z`}", {{nested, nested}});
   check("{`type`:`keep_fields`,`fields`:`m.a`}", {{nested, R"({`m`:`{\`a\`:1}`})"}});
   check("{`type`:`filter`,`drop`:{`field`:`m.a`,`equals`:1}}", {{nested, ""}});
+}
+
+TEST(Paths, NoSpellingOfAFieldEscapesAStepThatHidesIt) {
+  const char* const given = std::getenv("SLUICE_SEED");
+  const std::uint64_t seed = given != nullptr ? std::stoull(given) : system_random().next();
+  SCOPED_TRACE("SLUICE_SEED=" + std::to_string(seed));
+  SeededRandom random(seed);
+  std::vector<std::string> payloads;
+  for (int i = 0; i < 300; ++i) {
+    std::string value = R"("SECRET")";
+    std::string name = "d";
+    for (const char* const parent : {"c", "b", "a"}) {
+      const auto shape = random.below(4);
+      if (shape == 0) {
+        name = fmt::format("{}.{}", parent, name);
+        continue;
+      }
+      value = fmt::format(R"({{"x":1,"{}":{}}})", std::exchange(name, parent), value);
+      if (shape == 1) value = fmt::format("[null,{0},[{0}]]", value);
+      if (shape == 2) append_json_string(std::exchange(value, ""), value);
+    }
+    payloads.push_back(fmt::format(R"({{"{}":{},"z":"kept"}})", name, value));
+  }
+  for (const std::string type : {"`mask`", "`hash`,`secret`:`k`", "`delete_fields`"}) {
+    const auto chain = chain_of("{`type`:" + type + ",`fields`:`a.b.c.d`,`when`:{`field`:`a.b.c.d`,`starts_with`:`S`}}");
+    for (const std::string& output : run_batch(*chain, payloads))
+      ASSERT_TRUE(output.ends_with("`kept`}") && !output.contains("SECRET")) << output;
+  }
 }
 
 TEST(Paths, ReachIntoAJsonKey) {
