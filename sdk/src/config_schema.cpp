@@ -78,6 +78,9 @@ void describe_type(const Field& field, json::object& out) {
       names.insert(names.end(), old_names.begin(), old_names.end());
       out["enum"] = std::move(names);
       if (!old_names.empty()) out["x-sluice-deprecated-values"] = std::move(old_names);
+      for (const auto& [old_value, current] : field.old_values) {
+        if (Value(current) == field.fallback) out["x-sluice-old-default"] = text_of(old_value);
+      }
       break;
     }
     case FieldType::kTextList:

@@ -25,7 +25,6 @@ const HttpResult& post_bulk(HttpService& service, std::string_view url, std::str
 }
 
 JsonValue PayloadObject::read(const Record& record) {
-  constexpr const char* kHint = "for plain text, set text_field";
   if (record.is_tombstone()) throw RecordError("record.invalid_payload", "the record is a tombstone, which has no payload to store");
   text_ = record.payload_or_empty();
   if (!text_field_.empty()) {
@@ -40,9 +39,9 @@ JsonValue PayloadObject::read(const Record& record) {
   try {
     object_ = document_.parse(text_);
   } catch (const RecordError& error) {
-    throw RecordError(error.outcome().code, error.outcome().text, {.hint = kHint});
+    throw RecordError(error.outcome().code, error.outcome().text, {.hint = hint_});
   }
-  if (object_.kind() != JsonKind::kObject) throw RecordError("record.invalid_payload", "the payload is not a JSON object", {.hint = kHint});
+  if (object_.kind() != JsonKind::kObject) throw RecordError("record.invalid_payload", "the payload is not a JSON object", {.hint = hint_});
   return object_;
 }
 

@@ -23,6 +23,8 @@ def schema_facts(schema, path="", document=None, is_response=False):
         yield from (f"{path}={value}" for value in schema.get("enum", []) if value is not None)
         if "default" in schema:
             yield f"{path}:default={word(schema['default'])}"
+        if "x-sluice-old-default" in schema:  # the same default under its earlier name
+            yield f"{path}:default={word(schema['x-sluice-old-default'])}"
         if schema.get("writeOnly"):
             yield f"{path}:secret"
     prefix = f"{path}." if path else ""

@@ -13,6 +13,7 @@
 
 #include <sluice/http/service.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/settings/output_format.hpp>
 #include <sluice/sink.hpp>
 
 namespace sluice {
@@ -21,14 +22,28 @@ struct BulkSettings : HttpServiceSettings {
   std::string text_field{};
   Size max_request_size{};
   bool gzip = false;
+  Compression compression = Compression::kNone;  // bind_bulk_keys declares it, and sets `gzip` to match
 
-  // Declares these keys and those of bind_service.
+  // Declares `payload_key` for text_field, `max_request_size`, `compression` and the keys of bind_service. `text_field` and `gzip` are
+  // aliases. It uses Binding::normalize.
+  template <typename Config>
+  static void bind_bulk_keys(Binding<Config>& b, Size request_size, const std::string& payload_key = "payload_field") {
+    b.template optional<std::string>(payload_key, &Config::text_field, "", {.min = 0, .max = 255},
+                                     "Store the whole payload as a string under this name. Empty means that payloads are JSON objects.");
+    b.alias("text_field", payload_key);
+    bind_request_size(b, request_size);
+    b.template optional<Compression>("compression", &Config::compression, Compression::kNone, "Compression of request bodies.");
+    b.choices({Compression::kNone, Compression::kGzip});
+    b.alias("gzip", "compression", {{"true", "gzip"}, {"false", "none"}});
+    b.normalize([](Config& config) { config.gzip = config.compression == Compression::kGzip; });
+    bind_service(b);
+  }
+  // The same with the keys `text_field` and `gzip` alone.
   template <typename Config>
   static void bind_bulk(Binding<Config>& b, Size request_size) {
     b.template optional<std::string>("text_field", &Config::text_field, "", {.min = 0, .max = 255},
                                      "Store the whole payload as a string in this field. Empty means that payloads are JSON objects.");
-    b.template optional<Size>("max_request_size", &Config::max_request_size, request_size, {kKiB, 256 * kMiB},
-                              "Maximum request body before compression. A larger record is sent alone.");
+    bind_request_size(b, request_size);
     b.template optional<bool>("gzip", &Config::gzip, false, "Compress request bodies.");
     bind_service(b);
   }
@@ -36,6 +51,13 @@ struct BulkSettings : HttpServiceSettings {
   void validate_bulk(const std::string& token_key = {}, const Secret& token = {}) const;
   // The URL of `path`, which starts with a slash, below `url`.
   [[nodiscard]] std::string endpoint(std::string_view path) const;
+
+ private:
+  template <typename Config>
+  static void bind_request_size(Binding<Config>& b, Size request_size) {
+    b.template optional<Size>("max_request_size", &Config::max_request_size, request_size, {kKiB, 256 * kMiB},
+                              "Maximum request body before compression. A larger record is sent alone.");
+  }
 };
 
 // Sends a POST request, as HttpService::send does.
@@ -45,7 +67,10 @@ struct BulkSettings : HttpServiceSettings {
 // Reads payloads as JSON objects. Results are valid until the next read, and no longer than the record. One thread at a time.
 class PayloadObject {
  public:
-  explicit PayloadObject(std::string text_field) : text_field_(std::move(text_field)) {}
+  explicit PayloadObject(std::string text_field) : PayloadObject(std::move(text_field), "text_field") {}
+  // `key` names the setting in hints.
+  PayloadObject(std::string text_field, std::string_view key)
+      : text_field_(std::move(text_field)), hint_(std::string("for plain text, set ").append(key)) {}
 
   // Throws RecordError for a tombstone, invalid UTF-8, or a payload that is not an object.
   JsonValue read(const Record& record);
@@ -54,6 +79,7 @@ class PayloadObject {
 
  private:
   std::string text_field_;
+  std::string hint_;
   std::string wrapped_;
   std::string_view text_;
   JsonDocument document_;
