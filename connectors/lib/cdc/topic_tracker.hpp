@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+// The checkpoint of a mirroring sink whose target has no transactions.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <sluice/binding.hpp>
+#include <sluice/context.hpp>
+
+#include "connectors/lib/cdc/table_info.hpp"
+
+namespace sluice::cdc {
+
+inline constexpr const char* kIncompleteCode = "mirror.incomplete";
+
+// A partition of change events.
+struct TrackedLog {
+  std::string id;        // names the checkpoint
+  std::string identity;  // differs after the topic is recreated or a backup is restored
+
+  // Abi is sluice_batch, sluice_assignment or sluice_origin.
+  template <typename Abi>
+  [[nodiscard]] static TrackedLog of(const Context& context, const Abi& abi) {
+    std::string id(context.connector_key());
+    id.append(":").append(view(abi.stream)).append("/").append(view(abi.topic)).append(":").append(std::to_string(abi.partition));
+    return {id, std::to_string(abi.cluster_id_high) + '.' + std::to_string(abi.cluster_id_low) + '.' + std::to_string(abi.incarnation)};
+  }
+};
+
+// Finds the events that a source has repeated, and remembers which tables differ from their source. One thread at a time.
+//
+// The result for an offset is the same on every attempt. The sink therefore saves the tracker before it writes, and needs no rollback
+// after a failure. A replay after a seek applies the same events as the first pass.
+class TopicTracker {
+ public:
+  // `stored` is the text that save() gave, or empty. Throws ConnectorError if it is corrupt.
+  TopicTracker(const Context& context, TrackedLog log, std::string_view stored);
+
+  // Drops the problems found before `acknowledged`, an RFC 3339 time or empty, and shows the others as conditions.
+  void show_problems(std::string_view acknowledged);
+
+  // Call for each record in order. `event` is null for a record without one. Returns false for a repeat.
+  [[nodiscard]] bool admit(const Record& record, const ChangeEvent* event);
+  // The name of the record's source table. It is empty if neither a header nor `event` gives one.
+  [[nodiscard]] std::string table_of(const Record& record, const ChangeEvent* event);
+
+  // The record will be retried. If admit gets a later record first, the daemon has given up on it, and its table is marked incomplete.
+  void expect_retry(const Record& record, const std::string& table);
+
+  // Shows a condition until the table is emptied or the operator acknowledges it.
+  void mark_incomplete(const std::string& table, std::string_view reason, const char* code = kIncompleteCode);
+  // The table's target is empty as of the truncate event at `offset`.
+  void mark_emptied(const std::string& table, std::uint64_t offset);
+  // The offset after the last such event, or 0.
+  [[nodiscard]] std::uint64_t emptied_until(const std::string& table) const;
+
+  // A table owns a target until it is dropped at the source.
+  void claim(const std::string& target, const std::string& table);
+  [[nodiscard]] std::string owner_of(const std::string& target) const;
+
+  // Orders the partition's records, and places them after those of an earlier topic or checkpoint. The next number is unused.
+  [[nodiscard]] std::uint64_t version_of(std::uint64_t offset) const { return first_version_ + 2 * offset; }
+
+  [[nodiscard]] const TrackedLog& log() const { return log_; }
+  // False for a new tracker, for that of an earlier topic, and after a change.
+  [[nodiscard]] bool is_saved() const { return !changed_; }
+  // Calls `store` with the tracker's text if it has changed.
+  void save(const std::function<void(const std::string&)>& store);
+
+ private:
+  struct Problem {
+    std::string text;
+    std::int64_t found_us = 0;
+    std::uint64_t offset = 0;  // a truncate event before it does not end the problem
+  };
+  using ProblemKey = std::pair<std::string, std::string>;  // table and condition code
+
+  void decode(std::string_view stored);
+  [[nodiscard]] std::string encode() const;
+  [[nodiscard]] const TableInfo* info_of(const Record& record);
+  [[nodiscard]] bool is_repeat(const Record& record, const ChangePosition& position);
+  void add_problem(const ProblemKey& key, std::string text, std::uint64_t offset);
+  void show(const ProblemKey& key, const Problem& problem) const;
+
+  const Context& context_;
+  TrackedLog log_;
+  std::uint64_t first_version_ = 0;
+  std::uint64_t next_offset_ = 0;  // applied_ covers the offsets below it
+  AppliedChanges applied_;
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> repeats_;  // half-open ranges of offsets
+  std::map<std::string, std::uint64_t> emptied_until_;
+  std::map<std::string, std::string> owners_;
+  std::map<ProblemKey, Problem> problems_;
+  std::string source_;                                            // the key of the source connector
+  std::optional<std::pair<std::uint64_t, std::string>> retried_;  // offset and table
+  bool changed_ = true;
+  std::string header_;  // the text of info_
+  TableInfo info_;
+};
+
+// Declares the setting that TopicTracker::show_problems takes.
+template <typename Config>
+void bind_acknowledged(Binding<Config>& b, std::string Config::* member) {
+  b.optional("acknowledge_gaps_before", member, "", {.min = 0, .max = 64},
+             "In `cdc` mode, clears the conditions about incomplete or dropped tables that were raised before this RFC 3339 time.");
+}
+// Both throw ConfigError.
+void validate_acknowledged(std::string_view time);
+// Requires a name template that gives all events of a table the same name.
+void validate_mirror_target(const std::string& pointer, std::string_view pattern);
+
+}  // namespace sluice::cdc

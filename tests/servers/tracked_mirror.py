@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests of a sink that mirrors tables with the tracker of connectors/lib/cdc."""
+import json
+import re
+
+from tests.support.connector_files import toml
+
+UNCHANGED = "__debezium_unavailable_value"
+TABLE = {"connector": "capture", "origin": "o", "id": "1", "schema": "public", "name": "items", "phase": "streaming"}
+
+
+def headers(table=None, **more):
+    values = {"postgres.generation": "g", "postgres.columns": '{"id": [20, -1, 1]}', "sluice.table": json.dumps(TABLE | (table or {})), **more}
+    return [{"name": name, "value": value} for name, value in values.items()]
+
+
+def event(commit, op, key=None, table=None, **values):
+    """An event as postgres_cdc_source writes it. `table` overrides members of the header sluice.table."""
+    payload = {"op": op, "after": {"id": key, **values} if op in "cru" else None, "unchanged": [n for n in values if values[n] == UNCHANGED],
+               "source": {"schema": "public", "table": (TABLE | (table or {}))["name"], "commit_lsn": commit, "index": 0}}
+    return {"key": key and json.dumps({"id": key}), "payload": json.dumps(payload), "headers": headers(table)}
+
+
+def marker(commit, kind):
+    return {"payload": None, "headers": headers(**{"sluice.marker": f"{kind} {commit} 0"})}
+
+
+class Conditions:
+    def conditions(self):
+        return {condition["code"]: condition for condition in self.status()["conditions"]}
+
+    def restart_daemon(self):
+        self.daemon.kill()
+        self.daemon.start()
+        self.wait_until_running()
+
+    def doctor(self, settings):
+        """What `doctor` prints for a connector that has never run. It must find a problem."""
+        self.daemon.stop()
+        self.connect_offline(settings)
+        code, output, errors = self.daemon.run("doctor")
+        self.assertEqual(code, 1, output + errors)
+        return output
+
+    def connect_offline(self, settings):
+        self.daemon.deploy(self.name, f'key = "{self.name}"\ntype = "sink"\nplugin = "{self.plugin}"\nplugin_config = {toml(settings)}\n'
+                                      '[[streams]]\nstream = "test"\ntopic = "data"\n')
+
+
+class TrackedMirrorTests(Conditions):
+    """The case supplies `create_mirror()`, which returns settings for a target with the key `id` and the columns `n` (a number) and `big`,
+    and `mirrored()`, which maps each id to its n and big."""
+
+    def test_mirror_skips_repeated_and_late_events_across_restarts(self):
+        self.connect(self.create_mirror())
+        events = [event(1, "t"), event(2, "c", 1, n=1, big="a"), event(3, "c", 2, n=1, big="b"), event(4, "u", 1, n=2, big=UNCHANGED),
+                  event(5, "d", 2), marker(6, "schema"), marker(7, "unheard-of")]
+        self.deliver(events)
+        for late in ([events[1]], [events[2], events[0]]):
+            self.restart_daemon()
+            self.deliver(late)
+            self.assertEqual(self.mirrored(), {1: (2, "a")})
+        self.assertEqual((self.conditions(), self.dead_lettered()), ({}, 0))
+
+    def test_mirror_is_rebuilt_by_a_seek(self):
+        self.connect(self.create_mirror())
+        first = event(1, "c", 1, n=1, big="a")
+        self.deliver([first, event(2, "u", 1, n=2, big=UNCHANGED), first, event(3, "c", 2, n=3, big="b")])
+        self.daemon.command("connector", "pause", self.name)
+        self.create_mirror()
+        self.daemon.command("connector", "seek", self.name, "--offset", "earliest")
+        self.daemon.command("connector", "resume", self.name)
+        self.wait(lambda: 2 in self.mirrored(), "the replay")
+        self.assertEqual(self.mirrored(), {1: (2, "a"), 2: (3, "b")})
+
+    def test_mirror_applies_the_lower_offsets_of_a_recreated_topic(self):
+        settings = self.create_mirror()
+        self.connect(settings)
+        self.deliver([event(commit, "u", 1, n=commit, big="old") for commit in (5, 5, 6, 7)])
+        self.daemon.define(self.name, self.plugin, settings, "enabled = false", topics='topic = "other"')
+        self.daemon.command("topic", "delete", "test/data", "--yes")
+        self.daemon.command("topic", "create", "test/data")
+        self.daemon.produce([event(1, "c", 2, n=1, big="new"), event(2, "u", 1, n=2, big="new")])
+        self.connect(settings)
+        self.wait(lambda: self.mirrored() == {1: (2, "new"), 2: (1, "new")}, "the new topic's events")
+
+    def test_mirror_is_incomplete_from_a_rejected_event_until_a_snapshot(self):
+        self.connect(self.create_mirror())
+        self.deliver([event(1, "c", 1, n="many", big="a"), event(2, "c", 2, n=1, big="b")])
+        self.restart_daemon()
+        self.wait(self.conditions, "the condition")
+        self.assertIn("sluice connector snapshot capture public.items", self.conditions()["mirror.incomplete"]["hint"])
+        self.deliver([event(3, "c", 3, n="more", big="c"), event(4, "t"), event(5, "r", 1, n=5, big="a")])
+        self.assertEqual((self.mirrored(), self.conditions()), ({1: (5, "a")}, {}))
+        self.restart_daemon()
+        self.deliver([event(6, "d", 1)])
+        self.assertEqual((self.mirrored(), self.conditions()), ({}, {}))
+
+    def test_mirror_reports_an_ignored_truncate_until_it_is_acknowledged(self):
+        settings = self.create_mirror() | {"apply_truncates": False}
+        self.connect(settings)
+        self.deliver([event(1, "t"), event(2, "c", 1, n=1, big="a")])
+        self.assertEqual(self.conditions(), {})
+        self.deliver([event(3, "t")])
+        self.restart_daemon()
+        self.wait(self.conditions, "the condition")
+        time = re.search(r'acknowledge_gaps_before = "(.*)"', self.conditions()["mirror.incomplete"]["hint"])[1]
+        self.connect(settings | {"acknowledge_gaps_before": time})
+        self.daemon.produce([event(4, "c", 2, n=2, big="b")])
+        self.wait(lambda: len(self.mirrored()) == 2, "the next event")
+        self.assertEqual(self.conditions(), {})
+
+    def test_mirror_reports_a_failover_a_split_event_and_a_dropped_table(self):
+        self.connect(self.create_mirror())
+        self.deliver([event(10, "c", 1, n=1, big="lost"), event(9, "c", 2, {"fork": 8}, n=2, big="new")])
+        self.assertIn("failover", str(self.conditions()["mirror.incomplete"]))
+        self.assertEqual(self.mirrored()[2], (2, "new"))
+        self.deliver([event(11, "t"), {"key": '{"id": 1}', "payload": '{"op": "c", "af', "headers": headers(**{"sluice.part": "0 2"})},
+                      marker(12, "gone")])
+        self.assertEqual(self.conditions().keys(), {"mirror.incomplete", "mirror.dropped"})
