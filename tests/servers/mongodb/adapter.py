@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """mongodb_sink against MongoDB, checked with PyMongo."""
 import json
+from datetime import datetime
 
 import pymongo
 from bson import Decimal128, Int64
 
 from tests.servers.mirror_source import check_mirror
+from tests.servers.tracked_mirror import Conditions
 from tests.support import catalogue, server
 from tests.support.catalogue import CACHE, PASSWORD, ndjson, run, timed
 
@@ -34,15 +36,15 @@ class Server(server.Server):
             client["$external"].command("createUser", "CN=sluice", roles=[{"role": "root", "db": "admin"}], writeConcern={"j": True})
 
 
-class Sink(catalogue.SinkCase):
+class Sink(Conditions, catalogue.SinkCase):
     plugin, bulk_client, bench_rows, duplicates = "mongodb_sink", "`mongoimport`", 100_000, False
 
     def create(self):
         self.db = self.enterContext(self.server.client())[self.name]
-        return {"uri": self.server.uri, "user": "sluice", "password": PASSWORD, "database": self.name, "collection": "t"}
+        return {"url": self.server.uri, "username": "sluice", "password": PASSWORD, "database": self.name, "collection": "t"}
 
     def with_tls(self, settings, ca):
-        return settings | {"uri": self.server.uri + "?authMechanism=MONGODB-X509", "user": "", "password": "",
+        return settings | {"url": self.server.uri + "?authMechanism=MONGODB-X509", "username": "", "password": "",
                            "tls": {"ca_file": ca, "cert_file": self.server.tls.client_cert_and_key}}
 
     def read(self):
@@ -63,7 +65,7 @@ class Sink(catalogue.SinkCase):
         self.gtest("mongodb_sink_server_test", SLUICE_TEST_CONFIG=json.dumps(self.with_tls(self.create(), self.server.tls.ca) | {"payload_field": "body"}))
 
     def test_commits_only_after_the_journal_is_flushed(self):
-        self.connect(self.create() | {"uri": self.server.uri + "?socketTimeoutMS=2000"})
+        self.connect(self.create() | {"timeout": "2s"})
         rows = [{"id": n, "text": "a"} for n in range(2)]
         self.deliver([self.record(rows[0])])
         admin, retries = self.db.client.admin, self.status()["retries"]
@@ -117,17 +119,66 @@ class Sink(catalogue.SinkCase):
     def test_missing_login_or_privilege_moves_nothing(self):
         settings = self.create()
         self.send([{"id": 1, "text": "a"}])
-        self.connect(settings | {"user": None, "password": None})
+        self.connect(settings | {"username": None, "password": None})
         self.wait_for_error("requires authentication")
         self.db.command("createUser", "reader", pwd=PASSWORD, roles=["read"])
-        self.connect(settings | {"user": "reader", "uri": self.server.uri + self.name})
+        self.connect(settings | {"username": "reader", "url": self.server.uri + self.name})
         self.wait_for_error("not authorized")
         self.assertEqual(self.progress(), 0)
         self.db.command("grantRolesToUser", "reader", roles=["readWrite"])
         self.expect([{"id": 1, "text": "a"}])
 
+    def deliver_rows(self, *rows):
+        self.deliver([{"payload": json.dumps(row)} for row in rows])
+
+    def test_old_key_names_and_a_separate_encrypted_key(self):
+        key = self.server.directory / "encrypted.key"
+        run("openssl", "pkey", "-in", self.server.tls.client_key, "-aes256", "-passout", "pass:phrase", "-out", key)
+        settings = self.with_tls(self.create(), self.server.tls.ca)
+        self.connect(settings | {"tls": settings["tls"] | {"cert_file": self.server.tls.client_cert, "key_file": str(key), "key_password": "phrase"}})
+        self.deliver_rows({"n": 1})
+        self.connect({"uri": self.server.uri, "user": "sluice", "password": PASSWORD, "database": self.name, "collection": "t"})
+        self.daemon.produce([{"payload": "{}"}])
+        self.wait(lambda: len(self.read()) == 2, "the second document")
+
+    def test_dates(self):
+        self.connect(self.create() | {"date_fields": ["at", "items.shipped"]})
+        at = datetime(2025, 3, 1, 10, 0, 0, 117000)
+        spellings = ["2025-03-01T10:00:00.117Z", "2025-03-01T11:00:00.117999+01:00", "2025-03-01T10:00:00.117+0000", "2025-03-01 08:00:00.117-02",
+                     "2025-03-01 10:00:00.117", 1740823200117, {"$numberLong": "1740823200117"}]
+        self.deliver_rows(*({"at": value, "any": [{"$date": value}], "items": [{"shipped": value}, {"shipped": None}]} for value in spellings))
+        self.assertEqual(list(self.db.t.find({}, {"_id": False})),
+                         [{"at": at, "any": [at], "items": [{"shipped": at}, {"shipped": None}]}] * len(spellings))
+        self.db.t.delete_many({})
+        bad = [{"at": "soon"}, {"at": "2025-02-30"}, {"at": 1.5}, {"at": True}, {"at": {}}, {"other": {"$date": "soon"}}]
+        self.deliver_rows(*bad, {"at": ["0001-01-01", "1969-12-31T23:59:59.999Z", "9999-12-31"], "text": "2025-03-01"})
+        self.assertEqual(list(self.db.t.find({}, {"_id": False})),
+                         [{"at": [datetime(1, 1, 1), datetime(1969, 12, 31, 23, 59, 59, 999000), datetime(9999, 12, 31)], "text": "2025-03-01"}])
+        self.assertEqual(self.dead_lettered(), len(bad))
+
+    def test_a_time_series_gets_dates_and_no_repeats(self):
+        settings = self.create()
+        self.db.create_collection("t", timeseries={"timeField": "at"})
+        self.connect(settings)
+        self.deliver_rows({"at": "2025-03-01T10:00:00Z"}, {"n": 1}, {"at": {"$date": "2025-03-01T10:00:00Z"}}, {"at": None}, {"at": 1740823200000})
+        self.assertEqual(([row["at"] for row in self.read()], self.dead_lettered()), ([datetime(2025, 3, 1, 10)] * 3, 2))
+        self.assertIn("is a time series collection", self.doctor(settings | {"mode": "upsert"}))
+
+    def test_an_unwritable_collection_obeys_the_retry_limit(self):
+        settings = self.create() | {"username": "writer", "url": self.server.uri + self.name}
+        self.db.create_collection("view", viewOn="a", pipeline=[])
+        self.db.command("createRole", "some", roles=[], privileges=[{"resource": {"db": self.name, "collection": name}, "actions": ["insert", "update"]}
+                                                                    for name in ("a", "z", "view")])
+        self.db.command("createUser", "writer", pwd=PASSWORD, roles=["some"])
+        self.connect(settings | {"collection": "{field.app}"}, 'failure.transient = { policy = 2, then = "dead_letter" }')
+        apps = ["z", "forbidden", "a", "z", "view", "a", "system.users", "$cmd", "", "z"]
+        self.deliver_rows(*({"app": app, "n": n} for n, app in enumerate(apps)))
+        self.assertEqual([[row["n"] for row in self.db[name].find()] for name in "az"], [[2, 5], [0, 3, 9]])
+        self.assertEqual(self.dead_lettered(), 5)
+        self.assertIn(f"not authorized to write to {self.name}.t", self.doctor(settings))
+
     def test_mirrors_postgres(self):
-        settings = self.create() | {"collection": None}
+        settings = self.create() | {"collection": None, "date_fields": ["at"]}
         self.db["items"].insert_one({"stale": True})
         postgres = check_mirror(self, settings, lambda table, columns: [[row.get(name) for name in columns] for row in self.db[table].find()])
         # Each of these is interrupted after its delete has taken effect.
@@ -137,6 +188,7 @@ class Sink(catalogue.SinkCase):
             self.fail_write_concern("delete", {"times": 1})
             postgres.sql("postgres", change)
             self.wait(lambda: self.progress() >= end, "the retry")
+        self.assertEqual(self.db["items"].find_one(50)["at"], datetime(2044, 2, 3, 1, 2, 3, 500000))
         self.assertIn("injected", self.daemon.latest_log())
         self.assertEqual(self.db["items"].find_one(50)["big"], "5" * 3000)
         self.assertEqual((self.db.notes.count_documents({"body": "twin"}), self.dead_lettered()), (1, 0))

@@ -31,33 +31,45 @@ void append_operation(const BulkHandle& bulk, Action action, const Document& doc
   if (!try_append(bulk.get(), action, document, &error)) throw ConnectorError("mongodb.server", error.message);
 }
 
-void BulkWriter::add(const std::string& collection, Action action, Document document) {
-  if (collection != collection_) {
-    flush();
-    collection_ = collection;
-  }
-  operations_.push_back({action, std::move(document), record_});
+// After a rejection, the later operations of other collections are repeated. A time series would store them twice.
+void BulkWriter::add(const Collection& collection, Action action, Document document) {
+  if ((collection.is_time_series || is_time_series_) && !operations_.contains(collection.name)) flush();
+  is_time_series_ = collection.is_time_series;
+  operations_[collection.name].push_back({action, std::move(document), record_});
 }
 
-void BulkWriter::flush() {
-  const std::vector<Operation> operations = std::exchange(operations_, {});
+std::optional<BulkWriter::Failure> BulkWriter::send(const std::string& collection, std::span<const Operation> operations) {
   // Each change between inserts and updates starts another command, which waits for the journal.
   bool try_inserts =
       std::ranges::none_of(operations, [](const Operation& o) { return o.action == Action::kReplace || o.action == Action::kMerge; });
   for (std::span<const Operation> rest = operations; !rest.empty(); try_inserts = false) {
-    const BulkHandle bulk = client_.new_bulk(collection_);
+    const BulkHandle bulk = client_.new_bulk(collection);
     for (const Operation& o : rest)
       append_operation(bulk, o.action == Action::kInsert && !try_inserts ? Action::kReplace : o.action, o.document);
     const auto rejection = client_.execute(bulk);
     if (!rejection) break;
-    if (rejection->index >= rest.size()) throw ConnectorError("mongodb.server", rejection->text);
+    if (rejection->index >= rest.size() || (rejection->blames_collection && !several_collections_)) {
+      throw ConnectorError("mongodb.server", rejection->text);
+    }
     rest = rest.subspan(rejection->index);
     if (try_inserts && rejection->duplicate_key) continue;  // probably a replay
-    record_ = rest.front().record;
-    result_.deliver_until(record_);
-    reject_record(rejection->text);
+    return Failure{rest.front().record, *rejection};
   }
+  return std::nullopt;
+}
+
+void BulkWriter::flush() {
+  std::optional<Failure> first;
+  for (const auto& [collection, operations] : std::exchange(operations_, {})) {
+    const auto end = std::ranges::find_if(operations, [&](const Operation& o) { return first && o.record >= first->record; });
+    if (auto failure = send(collection, {operations.begin(), end})) first = std::move(failure);
+  }
+  if (first) record_ = first->record;
   result_.deliver_until(record_);
+  if (!first) return;
+  if (!first->rejection.blames_collection) reject_record(first->rejection.text);
+  throw TransientError("mongodb.server", first->rejection.text,
+                       {.hint = "Grant the privilege, or set failure.transient to give up on this collection's records."});
 }
 
 }  // namespace sluice::mongodb_sink

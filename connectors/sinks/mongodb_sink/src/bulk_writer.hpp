@@ -2,12 +2,15 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include <sluice/sink.hpp>
 
-#include "client.hpp"
+#include "collections.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -20,14 +23,16 @@ enum class Action : std::uint8_t {
   kDeleteAll,
 };
 
-// Sends the operations of one batch as ordered bulk writes, and reports the durable records.
+// Sends the operations of one batch as an ordered bulk write per collection, and reports the durable records.
 class BulkWriter {
  public:
-  BulkWriter(Client& client, WriteResult& result) : client_(client), result_(result) {}
+  // With `several_collections`, a collection that refuses writes fails only its own records.
+  BulkWriter(Client& client, WriteResult& result, bool several_collections)
+      : client_(client), result_(result), several_collections_(several_collections) {}
 
   // The following operations belong to the record at this index.
   void begin_record(std::uint32_t index) { record_ = index; }
-  void add(const std::string& collection, Action action, Document document);
+  void add(const Collection& collection, Action action, Document document);
   // Delivers the records before the current one. If the server rejects one, delivers those before it and throws RecordError.
   void flush();
 
@@ -37,12 +42,19 @@ class BulkWriter {
     Document document;
     std::uint32_t record;
   };
+  struct Failure {
+    std::uint32_t record;
+    Rejection rejection;
+  };
+
+  [[nodiscard]] std::optional<Failure> send(const std::string& collection, std::span<const Operation> operations);
 
   Client& client_;
   WriteResult& result_;
+  bool several_collections_;
   std::uint32_t record_ = 0;
-  std::string collection_;
-  std::vector<Operation> operations_;
+  std::map<std::string, std::vector<Operation>> operations_;
+  bool is_time_series_ = false;  // operations_ then has one collection
 };
 
 void append_operation(const BulkHandle& bulk, Action action, const Document& document);

@@ -3,16 +3,20 @@
 
 #include <fmt/format.h>
 #include <strings.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
+#include <fstream>
 #include <mutex>
+#include <sstream>
 
 namespace sluice::mongodb_sink {
 namespace {
 
 constexpr std::chrono::milliseconds kCancelCheck(50);
-constexpr std::int32_t kSocketTimeoutMs = 60'000;
+constexpr std::int64_t kUnauthorized = 13;
 constexpr std::int64_t kDuplicateKey = 11000;
 // Write errors that a document causes. Others, such as a primary stepping down, arrive in the same list.
 // clang-format off
@@ -30,15 +34,15 @@ constexpr auto kDocumentErrors = std::to_array<std::int64_t>({
 // Files and the daemon's own credentials must not be reachable through the URI.
 void check_uri_options(const mongoc_uri_t* uri) {
   for (const char* option : {MONGOC_URI_TLSCAFILE, MONGOC_URI_TLSCERTIFICATEKEYFILE}) {
-    if (mongoc_uri_has_option(uri, option)) throw ConfigError("/uri", "`uri` may not name files", "Use tls.ca_file and tls.cert_file.");
+    if (mongoc_uri_has_option(uri, option)) throw ConfigError("/url", "`url` may not name files", "Use tls.ca_file and tls.cert_file.");
   }
   for (const auto* host = mongoc_uri_get_hosts(uri); host != nullptr; host = host->next) {
-    if (host->family == AF_UNIX) throw ConfigError("/uri", "Unix sockets are not supported");
+    if (host->family == AF_UNIX) throw ConfigError("/url", "Unix sockets are not supported");
   }
   const char* mechanism = mongoc_uri_get_auth_mechanism(uri);
   const auto is_mechanism = [&](const char* name) { return ::strcasecmp(mechanism, name) == 0; };
   if (mechanism != nullptr && std::ranges::none_of(std::array{"SCRAM-SHA-1", "SCRAM-SHA-256", "MONGODB-X509", "PLAIN"}, is_mechanism)) {
-    throw ConfigError("/uri", "the supported values of authMechanism are SCRAM-SHA-256, SCRAM-SHA-1, MONGODB-X509 and PLAIN");
+    throw ConfigError("/url", "the supported values of authMechanism are SCRAM-SHA-256, SCRAM-SHA-1, MONGODB-X509 and PLAIN");
   }
 }
 
@@ -46,12 +50,28 @@ using WriteConcern = std::unique_ptr<mongoc_write_concern_t, Destroy<mongoc_writ
 
 void default_to_durable_writes(mongoc_uri_t* uri) {
   const WriteConcern concern(mongoc_write_concern_copy(mongoc_uri_get_write_concern(uri)));
-  if (!mongoc_write_concern_is_acknowledged(concern.get())) throw ConfigError("/uri", "w=0 would hide failed writes");
+  if (!mongoc_write_concern_is_acknowledged(concern.get())) throw ConfigError("/url", "w=0 would hide failed writes");
   if (mongoc_write_concern_get_w(concern.get()) == MONGOC_WRITE_CONCERN_W_DEFAULT) {
     mongoc_write_concern_set_w(concern.get(), MONGOC_WRITE_CONCERN_W_MAJORITY);
   }
   if (!mongoc_write_concern_journal_is_set(concern.get())) mongoc_write_concern_set_journal(concern.get(), true);
   mongoc_uri_set_write_concern(uri, concern.get());
+}
+
+// The driver reads the certificate and the key from one file.
+std::FILE* join_identity(const Tls& tls) {
+  std::ostringstream joined;
+  for (const std::string& path : {tls.cert_file, tls.key_file}) {
+    const std::ifstream file(path);
+    if (!(joined << file.rdbuf() << '\n')) throw ConnectorError("mongodb.connection", fmt::format("cannot read {}, or it is empty", path));
+  }
+  const std::string pem = joined.str();
+  const int fd = ::memfd_create("mongodb-identity", MFD_CLOEXEC);
+  if (fd >= 0 && ::write(fd, pem.data(), pem.size()) == std::ssize(pem)) {
+    if (std::FILE* const file = ::fdopen(fd, "r")) return file;
+  }
+  if (fd >= 0) ::close(fd);
+  throw ConnectorError("mongodb.connection", "cannot create a memory file for tls.cert_file and tls.key_file");
 }
 
 }  // namespace
@@ -64,7 +84,7 @@ Uri make_uri(const Settings& settings) {
   });
   Uri uri(mongoc_uri_new(std::string(settings.uri.reveal()).c_str()));
   if (!uri) {
-    throw ConfigError("/uri", "`uri` is not a valid MongoDB connection string",
+    throw ConfigError("/url", "`url` is not a valid MongoDB connection string",
                       "Use mongodb://USER:PASSWORD@HOST:PORT/?OPTIONS, and percent-encode special characters.");
   }
   check_uri_options(uri.get());
@@ -75,14 +95,23 @@ Uri make_uri(const Settings& settings) {
   if (tls.enabled || !tls.ca_file.empty() || !tls.cert_file.empty()) mongoc_uri_set_option_as_bool(uri.get(), MONGOC_URI_TLS, true);
   if (!tls.ca_file.empty()) mongoc_uri_set_option_as_utf8(uri.get(), MONGOC_URI_TLSCAFILE, tls.ca_file.c_str());
   if (!tls.cert_file.empty()) mongoc_uri_set_option_as_utf8(uri.get(), MONGOC_URI_TLSCERTIFICATEKEYFILE, tls.cert_file.c_str());
+  if (!tls.key_password.empty()) {
+    mongoc_uri_set_option_as_utf8(uri.get(), MONGOC_URI_TLSCERTIFICATEKEYFILEPASSWORD, std::string(tls.key_password.reveal()).c_str());
+  }
   if (!mongoc_uri_has_option(uri.get(), MONGOC_URI_SOCKETTIMEOUTMS)) {
-    mongoc_uri_set_option_as_int32(uri.get(), MONGOC_URI_SOCKETTIMEOUTMS, kSocketTimeoutMs);
+    mongoc_uri_set_option_as_int32(uri.get(), MONGOC_URI_SOCKETTIMEOUTMS, static_cast<std::int32_t>(settings.timeout.count()));
   }
   return uri;
 }
 
 Client::Client(const Settings& settings, const Context& context) : context_(context), database_(settings.database) {
-  client_.reset(mongoc_client_new_from_uri_with_error(make_uri(settings).get(), &error_));
+  const Uri uri = make_uri(settings);
+  if (!settings.tls.key_file.empty()) {
+    identity_.reset(join_identity(settings.tls));
+    const std::string path = fmt::format("/proc/self/fd/{}", ::fileno(identity_.get()));
+    mongoc_uri_set_option_as_utf8(uri.get(), MONGOC_URI_TLSCERTIFICATEKEYFILE, path.c_str());
+  }
+  client_.reset(mongoc_client_new_from_uri_with_error(uri.get(), &error_));
   if (!client_) throw_error();
   mongoc_client_set_error_api(client_.get(), MONGOC_ERROR_API_VERSION_2);
 }
@@ -154,6 +183,9 @@ std::optional<Rejection> Client::execute(const BulkHandle& bulk) {
   if (succeeded) return std::nullopt;
   if (const auto unmet = reply_.child("writeConcernErrors.0")) {
     throw ConnectorError("mongodb.server", "the write concern was not met: " + unmet->text("errmsg"));
+  }
+  if (error_.domain == MONGOC_ERROR_SERVER && error_.code == kUnauthorized) {
+    return Rejection{.text = fmt::format("{} (error {})", std::string(error_.message), error_.code), .blames_collection = true};
   }
   const std::int64_t code = reply_.integer("writeErrors.0.code").value_or(0);
   if (std::ranges::count(kDocumentErrors, code) == 0) throw_error();

@@ -3,6 +3,7 @@
 
 #include <mongoc/mongoc.h>
 
+#include <cstdio>
 #include <functional>
 #include <future>
 #include <memory>
@@ -29,6 +30,7 @@ struct Rejection {
   std::size_t index = 0;
   bool duplicate_key = false;
   std::string text;
+  bool blames_collection = false;  // instead of the document: the user may not write to it
 };
 
 // The driver cannot interrupt a request, so each one runs on another thread while the caller watches for cancellation. The destructor waits
@@ -52,6 +54,7 @@ class Client {
 
   const Context& context_;
   const std::string database_;
+  std::unique_ptr<std::FILE, int (*)(std::FILE*)> identity_{nullptr, std::fclose};  // the client certificate and key, in memory
   std::unique_ptr<mongoc_client_t, Destroy<mongoc_client_destroy>> client_;
   bool replicated_ = false;
   Document request_;

@@ -11,6 +11,8 @@
 #include <sluice/outcome.hpp>
 #include <sluice/utf8.hpp>
 
+#include "date.hpp"
+
 namespace sluice::mongodb_sink {
 namespace {
 
@@ -78,10 +80,26 @@ void reject_record(std::string reason) {
   throw RecordError("mongodb.record", std::move(reason));
 }
 
-void Document::add(std::string_view name, JsonValue value) {
+DatePaths DatePaths::below(std::string_view name) const {
+  DatePaths child;
+  for (const std::string_view path : paths_) {
+    if (path == name) {
+      child.is_date_ = true;
+    } else if (path.starts_with(name) && path[name.size()] == '.') {
+      child.paths_.push_back(path.substr(name.size() + 1));
+    }
+  }
+  return child;
+}
+
+void Document::add(std::string_view name, JsonValue value, const DatePaths& dates) {
   if (name.find('\0') != name.npos) reject_record("a field name contains a NUL character");
   const JsonKind kind = value.kind();
-  if (kind == JsonKind::kString) {
+  if (is_extended_date(value) || (dates.is_date() && kind != JsonKind::kNull && kind != JsonKind::kArray)) {
+    const auto date = date_of(value);
+    if (!date) reject_record(fmt::format("the field \"{}\" is not a date: use ISO 8601 text or an integer of Unix milliseconds", name));
+    bson_append_date_time(bson_, data_of(name), length_of(name), *date);
+  } else if (kind == JsonKind::kString) {
     bson_append_utf8(bson_, data_of(name), length_of(name), data_of(value.text()), length_of(value.text()));
   } else if (kind == JsonKind::kNumber) {
     add_number(bson_, name, value);
@@ -90,12 +108,12 @@ void Document::add(std::string_view name, JsonValue value) {
   } else if (kind == JsonKind::kObject) {
     check_names(value);
     Document object;
-    for (const JsonValue member : value) object.add(member.key(), member);
+    for (const JsonValue member : value) object.add(member.key(), member, dates.below(member.key()));
     add(name, object);
   } else if (kind == JsonKind::kArray) {
     Document array;
     std::size_t index = 0;
-    for (const JsonValue item : value) array.add(std::to_string(index++), item);
+    for (const JsonValue item : value) array.add(std::to_string(index++), item, dates);
     bson_append_array(bson_, data_of(name), length_of(name), array.get());
   } else {
     bson_append_null(bson_, data_of(name), length_of(name));
@@ -152,7 +170,7 @@ Document id_of(std::span<const JsonValue> key) {
   return single("_id", fields);
 }
 
-Document with_fields(Document id, std::span<const JsonValue> fields) {
+Document with_fields(Document id, std::span<const JsonValue> fields, const DatePaths& dates) {
   check_names(fields);
   const auto own_id = std::ranges::find(fields, std::string_view("_id"), &JsonValue::key);
   if (own_id != fields.end() && !bson_equal(single("_id", *own_id).get(), id.get())) {
@@ -160,7 +178,7 @@ Document with_fields(Document id, std::span<const JsonValue> fields) {
   }
   for (const JsonValue field : fields) {
     if (field.key().starts_with('$')) reject_record(fmt::format("the top-level field \"{}\" starts with $", field.key()));
-    if (field.key() != "_id") id.add(field.key(), field);
+    if (field.key() != "_id") id.add(field.key(), field, dates.below(field.key()));
   }
   return id;
 }

@@ -8,10 +8,26 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <sluice/json_document.hpp>
 
 namespace sluice::mongodb_sink {
+
+// The fields at or below one value that are stored as dates. It views the paths that it was made from.
+class DatePaths {
+ public:
+  DatePaths() = default;
+  explicit DatePaths(const std::vector<std::string>& paths) : paths_(paths.begin(), paths.end()) {}
+
+  // A dot in a path matches a level of nesting, or a dot in a name.
+  [[nodiscard]] DatePaths below(std::string_view name) const;
+  [[nodiscard]] bool is_date() const { return is_date_; }
+
+ private:
+  std::vector<std::string_view> paths_;
+  bool is_date_ = false;
+};
 
 // Owns a BSON document. The `add` functions append a field, and throw RecordError if BSON cannot represent it.
 class Document {
@@ -28,8 +44,8 @@ class Document {
   [[nodiscard]] bson_t* get() const { return bson_; }
   [[nodiscard]] Document copy() const { return Document(bson_copy(bson_)); }
 
-  // Plain JSON: names such as "$date" have no meaning.
-  void add(std::string_view name, JsonValue value);
+  // Plain JSON, except for {"$date": …}. `dates` applies to the value, and to each element of an array.
+  void add(std::string_view name, JsonValue value, const DatePaths& dates = {});
   // A string, or binary data if the bytes are not UTF-8.
   void add(std::string_view name, std::string_view bytes);
   void add(std::string_view name, const Document& child);
@@ -56,7 +72,7 @@ template <typename T>
 // {_id: value} for one key field, {_id: {name: value, …}} for several.
 [[nodiscard]] Document id_of(std::span<const JsonValue> key);
 // Appends top-level fields to a document that has only its `_id`.
-[[nodiscard]] Document with_fields(Document id, std::span<const JsonValue> fields);
+[[nodiscard]] Document with_fields(Document id, std::span<const JsonValue> fields, const DatePaths& dates);
 // A filter that never reads the `_id` as an operator.
 [[nodiscard]] Document same_id(const Document& document);
 

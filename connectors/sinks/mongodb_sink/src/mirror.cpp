@@ -11,23 +11,27 @@ namespace sluice::mongodb_sink {
 namespace {
 
 // Names and values are literals. An array turns a missing field into null: older documents lack the columns that were added since.
-Document same_fields(std::span<const JsonValue> fields) {
+Document same_fields(std::span<const JsonValue> fields, const DatePaths& dates) {
   if (fields.empty()) reject_record("the event has no column that identifies the old row");
   Document stored;
   Document wanted;
   for (std::size_t i = 0; i < fields.size(); ++i) {
     stored.add(std::to_string(i), single("$getField", single("$literal", fields[i].key())));
-    wanted.add(std::to_string(i), single("$literal", fields[i]));
+    Document literal;
+    literal.add("$literal", fields[i], dates.below(fields[i].key()));
+    wanted.add(std::to_string(i), literal);
   }
   return single("$expr", Document(BCON_NEW("$eq", "[", BCON_ARRAY(stored.get()), BCON_ARRAY(wanted.get()), "]")));
 }
 
 }  // namespace
 
-Mirror::Mirror(const Settings& settings, std::string_view connector, const Batch& batch, Client& client, BulkWriter& writer)
+Mirror::Mirror(const Settings& settings, std::string_view connector, const Batch& batch, Client& client, Collections& collections,
+               BulkWriter& writer)
     : settings_(settings),
       batch_(batch),
       client_(client),
+      collections_(collections),
       writer_(writer),
       checkpoint_id_(single("_id", fmt::format("{}:{}/{}:{}", connector, batch.stream(), batch.topic(), batch.partition()))) {
   if (auto stored = client_.find_one(settings_.checkpoint_collection, checkpoint_id_)) {
@@ -44,46 +48,43 @@ void Mirror::apply(const Record& record) {
   applied_before_ = applied_;
   const ChangeEvent* const event = reader_.read(record, &applied_);
   if (event == nullptr) return;
-  select_collection(*event);
+  select_collection(record, *event);
   if (event->operation == ChangeOperation::kTruncate) {
-    if (settings_.apply_truncates) writer_.add(collection_, Action::kDeleteAll, {});
+    if (settings_.apply_truncates) writer_.add(*collection_, Action::kDeleteAll, {});
   } else if (event->operation == ChangeOperation::kInsert) {
-    writer_.add(collection_, Action::kInsert, with_fields(single("_id", event_id(record, *event)), event->values));
+    writer_.add(*collection_, Action::kInsert, with_fields(single("_id", event_id(record, *event)), event->values, dates_));
   } else if (event->match_whole_row) {
     change_keyless_row(record, *event);
   } else if (event->operation == ChangeOperation::kDelete) {
-    writer_.add(collection_, Action::kDelete, id_of(event->match));
+    writer_.add(*collection_, Action::kDelete, id_of(event->match));
   } else if (event->changes_key) {
     change_key(record, *event);
   } else {
     const Action whole = event->expect_new ? Action::kInsert : Action::kReplace;
-    writer_.add(collection_, event->operation == ChangeOperation::kUpdate ? Action::kMerge : whole,
-                with_fields(id_of(event->match), event->values));
+    writer_.add(*collection_, event->operation == ChangeOperation::kUpdate ? Action::kMerge : whole,
+                with_fields(id_of(event->match), event->values, dates_));
   }
 }
 
-void Mirror::select_collection(const ChangeEvent& event) {
-  collection_ = settings_.collection;
-  if (!collection_.empty()) return;
-  if (!event.schema.empty() && event.schema != "public") collection_.append(event.schema).push_back('.');
-  collection_ += event.table;
-  if (event.table.empty() || !settings_.is_target_name(collection_))
-    reject_record(fmt::format("\"{}\" cannot be a target collection", collection_));
+void Mirror::select_collection(const Record& record, const ChangeEvent& event) {
+  std::string table(event.table);
+  if (!table.empty() && !event.schema.empty() && event.schema != "public") table = fmt::format("{}.{}", event.schema, event.table);
+  collection_ = &collections_.find(client_, collections_.name_for(batch_, record, table));
+  dates_ = DatePaths(collection_->date_fields);
 }
 
 // The source position stays the same when the source repeats an event at another offset.
 std::string Mirror::event_id(const Record& record, const ChangeEvent& event) const {
-  const std::string_view generation = header_or_empty(record, cdc::kGenerationHeader);
-  const JsonValue source = event.envelope["source"];
-  if (generation.empty() || !source["commit_lsn"].exists() || !source["index"].exists()) return dedup_key(batch_, record);
-  return fmt::format("{}:{}.{}:{}:{}", generation, event.schema, event.table, source["commit_lsn"].text(), source["index"].text());
+  if (!event.position) return dedup_key(batch_, record);
+  return fmt::format("{}:{}.{}:{}:{}", event.position->generation, event.schema, event.table, event.position->commit,
+                     event.position->index);
 }
 
 void Mirror::change_key(const Record& record, const ChangeEvent& event) {
   JsonDocument key;
   std::vector<JsonValue> key_fields;
   for (const JsonValue field : key.parse(record.key_or_empty())) key_fields.push_back(field);
-  Document moved = with_fields(id_of(key_fields), event.values);
+  Document moved = with_fields(id_of(key_fields), event.values, dates_);
   std::set<std::string_view> unchanged;
   for (const JsonValue name : event.envelope["unchanged"]) unchanged.insert(name.text());
   // During a snapshot the old document may be missing, and the source reads the moved row again.
@@ -95,23 +96,23 @@ void Mirror::change_key(const Record& record, const ChangeEvent& event) {
       if (unchanged.contains(bson_iter_key(&field))) bson_append_iter(moved.get(), nullptr, 0, &field);
     }
   }
-  writer_.add(collection_, Action::kDelete, id_of(event.match));
-  writer_.add(collection_, Action::kReplace, std::move(moved));
+  writer_.add(*collection_, Action::kDelete, id_of(event.match));
+  writer_.add(*collection_, Action::kReplace, std::move(moved));
   if (!unchanged.empty()) finish_pinned_event();
 }
 
 void Mirror::change_keyless_row(const Record& record, const ChangeEvent& event) {
   Document id;
-  id.add_id("_id", pin_old_document(event_id(record, event), same_fields(event.match)));
-  writer_.add(collection_, event.operation == ChangeOperation::kDelete ? Action::kDelete : Action::kMerge,
-              with_fields(std::move(id), event.values));
+  id.add_id("_id", pin_old_document(event_id(record, event), same_fields(event.match, dates_)));
+  writer_.add(*collection_, event.operation == ChangeOperation::kDelete ? Action::kDelete : Action::kMerge,
+              with_fields(std::move(id), event.values, dates_));
   finish_pinned_event();
 }
 
 Document Mirror::pin_old_document(const std::string& event, const Document& filter) {
   writer_.flush();
-  auto old = checkpoint_.text("pinned.event") == event ? checkpoint_.child("pinned.document") : client_.find_one(collection_, filter);
-  if (!old) reject_record(fmt::format("the old row is not in collection \"{}\"", collection_));
+  auto old = checkpoint_.text("pinned.event") == event ? checkpoint_.child("pinned.document") : client_.find_one(collection_->name, filter);
+  if (!old) reject_record(fmt::format("the old row is not in collection \"{}\"", collection_->name));
   Document pinned = single("event", event);
   pinned.add("document", *old);
   save_checkpoint(applied_before_, pinned);

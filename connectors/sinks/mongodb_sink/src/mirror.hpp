@@ -17,12 +17,13 @@ namespace sluice::mongodb_sink {
 // stores the event's source position, and no event up to there is applied again.
 class Mirror {
  public:
-  Mirror(const Settings& settings, std::string_view connector, const Batch& batch, Client& client, BulkWriter& writer);
+  Mirror(const Settings& settings, std::string_view connector, const Batch& batch, Client& client, Collections& collections,
+         BulkWriter& writer);
 
   void apply(const Record& record);
 
  private:
-  void select_collection(const ChangeEvent& event);
+  void select_collection(const Record& record, const ChangeEvent& event);
   [[nodiscard]] std::string event_id(const Record& record, const ChangeEvent& event) const;
   void change_key(const Record& record, const ChangeEvent& event);
   void change_keyless_row(const Record& record, const ChangeEvent& event);
@@ -33,9 +34,11 @@ class Mirror {
   const Settings& settings_;
   const Batch& batch_;
   Client& client_;
+  Collections& collections_;
   BulkWriter& writer_;
   ChangeEventReader reader_{"mongodb.record"};
-  std::string collection_;
+  const Collection* collection_ = nullptr;
+  DatePaths dates_;
   Document checkpoint_id_;
   Document checkpoint_;  // as at the start of the batch
   AppliedChanges applied_;

@@ -8,12 +8,7 @@
 namespace sluice::mongodb_sink {
 
 void MongodbSink::open() {
-  check_connectivity(context_, settings_.connect.policy(), [this] {
-    // Unlike ping, this fails without a login. It needs no particular privilege.
-    Document probe(BCON_NEW("listCollections", BCON_INT32(1), "nameOnly", BCON_BOOL(true), "authorizedCollections", BCON_BOOL(true)));
-    probe.add("filter", single("name", settings_.checkpoint_collection));
-    client_.emplace(settings_, context_).command(std::move(probe));
-  });
+  check_connectivity(context_, settings_.connect.policy(), [this] { collections_.check(client_.emplace(settings_, context_)); });
 }
 
 void MongodbSink::write(const Batch& batch, WriteResult& result) {
@@ -23,17 +18,20 @@ void MongodbSink::write(const Batch& batch, WriteResult& result) {
     write_records(batch, result);
   } catch (const ConnectorError&) {
     client_.reset();  // the driver would ignore a failed server for five seconds
+    collections_.clear();
     throw;
   }
 }
 
 void MongodbSink::write_records(const Batch& batch, WriteResult& result) {
-  BulkWriter writer(*client_, result);
+  BulkWriter writer(*client_, result, collections_.depends_on_record());
+  // The collection may have been created again as another kind.
+  if (after_rejection_) collections_.clear();
   // The records after a rejected one are encoded again. Chunks that double keep that work linear if many are bad.
   constexpr std::uint32_t kFirstChunk = 128;
   const bool start_small = std::exchange(after_rejection_, true);
   std::optional<Mirror> mirror;
-  if (settings_.mode == Mode::kCdc) mirror.emplace(settings_, context_.connector_key(), batch, *client_, writer);
+  if (settings_.mode == Mode::kCdc) mirror.emplace(settings_, context_.connector_key(), batch, *client_, collections_, writer);
   try {
     for (std::uint32_t i = 0; i < batch.size(); ++i) {
       if (mirror) {
@@ -44,8 +42,9 @@ void MongodbSink::write_records(const Batch& batch, WriteResult& result) {
       writer.begin_record(i + 1);
       if (start_small && i >= kFirstChunk && std::has_single_bit(i)) writer.flush();
     }
-  } catch (const RecordError&) {
-    writer.flush();  // the SDK blames the first record that is not delivered
+  } catch (const OutcomeError& error) {
+    // The SDK blames the first record that is not delivered.
+    if (error.outcome().scope == OutcomeScope::kRecord) writer.flush();
     throw;
   }
   writer.flush();
@@ -67,10 +66,10 @@ Document MongodbSink::document_id(const Batch& batch, const Record& record, Json
 
 void MongodbSink::add_record(const Batch& batch, const Record& record, BulkWriter& writer) {
   const std::string_view topic = batch.origin_of(record).topic;
-  const std::string collection(settings_.collection.empty() ? topic : settings_.collection);
   if (settings_.collection.empty() && !settings_.is_target_name(topic)) {
-    throw ConfigError("/collection", "topic " + collection + " cannot be a collection name", "Set `collection`.");
+    throw ConfigError("/collection", "topic " + std::string(topic) + " cannot be a collection name", "Set `collection`.");
   }
+  const Collection& collection = collections_.find(*client_, collections_.name_for(batch, record, topic));
   const Action action = settings_.mode == Mode::kInsert ? Action::kInsert : Action::kReplace;
   if (record.is_tombstone()) {
     if (settings_.mode == Mode::kInsert) reject_record("a tombstone cannot be inserted");
@@ -80,7 +79,7 @@ void MongodbSink::add_record(const Batch& batch, const Record& record, BulkWrite
     if (object.kind() != JsonKind::kObject) reject_record("the payload is not a JSON object");
     fields_.clear();
     for (const JsonValue field : object) fields_.push_back(field);
-    writer.add(collection, action, with_fields(document_id(batch, record, object["_id"]), fields_));
+    writer.add(collection, action, with_fields(document_id(batch, record, object["_id"]), fields_, DatePaths(collection.date_fields)));
   } else {
     Document document = document_id(batch, record, {});
     document.add(settings_.payload_field, record.payload_or_empty());

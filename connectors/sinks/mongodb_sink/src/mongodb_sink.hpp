@@ -32,6 +32,7 @@ class MongodbSink final : public Sink {
 
   const Settings settings_;
   Context& context_;
+  Collections collections_{settings_};
   JsonDocument payload_;
   JsonDocument key_;
   std::vector<JsonValue> fields_;

@@ -4,7 +4,9 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <vector>
 
+#include <sluice/name_template.hpp>
 #include <sluice/retry_call.hpp>
 #include <sluice/tls_settings.hpp>
 
@@ -16,9 +18,11 @@ constexpr auto enum_names(Mode /*tag*/) {
 }
 
 struct Tls : TlsSettings {
-  static void bind(Binding<Tls>& b) { bind_tls(b, PrivateKey::kInCertFile); }
-  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): every combination is valid, because a file implies `enabled`
-  void validate() const = delete;
+  static void bind(Binding<Tls>& b) { bind_tls(b, PrivateKey::kEncryptedFile); }
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): cert_file can contain the key
+  void validate() const {
+    if (cert_file.empty() && !key_file.empty()) throw ConfigError("/key_file", "key_file requires cert_file");
+  }
 };
 
 struct Settings {
@@ -29,6 +33,8 @@ struct Settings {
   std::string user;
   Secret password;
   std::string payload_field;
+  std::vector<std::string> date_fields;
+  Duration timeout{};
   bool apply_truncates = true;
   std::string checkpoint_collection;
   Tls tls;
@@ -36,6 +42,7 @@ struct Settings {
 
   static void bind(Binding<Settings>& b);
   void validate() const;
+  [[nodiscard]] NameTemplate collection_template() const { return {"/collection", collection, {.literal_braces = true}}; }
   [[nodiscard]] bool is_target_name(std::string_view name) const;
 };
 

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "collections.hpp"
+
+#include <fmt/format.h>
+
+namespace sluice::mongodb_sink {
+namespace {
+
+constexpr std::size_t kCachedCollectionsMax = 4096;
+
+// The name and type need no privilege; the options need listCollections.
+Document list_collection(Client& client, const std::string& name, bool with_options) {
+  Document request(
+      BCON_NEW("listCollections", BCON_INT32(1), "nameOnly", BCON_BOOL(!with_options), "authorizedCollections", BCON_BOOL(true)));
+  request.add("filter", single("name", name));
+  return client.command(std::move(request));
+}
+
+bool covers(const Document& resource, const std::string& database, const std::string& collection) {
+  const std::string db = resource.text("db");
+  const std::string name = resource.text("collection");
+  return (db.empty() || db == database) && (name.empty() || collection.empty() || name == collection);
+}
+
+// An empty `collection` means any of the database. Without a login there is nothing to check.
+void check_insert_privilege(Client& client, const std::string& database, const std::string& collection) {
+  const Document status = client.command(Document(BCON_NEW("connectionStatus", BCON_INT32(1), "showPrivileges", BCON_BOOL(true))));
+  if (!status.child("authInfo.authenticatedUsers.0")) return;
+  for (int i = 0;; ++i) {
+    const auto privilege = status.child(fmt::format("authInfo.authenticatedUserPrivileges.{}", i).c_str());
+    if (!privilege && i == 0) return;  // a compatible server may not list privileges
+    if (!privilege) break;
+    const auto resource = privilege->child("resource");
+    for (int j = 0; resource && covers(*resource, database, collection); ++j) {
+      const std::string action = privilege->text(fmt::format("actions.{}", j).c_str());
+      if (action == "insert" || action == "update" || action == "anyAction") return;
+      if (action.empty()) break;
+    }
+  }
+  throw ConnectorError("mongodb.server",
+                       fmt::format("the user is not authorized to write to {}.{}", database, collection.empty() ? "*" : collection),
+                       {.hint = "Grant the role readWrite."});
+}
+
+}  // namespace
+
+const std::string& Collections::name_for(const Batch& batch, const Record& record, std::string_view fallback) {
+  if (settings_.collection.empty()) {
+    name_ = fallback;
+  } else {
+    template_.render(batch, record, name_);
+  }
+  if (!settings_.is_target_name(name_)) reject_record(fmt::format("\"{}\" cannot be a target collection", name_.substr(0, 255)));
+  return name_;
+}
+
+const Collection& Collections::find(Client& client, const std::string& name) {
+  if (const auto found = cache_.find(name); found != cache_.end()) return found->second;
+  const std::string type = list_collection(client, name, false).text("cursor.firstBatch.0.type");
+  Collection collection{.name = name, .is_time_series = type == "timeseries", .date_fields = settings_.date_fields};
+  if (type == "view" || (collection.is_time_series && (settings_.mode != Mode::kInsert || !settings_.payload_field.empty()))) {
+    const std::string text =
+        name + (type == "view" ? " is a view" : " is a time series collection, which needs insert mode and JSON payloads");
+    if (depends_on_record()) throw TransientError("mongodb.server", text);
+    throw ConnectorError("mongodb.server", text);
+  }
+  if (collection.is_time_series) {
+    collection.date_fields.push_back(list_collection(client, name, true).text("cursor.firstBatch.0.options.timeseries.timeField"));
+  }
+  if (cache_.size() >= kCachedCollectionsMax) cache_.clear();
+  return cache_.emplace(name, std::move(collection)).first->second;
+}
+
+void Collections::check(Client& client) {
+  // Unlike ping, this fails without a login.
+  (void)list_collection(client, settings_.checkpoint_collection, false);
+  const std::string name = depends_on_record() ? "" : template_.example();
+  check_insert_privilege(client, settings_.database, name);
+  if (!name.empty()) (void)find(client, name);
+}
+
+}  // namespace sluice::mongodb_sink
