@@ -51,9 +51,9 @@ TEST_F(Clickhouse, RetriesTheIdenticalBlockWhenBatchBoundariesChange) {
   EXPECT_EQ(send({"a"}).durable, 1U);
   EXPECT_EQ(send({"b", "c", "c"}, 1).durable, 4U);
   const std::vector<HttpSeen> seen = server_.seen();
-  ASSERT_EQ(seen.size(), 5U);
-  EXPECT_EQ(seen[2].body, seen[3].body);
-  EXPECT_EQ(std::ranges::count(seen[4].body, '\n'), 1);
+  ASSERT_EQ(seen.size(), 6U);
+  EXPECT_EQ(seen[3].body, seen[4].body);
+  EXPECT_EQ(std::ranges::count(seen[5].body, '\n'), 1);
   EXPECT_THAT(server_.sql("SELECT text FROM rows FINAL ORDER BY id"), ElementsAre("a", "b", "c", "c"));
 }
 
@@ -124,7 +124,7 @@ TEST_F(Clickhouse, ConfigurationErrorsAndLateExceptionsBlameNoRecord) {
 TEST(DeduplicationToken, IsReusedOnlyForARetry) {
   const testing::LoopbackServer server([](const HttpSeen& request) {
     if (request.number < 2) return HttpReply{.body = R"({"data":[{"name":"insert_deduplication_token"},{"name":"insert_deduplicate"}]})"};
-    return HttpReply{.status = request.number == 2 ? 503 : 200};
+    return HttpReply{.status = request.number == 3 ? 503 : 200};
   });
   testing::SinkOf<ClickhouseSink> sink;
   ASSERT_FALSE(sink->open(R"({"table": "t", "url": )" + json_string(server.url()) + "}"));
@@ -134,11 +134,11 @@ TEST(DeduplicationToken, IsReusedOnlyForARetry) {
     ASSERT_FALSE(sink->flush());
   }
   const std::vector<HttpSeen> seen = server.seen();
-  ASSERT_EQ(seen.size(), 5U);
-  EXPECT_THAT(seen[2].target,
+  ASSERT_EQ(seen.size(), 6U);
+  EXPECT_THAT(seen[3].target,
               ::testing::AllOf(HasSubstr("&insert_deduplication_token="), ::testing::Not(HasSubstr("insert_deduplicate="))));
-  EXPECT_EQ(seen[2].target, seen[3].target);
-  EXPECT_NE(seen[3].target, seen[4].target);
+  EXPECT_EQ(seen[3].target, seen[4].target);
+  EXPECT_NE(seen[4].target, seen[5].target);
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ TEST_F(Elasticsearch, ItemErrorsInsideA200RejectOnlyTheirRecords) {
                              "{}\n{\"delete\":{\"_id\":\"1\"}}", R"({"n":1,"n":1})", R"({"n":3})"})),
               ElementsAre(1, 2, 4, 5, 6));
   EXPECT_THAT(server_.documents("docs", "n"), ElementsAre("9007199254740993", "2", "3"));
-  EXPECT_EQ(server_.seen().size(), 2U);
+  EXPECT_EQ(server_.seen().size(), 3U);
 }
 
 TEST_F(Elasticsearch, ARetryAfterALostResponseAddsNoDocument) {
@@ -56,7 +56,7 @@ TEST_F(Elasticsearch, A429ItemIsRetriedWithItsSuccessors) {
   open(R"("index": "{key}")");
   const std::vector<TestRecord> records{{"docs-free", "{}"}, {"docs", "{}"}, {"docs-free", "bad"}, {"docs-free", "{}"}};
   server_.call("PUT", "/docs/_settings", R"({"index.blocks.read_only_allow_delete": true})");
-  expect_blocked(send_records(records), "429", 1);
+  expect_record_retried(send_records(records), "429", 1);
   server_.call("PUT", "/docs/_settings", R"({"index.blocks.read_only_allow_delete": null})");
   EXPECT_THAT(rejected(send_records({records.begin() + 1, records.end()}, 1)), ElementsAre(2));
   EXPECT_EQ(server_.documents("docs*").size(), 3U);
@@ -73,13 +73,16 @@ TEST_F(Elasticsearch, AFailedOrIncompleteResponseDeliversNothing) {
 }
 
 TEST_F(Elasticsearch, IndexProblemsWithStatus400BlameNoRecord) {
-  open(R"("index": "docs", "pipeline": "absent")");
-  expect_blocked(send({"{}"}), "absent");
+  EXPECT_THROW(open(R"("index": "docs", "pipeline": "absent")"), OutcomeError);
+  server_.call("PUT", "/_ingest/pipeline/removed", R"({"processors": []})");
+  open(R"("index": "{topic}", "pipeline": "removed")");
+  server_.call("DELETE", "/_ingest/pipeline/removed");
+  expect_blocked(send({"{}"}), "removed");
   server_.call("PUT", "/docs/_alias/reading", R"({"is_write_index": false})");
   open(R"("index": "reading")");
   expect_blocked(send({"{}"}), "no write index");
-  server_.call("POST", "/docs/_close");
   open(R"("index": "docs")");
+  server_.call("POST", "/docs/_close");
   expect_blocked(send({"{}"}), "index_closed_exception");
 }
 
@@ -110,9 +113,10 @@ TEST_F(Elasticsearch, DataStreamsGetATimestampAndIgnoreRepeats) {
     open(R"("index": "logs-{topic}", "mode": "data_stream")");
     EXPECT_THAT(rejected(send({"{ }", R"({"@timestamp":"2024-01-02T03:04:05Z"})", R"({"@timestamp":"soon"})"})), ElementsAre(2));
   }
-  EXPECT_THAT(server_.documents("logs-topic", "@timestamp"), ElementsAre("1700000000000", "2024-01-02T03:04:05Z"));
-  open(R"("index": "logs-topic")");
-  expect_blocked(send({"{}"}), "op_type");
+  EXPECT_THAT(server_.documents("logs-topic", "@timestamp"), ElementsAre("2023-11-14T22:13:20.000Z", "2024-01-02T03:04:05Z"));
+  EXPECT_THROW(open(R"("index": "logs-topic")"), OutcomeError);
+  open(R"("index": "logs-{topic}")");
+  expect_record_retried(send({"{}"}), "op_type");
 }
 
 TEST_F(Elasticsearch, AppliesChangeEvents) {

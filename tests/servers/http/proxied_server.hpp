@@ -130,6 +130,7 @@ class ProxiedSubject : public testing::SinkSubjectOf<T> {
 struct Delivery {
   Offsets rejected{};
   std::string error{};  // of a failure that the daemon would retry
+  OutcomeScope scope = OutcomeScope::kConnector;
   std::uint64_t durable = 0;
 };
 
@@ -152,7 +153,7 @@ class SinkTest : public ::testing::Test {
     const auto note = [&](std::uint64_t at, const Outcome& failure) {
       if (failure.outcome_class == OutcomeClass::kPermanent) return delivery.rejected.push_back(at);
       EXPECT_EQ(failure.outcome_class, OutcomeClass::kTransient) << failure.text;
-      EXPECT_EQ(failure.scope, OutcomeScope::kConnector) << failure.text;
+      delivery.scope = failure.scope;
       delivery.error = failure.text;
     };
     records[0].offset = offset;
@@ -177,10 +178,16 @@ inline Offsets rejected(const Delivery& delivery) {
   return delivery.rejected;
 }
 
-inline void expect_blocked(const Delivery& delivery, const std::string& error, std::uint64_t offset = 0) {
+inline void expect_blocked(const Delivery& delivery, const std::string& error, std::uint64_t offset = 0,
+                           OutcomeScope scope = OutcomeScope::kConnector) {
   EXPECT_THAT(delivery.error, HasSubstr(error));
+  EXPECT_EQ(delivery.scope, scope) << delivery.error;
   EXPECT_THAT(delivery.rejected, IsEmpty());
   EXPECT_EQ(delivery.durable, offset);
+}
+
+inline void expect_record_retried(const Delivery& delivery, const std::string& error, std::uint64_t offset = 0) {
+  expect_blocked(delivery, error, offset, OutcomeScope::kRecord);
 }
 
 }  // namespace sluice::http_test

@@ -53,6 +53,28 @@ TEST(HttpSettingsTest, RejectsSettingsThatWouldLoseDataOrExposeSecrets) {
   EXPECT_EQ(fault<http_source::Settings>(R"("cursor": {"field": "t", "parameter": "s"})", "http://127.0.0.1/?s=1"), "/url");
 }
 
+TEST(HttpSettingsTest, StoresExpandOrRefusePlaceholders) {
+  using Search = elasticsearch_sink::Settings;
+  using Columns = clickhouse_sink::Settings;
+  EXPECT_EQ(fault<Columns>(R"("table": "{topic}_{hour}{literal}")"), "");
+  EXPECT_EQ(fault<Columns>(R"("table": "t", "database": "{topic}")"), "/database");
+  EXPECT_EQ(fault<Columns>(R"("table": "{field.source.table}", "mode": "cdc")"), "");
+  EXPECT_EQ(fault<Columns>(R"("table": "{topic}_{date}", "mode": "cdc")"), "/table");
+  EXPECT_EQ(fault<Columns>(R"("table": "t", "acknowledge_gaps_before": "today")"), "/acknowledge_gaps_before");
+  EXPECT_EQ(fault<Search>(R"("index": "a", "pipeline": "{topic}")"), "/pipeline");
+  EXPECT_EQ(fault<Search>(R"("index": "a", "failover_urls": ["http://u:p@127.0.0.1/"])"), "/failover_urls/0");
+  for (const std::string key : {"database", "bucket"}) EXPECT_EQ(fault<influxdb_sink::Settings>('"' + key + R"(": "{topic}")"), "/" + key);
+}
+
+TEST(HttpSettingsTest, StoresAcceptOldAndNewSpellings) {
+  for (const std::string members :
+       {R"("mode": "index", "gzip": true, "text_field": "m")", R"("mode": "insert", "compression": "gzip", "payload_field": "m")"}) {
+    const auto settings = parse_config<elasticsearch_sink::Settings>(R"({"url": "http://127.0.0.1/", "index": "a", )" + members + "}");
+    EXPECT_TRUE(settings.gzip && settings.text_field == "m" && settings.mode == elasticsearch_sink::Mode::kInsert) << members;
+  }
+  EXPECT_EQ(fault<clickhouse_sink::Settings>(R"("table": "t", "payload_column": "m")"), "");
+}
+
 TEST(HttpSettingsTest, AnApiKeyNeedsNoMonitorPrivilege) {
   const testing::LoopbackServer server([](const HttpSeen&) { return HttpReply{403, "action [cluster:monitor/main] is unauthorized"}; });
   testing::SinkOf<elasticsearch_sink::ElasticsearchSink> sink;

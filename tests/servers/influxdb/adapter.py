@@ -62,5 +62,14 @@ class Sink(catalogue.SinkCase):
                          "".join(f'data id={row["id"]},text="{row["text"]}" {1_700_000_000 * 10**9 + row["id"]}\n' for row in rows))
         return timed(lambda: self.server.influx("-import", "-path", lines))
 
+    def test_paths_reach_nested_fields(self):
+        self.connect(self.create() | {"measurement": "{field.host.role}", "tags": ["host.name"], "integer_fields": ["cpu.ticks"],
+                                      "time_field": "event.at", "compression": "gzip"})
+        nested = {"host": {"name": "web 1", "role": "web"}, "cpu": {"ticks": 2**53 + 1}, "event": {"at": 1700000000123}}
+        self.deliver([{"payload": json.dumps(row)} for row in (nested, nested | {"host.name": "flat"}, nested | {"cpu": {"ticks": 0.5}})])
+        found = self.server.influx("-database", self.name, "-format", "csv", "-execute", 'SELECT "host.name", "cpu.ticks" FROM web')
+        self.assertCountEqual(found.splitlines()[1:], [f"web,1700000000123000000,{name},{2**53 + 1}" for name in ("web 1", "flat")])
+        self.assertEqual(self.dead_lettered(), 1)
+
     def test_plugin(self):
         self.gtest("http_connectors_test", "--gtest_filter=*Influxdb*")

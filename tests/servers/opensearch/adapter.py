@@ -5,6 +5,7 @@ import os
 import shutil
 import sys
 
+from tests.servers.tracked_mirror import TrackedMirrorTests, event
 from tests.support import catalogue, server
 from tests.support.catalogue import WRONG_PASSWORD, ndjson, run, timed
 from tests.support.catalogue_http import Nginx, installed, login, request
@@ -53,7 +54,7 @@ class Server(server.Server):
         self.proxy.stop(how)
 
 
-class Sink(catalogue.SinkCase):
+class Sink(TrackedMirrorTests, catalogue.SinkCase):
     plugin, bulk_client, bench_rows = "elasticsearch_sink", "`curl` to `_bulk`, 5,000 documents each", 200_000
     duplicates = False
     poison = {"payload": '{"id": "not a number"}'}
@@ -63,9 +64,9 @@ class Sink(catalogue.SinkCase):
         request("PUT", f"{self.server.url}/{self.name}", json.dumps(index))
         return {"url": self.server.url, "index": self.name}
 
-    def read(self):
+    def read(self, limit=10_000_000):
         request("POST", f"{self.server.url}/{self.name}/_refresh")
-        found = request("GET", f"{self.server.url}/{self.name}/_search?size=10000000&filter_path=hits.total,hits.hits._source")
+        found = request("GET", f"{self.server.url}/{self.name}/_search?size={limit}&filter_path=hits.total,hits.hits._source")
         return [hit["_source"] for hit in json.loads(found)["hits"].get("hits", [])]
 
     def wrong_credentials(self, settings):
@@ -82,6 +83,67 @@ class Sink(catalogue.SinkCase):
             arguments += ["--next", "-sSf", "--noproxy", "*", "-H", "Content-Type: application/x-ndjson", "--data-binary", f"@{body}",
                           f"{self.server.url}/{self.name}/_bulk?filter_path=errors"]
         return timed(lambda: self.assertNotIn("true", run("curl", *arguments[1:])))
+
+    def create_mirror(self):
+        request("DELETE", f"{self.server.url}/{self.name}?ignore_unavailable=true")
+        request("PUT", f"{self.server.url}/{self.name}", json.dumps({"mappings": {"properties": {"n": {"type": "long"}}}}))
+        return {"url": self.server.url, "index": self.name, "mode": "cdc", "apply_truncates": True}
+
+    def mirrored(self):
+        return {row["id"]: (row["n"], row["big"]) for row in self.read(100)}
+
+    def test_mirror_works_without_its_checkpoint_index(self):
+        request("PUT", f"{self.server.url}/{self.name}-state", json.dumps({"settings": {"index.blocks.write": True}}))
+        self.connect(self.create_mirror() | {"checkpoint_index": f"{self.name}-state"})
+        first = event(1, "c", 1, n=1, big="a")
+        self.deliver([first, event(2, "u", 1, n=2, big="a"), first])
+        self.assertEqual((self.mirrored(), self.conditions().keys()), ({1: (2, "a")}, {"elasticsearch.untracked"}))
+
+    def test_mirror_is_incomplete_after_the_retry_limit(self):
+        request("PUT", f"{self.server.url}/{self.name}-data", json.dumps({"settings": {"index.blocks.write": True}}))
+        self.connect(self.create_mirror() | {"index": self.name + "-{topic}"}, 'failure.transient = { policy = 2, then = "dead_letter" }')
+        self.deliver([event(1, "c", 1, n=1, big="a"), event(2, "c", 2, n=2, big="b")])
+        self.assertIn("gave up on the event at offset 0", str(self.conditions()["mirror.incomplete"]))
+
+    def test_moves_to_another_node_and_back(self):
+        proxy = self.server.proxy
+        (self.server.directory / "second").mkdir()
+        second = Nginx(self.server.directory / "second")
+        self.addCleanup(second.stop)
+        second.locations = proxy.locations
+        second.prepare()
+        self.connect(self.create() | login(f"http://127.0.0.1:{second.port}") | {"failover_urls": [f"http://127.0.0.1:{proxy.port}/"]})
+        rows = [{"id": n, "text": "a"} for n in range(2)]
+        self.deliver([self.record(rows[0])])
+        second.start()
+        proxy.stop()
+        self.addCleanup(proxy.start)
+        self.deliver([self.record(rows[1])])
+        self.expect(rows)
+        self.assertEqual(self.status()["retries"], 0)
+
+    def test_an_unwritable_index_obeys_the_retry_limit(self):
+        url = f"{self.server.url}/{self.name}"
+        for name, block in (("frozen", "write"), ("full", "read_only_allow_delete")):
+            request("PUT", f"{url}-{name}", json.dumps({"settings": {f"index.blocks.{block}": True}}))
+        request("PUT", f"{url}-closed")
+        request("POST", f"{url}-closed/_close")
+        self.connect({"url": self.server.url, "index": self.name + "-{field.app}", "mode": "insert", "compression": "gzip"},
+                     'failure.transient = { policy = 2, then = "dead_letter" }')
+        self.deliver([{"payload": json.dumps({"app": app})} for bad in ("frozen", "full", "closed") for app in (bad, "good")])
+        request("POST", f"{url}-good/_refresh")
+        self.assertEqual((json.loads(request("GET", f"{url}-good/_count"))["count"], self.dead_lettered()), (3, 3))
+        for name, text in (("frozen", "index.blocks.write"), ("closed", "is closed")):
+            self.assertIn(text, self.doctor({"url": self.server.url, "index": f"{self.name}-{name}"}))
+
+    def test_an_added_timestamp_fits_a_strict_date_mapping(self):
+        mapping = {"properties": {"@timestamp": {"type": "date", "format": "strict_date_optional_time"}}}
+        request("PUT", f"{self.server.url}/_index_template/{self.name}",
+                json.dumps({"index_patterns": [self.name], "data_stream": {}, "template": {"mappings": mapping}}))
+        self.connect({"url": self.server.url, "index": self.name, "mode": "data_stream"})
+        self.deliver([{"payload": "{}", "origin_timestamp_us": 1700000000123456}])
+        self.assertEqual(self.read(100), [{"@timestamp": "2023-11-14T22:13:20.123Z"}])
+        self.assertIn("is a data stream", self.doctor({"url": self.server.url, "index": self.name}))
 
     def test_plugin(self):
         self.gtest("http_connectors_test", "--gtest_filter=*Elasticsearch*")

@@ -1,87 +1,124 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "block_writer.hpp"
 
-#include <algorithm>
-#include <exception>
-#include <random>
+#include <utility>
 
 namespace sluice::clickhouse_sink {
+namespace {
 
-BlockWriter::BlockWriter(Table& table, Size max_request) : table_(table), max_request_(max_request), token_prefix_("sluice-") {
-  std::random_device random;
-  for (int word = 0; word < 4; ++word) token_prefix_.append(std::to_string(random())) += '-';
+constexpr std::size_t kFailedBlocksMax = 64;
+
+bool is_retried(const Outcome* failure) {
+  return failure != nullptr && failure->outcome_class != OutcomeClass::kPermanent;
 }
 
-void BlockWriter::write(std::span<const EncodedBatch> batches) {
-  body_.clear();
-  std::optional<Outcome> failure;
-  try {
-    repeat_failed_block();
-    for (const EncodedBatch& encoded : batches) gather(encoded);
-    body_.send(max_request_, [&](std::uint32_t first, std::uint32_t end) { insert(batches, first, end); });
-  } catch (const OutcomeError& error) {
-    failure = error.outcome();
-  } catch (const std::exception& error) {
-    failure = FatalError("plugin.exception", error.what()).outcome();
+}  // namespace
+
+void BlockWriter::write(std::span<const QueuedBatch> batches, bool ordered) {
+  rows_.clear();
+  outcomes_.clear();
+  const Outcome* outage = nullptr;
+  for (const auto& [table, rows] : gather(batches, ordered)) {
+    if (outage != nullptr) {
+      for (const std::size_t row : rows) rows_[row].failure = outage;
+    } else if (const Outcome* failure = write_table(std::string(table), rows); failure && failure->scope == OutcomeScope::kConnector) {
+      outage = failure;
+    }
   }
-  complete_settled(batches);
-  if (!failure) return;
-  for (const EncodedBatch& encoded : batches) encoded.completion.fail_rest(*failure);
+  complete(batches.size(), ordered);
+  if (outage == nullptr) return;
+  for (const QueuedBatch& queued : batches) queued.completion.fail_rest(*outage);
 }
 
-void BlockWriter::repeat_failed_block() {
-  if (!failed_) return;
-  try {
-    table_.insert(failed_->rows, failed_->token);
-  } catch (const RecordError&) {
-    failed_->records.clear();  // the bad row is isolated when the records are submitted again
-  }
-  inserted_.merge(failed_->records);
-  failed_.reset();
-}
-
-void BlockWriter::gather(const EncodedBatch& encoded) {
-  for (const auto& [row, outcome] : encoded.rows.rejected()) body_.reject(body_.size() + row, outcome);
-  for (std::uint32_t row = 0; row < encoded.batch.size(); ++row) {
-    body_.add([&](std::string& out) {
-      if (inserted_.empty() || !inserted_.contains(dedup_key(encoded.batch, encoded.batch[row]))) out += encoded.rows.bytes(row, row + 1);
-    });
-  }
-}
-
-void BlockWriter::insert(std::span<const EncodedBatch> batches, std::uint32_t first, std::uint32_t end) {
-  const std::string token = token_prefix_ + std::to_string(++blocks_);
-  try {
-    table_.insert(body_.bytes(first, end), token);
-  } catch (const ConnectorError&) {
-    failed_ = FailedBlock{.rows = std::string(body_.bytes(first, end)), .token = token};
-    std::uint32_t row = 0;
-    for (const EncodedBatch& encoded : batches) {
-      for (const Record record : encoded.batch) {
-        if (row >= first && row < end && !body_.bytes(row, row + 1).empty()) failed_->records.insert(dedup_key(encoded.batch, record));
-        ++row;
+BlockWriter::RowsByTable BlockWriter::gather(std::span<const QueuedBatch> batches, bool ordered) {
+  RowsByTable tables;
+  const std::vector<std::size_t> partitions = number_partitions(batches);
+  std::vector<bool> blocked(batches.size());
+  for (std::size_t i = 0; i < batches.size(); ++i) {
+    const QueuedBatch& queued = batches[i];
+    auto run = queued.runs.begin();
+    std::vector<std::size_t>* table = nullptr;
+    for (std::uint32_t index = 0; index < queued.rows.size() && !blocked[partitions[i]]; ++index) {
+      if (run != queued.runs.end() && run->first == index) table = &tables[run++->table];
+      Row& row = rows_.emplace_back(Row{&queued, index, partitions[i]});
+      if (const auto rejected = queued.rows.rejected().find(index); rejected != queued.rows.rejected().end()) {
+        row.failure = &rejected->second;
+        blocked[row.partition] = ordered && is_retried(row.failure);
+      } else if (table != nullptr) {
+        table->push_back(rows_.size() - 1);
       }
+    }
+  }
+  return tables;
+}
+
+const Outcome* BlockWriter::write_table(const std::string& table, std::span<const std::size_t> rows) {
+  body_.clear();
+  std::optional<Outcome> failure = failure_of([&] {
+    repeat_failed_block(table);
+    for (const std::size_t number : rows) {
+      const Row& row = rows_[number];
+      body_.add([&](std::string& out) {
+        if (inserted_.empty() || !inserted_.contains(row.key())) out += row.source->rows.bytes(row.index, row.index + 1);
+      });
+    }
+    body_.send(max_request_, [&](std::uint32_t first, std::uint32_t end) { insert(table, rows, first, end); });
+  });
+  for (const auto& [row, outcome] : body_.rejected()) rows_[rows[row]].failure = &outcomes_.emplace_back(outcome);
+  if (!failure) return nullptr;
+  const Outcome* const kept = &outcomes_.emplace_back(*std::move(failure));
+  for (const std::size_t row : rows.subspan(body_.settled())) rows_[row].failure = kept;
+  return kept;
+}
+
+void BlockWriter::repeat_failed_block(const std::string& table) {
+  const auto found = failed_.find(table);
+  if (found == failed_.end()) return;
+  FailedBlock& block = found->second;
+  try {
+    server_.insert(table, block.rows, block.token);
+  } catch (const RecordError&) {
+    block.records.clear();  // the bad row is isolated when the records are submitted again
+  }
+  inserted_.merge(block.records);
+  failed_.erase(found);
+}
+
+void BlockWriter::insert(const std::string& table, std::span<const std::size_t> rows, std::uint32_t first, std::uint32_t end) {
+  const std::string token = server_.new_token();
+  try {
+    server_.insert(table, body_.bytes(first, end), token);
+  } catch (const OutcomeError& error) {
+    if (error.outcome().outcome_class != OutcomeClass::kTransient) throw;
+    // The records of a forgotten block are inserted with a new token.
+    if (failed_.size() >= kFailedBlocksMax) failed_.erase(failed_.begin());
+    FailedBlock& block = failed_[table] = FailedBlock{.rows = std::string(body_.bytes(first, end)), .token = token};
+    for (std::uint32_t row = first; row < end; ++row) {
+      if (!body_.bytes(row, row + 1).empty()) block.records.insert(rows_[rows[row]].key());
     }
     throw;
   }
 }
 
-void BlockWriter::complete_settled(std::span<const EncodedBatch> batches) {
-  std::uint32_t start = 0;
-  auto rejected = body_.rejected().begin();
-  for (const EncodedBatch& encoded : batches) {
-    // The batch is freed with its last completion, so it is read first.
-    const std::uint32_t count = std::min(encoded.batch.size(), body_.settled() - start);
-    for (std::uint32_t i = 0; i < count && !inserted_.empty(); ++i) inserted_.erase(dedup_key(encoded.batch, encoded.batch[i]));
-    std::uint32_t next = 0;
-    for (; rejected != body_.rejected().end() && rejected->first < start + count; ++rejected) {
-      const std::uint32_t index = rejected->first - start;
-      if (index > next) encoded.completion.deliver(next, index - next);
-      encoded.completion.fail(index, rejected->second);
-      next = index + 1;
+// The daemon submits the records after a retried one again. Those that another table has stored are remembered, and then skipped.
+void BlockWriter::complete(std::size_t partitions, bool ordered) {
+  std::vector<bool> blocked(partitions);
+  for (std::size_t next = 0; next < rows_.size();) {
+    const Row& row = rows_[next];
+    if (blocked[row.partition]) {
+      if (row.failure == nullptr) inserted_.insert(row.key());
+      ++next;
+    } else if (row.failure != nullptr) {
+      row.source->completion.fail(row.index, *row.failure);
+      blocked[row.partition] = ordered && is_retried(row.failure);
+      ++next;
+    } else {
+      std::uint32_t count = 0;
+      for (; next < rows_.size() && rows_[next].source == row.source && rows_[next].failure == nullptr; ++next, ++count) {
+        if (!inserted_.empty()) inserted_.erase(rows_[next].key());
+      }
+      row.source->completion.deliver(row.index, count);
     }
-    if (count > next) encoded.completion.deliver(next, count - next);
-    start += count;
   }
 }
 

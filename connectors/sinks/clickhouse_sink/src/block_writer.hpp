@@ -2,53 +2,60 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
+#include <deque>
+#include <map>
 #include <span>
 #include <string>
+#include <string_view>
 #include <unordered_set>
 #include <vector>
 
-#include <sluice/async_sink.hpp>
-
-#include "table.hpp"
+#include "queued_batch.hpp"
+#include "server.hpp"
 
 namespace sluice::clickhouse_sink {
 
-struct EncodedBatch {
-  Batch batch;
-  Completion completion;
-  BulkBody rows{};
-};
-
-// Inserts several batches as one block and completes their records. One thread at a time.
+// Inserts several batches as one block per table and completes their records. One thread at a time.
 //
 // After a failure the daemon submits the records again, in batches with other boundaries. ClickHouse deduplicates only an identical
 // block, so the writer repeats its own copy of the failed one first and then skips those records.
 class BlockWriter {
  public:
-  BlockWriter(Table& table, Size max_request);
+  BlockWriter(Server& server, Size max_request) : server_(server), max_request_(max_request) {}
 
-  void write(std::span<const EncodedBatch> batches);
+  // `ordered`: a retried record holds back the later records of its partition.
+  void write(std::span<const QueuedBatch> batches, bool ordered);
 
  private:
+  struct Row {
+    const QueuedBatch* source;
+    std::uint32_t index;
+    std::size_t partition;
+    const Outcome* failure = nullptr;
+
+    [[nodiscard]] std::string key() const { return dedup_key(source->batch, source->batch[index]); }
+  };
   struct FailedBlock {
     std::string rows;
     std::string token;
     std::unordered_set<std::string> records{};  // deduplication keys
   };
+  using RowsByTable = std::map<std::string_view, std::vector<std::size_t>>;
 
-  void repeat_failed_block();
-  void gather(const EncodedBatch& encoded);
-  void insert(std::span<const EncodedBatch> batches, std::uint32_t first, std::uint32_t end);
-  void complete_settled(std::span<const EncodedBatch> batches);
+  [[nodiscard]] RowsByTable gather(std::span<const QueuedBatch> batches, bool ordered);
+  // Returns the failure of the rows that are not settled, or null.
+  [[nodiscard]] const Outcome* write_table(const std::string& table, std::span<const std::size_t> rows);
+  void repeat_failed_block(const std::string& table);
+  void insert(const std::string& table, std::span<const std::size_t> rows, std::uint32_t first, std::uint32_t end);
+  void complete(std::size_t partitions, bool ordered);
 
-  Table& table_;
+  Server& server_;
   Size max_request_;
-  std::string token_prefix_;  // random, so that a deliberate replay of old offsets is inserted again
-  std::uint64_t blocks_ = 0;
+  std::vector<Row> rows_;
+  std::deque<Outcome> outcomes_;  // those that rows_ points to
   BulkBody body_;
-  std::optional<FailedBlock> failed_;
-  std::unordered_set<std::string> inserted_;  // records of repeated blocks that are not completed yet
+  std::map<std::string, FailedBlock> failed_;
+  std::unordered_set<std::string> inserted_;  // records that are stored but not completed yet
 };
 
 }  // namespace sluice::clickhouse_sink

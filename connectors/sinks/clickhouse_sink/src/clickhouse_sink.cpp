@@ -11,36 +11,79 @@ ClickhouseSink::ClickhouseSink(Config config, Context& context)
     : settings_(std::move(config)),
       context_(context),
       on_cancel_(context.stop(), [this] { stop_.request_stop(); }),
-      payload_(settings_.text_field),
-      table_(settings_, stop_.get_token()),
-      writer_(table_, settings_.max_request_size) {}
+      payload_(settings_.text_field, "payload_column"),
+      server_(settings_, context, stop_.get_token()),
+      catalog_(settings_, server_),
+      writer_server_(settings_, context, stop_.get_token()),
+      writer_(writer_server_, settings_.max_request_size),
+      mirror_(settings_, context, writer_server_) {}
 
 void ClickhouseSink::open() {
-  check_connectivity(context_, settings_.connect.policy(), [this] { table_.prepare(); });
+  check_connectivity(context_, settings_.connect.policy(), [this] {
+    server_.negotiate();
+    catalog_.check_target();
+    if (settings_.mode == Mode::kCdc) Checkpoints(settings_, context_, server_).create_if_missing();
+  });
+  writer_server_.set_dialect(server_.dialect());
   thread_ = std::jthread([this] { run(); });
 }
 
-void ClickhouseSink::encode(const Batch& batch, const Record& record, std::string& out) {
+void ClickhouseSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {
+  for (const Assignment& part : parts) {
+    ordered_ = part.ordering() != Ordering::kNone;
+    if (settings_.mode != Mode::kCdc) continue;
+    try {
+      // An idle table must show its conditions too.
+      const auto log = cdc::TrackedLog::of(context_, part.abi());
+      Checkpoints(settings_, context_, server_).load(log).show_problems(settings_.acknowledge_gaps_before);
+    } catch (const TransientError& error) {
+      throw ConnectorError("clickhouse.table", "cannot read the checkpoint: " + error.outcome().text);
+    }
+  }
+}
+
+void ClickhouseSink::encode_row(QueuedBatch& queued, const Record& record, std::string& out) {
   const JsonValue row = payload_.read(record);
-  if (settings_.id_column.empty()) {
-    payload_.append_to(out);
-  } else if (row[settings_.id_column].exists()) {
+  if (!settings_.id_column.empty() && row[settings_.id_column].exists()) {
     throw RecordError("clickhouse.rejected", "the record already has the field " + settings_.id_column,
                       {.hint = "choose another id_column"});
-  } else {
-    payload_.append_to(out, settings_.id_column, dedup_key(batch, record));
   }
+  catalog_.with_table(queued.batch, record, [&queued, &row](const Table& table) {
+    for (const JsonValue member : row) table.check_value(member);
+    if (queued.runs.empty() || queued.runs.back().table != table.name) queued.runs.push_back({queued.rows.size(), table.name});
+  });
+  payload_.append_to(out, settings_.id_column, settings_.id_column.empty() ? "" : dedup_key(queued.batch, record));
   out += '\n';
 }
 
+void ClickhouseSink::encode(QueuedBatch& queued) {
+  catalog_.begin_batch();
+  bool blocked = false;
+  for (std::uint32_t index = 0; index < queued.batch.size() && !blocked; ++index) {
+    queued.rows.add([&](std::string& out) {
+      try {
+        encode_row(queued, queued.batch[index], out);
+      } catch (const TransientError& error) {
+        queued.rows.reject(index, error.outcome());
+        blocked = ordered_;
+      }
+    });
+  }
+  queued.bytes = queued.rows.bytes(0, queued.rows.size()).size();
+}
+
 void ClickhouseSink::submit(const Batch& batch, Completion completion) {
-  BulkBody rows;
-  for (const Record record : batch) rows.add([&](std::string& out) { encode(batch, record, out); });
+  QueuedBatch queued{batch, std::move(completion)};
+  if (settings_.mode == Mode::kInsert) {
+    encode(queued);
+  } else {
+    for (const Record record : batch) queued.bytes += record.payload_or_empty().size();
+  }
   std::unique_lock lock(mutex_);
   if (!changed_.wait(lock, stop_.get_token(), [this] { return !queue_is_full(); })) throw CancelledError();
-  queued_rows_ += rows.size();
-  queued_bytes_ += rows.bytes(0, rows.size()).size();
-  queue_.push_back({batch, std::move(completion), std::move(rows)});
+  queued_rows_ += batch.size();
+  queued_bytes_ += queued.bytes;
+  queue_.push_back(std::move(queued));
   changed_.notify_all();
 }
 
@@ -51,10 +94,10 @@ void ClickhouseSink::send_gathered() {
 }
 
 void ClickhouseSink::drop_unwanted() {
-  std::erase_if(queue_, [this](const EncodedBatch& encoded) {
+  std::erase_if(queue_, [this](const QueuedBatch& encoded) {
     if (encoded.completion.wanted()) return false;
-    queued_rows_ -= encoded.rows.size();
-    queued_bytes_ -= encoded.rows.bytes(0, encoded.rows.size()).size();
+    queued_rows_ -= encoded.batch.size();
+    queued_bytes_ -= encoded.bytes;
     return true;
   });
 }
@@ -78,12 +121,12 @@ void ClickhouseSink::run() {
     // The remainder of a backlog follows the last full block without waiting for the interval.
     small_insert_due = std::chrono::steady_clock::now() + (block_is_ready() ? Duration{0} : settings_.insert_interval);
     drop_unwanted();
-    const std::vector<EncodedBatch> batches = std::exchange(queue_, {});
+    const std::vector<QueuedBatch> batches = std::exchange(queue_, {});
     queued_rows_ = queued_bytes_ = 0;
     flush_ = false;
     changed_.notify_all();
     lock.unlock();
-    if (!batches.empty()) writer_.write(batches);
+    settings_.mode == Mode::kCdc ? mirror_.write(batches, ordered_) : writer_.write(batches, ordered_);
   }
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <cstddef>
 #include <functional>
@@ -13,8 +14,8 @@
 #include <sluice/plugin.hpp>
 
 #include "block_writer.hpp"
-#include "settings.hpp"
-#include "table.hpp"
+#include "catalog.hpp"
+#include "mirror.hpp"
 
 namespace sluice::clickhouse_sink {
 
@@ -23,19 +24,21 @@ class ClickhouseSink : public AsyncSink {
  public:
   using Config = Settings;
   static constexpr Descriptor kDescriptor{
-      .id = "clickhouse_sink", .summary = "Inserts JSON records into a ClickHouse table", .parallel = true};
+      .id = "clickhouse_sink", .summary = "Inserts JSON records or applies change events in ClickHouse", .parallel = true};
 
   ClickhouseSink(Config config, Context& context);
   ~ClickhouseSink() override { stop_.request_stop(); }
 
   void open() override;
+  void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
   void submit(const Batch& batch, Completion completion) override;
   void send_gathered() override;
   void revoke(std::span<const Assignment> parts) override;
   void close() override;
 
  private:
-  void encode(const Batch& batch, const Record& record, std::string& out);
+  void encode(QueuedBatch& queued);
+  void encode_row(QueuedBatch& queued, const Record& record, std::string& out);
   void run();
   // The caller of these three holds mutex_.
   [[nodiscard]] bool queue_is_full() const { return queued_bytes_ >= settings_.max_request_size.bytes; }
@@ -47,12 +50,18 @@ class ClickhouseSink : public AsyncSink {
   std::stop_source stop_;  // requested by cancel and by close
   std::stop_callback<std::function<void()>> on_cancel_;
   PayloadObject payload_;
-  Table table_;
+  Server server_;
+  Catalog catalog_;
+  std::atomic<bool> ordered_ = true;
+
+  // These belong to thread_.
+  Server writer_server_;
   BlockWriter writer_;
+  Mirror mirror_;
 
   std::mutex mutex_;
   std::condition_variable_any changed_;
-  std::vector<EncodedBatch> queue_;
+  std::vector<QueuedBatch> queue_;
   std::size_t queued_rows_ = 0;
   std::size_t queued_bytes_ = 0;
   bool flush_ = false;

@@ -3,12 +3,15 @@
 
 #include <chrono>
 
+#include "connectors/lib/cdc/topic_tracker.hpp"
+
 namespace sluice::clickhouse_sink {
 
 void Settings::bind(Binding<Settings>& b) {
   b.required<std::string>("url", &Settings::url, {.min = 1, .max = 2048}, "URL of the HTTP interface, usually on port 8123 or 8443.");
   b.optional("database", &Settings::database, "default", {.min = 1, .max = 255}, "Database name.");
-  b.required("table", &Settings::table, {.min = 1, .max = 255}, "Name of an existing table, without quotes or database.");
+  b.required("table", &Settings::table, {.min = 1, .max = 255}, "Name template of an existing table, without quotes or database.");
+  b.optional("mode", &Settings::mode, Mode::kInsert, "Insert each record as a row, or apply it as a change event.");
   b.optional("id_column", &Settings::id_column, "", {.min = 0, .max = 255},
              "String column that receives the record's position in the log, for deduplication.");
   b.optional("ignore_unknown_fields", &Settings::ignore_unknown_fields, false,
@@ -18,12 +21,28 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("insert_interval", &Settings::insert_interval, std::chrono::seconds(1), {Duration{0}, std::chrono::minutes(1)},
              "Minimum time between consecutive smaller inserts.");
   b.optional("settings", &Settings::settings, {}, {.min = 0, .max = 64}, "ClickHouse settings for each INSERT, such as `insert_quorum`.");
-  bind_bulk(b, 8 * kMiB);
+  b.optional("apply_truncates", &Settings::apply_truncates, true,
+             "In `cdc` mode, empty the table on a truncate event. Every snapshot starts with one.");
+  b.optional("checkpoint_table", &Settings::checkpoint_table, "sluice_checkpoints", {.min = 1, .max = 255},
+             "Table that tracks repeated events and incomplete tables in `cdc` mode. The sink creates it if it is missing.");
+  cdc::bind_acknowledged(b, &Settings::acknowledge_gaps_before);
+  b.optional("token", &Settings::token, Secret(), {.min = 0, .max = 16'384}, "Fixed bearer token, instead of a user and password.");
+  bind_bulk_keys(b, 8 * kMiB, "payload_column");
 }
 
 void Settings::validate() const {
-  validate_bulk();
-  if (!id_column.empty() && id_column == text_field) throw ConfigError("/id_column", "id_column and text_field name the same column");
+  validate_bulk("token", token);
+  NameTemplate::refuse("/url", url);
+  NameTemplate::refuse("/database", database);
+  NameTemplate::refuse("/checkpoint_table", checkpoint_table);
+  (void)table_template();
+  cdc::validate_acknowledged(acknowledge_gaps_before);
+  if (mode == Mode::kCdc) {
+    cdc::validate_mirror_target("/table", table);
+    if (!id_column.empty() || !text_field.empty()) throw ConfigError("/mode", "cdc mode allows neither id_column nor payload_column");
+    if (table == checkpoint_table) throw ConfigError("/table", "table and checkpoint_table name the same table");
+  }
+  if (!id_column.empty() && id_column == text_field) throw ConfigError("/id_column", "id_column and payload_column name the same column");
   const auto reserve = [this](const std::string& name) {
     if (settings.contains(name)) throw ConfigError("/settings/" + name, "the sink sets " + name + " itself, so that no row is lost");
   };

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <sluice/http/bulk.hpp>
+#include <sluice/name_template.hpp>
 
 namespace sluice::clickhouse_sink {
 
@@ -20,17 +21,31 @@ inline constexpr auto kFixedSettings = std::to_array<std::pair<const char*, cons
                                                                                            {"input_format_allow_errors_ratio", "0"}});
 inline constexpr const char* kTokenSetting = "insert_deduplication_token";
 
+inline constexpr const char* kVersionColumn = "_version";
+inline constexpr const char* kDeletedColumn = "_deleted";
+
+enum class Mode : std::uint8_t { kInsert, kCdc };
+constexpr auto enum_names(Mode /*tag*/) {
+  return std::to_array<EnumName<Mode>>({{"insert", Mode::kInsert}, {"cdc", Mode::kCdc}});
+}
+
 struct Settings : BulkSettings {
   std::string database{};
   std::string table{};
+  Mode mode = Mode::kInsert;
   std::string id_column{};
   bool ignore_unknown_fields = false;
   std::uint32_t insert_rows = 0;
   Duration insert_interval{};
   std::map<std::string, std::string> settings{};
+  bool apply_truncates = true;
+  std::string checkpoint_table{};
+  std::string acknowledge_gaps_before{};
+  Secret token{};
 
   static void bind(Binding<Settings>& b);
   void validate() const;
+  [[nodiscard]] NameTemplate table_template() const { return {"/table", table, {.literal_braces = true}}; }
 };
 
 }  // namespace sluice::clickhouse_sink

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "bulk_api.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <optional>
+
+#include <sluice/name_template.hpp>
 
 namespace sluice::elasticsearch_sink {
 namespace {
@@ -21,8 +25,16 @@ bool is_document_error(int status, std::string_view type, std::string_view reaso
          std::ranges::none_of(kIndexReasons, [reason](std::string_view start) { return reason.starts_with(start); });
 }
 
-// Returns the rejection of a document, or nothing on success. Throws ConnectorError if the item must be retried.
-std::optional<Outcome> classify_item(JsonValue item) {
+// True if the item failed because of its index, and other indexes may work.
+bool is_index_error(int status, std::string_view type, std::string_view reason) {
+  if (type == "cluster_block_exception") return reason.starts_with("index [");
+  if (reason.starts_with("pipeline with id")) return false;
+  return status == 400 || status == 403 || status == 404 || type == "unavailable_shards_exception";
+}
+
+// Returns the rejection of a document, or nothing on success. If the item must be retried, throws TransientError when other records can
+// succeed, and otherwise ConnectorError.
+std::optional<Outcome> classify_item(JsonValue item, bool has_several_indexes) {
   const JsonValue result = item.begin() == item.end() ? JsonValue() : *item.begin();
   const int status = static_cast<int>(std::clamp<std::int64_t>(result["status"].as_int64().value_or(0), 0, 599));
   const JsonValue error = result["error"];
@@ -32,9 +44,14 @@ std::optional<Outcome> classify_item(JsonValue item) {
   std::string text = "bulk item failed with status " + std::to_string(status) + ": ";
   text.append(type).append(": ").append(error["reason"].text().substr(0, 500));
   if (const auto cause = error["caused_by"]["reason"].text(); !cause.empty()) text.append(": ").append(cause.substr(0, 300));
-  if (!is_document_error(status, type, error["reason"].text()))
-    throw ConnectorError("elasticsearch.unavailable", text, {.http_status = status});
-  return RecordError("elasticsearch.rejected", text, {.http_status = status}).outcome();
+  const std::string_view reason = error["reason"].text();
+  if (is_document_error(status, type, reason)) return RecordError("elasticsearch.rejected", text, {.http_status = status}).outcome();
+  const bool processor_failed = status == 500 && error["header"]["processor_type"].exists();
+  if (processor_failed || (has_several_indexes && is_index_error(status, type, reason))) {
+    throw TransientError("elasticsearch.unavailable", text,
+                         {.hint = "fix the index or pipeline, or set failure.transient to give up on its records", .http_status = status});
+  }
+  throw ConnectorError("elasticsearch.unavailable", text, {.http_status = status});
 }
 
 }  // namespace
@@ -47,12 +64,9 @@ void append_action(std::string_view action, std::string_view index, std::string_
   out += "}}\n";
 }
 
-BulkApi::BulkApi(const Settings& settings, const Context& context)
-    : settings_(settings),
-      service_(settings, context.stop(), 16 * kMiB),
-      bulk_url_(settings.endpoint("/_bulk?filter_path=items.*.status,items.*.error")) {
-  service_.authorize("ApiKey", settings.api_key);
-  if (!settings.pipeline.empty()) append_query_parameter(bulk_url_, "pipeline", settings.pipeline);
+BulkApi::BulkApi(const Settings& settings, Cluster& cluster)
+    : settings_(settings), cluster_(cluster), has_several_indexes_(!NameTemplate("/index", settings.index).is_constant()) {
+  if (!settings.pipeline.empty()) append_query_parameter(bulk_target_, "pipeline", settings.pipeline);
 }
 
 JsonValue BulkApi::parse(const HttpResult& response) {
@@ -65,10 +79,35 @@ JsonValue BulkApi::parse(const HttpResult& response) {
 }
 
 void BulkApi::probe() {
-  const HttpResult& response = service_.send({.url = settings_.endpoint("/")});
+  const HttpResult& response = cluster_.send("GET", "/");
   // The user is authenticated, but lacks the monitor privilege, which writing does not need.
   if (response.status == 403 && response.body.find("cluster:monitor/main") != std::string::npos) return;
   if (!parse(response)["version"].exists()) throw_http_error(response, "give the server's base URL, without an index");
+}
+
+void BulkApi::check_target(const std::string& index) {
+  const auto refuse = [](const std::string& text, const char* hint) {
+    throw ConnectorError("elasticsearch.unavailable", text, {.hint = hint});
+  };
+  if (!settings_.pipeline.empty() && settings_.pipeline != "_none" &&
+      cluster_.send("GET", "/_ingest/pipeline/" + url_encode(settings_.pipeline)).status == 404) {
+    refuse("the pipeline " + settings_.pipeline + " does not exist", "create it, or correct `pipeline`");
+  }
+  if (index.empty()) return;
+  const HttpResult& response = cluster_.send("GET", '/' + url_encode(index) + "/_settings?flat_settings=true");
+  if (response.status != 200 || response.body_cut) return;
+  for (const JsonValue found : parse(response)) {
+    if (found.key().starts_with(fmt::format(".ds-{}-", index)) && settings_.mode != Mode::kDataStream) {
+      refuse(index + " is a data stream, which accepts only the op_type create", R"(set mode = "data_stream")");
+    }
+    // An alias or a data stream can have older indexes that are blocked on purpose.
+    if (found.key() != index) continue;
+    const auto is_set = [&](const char* name) { return found["settings"][name].text() == "true"; };
+    if (is_set("index.verified_before_close")) refuse(fmt::format("the index {} is closed", index), "open it");
+    for (const char* block : {"index.blocks.write", "index.blocks.read_only", "index.blocks.read_only_allow_delete"}) {
+      if (is_set(block)) refuse(fmt::format("the index {} is blocked by {}", index, block), "remove the block");
+    }
+  }
 }
 
 void BulkApi::send(BulkBody& body) {
@@ -76,7 +115,7 @@ void BulkApi::send(BulkBody& body) {
 }
 
 void BulkApi::send_rows(BulkBody& body, std::uint32_t first, std::uint32_t end) {
-  const HttpResult& response = post_bulk(service_, bulk_url_, "application/x-ndjson", body.bytes(first, end), settings_.gzip);
+  const HttpResult& response = cluster_.post(bulk_target_, "application/x-ndjson", body.bytes(first, end));
   // The server parses the documents of update items before it executes any item.
   const bool unparsable = response.status == 400 && response.body.find("[UpdateRequest]") != std::string::npos;
   if (response.status == 413 || unparsable || (response.status == 200 && response.body_cut)) {
@@ -93,28 +132,27 @@ void BulkApi::send_rows(BulkBody& body, std::uint32_t first, std::uint32_t end) 
   auto item = items.begin();
   for (std::uint32_t row = first; row < end; body.settle_until(++row)) {
     if (body.bytes(row, row + 1).empty()) continue;
-    if (const auto rejection = classify_item(*item)) body.reject(row, *rejection);
+    if (const auto rejection = classify_item(*item, has_several_indexes_)) body.reject(row, *rejection);
     ++item;
   }
 }
 
 // Unlike _delete_by_query, each step fits in the request timeout, and nothing keeps running on the server after a failure.
-void BulkApi::truncate(const std::string& index) {
-  const std::string url = settings_.endpoint('/' + url_encode(index));
+bool BulkApi::truncate(const std::string& index) {
   const auto on_all_shards = [&](const char* path) {
-    const HttpResult& response = service_.send({.method = "POST", .url = url + path});
+    const HttpResult& response = cluster_.send("POST", '/' + url_encode(index) + path);
     if (response.status == 404 && response.body.find("index_not_found_exception") != std::string::npos) return JsonValue();
+    if (has_several_indexes_ && (response.status == 400 || response.status == 403)) {
+      throw TransientError("elasticsearch.unavailable", "cannot truncate " + index + ": " + response.body.substr(0, 500));
+    }
     const JsonValue root = parse(response);
     if (root["_shards"]["failed"].as_int64() != 0) throw_http_error(response, "check the health of the index");
     return root;
   };
   while (on_all_shards("/_refresh").exists()) {
     const JsonValue hits = on_all_shards("/_search?size=5000&_source=false&allow_partial_search_results=false")["hits"]["hits"];
-    if (hits.begin() == hits.end()) return;
-    if (!settings_.apply_truncates) {
-      throw RecordError("elasticsearch.rejected", "the table was truncated or snapshotted again, but the index " + index + " has documents",
-                        {.hint = "set apply_truncates if the index holds only this table; do not retry this dead letter"});
-    }
+    if (hits.begin() == hits.end()) break;
+    if (!settings_.apply_truncates) return false;
     BulkBody deletes;
     for (const JsonValue hit : hits) {
       if (hit["_routing"].exists())
@@ -124,6 +162,7 @@ void BulkApi::truncate(const std::string& index) {
     send(deletes);
     if (!deletes.rejected().empty()) throw ConnectorError("elasticsearch.unavailable", deletes.rejected().begin()->second.text);
   }
+  return true;
 }
 
 }  // namespace sluice::elasticsearch_sink

@@ -7,7 +7,7 @@
 
 #include <sluice/http/bulk.hpp>
 
-#include "settings.hpp"
+#include "cluster.hpp"
 
 namespace sluice::elasticsearch_sink {
 
@@ -17,13 +17,16 @@ void append_action(std::string_view action, std::string_view index, std::string_
 // The requests that the sink makes, and the classification of their errors.
 class BulkApi {
  public:
-  BulkApi(const Settings& settings, const Context& context);
+  BulkApi(const Settings& settings, Cluster& cluster);
 
   void probe();
+  // Throws ConnectorError if the pipeline is missing, or if `index` is closed, blocked or of the wrong kind. An empty name is not checked.
+  // A request that the user may not make checks nothing.
+  void check_target(const std::string& index);
   // Sends the unsettled rows, each of which is one bulk item or empty. Throws at the first item that must be retried.
   void send(BulkBody& body);
-  // Deletes all documents. Without apply_truncates, throws RecordError if there are any.
-  void truncate(const std::string& index);
+  // Deletes all documents. Without apply_truncates, returns false if there are any.
+  [[nodiscard]] bool truncate(const std::string& index);
 
  private:
   void send_rows(BulkBody& body, std::uint32_t first, std::uint32_t end);
@@ -31,8 +34,9 @@ class BulkApi {
   JsonValue parse(const HttpResult& response);
 
   const Settings& settings_;
-  HttpService service_;
-  std::string bulk_url_;
+  Cluster& cluster_;
+  bool has_several_indexes_;
+  std::string bulk_target_ = "/_bulk?filter_path=items.*.status,items.*.error";
   JsonDocument response_;
 };
 

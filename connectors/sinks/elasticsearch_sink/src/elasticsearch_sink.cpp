@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include <sluice/time/rfc3339.hpp>
 #include <sluice/utf8.hpp>
 
 namespace sluice::elasticsearch_sink {
@@ -22,10 +23,29 @@ void append_object(const std::vector<JsonValue>& members, std::string& out) {
   out += '}';
 }
 
-void render_index(NameTemplate& pattern, const Batch& batch, const Record& record, std::string& index) {
-  pattern.render(batch, record, index);
+void lower_ascii(std::string& index) {
   for (char& c : index) {
     if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  }
+}
+
+void render_index(NameTemplate& pattern, const Batch& batch, const Record& record, std::string& index) {
+  pattern.render(batch, record, index);
+  lower_ascii(index);
+}
+
+// With milliseconds, as the default date mapping stores it.
+std::string timestamp_text(std::int64_t time_us) {
+  const std::string text = us_to_rfc3339(time_us);
+  return text.substr(0, text.size() - 4) + 'Z';
+}
+
+std::string source_table_of(const Record& record, cdc::TopicTracker& tracker) {
+  ChangeEventReader reader("elasticsearch.rejected", KeyChanges::kDeleteAndInsert);
+  try {
+    return tracker.table_of(record, reader.read(record));
+  } catch (const RecordError&) {
+    return tracker.table_of(record, nullptr);
   }
 }
 
@@ -42,13 +62,20 @@ void claim_index(std::map<std::string, std::string>& owners, const std::string& 
 ElasticsearchSink::ElasticsearchSink(Config config, Context& context)
     : settings_(std::move(config)),
       context_(context),
-      api_(settings_, context),
+      cluster_(settings_, context),
+      api_(settings_, cluster_),
+      checkpoints_(settings_, context, cluster_),
       index_template_("/index", settings_.index),
       id_template_("/id", settings_.id),
-      payload_(settings_.text_field) {}
+      payload_(settings_.text_field, "payload_field") {}
 
 void ElasticsearchSink::open() {
-  check_connectivity(context_, settings_.connect.policy(), [this] { api_.probe(); });
+  std::string index = index_template_.is_constant() ? index_template_.example() : "";
+  lower_ascii(index);
+  check_connectivity(context_, settings_.connect.policy(), [&] {
+    api_.probe();
+    api_.check_target(index);
+  });
 }
 
 // After a restart, an idle table sends no event that would claim its index. The topics show the conflict regardless.
@@ -64,17 +91,60 @@ void ElasticsearchSink::assign(std::span<const Assignment> parts, std::span<std:
     render_index(index_template_, Batch(batch), Record(empty), index);
     claim_index(topic_of_index, index, std::string("topic ").append(part.stream()).append("/").append(part.topic()));
   }
+  for (const Assignment& part : parts) checkpoints_.load(cdc::TrackedLog::of(context_, part.abi()));
 }
 
 void ElasticsearchSink::write(const Batch& batch, WriteResult& result) {
   body_.write(result, [&] {
-    for (const Record record : batch) {
-      body_.add([&](std::string& out) {
-        settings_.mode == Mode::kCdc ? encode_change(batch, record, out) : encode_document(batch, record, out);
-      });
-    }
+    if (settings_.mode == Mode::kCdc) return write_changes(batch);
+    for (const Record record : batch) body_.add([&](std::string& out) { encode_document(batch, record, out); });
     api_.send(body_);
   });
+}
+
+void ElasticsearchSink::write_changes(const Batch& batch) {
+  cdc::TopicTracker& tracker = checkpoints_.find(cdc::TrackedLog::of(context_, batch.abi()));
+  reported_ = 0;
+  try {
+    for (const Record record : batch) body_.add([&](std::string& out) { encode_change(batch, record, tracker, out); });
+    send_changes(batch, tracker);
+  } catch (const TransientError&) {
+    const Record record = batch[body_.settled()];
+    tracker.expect_retry(record, source_table_of(record, tracker));
+    checkpoints_.save(tracker);
+    throw;
+  }
+}
+
+void ElasticsearchSink::send_changes(const Batch& batch, cdc::TopicTracker& tracker) {
+  const auto report_rejections = [&] {
+    for (const auto& [row, outcome] : body_.rejected()) {
+      if (row < reported_ || row >= body_.settled() || batch[row].is_redriven()) continue;
+      tracker.mark_incomplete(source_table_of(batch[row], tracker), "an event was rejected: " + outcome.text);
+    }
+    reported_ = body_.settled();
+    checkpoints_.save(tracker);
+  };
+  checkpoints_.save(tracker);
+  try {
+    api_.send(body_);
+  } catch (const OutcomeError&) {
+    report_rejections();
+    throw;
+  }
+  report_rejections();
+}
+
+void ElasticsearchSink::truncate(const Batch& batch, const Record& record, const std::string& table, cdc::TopicTracker& tracker) {
+  if (record.is_redriven()) throw RecordError("elasticsearch.rejected", "a retried truncate event would delete newer documents");
+  // In a replay, the index has the documents that followed the event.
+  if (!settings_.apply_truncates && record.offset() < tracker.emptied_until(table)) return;
+  send_changes(batch, tracker);
+  if (!api_.truncate(index_)) {
+    throw RecordError("elasticsearch.rejected", "the table was truncated or snapshotted again, but the index " + index_ + " has documents",
+                      {.hint = "set apply_truncates if the index holds only this table; do not retry this dead letter"});
+  }
+  tracker.mark_emptied(table, record.offset());
 }
 
 void ElasticsearchSink::select_index(const Batch& batch, const Record& record) {
@@ -107,7 +177,7 @@ void ElasticsearchSink::encode_document(const Batch& batch, const Record& record
     out += '}';
   } else if (settings_.mode == Mode::kDataStream) {
     begin_item("create", out);
-    payload_.append_to(out, document["@timestamp"].exists() ? "" : "@timestamp", std::to_string(record.event_time_us() / 1000));
+    payload_.append_to(out, document["@timestamp"].exists() ? "" : "@timestamp", timestamp_text(record.event_time_us()));
   } else {
     begin_item("index", out);
     payload_.append_to(out);
@@ -115,16 +185,13 @@ void ElasticsearchSink::encode_document(const Batch& batch, const Record& record
   out += '\n';
 }
 
-void ElasticsearchSink::encode_change(const Batch& batch, const Record& record, std::string& out) {
+void ElasticsearchSink::encode_change(const Batch& batch, const Record& record, cdc::TopicTracker& tracker, std::string& out) {
   const ChangeEvent* event = changes_.read(record);
-  if (event == nullptr) return;
+  if (!tracker.admit(record, event) || event == nullptr) return;
   select_index(batch, record);
+  if (index_ == settings_.checkpoint_index) throw RecordError("record.invalid_name", index_ + " is the checkpoint_index");
   claim_index(table_of_index_, index_, std::string("table ").append(event->schema).append(".").append(event->table));
-  if (event->operation == ChangeOperation::kTruncate) {
-    if (record.is_redriven()) throw RecordError("elasticsearch.rejected", "a retried truncate event would delete newer documents");
-    api_.send(body_);
-    return api_.truncate(index_);
-  }
+  if (event->operation == ChangeOperation::kTruncate) return truncate(batch, record, tracker.table_of(record, event), tracker);
   if (event->match_whole_row)
     throw RecordError("elasticsearch.rejected", "the change event has no key", {.hint = "give the table a primary key"});
   id_ = event->match.size() == 1 ? event->match[0].text() : "";
@@ -132,10 +199,10 @@ void ElasticsearchSink::encode_change(const Batch& batch, const Record& record, 
   if (event->operation == ChangeOperation::kDelete) return begin_item("delete", out);
   const bool merge = event->operation == ChangeOperation::kUpdate;
   if (merge && event->expect_new) {
-    context_.set_condition({.code = "elasticsearch.incomplete_document",
-                            .subject = index_,
-                            .text = "document " + id_ + " in " + index_ + " lacks TOAST columns after a change of its primary key",
-                            .hint = "set REPLICA IDENTITY FULL on the table, then update the row"});
+    tracker.mark_incomplete(
+        tracker.table_of(record, event),
+        "document " + id_ + " in " + index_ + " lacks TOAST columns after a change of its primary key. REPLICA IDENTITY FULL prevents that",
+        "elasticsearch.incomplete_document");
   }
   begin_item(merge ? "update" : "index", out);
   if (merge) out += kMergePrefix;

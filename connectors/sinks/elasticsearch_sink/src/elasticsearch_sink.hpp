@@ -11,7 +11,7 @@
 #include <sluice/plugin.hpp>
 
 #include "bulk_api.hpp"
-#include "settings.hpp"
+#include "checkpoints.hpp"
 
 namespace sluice::elasticsearch_sink {
 
@@ -33,20 +33,27 @@ class ElasticsearchSink : public Sink {
 
  private:
   void encode_document(const Batch& batch, const Record& record, std::string& out);
-  void encode_change(const Batch& batch, const Record& record, std::string& out);
+  void write_changes(const Batch& batch);
+  // Sends the rows so far, and marks the tables of the rejected ones as incomplete.
+  void send_changes(const Batch& batch, cdc::TopicTracker& tracker);
+  void encode_change(const Batch& batch, const Record& record, cdc::TopicTracker& tracker, std::string& out);
+  void truncate(const Batch& batch, const Record& record, const std::string& table, cdc::TopicTracker& tracker);
   void select_index(const Batch& batch, const Record& record);
   void begin_item(std::string_view action, std::string& out) const;
 
   Settings settings_;
   Context& context_;
+  Cluster cluster_;
   BulkApi api_;
+  Checkpoints checkpoints_;
   NameTemplate index_template_;
   NameTemplate id_template_;
   PayloadObject payload_;
   ChangeEventReader changes_{"elasticsearch.rejected", KeyChanges::kDeleteAndInsert};
   std::map<std::string, std::string> table_of_index_;
   BulkBody body_;
-  std::string index_;  // of the record being encoded
+  std::uint32_t reported_ = 0;  // the rejections of the rows below it are in the tracker
+  std::string index_;           // of the record being encoded
   std::string id_;
 };
 

@@ -5,24 +5,29 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <sluice/http/bulk.hpp>
 
 namespace sluice::elasticsearch_sink {
 
-enum class Mode : std::uint8_t { kIndex, kUpsert, kDataStream, kCdc };
+enum class Mode : std::uint8_t { kInsert, kUpsert, kDataStream, kCdc };
 constexpr auto enum_names(Mode) {
   return std::to_array<EnumName<Mode>>(
-      {{"index", Mode::kIndex}, {"upsert", Mode::kUpsert}, {"data_stream", Mode::kDataStream}, {"cdc", Mode::kCdc}});
+      {{"insert", Mode::kInsert}, {"upsert", Mode::kUpsert}, {"data_stream", Mode::kDataStream}, {"cdc", Mode::kCdc}});
 }
 
 struct Settings : BulkSettings {
+  std::vector<std::string> failover_urls{};
   std::string index{};
-  Mode mode = Mode::kIndex;
+  Mode mode = Mode::kInsert;
   std::string id{};
   std::string pipeline{};
   bool apply_truncates = false;
+  std::string checkpoint_index{};
+  std::string acknowledge_gaps_before{};
   Secret api_key{};
+  Secret token{};
 
   static void bind(Binding<Settings>& b);
   void validate() const;

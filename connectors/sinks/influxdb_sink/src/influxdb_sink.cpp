@@ -30,6 +30,21 @@ bool is_point_error(const HttpResult& response) {
   return response.status == 413 || response.status == 422 || (response.status == 400 && std::ranges::any_of(kPhrases, mentions));
 }
 
+// The value at a dotted path. It is missing if the path is the name of a top-level member, which takes precedence.
+JsonValue nested_member(JsonValue value, std::string_view path) {
+  if (path.find('.') == std::string_view::npos || value[path].exists()) return {};
+  for (auto dot = path.find('.'); dot != std::string_view::npos; dot = path.find('.')) {
+    value = value[path.substr(0, dot)];
+    path.remove_prefix(dot + 1);
+  }
+  return value[path];
+}
+
+std::string_view tag_value(const std::string& tag, JsonValue value) {
+  if (value.kind() != JsonKind::kArray && value.kind() != JsonKind::kObject) return value.text();
+  throw RecordError("influxdb.rejected", "the tag " + tag + " is an array or an object");
+}
+
 }  // namespace
 
 InfluxdbSink::InfluxdbSink(Config config, Context& context)
@@ -38,7 +53,7 @@ InfluxdbSink::InfluxdbSink(Config config, Context& context)
       service_(settings_, context.stop()),
       write_url_(write_url_of(settings_)),
       measurement_template_("/measurement", settings_.measurement),
-      payload_(settings_.text_field),
+      payload_(settings_.text_field, "payload_field"),
       integer_fields_(settings_.integer_fields.begin(), settings_.integer_fields.end()) {
   service_.authorize("Token", settings_.token);
   for (const std::string& tag : settings_.tags) tags_.try_emplace(tag);
@@ -78,12 +93,18 @@ void InfluxdbSink::split_members(JsonValue object) {
     if (member.is_null() || (!settings_.time_field.empty() && member.key() == settings_.time_field)) continue;
     if (const auto tag = tags_.find(member.key()); tag == tags_.end()) {
       fields_ += fields_.empty() ? ' ' : ',';
-      append_field(member, integer_fields_.contains(member.key()), fields_);
-    } else if (member.kind() == JsonKind::kArray || member.kind() == JsonKind::kObject) {
-      throw RecordError("influxdb.rejected", "the tag " + tag->first + " is an array or an object");
+      append_field(member.key(), member, integer_fields_.contains(member.key()), fields_);
     } else {
-      tag->second = member.text();
+      tag->second = tag_value(tag->first, member);
     }
+  }
+  for (auto& [path, value] : tags_) {
+    if (const JsonValue nested = nested_member(object, path); nested.exists()) value = tag_value(path, nested);
+  }
+  for (const std::string& path : integer_fields_) {
+    const JsonValue nested = nested_member(object, path);
+    if (!nested.exists() || nested.is_null() || tags_.contains(path)) continue;
+    append_field(path, nested, /*as_integer=*/true, fields_ += fields_.empty() ? ' ' : ',');
   }
   if (fields_.empty()) throw RecordError("influxdb.rejected", "the record has no value besides its tags and time");
 }
@@ -92,7 +113,8 @@ std::int64_t InfluxdbSink::time_of(const Record& record, JsonValue object) const
   // Records appended together share a timestamp. The offset fills the digits below a millisecond, so that none overwrites another.
   if (settings_.time_field.empty())
     return record.timestamp_us() / 1000 * 1'000'000 + static_cast<std::int64_t>(record.offset() % 1'000'000);
-  const std::string_view text = object[settings_.time_field].text();
+  const JsonValue nested = nested_member(object, settings_.time_field);
+  const std::string_view text = (nested.exists() ? nested : object[settings_.time_field]).text();
   if (const auto time = parse_timestamp(text, static_cast<int>(settings_.precision))) return *time;
   throw RecordError("influxdb.rejected",
                     "the field " + settings_.time_field + " has no valid time: \"" + std::string(text.substr(0, 100)) + '"',

@@ -13,7 +13,7 @@ namespace sluice::influxdb_sink {
 enum class NameKind : std::uint8_t { kMeasurement, kKey, kTagValue };
 
 void append_name(NameKind kind, std::string_view name, std::string& out);
-// Appends "key=value" for an object member that is not null.
-void append_field(JsonValue member, bool as_integer, std::string& out);
+// Appends "key=value" for a value that is not null.
+void append_field(std::string_view key, JsonValue member, bool as_integer, std::string& out);
 
 }  // namespace sluice::influxdb_sink

@@ -15,23 +15,28 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("bucket", &Settings::bucket, "", kName, "Bucket, for the v2 write API.");
   b.optional("org", &Settings::org, "", kName, "Organization of the bucket.");
   b.optional("measurement", &Settings::measurement, "{topic}", {.min = 1, .max = 1024}, "Name template of the measurement.");
-  b.optional("tags", &Settings::tags, {}, {.min = 0, .max = 256}, "Top-level JSON fields that become tags.");
+  b.optional("tags", &Settings::tags, {}, {.min = 0, .max = 256}, "Paths of the JSON fields that become tags.");
   b.optional("integer_fields", &Settings::integer_fields, {}, {.min = 0, .max = 1024},
-             "Fields written as 64-bit integers. Other numbers are floats.");
+             "Paths of the fields written as 64-bit integers. Other numbers are floats.");
   b.optional("time_field", &Settings::time_field, "", kName,
-             "Field with the point's time, as Unix time or RFC 3339. Empty means the log append time.");
+             "Path of the field with the point's time, as Unix time or RFC 3339. Empty means the log append time.");
   b.optional("precision", &Settings::precision, Precision::kMilliseconds, "Unit of a Unix time in `time_field`.");
   b.optional("token", &Settings::token, Secret(), {.min = 0, .max = 4096}, "API token.");
-  bind_bulk(b, 5 * kMiB);
+  bind_bulk_keys(b, 5 * kMiB);
 }
 
 void Settings::validate() const {
   validate_bulk("token", token);
+  NameTemplate::refuse("/url", url);
+  NameTemplate::refuse("/database", database);
+  NameTemplate::refuse("/retention_policy", retention_policy);
+  NameTemplate::refuse("/bucket", bucket);
+  NameTemplate::refuse("/org", org);
   if (database.empty() == bucket.empty()) throw ConfigError("/database", "set either database (v1 API) or bucket (v2 API)");
   if (database.empty() && !retention_policy.empty()) throw ConfigError("/retention_policy", "retention_policy requires database");
   if (bucket.empty() && !org.empty()) throw ConfigError("/org", "org requires bucket");
   if (!text_field.empty() && !(tags.empty() && integer_fields.empty() && time_field.empty())) {
-    throw ConfigError("/text_field", "text_field cannot be combined with tags, integer_fields or time_field");
+    throw ConfigError("/payload_field", "payload_field cannot be combined with tags, integer_fields or time_field");
   }
   const auto check = [](const char* pointer, NameKind kind, const std::string& name) {
     try {
@@ -42,7 +47,7 @@ void Settings::validate() const {
     }
   };
   check("/measurement", NameKind::kMeasurement, NameTemplate("/measurement", measurement).example());
-  if (!text_field.empty()) check("/text_field", NameKind::kKey, text_field);
+  if (!text_field.empty()) check("/payload_field", NameKind::kKey, text_field);
   for (const std::string& tag : tags) {
     check("/tags", NameKind::kKey, tag);
     if (tag == time_field || tag == kPartitionTag) throw ConfigError("/tags", tag + " cannot be a tag, because the sink uses it");

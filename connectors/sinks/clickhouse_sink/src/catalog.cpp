@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "catalog.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+
+#include <sluice/utf8.hpp>
+
+namespace sluice::clickhouse_sink {
+namespace {
+
+constexpr std::size_t kCachedTablesMax = 4096;
+constexpr std::chrono::minutes kDefinitionLifetime{1};
+constexpr const char* kMirrorLayout =
+    "add the columns _version UInt64 and _deleted UInt8, and use ENGINE = ReplacingMergeTree(_version, _deleted) ORDER BY the source's key";
+
+template <typename T>
+constexpr Column::Range kRangeOf{std::numeric_limits<T>::min(), std::numeric_limits<T>::max()};
+
+std::optional<Column::Range> range_of(std::string_view type, const Dialect& dialect) {
+  static const std::map<std::string_view, Column::Range> kRanges{{"Int8", kRangeOf<std::int8_t>},     {"Int16", kRangeOf<std::int16_t>},
+                                                                 {"Int32", kRangeOf<std::int32_t>},   {"Int64", kRangeOf<std::int64_t>},
+                                                                 {"UInt8", kRangeOf<std::uint8_t>},   {"UInt16", kRangeOf<std::uint16_t>},
+                                                                 {"UInt32", kRangeOf<std::uint32_t>}, {"UInt64", kRangeOf<std::uint64_t>},
+                                                                 {"Date", {0, UINT16_MAX, true}},     {"DateTime", {0, UINT32_MAX, true}}};
+  const std::string_view name = type.substr(0, type.find_first_of("()"));
+  if (name != type && (name == "Nullable" || name == "LowCardinality" || name == "Array")) {
+    return range_of(type.substr(name.size() + 1), dialect);
+  }
+  // The years 0 to 9999.
+  if (name == "DateTime64" && dialect.reads_numbers_as_seconds) return Column::Range{-62'167'219'200, 253'402'300'799, true};
+  const auto found = kRanges.find(name);
+  return found == kRanges.end() ? std::nullopt : std::optional(found->second);
+}
+
+// Text that is not a number is left to the server.
+bool fits(JsonValue value, const Column::Range& range) {
+  if (value.kind() == JsonKind::kArray) {
+    bool all_fit = true;
+    for (const JsonValue item : value) all_fit = all_fit && fits(item, range);
+    return all_fit;
+  }
+  if (range.is_time && value.kind() != JsonKind::kNumber) return true;
+  std::string_view text = value.text();
+  if (text.starts_with('+')) text.remove_prefix(1);
+  const auto within = [&](auto number, const auto& holds) {
+    return std::from_chars(text.data(), text.data() + text.size(), number).ec != std::errc::result_out_of_range && holds(number);
+  };
+  if (text.starts_with('-')) return within(std::int64_t{0}, [&](std::int64_t number) { return number >= range.min; });
+  return within(std::uint64_t{0}, [&](std::uint64_t number) { return number <= range.max; });
+}
+
+bool is_table_name(std::string_view name) {
+  // The inner tables of materialized views start with a dot.
+  return !name.empty() && name.size() <= 255 && !name.starts_with('.') && is_utf8(name) &&
+         std::ranges::none_of(name, [](char c) { return static_cast<unsigned char>(c) < ' '; });
+}
+
+}  // namespace
+
+void Table::check_value(JsonValue member) const {
+  const auto column = columns.find(member.key());
+  if (column == columns.end() || !column->second.range || fits(member, *column->second.range)) return;
+  throw RecordError(
+      "clickhouse.rejected", fmt::format("the field {} is out of range for its {} column in {}", column->first, column->second.type, name),
+      {.hint = column->second.range->is_time ? "convert the time to RFC 3339 with a timestamp transform" : "use a wider column type"});
+}
+
+void Catalog::check_target() {
+  if (template_.is_constant()) {
+    begin_batch();
+    name_ = template_.example();
+    (void)find(name_);
+    return;
+  }
+  const JsonValue found = server_.select("SELECT name FROM system.databases WHERE name = " + quote_literal(settings_.database));
+  if (found.begin() != found.end()) return;
+  throw ConnectorError("clickhouse.table", "the database " + settings_.database + " does not exist, or the user has no privilege in it");
+}
+
+void Catalog::begin_batch() {
+  batch_began_ = std::chrono::steady_clock::now();
+  failures_.clear();
+}
+
+void Catalog::with_table(const Batch& batch, const Record& record, const std::function<void(const Table&)>& use) {
+  if (name_.empty() || !template_.is_constant()) {
+    template_.render(batch, record, name_);
+    if (!is_table_name(name_) || (settings_.mode == Mode::kCdc && name_ == settings_.checkpoint_table)) {
+      throw RecordError("record.invalid_name", "invalid table name: " + name_.substr(0, 255),
+                        {.hint = "use at most 255 bytes, no control character and no leading dot, and do not name checkpoint_table"});
+    }
+  }
+  const Table& cached = find(name_);
+  try {
+    return use(cached);
+  } catch (const OutcomeError&) {
+    if (cached.read_at >= batch_began_) throw;
+  }
+  tables_.erase(name_);
+  use(find(name_));
+}
+
+const Table& Catalog::find(const std::string& name) {
+  if (const auto found = tables_.find(name); found != tables_.end() && found->second.read_at + kDefinitionLifetime > batch_began_) {
+    return found->second;
+  }
+  if (const auto failure = failures_.find(name); failure != failures_.end()) {
+    throw TransientError(failure->second.code, failure->second.text, {.hint = failure->second.hint});
+  }
+  if (tables_.size() >= kCachedTablesMax) tables_.clear();
+  try {
+    return tables_.insert_or_assign(name, describe(name)).first->second;
+  } catch (const TransientError& error) {
+    failures_.emplace(name, error.outcome());
+    throw;
+  }
+}
+
+void Catalog::throw_unsuitable(const char* code, const std::string& text, const std::string& hint) const {
+  if (template_.is_constant()) throw ConnectorError(code, text, {.hint = hint});
+  throw TransientError(code, text, {.hint = hint});
+}
+
+Table Catalog::describe(const std::string& name) {
+  Table table{.name = name, .read_at = std::chrono::steady_clock::now()};
+  for (const JsonValue row : server_.select("DESCRIBE TABLE " + server_.qualify(name))) {
+    const std::string_view type = row["type"].text();
+    table.columns.emplace(row["name"].text(), Column{std::string(type), range_of(type, server_.dialect())});
+  }
+  for (const std::string& column : {settings_.id_column, settings_.text_field}) {
+    if (column.empty() || table.columns.contains(column)) continue;
+    throw_unsuitable("clickhouse.missing_column", fmt::format("{} has no column {}", server_.qualify(name), column),
+                     "check id_column and payload_column");
+  }
+  if (settings_.mode == Mode::kCdc) read_key(table);
+  // An empty INSERT checks the privilege and that the table is writable.
+  if (!tables_.contains(name)) server_.insert(name, "", server_.new_token());
+  return table;
+}
+
+void Catalog::read_key(Table& table) {
+  const std::string database = quote_literal(settings_.database);
+  const std::string name = quote_literal(table.name);
+  std::string engine;
+  std::string sorting_key;
+  for (const JsonValue row : server_.select(
+           fmt::format("SELECT engine_full, sorting_key FROM system.tables WHERE database = {} AND name = {}", database, name))) {
+    engine = row["engine_full"].text();
+    sorting_key = row["sorting_key"].text();
+  }
+  const std::string_view kind = std::string_view(engine).substr(0, engine.find('('));
+  const auto version = table.columns.find(kVersionColumn);
+  if (!kind.ends_with("ReplacingMergeTree") || engine.find(fmt::format("{}, {})", kVersionColumn, kDeletedColumn)) == std::string::npos ||
+      version == table.columns.end() || version->second.type != "UInt64") {
+    throw_unsuitable("clickhouse.table", server_.qualify(table.name) + " cannot hold changes", kMirrorLayout);
+  }
+  // An expression such as toDate(at) would merge different keys, so it must not be the only use of its column.
+  const std::string elements = ", " + sorting_key + ", ";
+  for (const JsonValue row : server_.select(
+           fmt::format("SELECT name FROM system.columns WHERE database = {} AND table = {} AND is_in_sorting_key", database, name))) {
+    const std::string& column = table.key.emplace_back(row["name"].text());
+    const auto is_element = [&](const std::string& text) { return elements.find(fmt::format(", {}, ", text)) != std::string::npos; };
+    if (is_element(column) || is_element(quote_identifier(column))) continue;
+    throw_unsuitable("clickhouse.table", fmt::format("the sorting key of {} has {} only in an expression", table.name, column),
+                     kMirrorLayout);
+  }
+}
+
+}  // namespace sluice::clickhouse_sink

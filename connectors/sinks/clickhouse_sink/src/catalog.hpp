@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server.hpp"
+
+namespace sluice::clickhouse_sink {
+
+struct Column {
+  // The numbers that the column, or each element of its arrays, stores unchanged.
+  struct Range {
+    std::int64_t min = 0;
+    std::uint64_t max = 0;
+    bool is_time = false;
+  };
+
+  std::string type{};
+  std::optional<Range> range{};
+};
+
+struct Table {
+  std::string name{};
+  std::map<std::string, Column, std::less<>> columns{};
+  std::vector<std::string> key{};  // the sorting key, in cdc mode
+  std::chrono::steady_clock::time_point read_at{};
+
+  // Throws RecordError for a number that the server would wrap or clamp. No server setting prevents that.
+  void check_value(JsonValue member) const;
+};
+
+// Chooses each record's table, and caches the tables' definitions. One thread at a time.
+class Catalog {
+ public:
+  Catalog(const Settings& settings, Server& server) : settings_(settings), server_(server), template_(settings.table_template()) {}
+
+  // Checks what does not depend on a record: the table, or the database if `table` is a template.
+  void check_target();
+  // Lets a failed lookup be tried again, and a definition be read again if a record does not fit it.
+  void begin_batch();
+  // Calls `use` with the record's table. If it throws because of an old definition, it is called again with the current one.
+  // Throws RecordError for an invalid name, and as Server does if the table is missing or unsuitable.
+  void with_table(const Batch& batch, const Record& record, const std::function<void(const Table&)>& use);
+  void clear() { tables_.clear(); }
+
+ private:
+  [[nodiscard]] const Table& find(const std::string& name);
+  [[nodiscard]] Table describe(const std::string& name);
+  void read_key(Table& table);
+  [[noreturn]] void throw_unsuitable(const char* code, const std::string& text, const std::string& hint) const;
+
+  const Settings& settings_;
+  Server& server_;
+  NameTemplate template_;
+  std::string name_;
+  std::map<std::string, Table> tables_;
+  std::map<std::string, Outcome> failures_;  // in this batch
+  std::chrono::steady_clock::time_point batch_began_;
+};
+
+}  // namespace sluice::clickhouse_sink

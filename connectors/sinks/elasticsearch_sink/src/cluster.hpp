@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/context.hpp>
+
+#include "settings.hpp"
+
+namespace sluice::elasticsearch_sink {
+
+// Sends requests to one node, and moves to the next when that one is unreachable. Every request must be safe to repeat.
+class Cluster {
+ public:
+  Cluster(const Settings& settings, const Context& context);
+
+  // `target` starts with a slash. Behaves as HttpService::send does, with the last node's result if all of them fail.
+  [[nodiscard]] const HttpResult& send(std::string_view method, const std::string& target);
+  [[nodiscard]] const HttpResult& post(const std::string& target, std::string_view content_type, std::string_view body);
+
+ private:
+  template <typename Send>
+  const HttpResult& on_any_node(const std::string& target, const Send& send_to);
+
+  const Settings& settings_;
+  const Context& context_;
+  HttpService service_;
+  std::vector<std::string> nodes_;
+  std::size_t current_ = 0;
+};
+
+}  // namespace sluice::elasticsearch_sink

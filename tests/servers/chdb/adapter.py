@@ -1,0 +1,230 @@
+# SPDX-License-Identifier: Apache-2.0
+"""clickhouse_sink against a current ClickHouse engine. engine.py stands in for the server's HTTP interface, TLS and login."""
+import json
+import os
+import random
+from pathlib import Path
+
+from tests.servers.tracked_mirror import UNCHANGED, TrackedMirrorTests, event
+from tests.support import catalogue, server
+from tests.support.catalogue import PASSWORD, ndjson, run, timed
+from tests.support.catalogue_http import installed, login
+from tests.support.ports import reserve_port
+from tests.support.postgres_server import Postgres
+
+MIRROR = "_version UInt64, _deleted UInt8) ENGINE = ReplacingMergeTree(_version, _deleted) ORDER BY"
+GIVE_UP = 'failure.transient = { policy = 3, then = "dead_letter" }'
+
+
+class Server(server.Server):
+    def prepare(self):
+        self.url, self.tls_port = f"http://127.0.0.1:{self.port}", reserve_port()
+
+    def command(self):
+        return ["env", f"PYTHONPATH={Path(__file__).resolve().parents[3]}", installed("chdb/bin/python", "chdb"), "-B", "-m",
+                "tests.servers.chdb.engine", self.port, self.tls_port, self.tls.cert_and_key, PASSWORD]
+
+    def query(self, text):
+        return run("curl", "-sS", "--fail-with-body", "--noproxy", "*", "-u", f"sluice:{PASSWORD}", "--data-binary", "@-", self.url, stdin=text)
+
+
+class Sink(TrackedMirrorTests, catalogue.SinkCase):
+    plugin, bulk_client, bench_rows = "clickhouse_sink", "`curl`, JSONEachRow", 500_000
+    poison = {"payload": '{"id": "not a number"}'}
+
+    def settings(self, table="t"):
+        self.server.query(f"CREATE DATABASE IF NOT EXISTS {self.name}")
+        return login(self.server.url) | {"database": self.name, "table": table, "insert_interval": "0s"}
+
+    def table(self, definition, name="t"):
+        settings = self.settings(name)
+        self.server.query(f"CREATE OR REPLACE TABLE {self.name}.`{name}` {definition}")
+        return settings
+
+    def select(self, columns, source="t"):
+        return [json.loads(line) for line in self.server.query(f"SELECT {columns} FROM {self.name}.{source} FORMAT JSONCompactEachRow").splitlines()]
+
+    def deliver_rows(self, *rows):
+        self.deliver([{"payload": json.dumps(row)} for row in rows])
+
+    def create(self):
+        return self.table("(id Int32, text String) ENGINE = MergeTree ORDER BY id")
+
+    def read(self):
+        return [{"id": key, "text": text} for key, text in self.select("id, text")]
+
+    def with_tls(self, settings, ca):
+        return settings | {"url": f"https://127.0.0.1:{self.server.tls_port}", "tls": {"ca_file": ca}}
+
+    def bulk(self, rows):
+        lines = ndjson(rows)
+        return timed(lambda: self.server.query(f"INSERT INTO {self.name}.t FORMAT JSONEachRow\n{lines}"))
+
+    def create_mirror(self):
+        return self.table(f"(id Int64, n Int32, big String, {MIRROR} id") | {"mode": "cdc"}
+
+    def mirrored(self):
+        return {key: (n, big) for key, n, big in self.select("id, n, big", "t FINAL")}
+
+    def test_no_value_is_wrapped_clamped_or_dropped(self):
+        self.connect(self.table("(at DateTime, day Date, ms DateTime64(3), ns DateTime64(9), small Nullable(UInt8), list Array(Int32), "
+                                "wide Int64, pair Tuple(a Int8), exact Decimal(28, 18)) ENGINE = MergeTree ORDER BY at"))
+        bad = [{"at": 1700000000123}, {"at": "1960-01-01T00:00:00Z"}, {"day": "2200-01-01"}, {"day": 100000}, {"ms": 1700000000123},
+               {"ns": 1700000000123}, {"small": 256}, {"small": "300"}, {"list": [1, 2**31]}, {"wide": -2**63 - 1}, {"pair": {"a": 1, "b": 2}}]
+        self.deliver_rows(*bad, {"ns": "2025-01-02T04:04:05.123+01:00", "small": 255, "list": [-2**31], "wide": -2**63, "exact": 100.0})
+        self.assertEqual(self.select("toUnixTimestamp64Milli(ns), small, list, wide, exact"), [[1735787045123, 255, [-2**31], -2**63, 100]])
+        self.assertEqual(self.dead_lettered(), len(bad))
+        self.server.query(f"ALTER TABLE {self.name}.t MODIFY COLUMN small Nullable(UInt16)")
+        self.deliver_rows({"small": 256})
+        self.assertEqual(self.dead_lettered(), len(bad))
+
+    def test_a_function_that_fails_on_a_value_rejects_its_row_alone(self):
+        for expression in ("toInt32(a / b)", "accurateCast(a - 1, 'UInt8')", "intDiv(a, b)", "toDecimal32(a / b, 2)", "range(a - 1)"):
+            with self.subTest(expression):
+                settings = self.table(f"(a Int32, b Int32, c MATERIALIZED {expression}) ENGINE = MergeTree ORDER BY a")
+                self.connect(settings)
+                self.deliver_rows({"a": 1, "b": 1}, {"a": 0, "b": 0}, {"a": 2, "b": 1})
+                self.assertCountEqual(self.select("a"), [[1], [2]])
+
+    def test_a_rejecting_view_raises_a_condition(self):
+        settings = self.table("(s String) ENGINE = MergeTree ORDER BY s SETTINGS non_replicated_deduplication_window = 100")
+        self.server.query(f"CREATE MATERIALIZED VIEW {self.name}.numbers ENGINE = MergeTree ORDER BY n AS SELECT toInt32(s) n FROM {self.name}.t")
+        self.connect(settings)
+        self.deliver_rows({"s": "1"}, {"s": "x"}, {"s": "2"}, {"s": "3"})
+        self.assertCountEqual(self.select("n", "numbers"), [[1], [2], [3]])
+        self.assertIn(f"view {self.name}.numbers rejected a row of t", str(self.conditions()["clickhouse.repeated_rows"]))
+
+    def test_a_missing_table_holds_only_its_topic(self):
+        self.table("(n Int32) ENGINE = MergeTree ORDER BY n", "log_other")
+        self.daemon.command("topic", "create", "test/other")
+        self.daemon.define(self.name, self.plugin, self.settings("log_{topic}"), topics='topic_pattern = "*"')
+        self.daemon.produce([{"payload": '{"n": 1}'}])
+        self.wait_for_error("log_data")
+        self.daemon.command("produce", "test/other", "--lines", stdin='{"n": 2}\n')
+        self.wait(lambda: self.select("n", "log_other"), "the other topic")
+        self.table("(n Int32) ENGINE = MergeTree ORDER BY n", "log_data")
+        self.wait(lambda: self.progress() == 2, "the retry")
+        self.assertEqual((self.select("n", "log_data"), self.select("n", "log_other")), ([[1]], [[2]]))
+
+    def test_tables_from_a_field_obey_the_retry_limit_without_repeats(self):
+        for name in ("a", "dropped", "z"):
+            self.table("(app String, n Int32) ENGINE = MergeTree ORDER BY n", name)
+        self.connect(self.settings("{field.app}"), GIVE_UP)
+        self.deliver_rows({"app": "dropped"})
+        self.server.query(f"DROP TABLE {self.name}.dropped")
+        apps = ["z", "dropped", "a", "z", "missing", "a", "system`.`one", ".inner", "", "z"]
+        self.deliver_rows(*({"app": app, "n": n} for n, app in enumerate(apps)))
+        self.assertEqual((sorted(self.select("n", "a")), sorted(self.select("n", "z"))), ([[2], [5]], [[0], [3], [9]]))
+        self.assertEqual(self.dead_lettered(), 5)
+
+    def test_doctor_finds_an_unusable_target(self):
+        self.assertIn("cannot hold changes", self.doctor(self.create() | {"mode": "cdc"}))
+        self.assertIn("database absent does not exist", self.doctor(self.settings("{topic}") | {"database": "absent"}))
+
+    def test_mirror_waits_for_the_right_key_and_a_new_column(self):
+        self.connect(self.table(f"(id Int64, n Int32, big String, {MIRROR} (n, id)") | {"mode": "cdc"})
+        self.daemon.produce([event(1, "c", 1, n=1, big="a"), event(2, "c", 2, n=2, big="b", added=1)])
+        self.wait_for_error("the source's key is (id)")
+        self.create_mirror()
+        self.wait_for_error("has no column added")
+        self.server.query(f"ALTER TABLE {self.name}.t ADD COLUMN added Int8")
+        self.wait(lambda: self.progress() == 2, "the retry")
+        self.assertEqual((self.mirrored(), self.dead_lettered()), ({1: (1, "a"), 2: (2, "b")}, 0))
+
+    def test_mirror_is_incomplete_after_the_retry_limit(self):
+        self.connect(self.create_mirror(), GIVE_UP)
+        self.deliver([event(1, "c", 1, n=1, big="a", added=1), event(2, "c", 2, n=2, big="b")])
+        self.assertIn("gave up on the event at offset 0", str(self.conditions()["mirror.incomplete"]))
+
+    def test_mirror_refuses_a_second_table_in_one_target_unless_truncates_are_off(self):
+        settings = self.create_mirror()
+        self.connect(settings)
+        self.deliver([event(1, "c", 1, n=1, big="a")])
+        self.restart_daemon()
+        self.daemon.produce([event(2, "t", table={"name": "other"}), event(3, "c", 2, {"name": "other"}, n=2, big="b")])
+        self.wait_for_error("which mirrors public.items")
+        self.connect(settings | {"apply_truncates": False})
+        self.wait(lambda: len(self.mirrored()) == 2, "both tables")
+
+    def test_mirror_never_stores_a_default_silently(self):
+        self.connect(self.create_mirror())
+        self.deliver([event(1, "u", 1, {"phase": "snapshot"}, n=1, big=UNCHANGED)])
+        self.assertEqual((self.mirrored(), self.conditions()), ({}, {}))
+        for commit, change, text in ((2, event(3, "u", 1, n=1, big=UNCHANGED), "TOAST column big"),
+                                     (4, event(5, "c", 1, n=None, big="a"), "rejected"),
+                                     (6, event(7, "c", n=1, big="a"), "has no key")):
+            self.deliver([event(commit, "t"), change])
+            self.assertIn(text, str(self.conditions()["mirror.incomplete"]))
+
+    def test_mirror_keeps_newer_changes_when_a_dead_letter_is_retried(self):
+        self.connect(self.create_mirror())
+        self.deliver([event(1, "c", 3, n=2**40, big="truncated"), event(2, "t"), event(3, "c", 1, n=2**40, big="old"),
+                      event(4, "c", 2, n=2**40, big="b"), event(5, "u", 1, n=1, big="new")])
+        self.server.query(f"ALTER TABLE {self.name}.t MODIFY COLUMN n Int64")
+        self.daemon.command("dlq", "retry", self.name)
+        self.wait(lambda: 2 in self.mirrored(), "the retried events")
+        self.assertEqual(self.mirrored(), {1: (1, "new"), 2: (2**40, "b")})
+
+    def test_mirror_keeps_compound_and_toasted_keys_apart(self):
+        postgres = self.enterContext(Postgres())
+        postgres.sql("postgres", """
+            CREATE TABLE items (name text, role int, n int, big text, PRIMARY KEY (name, role));
+            ALTER TABLE items ALTER name SET STORAGE EXTERNAL, ALTER big SET STORAGE EXTERNAL;
+            INSERT INTO items SELECT repeat(letter, 2500), 1, 0, repeat(letter, 3000) FROM unnest('{a,b,c}'::text[]) letter""")
+        settings = self.table(f"(name String, role Int32, n Int32, big String, {MIRROR} (name, role)") | {"mode": "cdc"}
+        self.daemon.define("capture", "postgres_cdc_source", {"connection": postgres.uri("postgres"), "tables": ["items"]})
+        self.daemon.define(self.name, self.plugin, settings, topics='topic_pattern = "public.*"')
+        self.wait(lambda: len(self.select("n", "t FINAL")) == 3, "the snapshot")
+        postgres.sql("postgres", """BEGIN; UPDATE items SET n = 1 WHERE name LIKE 'a%'; DELETE FROM items WHERE name LIKE 'b%';
+            INSERT INTO items VALUES (repeat('b', 2500), 2, 2, 'x'); UPDATE items SET role = 3 WHERE name LIKE 'c%'; COMMIT""")
+        expected = [["a" * 2500, 1, 1, "a" * 3000], ["b" * 2500, 2, 2, "x"], ["c" * 2500, 3, 0, "c" * 3000]]
+        self.wait(lambda: sorted(self.select("name, role, n, big", "t FINAL")) == expected, "an equal copy")
+        self.assertEqual(self.conditions(), {})
+
+    def test_mirror_follows_random_changes_of_postgres(self):
+        seed = int(os.environ.get("SLUICE_TEST_SEED", random.randrange(2**32)))
+        print(f"SLUICE_TEST_SEED={seed}")
+        choose = random.Random(seed)
+        postgres = self.enterContext(Postgres())
+        # The key has several types, so that the lookup of an old row must parse each as an INSERT does.
+        postgres.sql("postgres", """
+            CREATE TABLE items (id int, owner uuid DEFAULT gen_random_uuid(), at timestamptz DEFAULT now(), "a`b" numeric(30, 2), ok bool,
+                                big text, PRIMARY KEY (id, owner, at));
+            ALTER TABLE items ALTER big SET STORAGE EXTERNAL;
+            INSERT INTO items (id, "a`b", big) SELECT n, 12345678901234567890.12, repeat('é''\\' || n, 900) FROM generate_series(1, 12) n""")
+        self.table(f"(id Int32, owner UUID, at DateTime64(6, 'UTC'), `a\\`b` Nullable(Decimal(30, 2)), ok Nullable(Bool), big Nullable(String), "
+                   f"{MIRROR} (owner, at, id)", "items")
+        self.daemon.define("capture", "postgres_cdc_source", {"connection": postgres.uri("postgres"), "tables": ["items"]})
+        self.daemon.define(self.name, self.plugin, self.settings("{field.source.table}") | {"mode": "cdc"}, "batching.max_records = 7",
+                           topics='topic_pattern = "public.*"')
+
+        def change():
+            a, b = choose.randrange(16), choose.randrange(16)
+            return choose.choice([f"UPDATE items SET ok = {a % 2 == 0} WHERE id <= {a}", f"UPDATE items SET id = {b} WHERE id = {a}",
+                                  f"DELETE FROM items WHERE id = {a}", f"UPDATE items SET big = repeat('{b}', 3000) WHERE id = {a}",
+                                  f"INSERT INTO items (id, big) VALUES ({a}, repeat('{b}x', 2000)), ({b}, NULL)"])
+
+        def wait_until_equal():
+            rows = postgres.sql("postgres", """SELECT coalesce(json_agg(json_build_array(id, owner, "a`b"::text, ok, big)), '[]') FROM items""")
+            expected = sorted(json.loads(rows), key=str)
+            self.wait(lambda: sorted(self.select("id, owner, toString(`a\\`b`), ok, big", "items FINAL"), key=str) == expected, "an equal copy")
+
+        wait_until_equal()
+        for last in ("SELECT 1", "TRUNCATE items", "SELECT 1"):
+            applied, before = self.progress(), len(self.daemon.command("consume", "test/public.items").splitlines())
+            postgres.sql("postgres", ";".join(["INSERT INTO items (id) VALUES (0)", *(change() for _ in range(25)), last]))
+            self.wait(lambda: self.progress() > applied, "the first change")
+            self.restart_daemon()
+            wait_until_equal()
+        # A replay that starts after the truncate event meets rows that are newer than its events.
+        self.daemon.command("connector", "pause", self.name)
+        self.daemon.command("connector", "seek", self.name, "--offset", str(before + 3))
+        self.daemon.command("connector", "resume", self.name)
+        postgres.sql("postgres", "INSERT INTO items (id) VALUES (99)")
+        wait_until_equal()
+        self.assertEqual((self.conditions(), self.dead_lettered()), ({}, 0))
+        postgres.sql("postgres", "ALTER TABLE items ADD added int DEFAULT 7")
+        self.wait_for_error("has no column added")
+        self.server.query(f"ALTER TABLE {self.name}.items ADD COLUMN added Int32")
+        self.wait(lambda: self.select("min(added)", "items FINAL") == [[7]], "the new snapshot")
+        wait_until_equal()
