@@ -14,8 +14,10 @@ constexpr std::size_t kDateLength = 10;
 constexpr std::int64_t kMillisecondsIn2000Years = std::int64_t{5} * 146'097 * 86'400'000;
 
 bool has_only_member(JsonValue value, std::string_view name) {
-  return value.kind() == JsonKind::kObject && value.begin() != value.end() && (*value.begin()).key() == name &&
-         ++value.begin() == value.end();
+  auto member = value.begin();
+  if (value.kind() != JsonKind::kObject || member == value.end() || (*member).key() != name) return false;
+  ++member;
+  return member == value.end();
 }
 
 std::optional<std::int64_t> integer_of(std::string_view text) {
