@@ -21,6 +21,8 @@ std::span<const ErrorInfo> outcome_codes() {
       {"pipeline.changes_expired", kConflict,
        "A mirror's sink skipped change records that retention had deleted. Run `sluice connector snapshot SOURCE TABLE...`. A seek of the "
        "sink clears the condition."},
+      {"pipeline.records_rejected", kInvalidInput,
+       "A source dead-letters or skips more of its records than `dead_letter.max_ratio`. It keeps running."},
       {"pipeline.dead_letter_ratio", kGiveUp,
        "The connector stopped because its dead-letter rate exceeded `failure.dead_letter.max_ratio`. Fix the cause of the last error, then "
        "run `sluice connector restart` and `sluice dlq retry`."},
@@ -87,7 +89,12 @@ std::span<const ErrorInfo> outcome_codes() {
       {"nats.access_denied", kRetry, "NATS rejected the credentials or denied the operation. No offset moves."},
       {"nats.failed", kRetry, "NATS could not serve a request. The message gives the reason; the connector retries."},
       {"nats.record_rejected", kInvalidInput, "The record is too large for NATS, or its subject or a header is invalid."},
-      {"redis.entries_trimmed", kInvalidInput, "Pending entries were deleted from the Redis stream. Trim it less aggressively."},
+      {"redis.entries_trimmed", kInvalidInput,
+       "Entries were deleted from the Redis stream before Sluice stored them. Keep more entries, then set `acknowledge_gaps_before`."},
+      {"nats.messages_removed", kInvalidInput,
+       "Messages left the JetStream stream unread. Raise its limits, then set `acknowledge_gaps_before`."},
+      {"queue.gaps_unchecked", kInvalidInput,
+       "The source cannot see whether its broker drops unread messages. The hint names the missing permission or version."},
       {"mqtt.session_lost", kInvalidInput, "The broker lost the session and its queue. Check its persistence and `session_expiry`."},
       {"nats.no_stream", kRetry, "No JetStream stream has this name or subject. Create the stream; no offset moves until then."},
       {"record.header", kInvalidInput,

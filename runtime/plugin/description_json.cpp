@@ -37,6 +37,7 @@ json::object connector_json(const ConnectorDescriptor& connector) {
           {"bulk", connector.bulk},
           {"can_wait", connector.can_wait},
           {"writes_objects", connector.writes_objects},
+          {"drains", connector.drains},
           {"actions", std::move(actions)},
           {"batches_in_flight_max", connector.batches_in_flight_max},
           {"state_version", connector.state_version},
@@ -68,6 +69,7 @@ ConnectorDescriptor connector_of(const json::object& object) {
   connector.config_schema_json = text_of(object, "config_schema");
   connector.can_wait = object.at("can_wait").as_bool();
   connector.writes_objects = object.contains("writes_objects") && object.at("writes_objects").as_bool();
+  connector.drains = object.at("drains").as_bool();
   for (const json::value& action : object.at("actions").as_array()) {
     connector.actions.push_back({.name = text_of(action.as_object(), "name"),
                                  .summary = text_of(action.as_object(), "summary"),

@@ -167,6 +167,7 @@ Result<void> read_traits(const void* table, const sluice_connector_factory* fact
     return invalid("its table for " SLUICE_TRAITS_FACTORY_ID " is too short or lacks a function");
   out.can_wait = !out.is_sink && (traits.flags(index) & SLUICE_TRAIT_CAN_WAIT) != 0;
   out.writes_objects = out.is_sink && (traits.flags(index) & SLUICE_TRAIT_WRITES_OBJECTS) != 0;
+  out.drains = !out.is_sink && (traits.flags(index) & SLUICE_TRAIT_DRAINS) != 0;
   for (std::uint32_t number = 0; const sluice_action* const action = traits.action(index, number); ++number) {
     if (number == SLUICE_ACTIONS_MAX) return invalid(fmt::format("it has more than {} actions", SLUICE_ACTIONS_MAX));
     if (action->struct_size < sizeof(sluice_action)) return invalid(fmt::format("its action {} is too short", number));

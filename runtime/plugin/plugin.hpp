@@ -62,6 +62,7 @@ struct ConnectorDescriptor {
   std::string refusal;                           // why this host cannot run the connector (an extension it lacks), or empty
   bool can_wait = false;                         // sources: the origin keeps unread data
   bool writes_objects = false;                   // sinks: each flush ends an immutable object
+  bool drains = false;                           // sources: polled until empty before a clean stop
   std::vector<ActionDescriptor> actions{};
 
   // Null if there is no such action.

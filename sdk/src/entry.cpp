@@ -75,7 +75,8 @@ sluice_status validate_config(std::uint32_t index, sluice_text config_json, cons
 std::uint64_t traits_flags(std::uint32_t index) noexcept {
   const Registration* registration = registration_at(index);
   if (registration == nullptr) return 0;
-  return (registration->can_wait ? SLUICE_TRAIT_CAN_WAIT : 0) | (registration->writes_objects ? SLUICE_TRAIT_WRITES_OBJECTS : 0);
+  return (registration->can_wait ? SLUICE_TRAIT_CAN_WAIT : 0) | (registration->writes_objects ? SLUICE_TRAIT_WRITES_OBJECTS : 0) |
+         (registration->drains ? SLUICE_TRAIT_DRAINS : 0);
 }
 
 const sluice_action* traits_action(std::uint32_t index, std::uint32_t number) noexcept {

@@ -8,6 +8,7 @@
 
 #include <sluice/abi/poll_options.h>
 #include <sluice/abi/record_limit.h>
+#include <sluice/abi/traits.h>
 #include <sluice/plugin.hpp>
 #include <sluice/topic_name.hpp>
 
@@ -165,7 +166,8 @@ sluice_status source_poll(void* self, const sluice_call* call, const sluice_poll
                             .wait_until_ns = abi->wait_until_ns,
                             .batch_id = abi->batch_id,
                             .partitions = options == nullptr ? 0 : options->partition_count(options->host_data),
-                            .max_record_bytes = limit == nullptr ? 0 : limit->max_record_bytes(limit->host_data)};
+                            .max_record_bytes = limit == nullptr ? 0 : limit->max_record_bytes(limit->host_data),
+                            .draining = instance.registration->drains && abi->wait_until_ns == SLUICE_POLL_DRAIN};
   SourceWriter writer(*abi_writer, instance.context.host());
   const auto report = [&](const sluice_outcome& outcome) noexcept {
     const sluice_outcome failure = as_call_failure(outcome);

@@ -156,8 +156,8 @@ Schema failure_schema() {
            .description = "The dead-letter topic, `dlq.<key>`.",
            .members = {{.name = "max_ratio",
                         .kind = Kind::kNumber,
-                        .description = "Stop the connector when more than this fraction of its last 1000 records was dead-lettered. "
-                                       "Applies after the first 100 records.",
+                        .description = "Stop a sink when more than this fraction of its last 1000 records was dead-lettered, after the "
+                                       "first 100. A source warns and keeps running.",
                         .default_toml = "0.5",
                         .number_minimum = 0,
                         .number_maximum = 1}}},

@@ -9,6 +9,13 @@
 namespace sluice::pipeline {
 namespace {
 
+bool is_backlog_condition(const plugin::Condition& condition) {
+  return condition.code == kSinkBehindCode;
+}
+
+}  // namespace
+namespace {
+
 constexpr std::chrono::seconds kPromptPollsAfterAction{5};
 
 }  // namespace
@@ -41,8 +48,8 @@ void SourceWorker::finish_action(bool stored) {
 bool SourceWorker::sinks_are_behind() {
   if (!backlog_ || !backlog_->check(now())) return false;
   context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {
-    if (status.conditions.empty()) log_.warn("{}", backlog_->conditions().front().text);
-    status.conditions = backlog_->conditions();
+    if (std::erase_if(status.conditions, is_backlog_condition) == 0) log_.warn("{}", backlog_->conditions().front().text);
+    status.conditions.insert(status.conditions.end(), backlog_->conditions().begin(), backlog_->conditions().end());
   });
   return true;
 }
@@ -51,7 +58,7 @@ void SourceWorker::hold_polls() {
   const auto show_blocked = [this](bool blocked) {
     context_.board->update([&](ConnectorStatus& status, StateTracker& tracker, Instant) {
       tracker.set_blocked(blocked);
-      if (!blocked) status.conditions.clear();
+      if (!blocked) std::erase_if(status.conditions, is_backlog_condition);
     });
   };
   while (!stopping() && !ending_) {

@@ -5,9 +5,16 @@
 #include <tuple>
 #include <utility>
 
+#include <sluice/abi/traits.h>
+
 #include "runtime/pipeline/failure.hpp"
 
 namespace sluice::pipeline {
+namespace {
+
+constexpr Instant kDrainingPoll{SLUICE_POLL_DRAIN};
+
+}  // namespace
 
 Ending SourceWorker::serve() {
   actions_.open();
@@ -51,11 +58,29 @@ Ending SourceWorker::serve() {
   close_actions();
   finish_action(/*stored=*/false);
   if (ahead_ && !uncertain_) give_back(*ahead_);
+  ahead_.reset();
+  if (descriptor_.drains && !ending_ && !splits_.empty()) drain();
   return ending_.value_or(Ending{});
 }
 
+void SourceWorker::drain() {
+  constexpr std::uint32_t kFailuresMax = 3;
+  // The rest of the time is for the last append and for closing.
+  const Instant until = now() + ((end_by() - now()) * 4 / 5);
+  context_.board->enter(StateTracker::Phase::kStopping);
+  if (instance_paused_ && !call([&] { return instance_->resume(call_options()); })) return;
+  while (!ending_ && !uncertain_ && failures_while_stopping_ < kFailuresMax && now() < until) {
+    std::optional<Polled> polled = poll(kDrainingPoll);
+    if (!polled) return;
+    const bool last = polled->report.records == 0 && !polled->report.full;
+    take(*std::move(polled));
+    if (last) return;
+  }
+}
+
 std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
-  const std::uint64_t allowed = rate_.available(now());
+  const bool draining = stopping() && wait_until == kDrainingPoll;
+  const std::uint64_t allowed = draining ? records_max_ : rate_.available(now());
   if (allowed == 0) return std::nullopt;
 
   woken_->store(false, std::memory_order_release);
@@ -67,7 +92,7 @@ std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
   request.partitions = first_output_partitions_;
   request.batch_id = ++batch_id_;
   // A poll that waits for input is no stall; one that waits longer than it may, is.
-  context_.board->update([&](ConnectorStatus&, StateTracker& tracker, Instant) { tracker.call_begins(request.wait_until); });
+  context_.board->update([&](ConnectorStatus&, StateTracker& tracker, Instant at) { tracker.call_begins(draining ? at : wait_until); });
   plugin::RecordSink& target = transforms_ ? static_cast<plugin::RecordSink&>(*transforms_) : *batch_;
   auto report = gate_.pass([&] { return instance_->poll(request, target, call_options(retry_.attempts() + 1)); });
   PolledRecords records = transforms_ ? transforms_->take() : batch_->take();
@@ -77,7 +102,7 @@ std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
     idle_since_ = empty ? std::optional(idle_since_.value_or(at)) : std::nullopt;
     status.idle_for = at - idle_since_.value_or(at);
   });
-  if (!records.stop && !report.failure) rate_.take(report.records);
+  if (!draining && !records.stop && !report.failure) rate_.take(report.records);
   pacer_.polled(now(), report.records, report.full || report.records >= records_max_);
   return Polled{request.batch_id, request.wait_until, std::move(report), std::move(records)};
 }
@@ -139,7 +164,10 @@ void SourceWorker::idle(Instant until) {
 }
 
 void SourceWorker::poll_failed(const plugin::Outcome& outcome) {
-  if (stopping()) return;
+  if (stopping()) {
+    ++failures_while_stopping_;
+    return;
+  }
   if (stops_connector(outcome)) return fail_session(outcome, /*restartable=*/false);
   if (ends_session(outcome)) return fail_session(outcome, /*restartable=*/true);
   retry_.failed(now(), random_.next(), outcome.retry_after);
@@ -176,6 +204,7 @@ void SourceWorker::deliver(Polled& polled) {
     tracker.set_lagging(false, now);
     status.bytes_in += report.bytes;
     if (appended) status.bytes_out += report.bytes;
+    if (appended) rejections_.show(polled.records, config(), context_.clock->wall(), status.conditions);
     if (!appended && report.records > 0) ++status.nacks;
   });
   if (appended) {
@@ -202,9 +231,11 @@ void SourceWorker::deliver(Polled& polled) {
 bool SourceWorker::pause() {
   log_.info("pausing");
   const auto paused_now = call([&] { return instance_->pause(call_options()); });
+  instance_paused_ = true;
   if (!paused_now) poll_failed(paused_now.error());
   hold_polls();
   if (stopping() || ending_) return false;
+  instance_paused_ = false;
   const auto resumed = call([&] { return instance_->resume(call_options()); });
   context_.board->enter(StateTracker::Phase::kRunning);
   if (!resumed) poll_failed(resumed.error());

@@ -12,6 +12,7 @@
 #include "runtime/pipeline/bulk.hpp"
 #include "runtime/pipeline/rate_limit.hpp"
 #include "runtime/pipeline/source/backlog_guard.hpp"
+#include "runtime/pipeline/source/rejection_ratio.hpp"
 #include "runtime/pipeline/source/source_transforms.hpp"
 #include "runtime/pipeline/source/split_roster.hpp"
 #include "runtime/pipeline/worker.hpp"
@@ -123,6 +124,8 @@ class SourceWorker final : public Worker {
   void report_result(const Polled& polled, bool stored);
   // Not in the log: the source hands the same records out again.
   void give_back(const Polled& polled);
+  // Stores what a source with the trait `drains` has received.
+  void drain();
   void wind_down();
   void show_retry();
   void poll_failed(const plugin::Outcome& outcome);
@@ -171,6 +174,9 @@ class SourceWorker final : public Worker {
   std::optional<BacklogGuard> backlog_;                                                    // of a source that can wait
   std::optional<std::pair<std::shared_ptr<PendingAction>, std::string>> unstored_action_;  // with its result
   Instant prompt_polls_until_{0};  // polls wait only briefly until then, because an action often follows another
+  bool instance_paused_ = false;
+  std::uint32_t failures_while_stopping_ = 0;
+  RejectionRatio rejections_;
   std::optional<Ending> ending_;
 };
 

@@ -43,6 +43,7 @@ struct Descriptor {
   bool bulk = false;
   bool can_wait = false;        // sources: the origin keeps unread data, see abi/traits.h
   bool writes_objects = false;  // sinks: each flush ends an immutable object, see abi/traits.h
+  bool drains = false;          // sources: a clean stop first stores what was received, see PollRequest::draining
 };
 
 namespace detail {
@@ -58,6 +59,7 @@ struct Registration {
   bool has_splits;                                                                   // a SplitSource
   void (*validate)(std::string_view config_json) = nullptr;                          // throws ConfigError
   bool can_wait = false;
+  bool drains = false;
   std::span<const sluice_action> actions = {};
   std::string (*act)(void* connector, const ActionRequest& request) = nullptr;  // `connector` points to the Sink or Source base
   std::string (*act_detached)(std::string_view config_json, Context& context, const ActionRequest& request) = nullptr;
@@ -131,6 +133,7 @@ template <Connector T>
   r.has_splits = std::derived_from<T, SplitSource>;
   r.can_wait = !kIsSink && kFrom.can_wait;
   r.writes_objects = kIsSink && kFrom.writes_objects;
+  r.drains = !kIsSink && kFrom.drains;
   if constexpr (requires {
                   { T::kActions[0] } -> std::convertible_to<Action>;
                 })

@@ -79,6 +79,8 @@ struct PollRequest {
   std::uint64_t batch_id;
   std::uint32_t partitions = 0;        // of the topic of the first [[streams]] entry; 0 = unknown
   std::uint64_t max_record_bytes = 0;  // the limit for the key, payload and headers of one record together; 0 = unknown
+  // Only with Descriptor::drains: the connector is stopping. Stop receiving, and return no records only when all have been emitted.
+  bool draining = false;
 };
 
 enum class BatchResult : std::int32_t { kAcked = SLUICE_BATCH_ACKED, kNacked = SLUICE_BATCH_NACKED };

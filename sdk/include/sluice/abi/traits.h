@@ -18,6 +18,11 @@ extern "C" {
 // Sinks: each flush ends an immutable object. Unless the configuration says otherwise, the host flushes only every few minutes.
 #define SLUICE_TRAIT_WRITES_OBJECTS (UINT64_C(1) << 1)
 
+// Sources: the origin cannot repeat what the source has received. Before a clean stop the host polls with wait_until_ns = SLUICE_POLL_DRAIN
+// until such a poll is empty or the shutdown deadline is near. The source stops receiving, and the poll waits for the last records.
+#define SLUICE_TRAIT_DRAINS (UINT64_C(1) << 2)
+#define SLUICE_POLL_DRAIN UINT64_C(0)
+
 // Static lifetime. `index` is the connector's index in sluice_connector_factory.
 typedef struct sluice_traits_factory {
   uint32_t struct_size;
