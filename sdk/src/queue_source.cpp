@@ -13,9 +13,10 @@ constexpr std::string_view kQueueStarted = "queue started";
 }  // namespace
 
 void QueueSource::open(std::optional<std::string_view> state) {
-  has_started_ = state == kQueueStarted;
+  has_started_ = state && state->starts_with(kQueueStarted);
   if (state && !has_started_)
     throw FatalError("queue.state", "the stored state belongs to another plugin", {.hint = "give the connector a new key"});
+  if (state) restore(state->substr(kQueueStarted.size()));
   check_connectivity(context_, connect_policy_, [this] { connect(); });
   connected_ = true;
   has_started_ = true;
@@ -23,7 +24,11 @@ void QueueSource::open(std::optional<std::string_view> state) {
 
 void QueueSource::poll(const PollRequest& request, SourceWriter& writer) {
   // Fetching ahead delays the acknowledgement of the batch in flight, so it is done only while the broker has a backlog.
-  if (messages_.empty() || (emitted_ == messages_.size() && connected_ && backlog_)) {
+  // A draining source fetches once more, for the messages that have already arrived.
+  const bool may_fetch = !request.draining || (connected_ && !drained_broker_);
+  if (may_fetch && (messages_.empty() || (emitted_ == messages_.size() && connected_ && backlog_))) {
+    drained_broker_ = request.draining;
+    if (request.draining) fetch_count_ = request.max_records;
     try {
       refill(request);
     } catch (...) {
@@ -42,8 +47,8 @@ void QueueSource::poll(const PollRequest& request, SourceWriter& writer) {
                               .format = static_cast<Format>(message.format)};
     if (writer.append(record) == AppendResult::kFull) break;
   }
-  writer.set_state(kQueueStarted);
   emitted_ += writer.handed_out();
+  writer.set_state(std::string(kQueueStarted) + save());
   if (writer.handed_out() > 0) batch_sizes_.push_back(writer.handed_out());
 }
 

@@ -74,6 +74,56 @@ TEST(NatsSource, AcknowledgesOnlyWhatTheLogHas) {
   EXPECT_EQ(stream.pending(), 2);
 }
 
+TEST(NatsSource, ReportsRemovedUnreadMessagesUntilTheyAreAcknowledged) {
+  TestStream stream;
+  stream.call("$JS.API.STREAM.UPDATE." + stream.name, fmt::format(R"({{"name":"{}","storage":"memory","max_msgs":8}})", stream.name));
+  stream.fill();
+  Restarted<NatsSource> source;
+  EXPECT_EQ(source.run(stream.source_config()), "");
+  stream.fill();
+  EXPECT_TRUE(source.run(stream.source_config()).starts_with("messages 13 to 16 "));
+  EXPECT_TRUE(source.run(stream.source_config()).starts_with("messages 13 to 16 "));
+  const std::string acknowledged = source.acknowledged(stream.source_config());
+  stream.call("$JS.API.STREAM.PURGE." + stream.name);
+  EXPECT_EQ(source.run(acknowledged), "");
+  stream.call(stream.name, "unread");
+  stream.call("$JS.API.STREAM.PURGE." + stream.name);
+  EXPECT_TRUE(source.run(acknowledged).starts_with("messages 25 to 25 "));
+}
+
+TEST(NatsSource, ReportsAReplacedStream) {
+  TestStream stream;
+  stream.call(stream.name, "old");
+  Restarted<NatsSource> source;
+  EXPECT_EQ(source.run(stream.source_config()), "");
+  stream.call("$JS.API.STREAM.DELETE." + stream.name);
+  stream.call("$JS.API.STREAM.CREATE." + stream.name, fmt::format(R"({{"name":"{}","storage":"memory"}})", stream.name));
+  stream.fill();
+  EXPECT_TRUE(source.run(stream.source_config()).contains("was replaced"));
+  EXPECT_EQ(source.records, 1 + test_rows().size());
+}
+
+TEST(NatsSource, AcknowledgedMessagesAndOtherSubjectsAreNoGap) {
+  TestStream queue("workqueue");
+  TestStream mixed;
+  mixed.call("$JS.API.STREAM.UPDATE." + mixed.name,
+             fmt::format(R"({{"name":"{0}","storage":"memory","max_msgs":15,"subjects":["{0}","{0}.rare"]}})", mixed.name));
+  const std::string filtered = mixed.source_config().insert(1, fmt::format(R"("subject":"{}.rare",)", mixed.name));
+  Restarted<NatsSource> worker;
+  Restarted<NatsSource> reader;
+  for (int round = 0; round < 4; ++round) {
+    queue.fill();
+    mixed.fill();
+    if (round == 3) mixed.call(mixed.name + ".rare", "mine");
+    EXPECT_EQ(worker.run(queue.source_config()) + reader.run(filtered), "") << round;
+  }
+  EXPECT_EQ(reader.records, 1U);
+  mixed.call(mixed.name + ".rare", "lost");
+  mixed.fill();
+  mixed.fill();
+  EXPECT_TRUE(reader.run(filtered).contains("may have matched"));
+}
+
 TEST(NatsSink, StoresAReplayedRecordOnceWithItsHeaders) {
   const TestStream stream;
   const TestRecord sent{.key = "k", .payload = std::string("\0\xff\r\n", 4), .headers = {{"empty", ""}, {"a", "b: c"}}};

@@ -38,7 +38,7 @@ TEST(Offline, SettingsAreInTheReadmes) {
 
 TEST(Offline, MistakesNameTheirKey) {
   EXPECT_EQ(rejected_key<redis::SinkSettings>(R"("ttl":"1s")"), "/ttl");
-  EXPECT_EQ(rejected_key<redis::SinkSettings>(R"("tls":{"ca_file":"ca.pem"})"), "/tls/enabled");
+  EXPECT_EQ(rejected_key<redis::SinkSettings>(R"("tls":{"key_file":"key.pem"})"), "/tls/cert_file");
   EXPECT_EQ(rejected_key<mqtt::SinkSettings>(R"("topic":"a/+")"), "/topic");
   EXPECT_EQ(rejected_key<mqtt::SourceSettings>(R"("topics":["a/#/b"])"), "/topics");
   EXPECT_EQ(rejected_key<nats::SinkSettings>(R"("subject":"a..{key}")"), "/subject");

@@ -68,6 +68,65 @@ TEST(RedisSource, RereadsEntriesWhoseAcknowledgementFailed) {
   EXPECT_EQ(next_batch(*source)[0].payload, test_rows()[0]);
 }
 
+TEST(RedisSource, ReportsTrimmedUnreadEntriesUntilTheyAreAcknowledged) {
+  TestStream stream;
+  Restarted<RedisSource> source;
+  const auto add = [&](int count, const char* limit) {
+    for (int i = 0; i < count; ++i) stream.client.call({"XADD", stream.name, "MAXLEN", limit, "*", "payload", "p"});
+  };
+  EXPECT_EQ(source.run(stream.source_config()), "");
+  add(5, "2");
+  EXPECT_TRUE(source.run(stream.source_config()).starts_with("3 entries"));
+  EXPECT_TRUE(source.run(stream.source_config()).starts_with("3 entries"));
+  const std::string acknowledged = source.acknowledged(stream.source_config());
+  for (int round = 0; round < 3; ++round) {
+    EXPECT_EQ(source.run(acknowledged), "");
+    add(2, "2");  // removes exactly the entries that were read
+  }
+  add(2, "0");
+  EXPECT_TRUE(source.run(acknowledged).starts_with("4 entries"));
+}
+
+TEST(RedisSource, EntriesRemovedBeforeTheFirstRunOrAfterReadingAreNoGap) {
+  for (const char* start : {"earliest", "latest"}) {
+    TestStream stream;
+    stream.fill();
+    stream.client.call({"XTRIM", stream.name, "MAXLEN", "3"});
+    const std::string config = stream.source_config().insert(1, fmt::format(R"("start_from":"{}",)", start));
+    Restarted<RedisSource> source;
+    for (int round = 0; round < 4; ++round) {
+      EXPECT_EQ(source.run(config), "") << start << round;
+      const Reply read = stream.client.call({"XREVRANGE", stream.name, "+", "-", "COUNT", "1"});
+      stream.client.call({"XDEL", stream.name, text(element(element(*read, 0), 0))});
+      if (round == 2) stream.client.call({"XTRIM", stream.name, "MAXLEN", "0"});
+      stream.fill();
+    }
+  }
+}
+
+TEST(RedisSource, ReportsADeletedUnreadEntryAndADeletedStream) {
+  TestStream stream;
+  stream.fill();
+  Restarted<RedisSource> source;
+  EXPECT_EQ(source.run(stream.source_config()), "");
+  const Reply id = stream.client.call({"XADD", stream.name, "*", "payload", "p"});
+  stream.fill();
+  stream.client.call({"XDEL", stream.name, text(*id)});
+  EXPECT_TRUE(source.run(stream.source_config()).starts_with("1 entries"));
+  stream.client.call({"DEL", stream.name});
+  EXPECT_TRUE(source.run(source.acknowledged(stream.source_config())).contains("was missing"));
+}
+
+TEST(RedisSource, ReadsWithoutPermissionToDetectGapsAndSaysSo) {
+  TestStream stream;
+  stream.fill();
+  stream.client.call({"ACL", "SETUSER", stream.name, "on", "nopass", "+@all", "-xinfo", "~*"});
+  Restarted<RedisSource> source;
+  const auto config = fmt::format(R"({{"address":"127.0.0.1:{0}","username":"{1}","key":"{1}"}})", test_variable("PORT"), stream.name);
+  EXPECT_TRUE(source.run(config).contains("cannot be detected"));
+  EXPECT_EQ(source.records, test_rows().size());
+}
+
 TEST(RedisSink, RetriesDoNotRepeatTheRecordsBehindADeniedOne) {
   TestStream stream;
   stream.client.call({"ACL", "SETUSER", stream.name, "on", "nopass", "+ping", "+xadd", "~" + stream.name});

@@ -73,4 +73,40 @@ inline std::vector<TakenRecord> next_batch(SourceDriver& source, std::uint32_t m
   throw std::runtime_error("no records arrived");
 }
 
+// Runs a source until it is idle, each time in a new instance with the state of the previous one.
+template <typename Source>
+class Restarted {
+ public:
+  // Returns the text of its conditions.
+  std::string run(const std::string& config) {
+    SourceOf<Source> source;
+    if (const auto failure = source->open(config, state_)) throw OutcomeError(*failure);
+    for (int idle = 0; idle < 2;) {
+      const PollReport report = source->poll({.wait = Duration{50}});
+      if (report.failure) throw OutcomeError(*report.failure);
+      idle = report.records.empty() ? idle + 1 : 0;
+      records += report.records.size();
+      EXPECT_FALSE(!report.records.empty() && source->ack());
+      state_ = report.state;  // the daemon also stores that of an empty poll
+    }
+    std::string texts;
+    for (const auto& condition : source.host().conditions()) {
+      texts += condition.text;
+      const std::size_t quote = condition.hint.find('"');
+      if (quote != std::string::npos) acknowledgement_ = condition.hint.substr(quote, condition.hint.rfind('"') + 1 - quote);
+    }
+    return texts;
+  }
+  // Adds the setting that the last hint named.
+  [[nodiscard]] std::string acknowledged(std::string config) const {
+    return config.insert(1, R"("acknowledge_gaps_before":)" + acknowledgement_ + ',');
+  }
+
+  std::size_t records = 0;
+
+ private:
+  std::optional<std::string> state_;
+  std::string acknowledgement_;
+};
+
 }  // namespace sluice::testing

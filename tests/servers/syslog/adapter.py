@@ -133,6 +133,28 @@ class Source(catalogue.SourceCase):
                 handler.emit(logging.makeLogRecord({"msg": "python"}))
         self.assertEqual([record["payload"] for record in self.records(4)], ["<1>" + "é" * 510, "<1>café", "<12>python", "<12>python"])
 
+    def test_a_clean_stop_stores_everything_that_has_arrived(self):
+        self.listen({"queue_bytes": "256KiB"}, "rate_limit = { records_per_second = 10 }")
+        self.daemon.command("connector", "pause", self.name)
+        self.wait(lambda: self.status()["state"] == "paused", "the pause")
+        lines = [f"<1>{n:050}" for n in range(3000)]
+        with self.open_socket() as connection, socket.socket(type=socket.SOCK_DGRAM) as udp:
+            connection.sendall("\n".join([*lines, "<1>cut"]).encode())
+            for _ in range(50):
+                udp.sendto(b"<1>udp", ("127.0.0.1", self.server.sluice_port))
+            self.daemon.command("connector", "restart", self.name)
+            self.assertEqual(connection.recv(1), b"")
+            records = self.records(3051)
+        self.assertEqual([record["payload"] for record in records if record["payload"] != "<1>udp"], [*lines, "<1>cut"])
+        self.assertEqual([record["payload"] for record in records if "syslog.truncated" in str(record["headers"])], ["<1>cut"])
+
+    def test_the_status_warns_while_most_messages_become_dead_letters(self):
+        self.listen({}, 'transforms = [{ type = "parse_syslog" }]')
+        self.write(b"not syslog\n" * 20)
+        self.wait_for_error("100% of the recent records became dead letters")
+        self.write(b"<13>good\n" * 30)
+        self.wait(lambda: not self.status()["conditions"], "the end of the warning")
+
     def test_backpressure_delays_tcp_and_reports_udp_drops(self):
         self.listen({"queue_bytes": "64KiB", "max_connections": 1})
         self.daemon.command("connector", "pause", self.name)
@@ -147,3 +169,5 @@ class Source(catalogue.SourceCase):
         self.wait_for_error("syslog.dropped")
         dropped = self.status()["plugin_metrics"]["datagrams_dropped"]
         self.assertEqual([record["payload"] for record in self.records(6000 - dropped) if record["payload"] != "<1>udp"], lines)
+        self.listen({"queue_bytes": "128KiB"})
+        self.wait_for_error("syslog.dropped")

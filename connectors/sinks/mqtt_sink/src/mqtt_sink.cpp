@@ -23,7 +23,8 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.optional("topic", &SinkSettings::topic, "{stream}/{topic}", {.min = 1}, "Name template of the MQTT topic.");
   b.optional("allow_separators", &SinkSettings::allow_separators, false, "Allow `/` in a key, header or field that `topic` uses.");
   b.optional("retain", &SinkSettings::retain, false, "Publish retained messages. A tombstone then clears its topic.");
-  b.optional("headers", &SinkSettings::headers, true, "Send headers as user properties. MQTT 3.1.1 has none.");
+  b.optional("forward_headers", &SinkSettings::headers, true, "Send headers as user properties. MQTT 3.1.1 has none.");
+  b.alias("headers", "forward_headers");
   b.optional<std::string>("client_id", &SinkSettings::client_id, "", "Must be unique on the broker. Empty uses a random ID.");
   bind_client(b);
 }

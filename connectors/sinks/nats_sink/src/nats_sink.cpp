@@ -33,7 +33,8 @@ bool is_reserved(std::string_view subject) {
 void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.optional("subject", &SinkSettings::subject, "{stream}.{topic}", "Name template of the subject. A JetStream stream must capture it.");
   b.optional("allow_separators", &SinkSettings::allow_separators, false, "Allow `.` in a key, header or field that `subject` uses.");
-  b.optional("headers", &SinkSettings::headers, true, "Send the record's headers, except those that start with `Nats-`.");
+  b.optional("forward_headers", &SinkSettings::headers, true, "Send the record's headers, except those that start with `Nats-`.");
+  b.alias("headers", "forward_headers");
   b.optional("key_header", &SinkSettings::key_header, "", "Header for the record's key. Empty omits the key.");
   bind_client(b);
 }

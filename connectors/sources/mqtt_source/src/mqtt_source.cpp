@@ -9,6 +9,7 @@ namespace sluice::mqtt {
 namespace {
 
 constexpr std::string_view kStateHeading = "mqtt subscriptions\n";  // followed by one filter per line
+constexpr std::string_view kGapLine = "#gap ";                      // no valid filter starts like this
 
 }  // namespace
 
@@ -19,11 +20,13 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("session_expiry", &SourceSettings::session_expiry, std::chrono::days(7), {std::chrono::seconds(1), std::chrono::days(3650)},
              "How long an MQTT 5 broker keeps the session while Sluice is disconnected.");
   b.optional("format", &SourceSettings::format, MessageFormat::kRaw, "Format label for the payloads, which are not parsed.");
+  bind_gaps(b);
   bind_client(b);
 }
 
 void SourceSettings::validate() const {
   validate_client();
+  validate_gaps();
   for (const std::string& filter : topics) {
     if (filter.empty() || !is_mqtt_string(filter) || mosquitto_sub_topic_check(filter.c_str()) != MOSQ_ERR_SUCCESS) {
       throw ConfigError("/topics", "\"" + filter + "\" is not a valid topic filter",
@@ -41,7 +44,11 @@ void MqttSource::open(std::optional<std::string_view> state) {
   if (state && state->starts_with(kStateHeading)) {
     std::istringstream lines{std::string(state->substr(kStateHeading.size()))};
     for (std::string filter; std::getline(lines, filter);) {
-      if (std::ranges::count(settings_.topics, filter) == 0) obsolete_filters_.push_back(filter);
+      if (filter.starts_with(kGapLine)) {
+        gaps_.restore(std::string_view(filter).substr(kGapLine.size()));
+      } else if (std::ranges::count(settings_.topics, filter) == 0) {
+        obsolete_filters_.push_back(filter);
+      }
     }
     had_session_ = true;
     state.reset();
@@ -55,19 +62,14 @@ void MqttSource::poll(const PollRequest& request, SourceWriter& writer) {
   std::string state(kStateHeading);
   for (const std::string& filter : settings_.topics) state.append(filter).append("\n");
   for (const std::string& filter : obsolete_filters_) state.append(filter).append("\n");
+  if (const std::string gaps = gaps_.encode(); !gaps.empty()) state.append(kGapLine).append(gaps).append("\n");
   writer.set_state(state);
 }
 
 void MqttSource::connect() {
   client_.emplace(settings_, settings_.session_expiry, context());
   if (std::exchange(had_session_, true) && !client_->session_present()) {
-    const std::string message =
-        "the broker has no session for " + settings_.client_id + "; messages published while Sluice was disconnected are lost";
-    context().log(LogLevel::kWarn, message);
-    context().set_condition({.code = "mqtt.session_lost",
-                             .subject = settings_.client_id,
-                             .text = message,
-                             .hint = "enable persistence on the broker, and check session_expiry"});
+    gaps_.add("the broker had no session for " + settings_.client_id + "; messages published while Sluice was disconnected are lost");
   }
   client_->subscribe(settings_.topics, obsolete_filters_);
 }

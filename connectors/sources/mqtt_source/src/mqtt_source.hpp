@@ -6,13 +6,14 @@
 #include <vector>
 
 #include <sluice/plugin.hpp>
+#include <sluice/queue/gap_report.hpp>
 #include <sluice/queue/source.hpp>
 
 #include "connectors/lib/mqtt/client.hpp"
 
 namespace sluice::mqtt {
 
-struct SourceSettings : ClientSettings {
+struct SourceSettings : ClientSettings, GapSettings {
   std::vector<std::string> topics{};
   Duration session_expiry{};
   MessageFormat format = MessageFormat::kRaw;
@@ -26,7 +27,8 @@ struct SourceSettings : ClientSettings {
 class MqttSource final : public QueueSource {
  public:
   using Config = SourceSettings;
-  static constexpr Descriptor kDescriptor{.id = "mqtt_source", .summary = "Subscribes to MQTT topics in a persistent session."};
+  static constexpr Descriptor kDescriptor{
+      .id = "mqtt_source", .summary = "Subscribes to MQTT topics in a persistent session.", .drains = true};
 
   MqttSource(Config settings, Context& context);
 
@@ -40,6 +42,7 @@ class MqttSource final : public QueueSource {
   void acknowledge(std::span<const QueueMessage> messages) override { client_->release(messages.size()); }
 
   Config settings_;
+  GapReport gaps_{context(), settings_, "mqtt.session_lost", "enable persistence on the broker, and check session_expiry"};
   std::optional<Client> client_;
   std::vector<std::string> obsolete_filters_;
   bool had_session_ = false;

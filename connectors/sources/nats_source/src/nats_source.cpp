@@ -30,16 +30,20 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.required("stream", &SourceSettings::stream, {.min = 1, .max = 255}, "JetStream stream. It must exist.");
   b.optional("consumer", &SourceSettings::consumer, "", {.max = 255}, "Durable consumer. Empty uses `sluice-` and the connector key.");
   b.optional("subject", &SourceSettings::subject, "", "Subject filter, with the wildcards `*` and `>`. Empty reads the whole stream.");
-  b.optional("start", &SourceSettings::start, QueueStart::kEarliest, "Where a new consumer starts, on the connector's first run only.");
+  b.optional("start_from", &SourceSettings::start, QueueStart::kEarliest,
+             "Where a new consumer starts, on the connector's first run only.");
+  b.alias("start", "start_from");
   b.optional("ack_wait", &SourceSettings::ack_wait, std::chrono::seconds(5), {std::chrono::seconds(1), kRedeliveryWaitMax},
              "How long a new consumer waits before it redelivers an unacknowledged message.");
   b.optional("key_header", &SourceSettings::key_header, "", "Header that holds the record's key. Without it, the key is the subject.");
   b.optional("format", &SourceSettings::format, MessageFormat::kRaw, "Format label for the payloads, which are not parsed.");
+  bind_gaps(b);
   bind_client(b);
 }
 
 void SourceSettings::validate() const {
   validate_client();
+  validate_gaps();
   validate_name("/stream", stream);
   if (!consumer.empty()) validate_name("/consumer", consumer);
   if (!subject.empty() && !is_subject(subject, /*allow_wildcards=*/true)) {
@@ -54,8 +58,48 @@ NatsSource::NatsSource(Config settings, Context& context)
   validate_name("/consumer", settings_.consumer);
 }
 
+std::string NatsSource::save() const {
+  const std::string saved = '\n' + removals_.encode() + '\n' + gaps_.encode();
+  return saved.size() > 2 ? saved : "";
+}
+
+void NatsSource::restore(std::string_view saved) {
+  if (saved.empty()) return;
+  const std::size_t gaps = saved.rfind('\n');
+  removals_.restore(saved.substr(0, gaps));
+  gaps_.restore(saved.substr(gaps + 1));
+}
+
+void NatsSource::report(std::string loss) {
+  if (!loss.empty()) gaps_.add(std::move(loss));
+}
+
+StreamState NatsSource::stream_state() {
+  const JsonValue info = client_->parse_json(call("$JS.API.STREAM.INFO." + settings_.stream, ""));
+  if (!info["error"].exists()) return StreamState::parse(info);
+  throw ConnectorError("nats.failed",
+                       "cannot inspect JetStream stream " + settings_.stream + ": " + std::string(info["error"]["description"].text()));
+}
+
+void NatsSource::watch_removals(std::uint64_t delivered) {
+  watches_removals_ = false;
+  try {
+    report(removals_.connected(stream_state(), delivered, consumer_is_new_));
+  } catch (const ConnectorError& error) {
+    if (error.outcome().code != "nats.access_denied") throw;
+    context().set_condition({.code = "queue.gaps_unchecked",
+                             .text = "messages that leave stream " + settings_.stream + " before they are read cannot be detected",
+                             .hint = "allow the user to publish to $JS.API.STREAM.INFO." + settings_.stream});
+    return;
+  }
+  context().clear_condition("queue.gaps_unchecked");
+  watches_removals_ = true;
+  consumer_is_new_ = false;
+}
+
 void NatsSource::connect() {
   received_.clear();
+  sequences_.clear();
   client_.emplace(settings_, context());
   const JsonValue info = find_or_create_consumer();
   const JsonValue config = info["config"];
@@ -63,9 +107,11 @@ void NatsSource::connect() {
   const auto limit = [&](const char* name) { return parse_number(config[name].text()).value_or(UINT64_MAX); };
   pull_count_max_ = std::max<std::uint64_t>(1, std::min(limit("max_batch"), limit("max_ack_pending") / kDescriptor.max_batches_in_flight));
   first_pull_ns_ = 0;
-  if (info["num_ack_pending"].as_int64().value_or(0) == 0) return;
-  // The server redelivers those messages only after ack_wait. An earlier pull would let newer messages overtake them.
+  const bool has_unacknowledged = info["num_ack_pending"].as_int64().value_or(0) > 0;
   const std::chrono::nanoseconds ack_wait(config["ack_wait"].as_int64().value_or(0));
+  watch_removals(parse_number(info["delivered"]["stream_seq"].text()).value_or(0));  // invalidates info
+  if (!has_unacknowledged) return;
+  // The server redelivers those messages only after ack_wait. An earlier pull would let newer messages overtake them.
   const Duration delay = std::min(std::chrono::ceil<Duration>(ack_wait), kRedeliveryWaitMax) + kServerTimerSlack;
   context().log(LogLevel::kInfo, "waiting " + format_duration(delay) + " for JetStream to redeliver unacknowledged messages");
   first_pull_ns_ = net::deadline_after(context(), delay);
@@ -86,6 +132,7 @@ JsonValue NatsSource::find_or_create_consumer() {
     append_member("stream_name", settings_.stream, request);
     request += '}';
     info = client_->parse_json(call(api_subject("DURABLE.CREATE"), request));
+    consumer_is_new_ = true;
   }
   if (const JsonValue error = info["error"]; error.exists()) {
     const std::string message = "cannot read JetStream stream " + settings_.stream + ": " + std::string(error["description"].text());
@@ -113,6 +160,12 @@ void NatsSource::check_consumer(JsonValue config) const {
 void NatsSource::fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) {
   if (context().monotonic_ns() < first_pull_ns_) return;
   if (received_.empty()) pull(std::min<std::uint64_t>(count, pull_count_max_), std::max(wait, kPullWaitMin));
+  if (watches_removals_ && removals_.needs_state(sequences_)) {
+    const StreamState state = stream_state();  // may add to sequences_
+    if (std::exchange(consumer_is_new_, false)) report(removals_.connected(state, 0, true));
+    report(removals_.pulled(state, sequences_, out.empty()));
+  }
+  sequences_.clear();
   std::ranges::move(received_, std::back_inserter(out));
   received_.clear();
 }
@@ -167,6 +220,7 @@ bool NatsSource::keep_if_delivery(const Frame& frame) {
   message.headers.emplace_back("nats.subject", frame.subject);
   message.headers.emplace_back("nats.sequence", std::to_string(delivery->sequence));
   received_.push_back(std::move(message));
+  sequences_.push_back(delivery->sequence);
   return true;
 }
 

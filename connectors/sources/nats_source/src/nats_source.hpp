@@ -6,13 +6,15 @@
 #include <vector>
 
 #include <sluice/plugin.hpp>
+#include <sluice/queue/gap_report.hpp>
 #include <sluice/queue/source.hpp>
 
 #include "connectors/lib/nats/client.hpp"
+#include "removal_watch.hpp"
 
 namespace sluice::nats {
 
-struct SourceSettings : ClientSettings {
+struct SourceSettings : ClientSettings, GapSettings {
   std::string stream{};
   std::string consumer{};
   std::string subject{};
@@ -34,6 +36,8 @@ class NatsSource final : public QueueSource {
   NatsSource(Config settings, Context& context);
 
  private:
+  void restore(std::string_view saved) override;
+  [[nodiscard]] std::string save() const override;
   void connect() override;
   void disconnect() noexcept override { client_.reset(); }
   void fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) override;
@@ -42,11 +46,19 @@ class NatsSource final : public QueueSource {
   [[nodiscard]] std::string api_subject(std::string_view operation) const;
   [[nodiscard]] JsonValue find_or_create_consumer();
   void check_consumer(JsonValue config) const;
+  [[nodiscard]] StreamState stream_state();
+  void watch_removals(std::uint64_t delivered);
+  void report(std::string loss);
   void pull(std::size_t count, Duration wait);
   std::string_view call(std::string_view subject, std::string_view body);
   bool keep_if_delivery(const Frame& frame);
 
   Config settings_;
+  GapReport gaps_{context(), settings_, "nats.messages_removed", "raise the stream's limits, or set its discard policy to new"};
+  RemovalWatch removals_{settings_.stream, !settings_.subject.empty()};
+  bool watches_removals_ = false;
+  bool consumer_is_new_ = false;
+  std::vector<std::uint64_t> sequences_;  // of received_
   std::optional<Client> client_;
   std::vector<QueueMessage> received_;
   std::uint64_t pull_count_max_ = 0;

@@ -68,12 +68,14 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.required("key", &SourceSettings::key, {.min = 1}, "Key of the Redis stream. It is created if it is missing.");
   b.optional("group", &SourceSettings::group, "", "Consumer group. Empty uses `sluice-` and the connector key.");
   b.optional("consumer", &SourceSettings::consumer, "", "Consumer name in the group. Empty uses the connector key.");
-  b.optional("start", &SourceSettings::start, QueueStart::kEarliest, "Where a new group starts, on the connector's first run only.");
+  b.optional("start_from", &SourceSettings::start, QueueStart::kEarliest, "Where a new group starts, on the connector's first run only.");
+  b.alias("start", "start_from");
   b.optional("claim_idle", &SourceSettings::claim_idle, std::chrono::minutes(5), {Duration{0}, std::chrono::hours(24)},
              "Take over entries that other consumers have left pending for this long. 0 disables it.");
   b.optional("payload_field", &SourceSettings::payload_field, "", "Field that holds the payload. Empty makes a JSON object of all fields.");
   b.optional("key_field", &SourceSettings::key_field, "key", "Field that holds the record's key.");
   b.optional("format", &SourceSettings::format, MessageFormat::kRaw, "Format label for the value of `payload_field`, which is not parsed.");
+  bind_gaps(b);
   bind_client(b);
 }
 
@@ -81,6 +83,37 @@ RedisSource::RedisSource(Config settings, Context& context)
     : QueueSource(context, settings.connect.policy()), settings_(std::move(settings)) {
   if (settings_.group.empty()) settings_.group = "sluice-" + std::string(context.connector_key());
   if (settings_.consumer.empty()) settings_.consumer = context.connector_key();
+}
+
+// Saves nothing in the usual case, so that an earlier release can still read the state.
+std::string RedisSource::save() const {
+  const std::string gaps = gaps_.encode();
+  return gaps.empty() && trims_.difference() == 0 ? "" : '\n' + std::to_string(trims_.difference()) + '\n' + gaps;
+}
+
+void RedisSource::restore(std::string_view saved) {
+  knows_position_ = true;
+  if (saved.empty()) return;
+  std::int64_t difference = 0;
+  std::from_chars(saved.data() + 1, saved.data() + saved.size(), difference);
+  trims_.set_difference(difference);
+  gaps_.restore(saved.substr(saved.rfind('\n') + 1));
+}
+
+bool RedisSource::can_watch_trims() {
+  client_->queue({"XINFO", "STREAM", settings_.key});
+  client_->queue({"XINFO", "GROUPS", settings_.key});
+  client_->queue({"XREAD", "COUNT", "1", "STREAMS", settings_.key, "$"});
+  bool possible = TrimWatch::member(*client_->next_reply(), "entries-added") != nullptr;
+  for (int i = 0; i < 2; ++i) possible = !is_error(*client_->next_reply()) && possible;
+  if (possible) {
+    context().clear_condition("queue.gaps_unchecked");
+  } else {
+    context().set_condition({.code = "queue.gaps_unchecked",
+                             .text = "entries that are trimmed from stream " + settings_.key + " before they are read cannot be detected",
+                             .hint = "use Redis 7 or later, and allow the user XINFO and XREAD"});
+  }
+  return possible;
 }
 
 void RedisSource::connect() {
@@ -94,8 +127,14 @@ void RedisSource::connect() {
     client_->queue({"XGROUP", "CREATE", settings_.key, settings_.group, start_position(settings_.start) == QueueStart::kLatest ? "$" : "0",
                     "MKSTREAM"});
     reply = client_->next_reply();
+    if (!is_error(*reply) && std::exchange(knows_position_, false)) {
+      gaps_.add("group " + settings_.group + " of stream " + settings_.key + " was missing, so unread entries may be lost");
+      trims_.set_difference(0);
+    }
   }
   if (!is_error(*reply, "BUSYGROUP")) check(*reply, "group " + settings_.group + " of stream " + settings_.key);
+  watches_trims_ = can_watch_trims();
+  knows_position_ = knows_position_ || !watches_trims_;
 }
 
 void RedisSource::fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) {
@@ -107,7 +146,38 @@ void RedisSource::fetch(std::uint32_t count, Duration wait, std::vector<QueueMes
     if (!out.empty()) return;  // XAUTOCLAIM could return the entries in flight, so let them finish first
     claim(limit, out);
   }
-  if (out.size() == before) read_group(limit, wait, out);
+  if (out.size() > before) return;
+  if (!watches_trims_) return read_group(limit, wait, out);
+  const std::string last_id = read_watched(limit, out);
+  if (out.size() > before || wait.count() <= 0) return;
+  // A blocking XREADGROUP would let other commands run between the counters and the read.
+  const std::string block = std::to_string(wait.count());
+  if (!elements(*client_->call({"XREAD", "COUNT", "1", "BLOCK", block, "STREAMS", settings_.key, last_id}, wait)).empty()) {
+    read_watched(limit, out);
+  }
+}
+
+// Redis runs commands that arrive together without interruption. MULTI would fail on a server that is out of memory.
+std::string RedisSource::read_watched(const std::string& count, std::vector<QueueMessage>& out) {
+  client_->queue({"XINFO", "STREAM", settings_.key});
+  client_->queue({"XINFO", "GROUPS", settings_.key});
+  client_->queue({"XREADGROUP", "GROUP", settings_.group, settings_.consumer, "COUNT", count, "STREAMS", settings_.key, ">"});
+  client_->queue({"XINFO", "GROUPS", settings_.key});
+  const Reply stream = client_->next_reply();
+  const Reply before = client_->next_reply();
+  const Reply read = client_->next_reply();
+  const Reply after = client_->next_reply();
+  for (const Reply* reply : {&read, &stream, &before, &after}) check(**reply, "reading stream " + settings_.key);
+  const redisReply* entries = elements(*read).empty() ? nullptr : &element(element(*read, 0), 1);
+  const std::int64_t lost =
+      trims_.observe(*stream, TrimWatch::group(*before, settings_.group), entries == nullptr ? 0 : std::ssize(elements(*entries)),
+                     TrimWatch::group(*after, settings_.group));
+  if (std::exchange(knows_position_, true) && lost > 0) {
+    gaps_.add(std::to_string(lost) + " entries of stream " + settings_.key + " were trimmed or deleted before they were read");
+  }
+  if (entries != nullptr) take(*entries, out);
+  const redisReply* last_id = TrimWatch::member(*stream, "last-generated-id");
+  return last_id == nullptr ? "$" : std::string(text(*last_id));
 }
 
 void RedisSource::read_group(const std::string& count, Duration wait, std::vector<QueueMessage>& out) {
@@ -148,11 +218,7 @@ void RedisSource::take(const redisReply& entries, std::vector<QueueMessage>& out
 }
 
 void RedisSource::report_trimmed(std::string_view id) {
-  const std::string message =
-      "pending entries of stream " + settings_.key + " were deleted and may be lost, starting at " + std::string(id);
-  context().log(LogLevel::kWarn, message);
-  context().set_condition(
-      {.code = "redis.entries_trimmed", .subject = settings_.key, .text = message, .hint = "keep more entries when you trim the stream"});
+  gaps_.add("pending entries of stream " + settings_.key + " were deleted and may be lost, starting at " + std::string(id));
 }
 
 void RedisSource::acknowledge(std::span<const QueueMessage> messages) {

@@ -41,6 +41,7 @@ class Inbox {
     received_.add(messages.size());
     messages.clear();
     if (was_empty) context_.wake();
+    has_messages_.notify_one();
   }
 
   void take_all(std::deque<Received>& out) {
@@ -49,6 +50,19 @@ class Inbox {
     queue_.clear();
     bytes_ = 0;
     has_space_.notify_one();
+  }
+
+  // No `put` follows.
+  void end() {
+    const std::scoped_lock lock(mutex_);
+    ended_ = true;
+    has_messages_.notify_one();
+  }
+
+  // Returns when there is a message, the inbox has ended or the connector is cancelled.
+  void wait() {
+    std::unique_lock lock(mutex_);
+    has_messages_.wait(lock, context_.stop(), [this] { return ended_ || !queue_.empty(); });
   }
 
   // Makes `put` return at once from now on.
@@ -64,9 +78,11 @@ class Inbox {
   const std::size_t max_bytes_;
   std::mutex mutex_;
   std::condition_variable has_space_;
+  std::condition_variable_any has_messages_;
   std::vector<Received> queue_;
   std::size_t bytes_ = 0;
   bool closing_ = false;
+  bool ended_ = false;
 };
 
 }  // namespace sluice::syslog_source

@@ -8,12 +8,14 @@
 #include <chrono>
 #include <map>
 #include <optional>
+#include <set>
 #include <thread>
 #include <tuple>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/udp.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/ssl/context.hpp>
 #include <boost/asio/ssl/stream.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -30,6 +32,7 @@ using Clock = std::chrono::steady_clock;
 constexpr std::chrono::seconds kTick(1);
 constexpr std::chrono::seconds kHandshakeTimeout(30);
 constexpr std::chrono::minutes kWarningLifetime(5);
+constexpr std::chrono::milliseconds kDisconnectGrace(500);
 constexpr int kKeepaliveIdleSeconds = 120;
 constexpr std::string_view kTlsHello = "\x16\x03";
 
@@ -56,7 +59,8 @@ struct Connection {
 
 class Listener::Impl {
  public:
-  Impl(const Settings& settings, const Context& context, Inbox& inbox) : settings_(settings), context_(context), inbox_(inbox) {
+  Impl(const Settings& settings, const Context& context, Inbox& inbox, GapReport& gaps)
+      : settings_(settings), context_(context), inbox_(inbox), gaps_(gaps) {
     if (!settings.tls.cert_file.empty()) {
       settings.tls.apply(tls_.emplace(asio::ssl::context::tls_server).native_handle(), "syslog.tls");
       // Senders never read. With an unread session ticket, their close would reset the connection and discard their last messages.
@@ -70,7 +74,10 @@ class Listener::Impl {
                            {.hint = "The port must be free (see `ss -ltunp`), and ports below 1024 need CAP_NET_BIND_SERVICE."});
     }
     tick();
-    thread_ = std::thread([this] { io_.run(); });
+    thread_ = std::thread([this] {
+      io_.run();
+      inbox_.end();
+    });
   }
 
   ~Impl() {
@@ -79,7 +86,67 @@ class Listener::Impl {
     thread_.join();
   }
 
+  void finish() {
+    asio::post(io_, [this] {
+      if (std::exchange(finishing_, true)) return;
+      if (udp_.is_open()) finish_udp();
+      if (acceptor_.is_open()) finish_accepting();
+      shut_down_connections(tcp::socket::shutdown_send);
+      timer_.expires_after(connections_.empty() ? std::chrono::milliseconds(0) : kDisconnectGrace);
+      timer_.async_wait([this](error_code) {
+        cut_off_ = true;
+        shut_down_connections(tcp::socket::shutdown_receive);  // reads return the buffered bytes, and then the end
+      });
+    });
+  }
+
  private:
+  void finish_udp() {
+    error_code error;
+    // A connected socket queues nothing more from other senders. The operation in progress still has its datagram.
+    std::ignore = udp_.cancel(error);
+    std::ignore = udp_.connect(udp_.local_endpoint(error), error);
+    std::ignore = udp_.non_blocking(true, error);
+  }
+
+  void read_queued_datagrams() {
+    error_code error;
+    for (std::size_t total = 0; total < 2 * settings_.queue_bytes.bytes;) {
+      const std::size_t size = udp_.receive_from(asio::buffer(datagram_), udp_peer_, 0, error);
+      if (error) break;
+      put_datagram(size);
+      total += size + 1;
+    }
+    count_drops();
+  }
+
+  void put_datagram(std::size_t size) {
+    Framer(settings_.max_message_bytes.bytes).datagram({datagram_.data(), size}, messages_);
+    inbox_.put(messages_, sender_text(udp_peer_.address()));
+  }
+
+  // Senders in the backlog may have written already.
+  void finish_accepting() {
+    error_code error;
+    std::ignore = acceptor_.non_blocking(true, error);
+    for (int i = 0; i < tcp::acceptor::max_listen_connections; ++i) {
+      tcp::endpoint peer;
+      tcp::socket socket = acceptor_.accept(peer, error);
+      if (error) break;
+      serve(std::move(socket), peer);
+    }
+    std::ignore = acceptor_.close(error);
+  }
+
+  void shut_down_connections(tcp::socket::shutdown_type direction) {
+    error_code error;
+    for (Connection* connection : connections_) {
+      // A TLS handshake still has to send.
+      const bool in_handshake = connection->tls && SSL_is_init_finished(connection->tls->native_handle()) == 0;
+      if (!in_handshake || cut_off_) std::ignore = connection->socket.shutdown(direction, error);
+    }
+  }
+
   void listen(const asio::ip::address& address) {
     if (settings_.protocol != Protocol::kUdp) acceptor_ = tcp::acceptor(io_, tcp::endpoint(address, settings_.port));
     if (settings_.protocol == Protocol::kTcp) return;
@@ -90,30 +157,32 @@ class Listener::Impl {
 
   void receive_datagram() {
     udp_.async_receive_from(asio::buffer(datagram_), udp_peer_, [this](error_code error, std::size_t size) {
-      if (!error) {
-        Framer(settings_.max_message_bytes.bytes).datagram({datagram_.data(), size}, messages_);
-        inbox_.put(messages_, sender_text(udp_peer_.address()));
-      }
-      receive_datagram();
+      if (!error) put_datagram(size);
+      finishing_ ? read_queued_datagrams() : receive_datagram();
     });
   }
 
   void accept() {
     if (accepting_ || !acceptor_.is_open()) return;
-    if (connections_ >= settings_.max_connections) return warn("syslog.connections", "max_connections is reached, so new senders wait");
+    if (connections_.size() >= settings_.max_connections)
+      return warn("syslog.connections", "max_connections is reached, so new senders wait");
     accepting_ = true;
     acceptor_.async_accept(tcp_peer_, [this](error_code error, tcp::socket socket) {
       accepting_ = false;
+      if (error && finishing_) return;
       if (error) return warn("syslog.connections", "cannot accept a connection: " + error.message());  // the next tick retries
-      std::ignore = socket.set_option(tcp::socket::keep_alive(true), error);
-      ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_KEEPIDLE, &kKeepaliveIdleSeconds, sizeof kKeepaliveIdleSeconds);
-      ++connections_;
-      serve(std::make_shared<Connection>(std::move(socket), sender_text(tcp_peer_.address()), settings_.max_message_bytes.bytes));
+      serve(std::move(socket), tcp_peer_);
       accept();
     });
   }
 
-  void serve(const std::shared_ptr<Connection>& connection) {
+  void serve(tcp::socket socket, const tcp::endpoint& peer) {
+    error_code ignored;
+    std::ignore = socket.set_option(tcp::socket::keep_alive(true), ignored);
+    ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_KEEPIDLE, &kKeepaliveIdleSeconds, sizeof kKeepaliveIdleSeconds);
+    if (cut_off_) std::ignore = socket.shutdown(tcp::socket::shutdown_receive, ignored);
+    const auto connection = std::make_shared<Connection>(std::move(socket), sender_text(peer.address()), settings_.max_message_bytes.bytes);
+    connections_.insert(connection.get());
     if (!tls_) return read(connection);
     connection->handshake_timer.expires_after(kHandshakeTimeout);
     connection->handshake_timer.async_wait([connection](error_code error) {
@@ -127,7 +196,7 @@ class Listener::Impl {
           if (error != asio::ssl::error::stream_truncated) {
             warn("syslog.rejected", fmt::format("the TLS handshake with {} failed: {}", connection->sender, error.message()));
           }
-          release_connection();
+          release(*connection);
         });
   }
 
@@ -136,24 +205,26 @@ class Listener::Impl {
       const std::string_view bytes(connection->buffer.data(), size);
       if (std::exchange(connection->first_read, false) && bytes.starts_with(kTlsHello)) {
         warn("syslog.rejected", connection->sender + " uses TLS, but tls.cert_file is not set");
-        return release_connection();
+        return release(*connection);
       }
       connection->framer.feed(bytes, messages_);
-      if (error) connection->framer.finish(error == asio::error::eof, messages_);
+      if (error) connection->framer.finish(error == asio::error::eof && !cut_off_, messages_);
       inbox_.put(messages_, connection->sender);
-      if (error) return release_connection();
+      if (error) return release(*connection);
       read(connection);
     };
     if (connection->tls) return connection->tls->async_read_some(asio::buffer(connection->buffer), std::move(on_read));
     connection->socket.async_read_some(asio::buffer(connection->buffer), std::move(on_read));
   }
 
-  void release_connection() {
-    --connections_;
+  void release(Connection& connection) {
+    connections_.erase(&connection);
+    if (finishing_ && connections_.empty()) timer_.cancel();
     accept();
   }
 
   void tick() {
+    if (finishing_) return;
     accept();
     if (udp_.is_open()) count_drops();
     std::erase_if(warnings_, [this](const auto& warning) {
@@ -169,10 +240,10 @@ class Listener::Impl {
     std::array<std::uint32_t, SK_MEMINFO_VARS> info{};
     socklen_t size = sizeof info;
     if (::getsockopt(udp_.native_handle(), SOL_SOCKET, SO_MEMINFO, info.data(), &size) != 0 || info[SK_MEMINFO_DROPS] == drops_) return;
-    dropped_.add(info[SK_MEMINFO_DROPS] - drops_);
-    drops_ = info[SK_MEMINFO_DROPS];
-    warn("syslog.dropped",
-         fmt::format("the kernel has dropped {} UDP messages; use TCP, or raise net.core.rmem_max and queue_bytes", drops_));
+    const std::uint32_t count = info[SK_MEMINFO_DROPS] - std::exchange(drops_, info[SK_MEMINFO_DROPS]);
+    dropped_.add(count);
+    gaps_.add(fmt::format("the kernel dropped {} UDP messages", count));
+    context_.wake();
   }
 
   void warn(const std::string& code, const std::string& text) {
@@ -183,13 +254,16 @@ class Listener::Impl {
   const Settings& settings_;
   const Context& context_;
   Inbox& inbox_;
+  GapReport& gaps_;
   const Counter dropped_ = context_.counter("datagrams_dropped", "UDP messages that the kernel dropped.");
   std::optional<asio::ssl::context> tls_;
   asio::io_context io_{1};
   asio::steady_timer timer_{io_};
   tcp::acceptor acceptor_{io_};
   tcp::endpoint tcp_peer_;
-  std::uint32_t connections_ = 0;
+  std::set<Connection*> connections_;
+  bool finishing_ = false;
+  bool cut_off_ = false;  // the grace period for disconnecting is over
   bool accepting_ = false;
   udp::socket udp_{io_};
   udp::endpoint udp_peer_;
@@ -200,8 +274,12 @@ class Listener::Impl {
   std::thread thread_;
 };
 
-Listener::Listener(const Settings& settings, const Context& context, Inbox& inbox)
-    : impl_(std::make_unique<Impl>(settings, context, inbox)) {}
+Listener::Listener(const Settings& settings, const Context& context, Inbox& inbox, GapReport& gaps)
+    : impl_(std::make_unique<Impl>(settings, context, inbox, gaps)) {}
+
+void Listener::finish() {
+  impl_->finish();
+}
 
 Listener::~Listener() = default;
 

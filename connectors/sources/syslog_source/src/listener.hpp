@@ -11,8 +11,11 @@ namespace sluice::syslog_source {
 // Receives messages over UDP, TCP and TLS on its own thread until it is destroyed. The constructor throws ConnectorError.
 class Listener {
  public:
-  Listener(const Settings& settings, const Context& context, Inbox& inbox);
+  Listener(const Settings& settings, const Context& context, Inbox& inbox, GapReport& gaps);
   ~Listener();
+
+  // Stops listening and asks the senders to disconnect. Ends the inbox once everything that has arrived is in it. Does not wait.
+  void finish();
 
  private:
   class Impl;

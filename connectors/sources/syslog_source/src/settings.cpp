@@ -17,11 +17,13 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("queue_bytes", &Settings::queue_bytes, 4 * kMiB, {64 * kKiB, 1 * kGiB},
              "Reading pauses when this much is waiting to be stored. Also the requested size of the UDP receive buffer.");
   b.optional("max_connections", &Settings::max_connections, 512, {1, 10'000}, "Maximum open TCP connections. Further senders wait.");
+  bind_gaps(b);
   b.section("tls", &Settings::tls, "Syslog over TLS (RFC 5425).");
   bind_connect(b, &Settings::connect);
 }
 
 void Settings::validate() const {
+  validate_gaps();
   in6_addr parsed{};
   if (inet_pton(AF_INET, address.c_str(), &parsed) != 1 && inet_pton(AF_INET6, address.c_str(), &parsed) != 1) {
     throw ConfigError("/address", '"' + address + "\" is not an IP address, such as 127.0.0.1");

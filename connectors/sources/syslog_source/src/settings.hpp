@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include <sluice/queue/gap_report.hpp>
 #include <sluice/retry_call.hpp>
 #include <sluice/tls_server.hpp>
 
@@ -15,7 +16,7 @@ constexpr auto enum_names(Protocol /*tag*/) {
   return std::to_array<EnumName<Protocol>>({{"both", Protocol::kBoth}, {"tcp", Protocol::kTcp}, {"udp", Protocol::kUdp}});
 }
 
-struct Settings {
+struct Settings : GapSettings {
   std::string address;
   std::uint16_t port = 0;
   Protocol protocol = Protocol::kBoth;

@@ -8,11 +8,19 @@
 
 namespace sluice::syslog_source {
 
+namespace {
+
+constexpr std::string_view kStateHeading = "syslog gaps\n";
+
+}  // namespace
+
 void SyslogSource::open(std::optional<std::string_view> state) {
-  if (state) {
+  if (state && !state->starts_with(kStateHeading)) {
     throw FatalError("push_source.state", "another source has stored a state under this connector key", {.hint = "Choose a new key."});
   }
-  check_connectivity(context_, settings_.connect.policy(), [this] { listener_.emplace(settings_, context_, inbox_); });
+  if (state) gaps_.restore(state->substr(kStateHeading.size()));
+  has_state_ = state.has_value();
+  check_connectivity(context_, settings_.connect.policy(), [this] { listener_.emplace(settings_, context_, inbox_, gaps_); });
   context_.log(LogLevel::kInfo, fmt::format("listening on {} port {}", settings_.address, settings_.port));
 }
 
@@ -32,8 +40,15 @@ Format SyslogSource::decode(Message& message) const {
   return is_utf8(message.text) ? Format::kText : Format::kRaw;
 }
 
-void SyslogSource::poll(const PollRequest& /*request*/, SourceWriter& writer) {
+void SyslogSource::poll(const PollRequest& request, SourceWriter& writer) {
   const Header truncated("syslog.truncated", "true");
+  if (request.draining && listener_) {
+    listener_->finish();
+    if (emitted_ == pending_.size()) inbox_.wait();
+  }
+  const std::string gaps = gaps_.encode();
+  has_state_ = has_state_ || !gaps.empty();
+  if (has_state_) writer.set_state(std::string(kStateHeading) + gaps);
   if (emitted_ == pending_.size()) inbox_.take_all(pending_);
   for (std::size_t i = emitted_; i < pending_.size(); ++i) {
     auto& [message, sender] = pending_[i];

@@ -14,8 +14,11 @@ namespace sluice::syslog_source {
 class SyslogSource final : public Source {
  public:
   using Config = Settings;
-  static constexpr Descriptor kDescriptor{
-      .id = "syslog_source", .summary = "Receives syslog messages over UDP, TCP or TLS.", .max_batches_in_flight = 2, .node_local = true};
+  static constexpr Descriptor kDescriptor{.id = "syslog_source",
+                                          .summary = "Receives syslog messages over UDP, TCP or TLS.",
+                                          .max_batches_in_flight = 2,
+                                          .node_local = true,
+                                          .drains = true};
 
   SyslogSource(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
 
@@ -31,6 +34,8 @@ class SyslogSource final : public Source {
   const Settings settings_;
   Context& context_;
   Inbox inbox_{context_, settings_.queue_bytes.bytes};
+  GapReport gaps_{context_, settings_, "syslog.dropped", "use TCP, or raise net.core.rmem_max and queue_bytes"};
+  bool has_state_ = false;
   std::deque<Received> pending_;
   std::size_t emitted_ = 0;  // the prefix of `pending_` that is in flight
   std::deque<std::uint32_t> batch_sizes_;

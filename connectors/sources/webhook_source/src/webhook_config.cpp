@@ -30,8 +30,9 @@ void WebhookConfig::bind(Binding<WebhookConfig>& b) {
              "Maximum size of a gzip body after decompression. A larger one gets 413.");
   b.optional("key_header", &WebhookConfig::key_header, "", {.min = 0, .max = 256},
              "Request header whose value becomes the record key. By default records have no key.");
-  b.optional("headers", &WebhookConfig::headers, {}, {.min = 0, .max = 64},
+  b.optional("keep_headers", &WebhookConfig::headers, {}, {.min = 0, .max = 64},
              "Request headers to copy to record headers, spelled as given here.");
+  b.alias("headers", "keep_headers");
   b.optional("secret", &WebhookConfig::secret, Secret(), {.min = 1, .max = 4096},
              "Exact value that secret_header must have. Other requests get 403.");
   b.optional("secret_header", &WebhookConfig::secret_header, "Authorization", {.min = 1, .max = 256},
@@ -65,7 +66,8 @@ void WebhookConfig::validate() const {
     throw ConfigError("/queue_bytes", fmt::format("queue_bytes {} is below max_body {}; raise queue_bytes or lower max_body",
                                                   format_size(queue_bytes), format_size(max_body)));
   }
-  if (std::find(headers.begin(), headers.end(), "") != headers.end()) throw ConfigError("/headers", "headers contains an empty name");
+  if (std::find(headers.begin(), headers.end(), "") != headers.end())
+    throw ConfigError("/keep_headers", "keep_headers contains an empty name");
 }
 
 }  // namespace sluice::webhook_source

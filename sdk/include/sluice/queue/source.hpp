@@ -42,6 +42,11 @@ class QueueSource : public Source {
   // Where to create a missing group or consumer. Only the first start may skip messages: later, the broker has lost the position.
   [[nodiscard]] QueueStart start_position(QueueStart configured) const { return has_started_ ? QueueStart::kEarliest : configured; }
 
+  // The subclass's part of the state: restore gets the result of the last stored save. Messages that are fetched but not emitted are not
+  // in the log when that state is.
+  virtual void restore(std::string_view /*saved*/) {}
+  [[nodiscard]] virtual std::string save() const { return {}; }
+
   virtual void connect() = 0;
   // Also called without a connection.
   virtual void disconnect() noexcept = 0;
@@ -58,6 +63,7 @@ class QueueSource : public Source {
   RetryPolicy connect_policy_;
   bool has_started_ = false;
   bool connected_ = false;
+  bool drained_broker_ = false;
   bool backlog_ = false;  // the last fetch was full
   std::uint64_t fetch_count_ = kFirstFetchCount;
   std::vector<QueueMessage> messages_;  // fetched, and not yet in the log

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <sluice/json_document.hpp>
+
+namespace sluice::nats {
+
+// What the watch needs of a response to $JS.API.STREAM.INFO.
+struct StreamState {
+  std::string created{};
+  std::uint64_t first = 0;
+  std::uint64_t last = 0;
+  bool has_holes = false;
+  bool keeps_acknowledged = false;  // retention is "limits"
+
+  [[nodiscard]] static StreamState parse(JsonValue info);
+};
+
+// Finds the messages that left a stream before they were delivered. It keeps its own position, because the server moves a consumer's past
+// removed messages. No I/O.
+class RemovalWatch {
+ public:
+  RemovalWatch(std::string stream, bool filtered) : stream_(std::move(stream)), filtered_(filtered) {}
+
+  // These return a description of the loss, or nothing. `delivered` is the consumer's last stream sequence.
+  [[nodiscard]] std::string connected(const StreamState& state, std::uint64_t delivered, bool consumer_is_new);
+  // `state` is from after the pull. `sequences` is empty if the consumer had no message.
+  [[nodiscard]] std::string pulled(const StreamState& state, std::span<const std::uint64_t> sequences, bool nothing_in_flight);
+  // False if `sequences` continue without a jump, so that no StreamState is needed. The position then moves.
+  [[nodiscard]] bool needs_state(std::span<const std::uint64_t> sequences);
+
+  // One line.
+  [[nodiscard]] std::string encode() const;
+  void restore(std::string_view line);
+
+ private:
+  [[nodiscard]] std::string describe(std::uint64_t first, std::uint64_t last) const;
+
+  std::string stream_;
+  bool filtered_;
+  std::string created_;           // empty while the position is unknown
+  std::uint64_t position_ = 0;    // no message up to this sequence is still to be delivered
+  std::uint64_t known_last_ = 0;  // the stream's last sequence before the latest pull
+};
+
+}  // namespace sluice::nats
