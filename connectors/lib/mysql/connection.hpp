@@ -36,7 +36,8 @@ struct ConnectionConfig {
     b.template required<std::string>("host", &C::host, {.min = 1, .max = 255}, "Host name or IP address of the server.");
     b.template optional<std::uint16_t>("port", &C::port, 3306, {1, 65'535}, "TCP port of the server.");
     b.template required<std::string>("database", &C::database, {.min = 1, .max = 64}, database_description);
-    b.template required<std::string>("user", &C::user, {.min = 1, .max = 128}, "User name.");
+    b.template required<std::string>("username", &C::user, {.min = 1, .max = 128}, "User name.");
+    b.alias("user", "username");
     b.template optional<Secret>("password", &C::password, Secret(), "Password.");
   }
   template <typename C>

@@ -53,7 +53,7 @@ void Rows::check() const {
 }
 
 Connection::Connection(const ConnectionConfig& config, const Context& context, Kind kind, Options options, std::stop_token stop)
-    : context_(context), stop_(std::move(stop)) {
+    : context_(context), stop_(std::move(stop)), timeout_(config.timeout) {
   // A pooler refuses the parameter even if it is false.
   if (kind == Kind::kReplication) options.emplace_back("replication", "database");
   while (!connect(config, options)) {
@@ -72,7 +72,16 @@ bool Connection::connect(const ConnectionConfig& config, const Options& options)
                  {"tcp_user_timeout", "60000"},
                  {"dbname", std::string(config.connection.reveal())},
                  {"password", std::string(config.password.reveal())},
+                 {"user", config.username},
                  {"client_encoding", "UTF8"}};
+  if (const TlsSettings& tls = config.tls; tls.enabled) {
+    // libpq before version 16 cannot find the system's CAs.
+    all.insert(all.end(), {{"sslmode", "verify-full"},
+                           {"sslrootcert", tls.ca_file.empty() ? "/etc/ssl/certs/ca-certificates.crt" : tls.ca_file},
+                           {"sslcert", tls.cert_file},
+                           {"sslkey", tls.key_file},
+                           {"sslpassword", std::string(tls.key_password.reveal())}});
+  }
   all.insert(all.end(), options.begin(), options.end());
   std::vector<const char*> names(all.size() + 1);
   std::vector<const char*> values(all.size() + 1);
@@ -160,7 +169,12 @@ Rows Connection::next_row() {
 }
 
 Rows Connection::next_result() {
+  const std::uint64_t deadline = timeout_.count() > 0 ? deadline_after(context_, timeout_) : SLUICE_NO_DEADLINE;
   while (PQisBusy(get()) != 0) {
+    if (deadline != SLUICE_NO_DEADLINE && context_.monotonic_ns() >= deadline) {
+      throw ConnectorError("postgres.connection", "the server did not respond within " + format_duration(timeout_),
+                           {.hint = "Look for locks in pg_stat_activity, or raise `timeout`."});
+    }
     if (wait(POLLIN)) require(PQconsumeInput(get()) == 1);
   }
   return Rows(PQgetResult(get()));

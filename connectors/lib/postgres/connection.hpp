@@ -12,6 +12,7 @@
 #include <sluice/context.hpp>
 #include <sluice/retry_call.hpp>
 #include <sluice/secret.hpp>
+#include <sluice/tls_settings.hpp>
 
 #include "connectors/lib/sql/text.hpp"
 
@@ -19,19 +20,30 @@ namespace sluice::postgres {
 
 using sql::append_item, sql::quote;
 
+struct TlsConfig : TlsSettings {
+  static void bind(Binding<TlsConfig>& b) { bind_tls(b, PrivateKey::kEncryptedFile); }
+};
+
 // The settings that all PostgreSQL connectors share.
 struct ConnectionConfig {
   Secret connection;
   Secret password;
   Duration connect_timeout{10'000};
   RetryKeys connect;
+  std::string username{};
+  Duration timeout{0};
+  TlsConfig tls{};
 
   template <typename C>
   static void bind_connection(Binding<C>& b) {
-    b.template required<Secret>("connection", &C::connection, "libpq connection string or URI, including TLS options such as `sslmode`.");
+    b.template required<Secret>("connection", &C::connection, "libpq connection string or URI. The `tls` keys override its TLS options.");
+    b.template optional<std::string>("username", &C::username, "", "User name. Overrides the one in `connection`.");
     b.template optional<Secret>("password", &C::password, Secret(), "Password. Overrides the one in `connection`.");
     b.template optional<Duration>("connect_timeout", &C::connect_timeout, Duration(10'000), {Duration(100), Duration(600'000)},
                                   "Timeout of one connection attempt.");
+    b.template optional<Duration>("timeout", &C::timeout, Duration(0), {Duration(0), Duration(86'400'000)},
+                                  "Longest wait for a result of a statement. 0 waits as long as the server is reachable.");
+    b.template section<TlsConfig>("tls", &C::tls, "TLS settings.");
     bind_connect<C>(b, &C::connect);
   }
   void validate_connection() const;
@@ -118,6 +130,7 @@ class Connection {
 
   const Context& context_;
   std::stop_token stop_;
+  Duration timeout_;
   std::pair<std::uint64_t, std::string> limit_{SLUICE_NO_DEADLINE, ""};
   std::unique_ptr<PGconn, void (*)(PGconn*)> connection_{nullptr, PQfinish};
   int socket_ = -1;

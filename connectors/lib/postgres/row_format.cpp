@@ -54,9 +54,9 @@ RowFormat::RowFormat(const std::vector<SourceColumn>& columns, Connection& catal
     if (column.type >= kFirstUnstableOid) {
       base = base_type_items(catalog, column.type);
       const Rows name = catalog.query("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1", {type});
-      type = json_string(name.empty() ? "text" : name.view(0, 0));
+      type = cdc::json_quote(name.empty() ? "text" : name.view(0, 0));
     }
-    labels_.push_back(json_string(column.name) + ':');
+    labels_.push_back(cdc::json_quote(column.name) + ':');
     append_item(entries, fmt::format("{}[{},{},{:d}{}]", labels_.back(), type, column.modifier, column.key, base), ",");
     has_key_ = has_key_ || column.key;
   }
@@ -125,12 +125,6 @@ void read_tuple(const Rows& result, Tuple& tuple) {
   for (int i = 0; i < PQnfields(result.get()); ++i) {
     tuple.push_back({.kind = result.is_null(0, i) ? Cell::Kind::kNull : Cell::Kind::kText, .text = result.view(0, i)});
   }
-}
-
-std::string json_string(std::string_view text) {
-  std::string out;
-  append_json_string(text, out);
-  return out;
 }
 
 }  // namespace sluice::postgres

@@ -10,6 +10,7 @@
 #include <sluice/change_event.hpp>
 
 #include "connectors/lib/cdc/cell.hpp"
+#include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/postgres/connection.hpp"
 
 namespace sluice::postgres {
@@ -59,6 +60,5 @@ class RowFormat {
 void mark_key(std::vector<SourceColumn>& columns, const std::vector<std::string>& names);
 // Points `tuple` at the first row of `result`.
 void read_tuple(const Rows& result, Tuple& tuple);
-[[nodiscard]] std::string json_string(std::string_view text);
 
 }  // namespace sluice::postgres

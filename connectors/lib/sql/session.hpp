@@ -62,6 +62,8 @@ class Session {
   virtual void rollback(bool first_attempt) = 0;
   // Whether a record of the transaction caused this error. A RecordError is always a record fault.
   [[nodiscard]] virtual bool is_record_fault(const ConnectorError& /*error*/) const { return false; }
+  // Whether the error means that a table is missing, unsuitable or forbidden.
+  [[nodiscard]] virtual bool is_table_fault(const ConnectorError& error) const = 0;
   // The session's operations for `cdc` mode. Null if the database has no support for tracked tables.
   [[nodiscard]] virtual MirrorTarget* mirror() { return nullptr; }
 };

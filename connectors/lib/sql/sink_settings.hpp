@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <sluice/binding.hpp>
@@ -27,6 +28,13 @@ struct SinkSettings {
   bool create_tables = false;
   bool drop_columns = true;
 
+  bool table_is_template = false;
+
+  // Sets table_is_template.
+  void find_placeholders();
+  // The configured table, or else `fallback`, which is the rendered name if `table` is a template.
+  [[nodiscard]] std::string_view table_or(std::string_view fallback) const { return table.empty() || table_is_template ? fallback : table; }
+  void validate_names() const;
   void validate_mode() const {
     if (mode == Mode::kCdc && !payload_column.empty()) throw ConfigError("/payload_column", "`payload_column` does not apply in cdc mode");
   }

@@ -90,7 +90,7 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
   try {
     for (std::uint32_t i = begin; i < end; ++i) {
       if (batch[i].offset() < progress.next_offset) continue;
-      session->apply(batch[i], batch.origin_of(batch[i]).topic, progress.applied, first_attempt);
+      session->apply(batch[i], tables_.table_or_topic(batch, batch[i]), progress.applied, first_attempt);
     }
     session->flush();
     progress.next_offset = std::max(progress.next_offset, batch[end - 1].offset() + 1);
@@ -98,8 +98,15 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
   } catch (const RecordError& error) {
     fault = error.outcome();
   } catch (const ConnectorError& error) {
-    if (!session->is_record_fault(error)) throw;
-    fault = RecordError(std::string(dialect_.record_error), error.what()).outcome();
+    if (session->is_record_fault(error)) {
+      fault = RecordError(std::string(dialect_.record_error), error.what()).outcome();
+    } else if (tables_.is_used() && session->is_table_fault(error)) {
+      // Only the records of that table wait, under the failure policy.
+      fault = error.outcome();
+      fault->scope = OutcomeScope::kRecord;
+    } else {
+      throw;
+    }
   }
   if (fault) session->rollback(first_attempt);
   session_ = std::move(session);

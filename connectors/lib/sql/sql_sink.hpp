@@ -15,6 +15,7 @@
 
 #include "connectors/lib/sql/mirror/mirror.hpp"
 #include "connectors/lib/sql/offset_row.hpp"
+#include "connectors/lib/sql/table_template.hpp"
 
 namespace sluice::sql {
 
@@ -57,6 +58,7 @@ class SqlSink : public Sink {
   const std::function<std::unique_ptr<Session>()> connect_;  // owns the settings that the session refers to
   std::unique_ptr<Session> session_;
   std::map<PartitionId, OffsetRow> offsets_;
+  TableTemplate tables_{settings_};
   Mirror mirror_{dialect_, settings_, context_};
   std::mutex mutex_;  // guards session_ and mirror_
   std::jthread retrier_;

@@ -111,10 +111,17 @@ class InTheDaemon(unittest.TestCase):
         self.server.restart()
         uri = f"{self.server.uri('shop')}?sslmode=verify-full&sslrootcert={self.server.directory}/data/server.crt"
         with Daemon(BUILD, {"a": connector_file("a", "postgres_cdc_source", 'topic = "a"', connection=uri, tables=["t"]),
-                            "b": connector_file("b", "postgres_sink", 'topic = "a"', connection=uri, password="revoked")}) as sluice:
+                            "b": connector_file("b", "postgres_sink", 'topic = "a"', connection=uri, password="revoked"),
+                            "c": connector_file("c", "postgres_sink", 'topic = "a"', connection=self.server.uri("shop"), username="stranger")
+                            + f'tls.ca_file = "{data}/server.crt"\n',
+                            "d": connector_file("d", "postgres_sink", 'topic = "a"', connection=self.server.uri("shop"))
+                            + "tls.enabled = true\n",
+                            }) as sluice:
             report = sluice.output("doctor")
         self.assertIn("wal_level is replica", report)
         self.assertIn("password authentication failed", report)
+        self.assertIn('failed for user "stranger"', report)
+        self.assertIn("certificate verify failed", report)
         self.assertNotIn(self.server.env["PGPASSWORD"], report)
 
 

@@ -16,6 +16,18 @@ class PollingJob(MirrorJob):
                 "mirror": connector_file("mirror", "postgres_sink", 'topic = "items"', connection=self.target.uri(), create_tables=True)}
 
 
+class RoutingJob(PollingJob):
+    def files(self):
+        sink = connector_file("mirror", "postgres_sink", 'topic = "items"', connection=self.target.uri(), table="{field.kind}",
+                              ignore_unknown_fields=True)
+        return super().files() | {"mirror": 'failure.transient = { policy = 2, then = "dead_letter" }\n' + sink}
+
+
+class SlowJob(PollingJob):
+    def files(self):
+        return {key: text.replace('table = "items"', 'table = "slow"\ntimeout = "1s"') for key, text in super().files().items()}
+
+
 class Polling(MirrorCase):
     def reports_a_future_cursor(self, column_type):
         job = self.job(EVENTS.format(column_type), job_class=PollingJob).start()
@@ -31,6 +43,28 @@ class Polling(MirrorCase):
 
     def test_future_timestamp_is_reported(self):
         self.reports_a_future_cursor("timestamp")
+
+    def test_a_row_an_hour_ahead_hides_no_local_time(self):
+        job = self.job(EVENTS.format("timestamp"), job_class=PollingJob)
+        job.source(f"ALTER DATABASE {job.source.name} SET TimeZone = 'Asia/Tokyo'")
+        job.start().arrives("items")
+        job.source("INSERT INTO items VALUES (2, now() AT TIME ZONE 'Asia/Tokyo' + interval '1 hour')")
+        job.complains("changed.*future")
+        job.source("INSERT INTO items VALUES (3, now() AT TIME ZONE 'Asia/Tokyo')")
+        job.wait(lambda: job.target("SELECT id FROM items ORDER BY id") == [(1,), (3,)], "the present row")
+
+    def test_a_table_per_field_value(self):
+        job = self.job(EVENTS.format("timestamptz") + "ALTER TABLE items ADD kind text DEFAULT 'a'", job_class=RoutingJob)
+        job.target('CREATE TABLE a (id int); CREATE TABLE "b""; DROP TABLE a; --" (id int)')
+        job.source("""INSERT INTO items SELECT 1 + n, now(), (ARRAY['pg_authid', 'sluice_offsets', 'missing', repeat('a', 64), 'b"; DROP TABLE a; --', 'a'])[n]
+                      FROM generate_series(1, 6) n""")
+        job.start()
+        job.wait(lambda: job.target("SELECT id FROM a ORDER BY id") == [(1,), (7,)], "the rows around the bad names")
+        self.assertEqual(job.target('SELECT id FROM "b""; DROP TABLE a; --"'), [(6,)])
+
+    def test_a_statement_that_exceeds_the_timeout_is_reported(self):
+        job = self.job(EVENTS.format("timestamptz") + "CREATE VIEW slow AS SELECT items.* FROM items, pg_sleep(5)", job_class=SlowJob)
+        job.start().complains("did not respond within 1s")
 
     def test_through_pgbouncer(self):
         job = self.job(EVENTS.format("timestamptz"), job_class=PollingJob)

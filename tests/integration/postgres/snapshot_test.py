@@ -148,6 +148,14 @@ class Requested(SnapshotCase):
     def test_target_without_a_key_is_never_empty(self):
         self.repairs_without_emptying(KEYLESS)
 
+    def test_unchanged_rows_without_a_key_keep_the_columns_of_the_target(self):
+        job = self.mirror("CREATE TABLE items AS SELECT * FROM (VALUES (1, 'a'), (1, 'a'), (2, NULL), (3, 'c'), (3, 'c')) v(id, v);"
+                          "ALTER TABLE items REPLICA IDENTITY FULL")
+        job.target("ALTER TABLE items ADD note text; UPDATE items SET note = 'kept'; INSERT INTO items VALUES (4, 'extra'), (3, 'c')")
+        job.snapshot("items")
+        expected = [(1, "a", "kept")] * 2 + [(2, None, "kept")] + [(3, "c", None)] * 2
+        job.wait(lambda: job.target("SELECT id, v, note FROM items ORDER BY id") == expected, "the reload")
+
     def test_request_survives_a_kill(self):
         job = self.mirror(THREE_ITEMS)
         job.target("DELETE FROM items")

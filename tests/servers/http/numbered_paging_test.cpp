@@ -161,7 +161,8 @@ TEST_F(NumberedPaging, ACursorGetsPastMoreEqualValuesThanAPageHolds) {
 TEST_F(NumberedPaging, APostCarriesItsParametersInTheBody) {
   fill(6);
   open(R"("method": "POST", "parameters_in": "body", "body": "{\"price\": 1.10, \"filter\": {\"since\": 0}}",
-          "paging": {"type": "offset", "parameter": "range.offset"}, "cursor": {"field": "at", "parameter": "filter.since", "initial": "7"})");
+          "paging": {"type": "offset", "parameter": "range.offset"},
+          "cursor": {"field": "at", "parameter": "filter.since", "initial": "7"})");
   EXPECT_EQ(read(), all_rows());
   const HttpSeen first = server_.seen().front();
   EXPECT_EQ(first.method + ' ' + first.target + ' ' + first.body, R"(POST /feed {"price":1.10,"filter":{"since":7},"range":{"offset":0}})");

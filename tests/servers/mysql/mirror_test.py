@@ -185,6 +185,14 @@ class Targets(MysqlCase):
             job.follow_snapshots(job.holds("items", cause, "snapshot"))
             job.converges("items")
 
+    def test_unchanged_rows_without_a_key_keep_the_columns_of_the_target(self):
+        job = self.mirror("CREATE TABLE items AS SELECT n, f::real FROM (VALUES (1, 1), (1, 1), (2, NULL), (3, 100000)) v(n, f);"
+                          "ALTER TABLE items REPLICA IDENTITY FULL")
+        job.target("ALTER TABLE items ADD note TEXT; UPDATE items SET note = 'kept'; UPDATE items SET f = 100000.01 WHERE n = 3")
+        job.snapshot("items")
+        job.wait(lambda: job.target.select("n", "items WHERE note IS NULL AND f = 100000") == [[3]], "the reload")
+        self.assertCountEqual(job.target.select("n, note", "items"), [[1, "kept"], [1, "kept"], [2, "kept"], [3, None]])
+
     def test_a_trigger_is_reported(self):
         job = self.job(THREE_ITEMS, target=ITEMS + "CREATE TRIGGER stamp BEFORE INSERT ON items FOR EACH ROW SET NEW.v = 'x'").start()
         job.complains("`items` has the trigger `stamp`")

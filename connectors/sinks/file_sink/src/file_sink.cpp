@@ -13,6 +13,7 @@
 #include <system_error>
 
 #include <sluice/csv_writer.hpp>
+#include <sluice/name_template.hpp>
 #include <sluice/record_json.hpp>
 
 namespace sluice::file_sink {
@@ -86,6 +87,7 @@ void FileSinkConfig::bind(Binding<FileSinkConfig>& b) {
 }
 
 void FileSinkConfig::validate() const {
+  NameTemplate::refuse("/path", path);
   if ((format == LineFormat::kCsv) == csv.columns.empty())
     throw ConfigError("/format", "format = \"csv\" and csv.columns must be set together");
   if (!is_csv_delimiter(csv.delimiter)) {

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "settings.hpp"
 
+#include <sluice/name_template.hpp>
+
 namespace sluice::mysql_sink {
 
 void Settings::bind(Binding<Settings>& b) {
   bind_login(b, "Database that has the target tables.");
-  b.optional<std::string>("table", &Settings::table, "", {.min = 0, .max = 64},
-                          "Target table, unquoted. Defaults to the event's table in `cdc` mode, else to the topic name.");
+  b.optional<std::string>(
+      "table", &Settings::table, "", {.min = 0, .max = 64},
+      "Target table, unquoted. Defaults to the event's table in `cdc` mode, else to the topic name. A template, except in `cdc` mode.");
+  b.normalize([](Settings& settings) { settings.find_placeholders(); });
   b.optional<Mode>("mode", &Settings::mode, Mode::kInsert, "Insert each record, upsert it by key, or apply it as a change event.");
   b.optional<std::vector<std::string>>("key_columns", &Settings::key_columns, {},
                                        "Columns of the unique index to upsert by. Defaults to the primary key.");
@@ -26,6 +30,8 @@ void Settings::bind(Binding<Settings>& b) {
 void Settings::validate() const {
   validate_connection();
   validate_mode();
+  validate_names();
+  NameTemplate::refuse("/database", database);
   if (mode != Mode::kUpsert && !key_columns.empty()) throw ConfigError("/key_columns", "`key_columns` only applies in upsert mode");
   if (mode != Mode::kCdc && create_tables) throw ConfigError("/create_tables", "`create_tables` only applies in cdc mode");
   if (table == offsets_table) throw ConfigError("/table", "`table` and `offsets_table` must differ");

@@ -39,7 +39,7 @@ sql::Session::Rows SinkSession::query(const std::string& statement) {
 }
 
 void SinkSession::check() {
-  if (!settings_.table.empty() && !settings_.create_tables) {
+  if (!settings_.table_or("").empty() && !settings_.create_tables) {
     const Table table(sql_, settings_.table);
     if (!settings_.payload_column.empty()) std::ignore = table.require(settings_.payload_column);
   }
@@ -73,6 +73,11 @@ void SinkSession::rollback(bool first_attempt) {
   writer_.discard();
   sql_.query("ROLLBACK");
   if (first_attempt) writer_.forget();
+}
+
+bool SinkSession::is_table_fault(const ConnectorError& error) const {
+  const auto* const response = dynamic_cast<const mysql::ServerError*>(&error);
+  return error.outcome().code == "mysql.setup" || (response != nullptr && response->sqlstate().starts_with("42"));
 }
 
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool /*first_attempt*/) {

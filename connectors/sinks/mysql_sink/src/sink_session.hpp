@@ -30,6 +30,7 @@ class SinkSession final : public sql::Session {
   Rows query(const std::string& statement) override;
   [[nodiscard]] std::string literal(std::string_view text) const override { return sql_.literal(text); }
   void check() override;
+  [[nodiscard]] bool is_table_fault(const ConnectorError& error) const override;
   void create_offsets_table_if_missing() override;
   void start_transaction() override;
   void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;

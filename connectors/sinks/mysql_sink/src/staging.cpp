@@ -87,6 +87,7 @@ void Staging::finish(const sql::TrackedTable& tracked) {
   std::string names;
   std::string values;
   std::string same_values;
+  std::string digests;
   for (const auto& [name, definition] : staged.definitions()) {
     if (live.find(name) == nullptr) continue;
     sql::append_item(names, definition.column.quoted);
@@ -94,6 +95,9 @@ void Staging::finish(const sql::TrackedTable& tracked) {
     const std::string_view test =
         definition.collation.empty() ? " AND t.{0} <=> s.{0}" : " AND CAST(t.{0} AS BINARY) <=> CAST(s.{0} AS BINARY)";
     same_values += fmt::format(fmt::runtime(test), definition.column.quoted);
+    // The text of a FLOAT has only six digits.
+    sql::append_item(digests, fmt::format("IFNULL(SHA2(CAST({}{} AS BINARY), 256), '')", definition.column.quoted,
+                                          definition.type.base == "float" ? " + 0e0" : ""));
   }
   std::string same_key;
   std::string key;
@@ -103,7 +107,18 @@ void Staging::finish(const sql::TrackedTable& tracked) {
     sql::append_item(same_key, fmt::format("t.{0} = s.{0}", key), " AND ");
   }
   const std::string insert = fmt::format("INSERT INTO {} ({}) SELECT {} FROM {} s", live.quoted(), names, values, staged.quoted());
-  if (key.empty()) {
+  const auto is_own = [&](const auto& entry) { return !entry.second.column.generated && staged.find(entry.first) == nullptr; };
+  if (key.empty() && !digests.empty() && std::ranges::any_of(live.definitions(), is_own)) {
+    // Rows that the source has as often as the target stay, with the values of the target's own columns.
+    const std::string digest = fmt::format("UNHEX(SHA2(CONCAT_WS(',', {}), 256))", digests);
+    sql_.query(fmt::format(
+        "DELETE t FROM {0} t JOIN (SELECT d AS sluice_digest FROM (SELECT {2} d, 1 n FROM {0} UNION ALL SELECT {2}, -1 FROM {1}) u "
+        "GROUP BY d HAVING SUM(n) <> 0) changed ON sluice_digest = {2}",
+        live.quoted(), staged.quoted(), digest));
+    sql_.query(
+        fmt::format("{0} LEFT JOIN (SELECT DISTINCT {2} AS sluice_digest FROM {1}) kept ON sluice_digest = {2} WHERE sluice_digest IS NULL",
+                    insert, live.quoted(), digest));
+  } else if (key.empty()) {
     sql_.query("DELETE FROM " + live.quoted());
     sql_.query(insert);
   } else {

@@ -211,13 +211,21 @@ void MirrorTables::finish_staging(const sql::TrackedTable& tracked) {
   const std::string same_values = fmt::format("ROW({})::text = ROW({})::text", old_values, new_values);
   const std::string& source = staged.sql_name();
   query("ANALYZE " + source);
-  if (same_key.empty()) {
+  const auto is_staged = [&](const auto& entry) { return entry.second.generated || staged.column(entry.first) != nullptr; };
+  const bool has_own_columns = !std::ranges::all_of(live.columns(), is_staged);
+  if (same_key.empty() && has_own_columns) {
+    // Rows that the source has as often as the target stay, with the values of the target's own columns.
+    query(
+        fmt::format("DELETE FROM {0} t USING (SELECT v FROM (SELECT ROW({2})::text v, 1 n FROM {0} t UNION ALL SELECT ROW({3})::text, -1 "
+                    "FROM {1} s) u GROUP BY v HAVING sum(n) <> 0) changed WHERE changed.v = ROW({2})::text",
+                    live.own_rows(), source, old_values, new_values));
+    same_key = same_values;
+  } else if (same_key.empty()) {
     query("DELETE FROM " + live.own_rows());
   } else {
     // Replacing a changed row avoids conflicts in other unique indexes, but would fire ON DELETE actions and reset the target's own
     // columns.
-    const auto is_staged = [&](const auto& entry) { return entry.second.generated || staged.column(entry.first) != nullptr; };
-    const bool replaces = is_replica_ && std::ranges::all_of(live.columns(), is_staged);
+    const bool replaces = is_replica_ && !has_own_columns;
     query(fmt::format("DELETE FROM {} t WHERE NOT EXISTS (SELECT FROM {} s WHERE {} AND {})", live.own_rows(), source, same_key,
                       replaces ? same_values : "true"));
     if (!replaces && !assignments.empty()) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "sink_config.hpp"
 
+#include <sluice/name_template.hpp>
+
 namespace sluice::postgres {
 
 void SinkConfig::bind(Binding<SinkConfig>& b) {
@@ -8,9 +10,10 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
   b.optional<Mode>("mode", &SinkConfig::mode, Mode::kInsert, "Insert each record, upsert it by key, or apply it as a change event.");
   b.optional("schema", &SinkConfig::schema, "",
              "Target schema, unquoted. Defaults to the event's schema in `cdc` mode, else to the current schema.");
-  b.optional<std::string>(
-      "table", &SinkConfig::table, "",
-      "Target table, unquoted and without schema. Defaults to the event's table in `cdc` mode, else to the topic name.");
+  b.optional<std::string>("table", &SinkConfig::table, "",
+                          "Target table, unquoted and without schema. Defaults to the event's table in `cdc` mode, else to the topic name. "
+                          "A template, except in `cdc` mode.");
+  b.normalize([](SinkConfig& config) { config.find_placeholders(); });
   b.optional<std::vector<std::string>>(
       "key_columns", &SinkConfig::key_columns, {},
       "Columns that identify a row. Defaults to the table's primary key. Not for `cdc` mode, which uses the record key.");
@@ -36,11 +39,14 @@ void SinkConfig::validate() const {
     if (!is_identifier(name)) throw ConfigError(pointer, "a PostgreSQL name has 1 to 63 bytes");
   };
   if (!schema.empty()) check_name("/schema", schema);
-  if (!table.empty()) check_name("/table", table);
+  NameTemplate::refuse("/schema", schema);
+  validate_names();
+  const std::string table_example = NameTemplate("/table", table, {.literal_braces = true}).example();
+  if (!table.empty()) check_name("/table", table_example);
   if (!payload_column.empty()) check_name("/payload_column", payload_column);
   check_name("/offsets_table", offsets_table);
   for (const std::string& column : key_columns) check_name("/key_columns", column);
-  if (schema.empty() && table.find('.') != std::string::npos) {
+  if (schema.empty() && table_example.find('.') != std::string::npos) {
     throw ConfigError("/table", "`table` does not include the schema", "Set `schema` separately.");
   }
   validate_mode();

@@ -43,7 +43,7 @@ void SinkSession::check() {
     throw ConnectorError("postgres.setup", fmt::format("the user may not create or write the offsets table {}", offsets),
                          {.hint = "Grant CREATE on the current schema, or SELECT, INSERT and UPDATE on the table."});
   }
-  const bool table_is_known = !config_.table.empty() && (config_.mode != Mode::kCdc || !config_.schema.empty());
+  const bool table_is_known = !config_.table_or("").empty() && (config_.mode != Mode::kCdc || !config_.schema.empty());
   if (table_is_known && !config_.create_tables) TargetTable(sql_, config_, config_.schema, config_.table).require_exists();
 }
 
@@ -66,6 +66,11 @@ bool SinkSession::is_record_fault(const ConnectorError& error) const {
   // Data exception, constraint violation, view check option, size limit, RAISE in a trigger, field named like a system column.
   constexpr auto kPrefixes = std::to_array<std::string_view>({"22", "23", "44", "54", "P0001", "42701"});
   return std::ranges::any_of(kPrefixes, [&](std::string_view prefix) { return response->sqlstate().starts_with(prefix); });
+}
+
+bool SinkSession::is_table_fault(const ConnectorError& error) const {
+  const auto* const response = dynamic_cast<const SqlError*>(&error);
+  return error.outcome().code == "postgres.setup" || (response != nullptr && response->sqlstate().starts_with("42"));
 }
 
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) {

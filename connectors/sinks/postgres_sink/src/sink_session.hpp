@@ -26,6 +26,7 @@ class SinkSession final : public sql::Session {
   Rows query(const std::string& statement) override;
   [[nodiscard]] std::string literal(std::string_view text) const override;
   void check() override;
+  [[nodiscard]] bool is_table_fault(const ConnectorError& error) const override;
   void create_offsets_table_if_missing() override;
   void start_transaction() override { mirror_.start_transaction(); }
   // On the first attempt, rows that should be new are inserted without a conflict clause, which allows COPY.

@@ -33,7 +33,7 @@ std::string_view inferred_type(JsonValue value) {
 }  // namespace
 
 std::string checked_name(std::string_view name) {
-  if (!is_identifier(name)) reject_record(fmt::format("{} is not a PostgreSQL name of 1 to 63 bytes", json_string(name)));
+  if (!is_identifier(name)) reject_record(fmt::format("{} is not a PostgreSQL name of 1 to 63 bytes", cdc::json_quote(name)));
   return quote(name);
 }
 

@@ -68,7 +68,7 @@ std::string request_snapshot(JsonValue arguments, const ActionSubject& capture) 
       tracker.reread(name.oid, "it was requested", /*requested=*/true);
     }
     capture.progress.latest.requests[name.oid] = state.capture->revision;
-    append_item(names, json_string(name.label()), ",");
+    append_item(names, cdc::json_quote(name.label()), ",");
   }
   capture.progress.outbox.checkpoint(state);
   capture.session.show_status();
@@ -90,14 +90,14 @@ std::string list_tables(const ActionSubject& capture) {
     std::string columns;
     for (std::size_t i = 0; i < table->columns.size(); ++i) {
       if (table->shape.excluded.contains(table->shape.columns[i])) continue;
-      append_item(columns, fmt::format(R"({{"name":{},"key":{}}})", json_string(table->columns[i].name), table->columns[i].key), ",");
+      append_item(columns, fmt::format(R"({{"name":{},"key":{}}})", cdc::json_quote(table->columns[i].name), table->columns[i].key), ",");
     }
     const TableName& name = table->name;
     append_item(tables,
                 fmt::format(R"({{"id":"{}","schema":{},"name":{},"topic":{},"state":"{}","partitioned":{},"filter":{},"columns":[{}]}})",
-                            oid, json_string(name.schema), json_string(name.name),
-                            json_string(capture.config.whole_transactions ? "" : name.topic(capture.config)),
-                            capture.status.state_of(name.label()), table->partitioned, json_string(filter_of(capture, name)), columns),
+                            oid, cdc::json_quote(name.schema), cdc::json_quote(name.name),
+                            cdc::json_quote(capture.config.whole_transactions ? "" : name.topic(capture.config)),
+                            capture.status.state_of(name.label()), table->partitioned, cdc::json_quote(filter_of(capture, name)), columns),
                 ",");
   }
   return fmt::format(R"({{"tables":[{}]}})", tables);

@@ -74,7 +74,7 @@ std::string encode_shape(const Shape& shape) {
     if (!std::ranges::binary_search(shape.columns, number)) absent.push_back(number);
   }
   std::string excluded;
-  for (const auto& [number, entry] : shape.excluded) append_item(excluded, fmt::format(R"("{}":{})", number, json_string(entry)), ",");
+  for (const auto& [number, entry] : shape.excluded) append_item(excluded, fmt::format(R"("{}":{})", number, cdc::json_quote(entry)), ",");
   return fmt::format("[{},[{}],[{}],{{{}}},{},{},{},{},{},{}]", shape.attribute_count, fmt::join(absent, ","), fmt::join(shape.key, ","),
                      excluded, shape.signature, shape.basis, shape.attributes, shape.filenode, shape.newest_member, shape.members);
 }
@@ -100,14 +100,14 @@ Shape decode_shape(JsonValue array) {
 
 // Release 0.1 reads `lsn` and `version`, and takes a new snapshot if the version differs.
 std::string encode_table(const TableState& table) {
-  std::string out = fmt::format(R"({}:{{"lsn":{},"version":{})", json_string(fmt::format("{}:{}", table.name.oid, table.topic)),
-                                table.legacy_lsn, json_string(table.has_work() ? "" : table.legacy_version));
+  std::string out = fmt::format(R"({}:{{"lsn":{},"version":{})", cdc::json_quote(fmt::format("{}:{}", table.name.oid, table.topic)),
+                                table.legacy_lsn, cdc::json_quote(table.has_work() ? "" : table.legacy_version));
   if (!table.shape) return out + '}';
-  out += fmt::format(R"(,"table":[{},{},{},{}],"shape":{})", json_string(table.name.schema), json_string(table.name.name),
-                     json_string(table.entry), table.version, encode_shape(*table.shape));
+  out += fmt::format(R"(,"table":[{},{},{},{}],"shape":{})", cdc::json_quote(table.name.schema), cdc::json_quote(table.name.name),
+                     cdc::json_quote(table.entry), table.version, encode_shape(*table.shape));
   if (table.step != TableState::Step::kStreaming) {
     out += fmt::format(R"(,"snapshot":[{},{},{},{},{},{}])", static_cast<int>(table.step), table.reload, table.drops,
-                       json_string(table.reason), encode_key(table.cursor), table.rows);
+                       cdc::json_quote(table.reason), encode_key(table.cursor), table.rows);
   }
   std::string keys;
   for (const Key& key : table.keys) append_item(keys, encode_key(key), ",");
@@ -115,7 +115,8 @@ std::string encode_table(const TableState& table) {
   if (!table.partitions.empty()) out += fmt::format(R"(,"partitions":[{}])", fmt::join(table.partitions, ","));
   if (!table.labels.empty()) out += R"(,"labels":)" + encode_key(table.labels);
   if (const Problem& trouble = table.trouble) {
-    out += fmt::format(R"(,"trouble":[{},{},{}])", json_string(trouble.code), json_string(trouble.text), json_string(trouble.hint));
+    out += fmt::format(R"(,"trouble":[{},{},{}])", cdc::json_quote(trouble.code), cdc::json_quote(trouble.text),
+                       cdc::json_quote(trouble.hint));
   }
   return out + '}';
 }
@@ -192,8 +193,8 @@ std::string CdcState::encode() const {
   }
   return fmt::format(R"({{"slot":{},"system_id":{},"generation":{},"lsn":{},"index":{},"last_snapshot_lsn":0,"epoch":{},"fork":{},)"
                      R"("timeline":[{},{}],"unseen":[{}],"requests":[{}],"snapshots":{{{}}}}})",
-                     json_string(capture->slot), json_string(capture->system_id), json_string(capture->generation), position.lsn,
-                     position.index, capture->epoch, capture->fork, latest->timeline.id, latest->timeline.start, unseen,
+                     cdc::json_quote(capture->slot), cdc::json_quote(capture->system_id), cdc::json_quote(capture->generation),
+                     position.lsn, position.index, capture->epoch, capture->fork, latest->timeline.id, latest->timeline.start, unseen,
                      fmt::join(requests, ","), tables);
 }
 

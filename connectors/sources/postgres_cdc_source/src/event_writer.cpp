@@ -68,8 +68,8 @@ const std::shared_ptr<const cdc::Destination>& EventWriter::destination(TableLay
                             .markers = config_.truncate_events,
                             .atomic = atomic,
                             .fork = static_cast<std::int64_t>(capture.fork)};
-  table.source = fmt::format(R"("connector":"postgresql","name":{},"db":{},"schema":{},"table":{})", json_string(config_.slot),
-                             json_string(database_), json_string(table.name.schema), json_string(table.name.name));
+  table.source = fmt::format(R"("connector":"postgresql","name":{},"db":{},"schema":{},"table":{})", cdc::json_quote(config_.slot),
+                             cdc::json_quote(database_), cdc::json_quote(table.name.schema), cdc::json_quote(table.name.name));
   table.destination_state = std::move(now);
   table.destination_atomic = atomic;
   // One partition, because truncates and key changes must stay in order with every other event of the table.

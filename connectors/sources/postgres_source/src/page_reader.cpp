@@ -19,7 +19,7 @@ constexpr std::string_view kOpenTransactions =
 
 std::string json_list(const std::vector<std::string>& items) {
   std::string list;
-  for (const std::string& item : items) append_item(list, json_string(item), ",");
+  for (const std::string& item : items) append_item(list, cdc::json_quote(item), ",");
   return list;
 }
 
@@ -41,10 +41,15 @@ int field_index(const std::vector<SourceColumn>& columns, const std::string& nam
 
 constexpr Oid kDate = 1082;
 
-// A value without a zone may be local time, which is up to 14 hours ahead of UTC.
-std::string latest_present_value(Oid type) {
+// The latest value that no later row can precede. Before the clocks go back, that is the start of the repeated hour.
+std::string latest_present_value(Oid type, std::string zone) {
   if (type == kTimestampTz) return "statement_timestamp()";
-  return type == kTimestamp || type == kDate ? "statement_timestamp()::timestamp + interval '14 hours'" : "";
+  if (type != kTimestamp && type != kDate) return "";
+  zone = zone.empty() ? "(SELECT reset_val FROM pg_settings WHERE name = 'TimeZone')" : sql::quote(zone, '\'');
+  return fmt::format(
+      "(SELECT min(greatest(statement_timestamp(), date_trunc('minute', statement_timestamp()) + n * interval '1 minute') AT TIME ZONE {}) "
+      "FROM generate_series(0, 120) n)",
+      zone);
 }
 
 // A later transaction can get a value of such a type that has already been read.
@@ -57,7 +62,7 @@ bool is_coarse_time(const SourceColumn& column) {
 }  // namespace
 
 std::string Cursor::encode() const {
-  return fmt::format(R"({{"table":{},"columns":[{}],"cursor":[{}]}})", json_string(config->table), json_list(config->cursor_columns),
+  return fmt::format(R"({{"table":{},"columns":[{}],"cursor":[{}]}})", cdc::json_quote(config->table), json_list(config->cursor_columns),
                      json_list(values));
 }
 
@@ -113,7 +118,7 @@ void PageReader::describe() {
     }
   }
   const SourceColumn& first = columns[static_cast<std::size_t>(cursor_fields_.front())];
-  present_ = latest_present_value(first.type);
+  present_ = latest_present_value(first.type, config_.cursor_time_zone);
   if (config_.query.empty() && is_coarse_time(first)) {
     context_.set_condition(
         {.code = "postgres.coarse_cursor",
@@ -150,10 +155,11 @@ void PageReader::report_future_values(const Cursor& cursor) {
   Condition condition{.code = "postgres.future_cursor"};
   if (future.flag(0, 1)) {
     condition.text = fmt::format("the stored value of cursor column {} is in the future, so new rows are skipped", column);
-    condition.hint = "Correct the row with that value, and give the connector a new key to read all rows again.";
+    condition.hint =
+        "Check `cursor_time_zone`. Otherwise correct the row with that value, and give the connector a new key to read all rows again.";
   } else if (future.flag(0, 0)) {
     condition.text = fmt::format("cursor column {} has values in the future; those rows are not read until their time", column);
-    condition.hint = "Correct those values.";
+    condition.hint = "Correct those values. If the column has no time zone, check `cursor_time_zone`.";
   }
   condition.text.empty() ? context_.clear_condition(condition.code) : context_.set_condition(condition);
 }

@@ -11,6 +11,8 @@ void PollingConfig::bind(Binding<PollingConfig>& b) {
              "A SELECT to read instead of `table`. The connector adds the cursor condition, order and limit.");
   b.required("cursor_columns", &PollingConfig::cursor_columns,
              "Columns whose values grow with each new or changed row, such as `id` or `updated_at`.");
+  b.optional("cursor_time_zone", &PollingConfig::cursor_time_zone, "",
+             "Time zone in which a `timestamp` or `date` cursor is written, such as `Europe/Paris`. Defaults to the database's.");
   b.optional("key_columns", &PollingConfig::key_columns, {}, "Columns of the record key. Defaults to the table's primary key.");
   b.optional("poll_interval", &PollingConfig::poll_interval, 1s, {0ms, 24h}, "Delay before looking for new rows once all have been read.");
   b.optional("page_rows", &PollingConfig::page_rows, 10'000, {1, 1'000'000},

@@ -12,6 +12,7 @@ struct PollingConfig : ConnectionConfig {
   std::string table;
   std::string query;
   std::vector<std::string> cursor_columns;
+  std::string cursor_time_zone{};
   std::vector<std::string> key_columns;
   Duration poll_interval{};
   std::uint32_t page_rows = 0;
