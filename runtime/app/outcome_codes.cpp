@@ -129,7 +129,7 @@ std::span<const ErrorInfo> outcome_codes() {
       {"aws.no_credentials", kRetry, "No AWS credentials were found, or the service that issues them failed or refused."},
       {"s3.corrupt_state", kGiveUp, "The stored position of an S3 connector cannot be read."},
       {"s3.gap", kConflict, "s3_source could not read data that was deleted, replaced or added too late. Set `acknowledge_gaps_before`."},
-      {"s3.missing_permission", kRetry, "s3_sink lacks the permission that the message names."},
+      {"s3.missing_permission", kRetry, "An S3 connector lacks the permission that the message names."},
       {"s3.no_credentials", kRetry, "An S3 connector found no AWS credentials, or the service that issues them failed or refused."},
       {"s3.no_objects", kRetry, "No object matches the `prefix`, `include` and `exclude` of s3_source."},
       {"s3.request_failed", kRetry, "S3 rejected a request or sent an invalid response. No offset is advanced."},

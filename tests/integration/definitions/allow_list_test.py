@@ -81,6 +81,12 @@ class AllowList(StandaloneTest):
             self.check(definition("c", "postgres_sink", connection=connection, table="t", password="test-password"), problem)
         self.check(definition("c", "postgres_sink", connection="host=127.0.0.1", table="t"), "ambient")
         self.check(definition("c", "s3_sink", bucket="bucket", endpoint=f"http://{self.host}"), "ambient")
+        url = f"http://{self.host}"
+        for table, keys, problem in [("aws", {"provider": "container", "container_url": url}, "ambient"),
+                                     ("aws", {"role_arn": "arn:aws:iam::1:role/r", "sts_url": url}, "ambient"),
+                                     ("aws", {"file": f"{self.files}/ok"}, None), ("aws", {"file": f"{self.outside}/x"}, "allowed_paths"),
+                                     ("credentials", {"file": f"{self.outside}/x"}, "allowed_paths")]:
+            self.check(definition("c", "s3_sink", bucket="bucket", url=url, **{table: keys}), problem)
         for name, problem in [("client.id", None), ("ssl.key.location", "only in connector files")]:
             self.check(definition("c", "kafka_source", brokers=[self.host], topics=["t"], properties={name: "x"}), problem)
 

@@ -176,19 +176,24 @@ aws = {{ {credentials} }}
         self.wait_for_status("misspelt", "InvalidStorageClass")
 
     def test_doctor_names_the_missing_permission(self):
+        def limited_to(*statements):
+            return 'access_key_id = "{AccessKeyId}", secret_access_key = "{SecretAccessKey}", session_token = "{SessionToken}"'.format(
+                **self.temporary_keys(*statements))
+
         read = [("s3:ListBucket", ""), ("s3:GetObject", "/*")]
         write = ["s3:PutObject", "s3:AbortMultipartUpload"]
         cases = {"readonly": (read, "s3:PutObject"), "stateonly": ([*read, (write, "/_sluice/*")], "s3:PutObject"),
                  "noabort": ([*read, ("s3:PutObject", "/*")], "s3:AbortMultipartUpload"), "noget": ([read[0], (write, "/*")], "s3:GetObject"),
                  "enough": ([*read, (write, "/*")], "opened successfully")}
         for key, (statements, _) in cases.items():
-            keys = self.temporary_keys(*statements)
-            self.sink(key, credentials=f'access_key_id = "{keys["AccessKeyId"]}", secret_access_key = "{keys["SecretAccessKey"]}", '
-                                       f'session_token = "{keys["SessionToken"]}"')
+            self.sink(key, credentials=limited_to(*statements))
+        self.put("1", b"line")
+        self.source(credentials=limited_to(read[0]))
         report = self.daemon.run("doctor")[1]
+        self.assertRegex(report, "connector in .*s3:GetObject")
         for key, (_, finding) in cases.items():
             self.assertRegex(report, f"connector {key} .*{finding}")
-        self.assertNotIn("Contents", self.server.s3.list_objects_v2(Bucket=self.bucket))
+        self.assertEqual([entry["Key"] for entry in self.server.s3.list_objects_v2(Bucket=self.bucket)["Contents"]], ["in/1"])
 
     def test_roles(self):
         """The container agent is a mock. Its first credentials are revoked long before their expiry."""

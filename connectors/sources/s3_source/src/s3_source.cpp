@@ -59,6 +59,21 @@ void S3Source::open(std::optional<std::string_view> state) {
   show_gaps();
   stored_state_ = state_.encode();
   client_.check_access(settings_.prefix);
+  if (!state) check_read_permission();
+}
+
+void S3Source::check_read_permission() {
+  const ListPage page = client_.list({.prefix = settings_.prefix, .max_keys = 100});
+  const auto object = std::ranges::find_if(page.objects, [&](const ObjectInfo& listed) { return settings_.selects(listed); });
+  if (object == page.objects.end()) return;
+  try {
+    (void)client_.read({.key = object->key, .etag = object->etag, .size = 1}, 0);
+  } catch (const S3Error& error) {
+    if (!error.is("AccessDenied")) return;  // the scan reports any other fault
+    context_.set_condition({.code = "s3.missing_permission",
+                            .text = fmt::format("no permission for s3:GetObject: {}", error.what()),
+                            .hint = "grant s3:GetObject, and kms:Decrypt if the objects use SSE-KMS"});
+  }
 }
 
 void S3Source::poll(const PollRequest& /*request*/, SourceWriter& writer) {
@@ -274,6 +289,7 @@ void S3Source::finish_scan() {
   const auto show = [&](bool holds, const Condition& condition) {
     holds ? context_.set_condition(condition) : context_.clear_condition(condition.code);
   };
+  context_.clear_condition("s3.missing_permission");  // each object now has its own condition
   show(scan_.over_limit, {.code = "s3.too_many_objects",
                           .severity = Severity::kError,
                           .text = fmt::format("{} has more than {} objects; the rest are waiting", state_.location, settings_.max_objects),

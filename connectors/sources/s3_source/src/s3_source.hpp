@@ -57,6 +57,8 @@ class S3Source final : public Source {
   [[nodiscard]] bool step(SourceWriter& writer);
   [[nodiscard]] bool read_object(SourceWriter& writer);
   [[nodiscard]] bool audit_page();
+  // Reads one byte, so that `sluice doctor` finds a missing permission.
+  void check_read_permission();
   void list_page();
   void begin_scan();
   void consider(ObjectInfo object);
