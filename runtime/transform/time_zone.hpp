@@ -10,7 +10,7 @@
 #include "core/base/result.hpp"
 
 namespace cctz {
-class time_zone;
+class time_zone;  // NOLINT(readability-identifier-naming): cctz's name
 }
 
 namespace sluice::transform {
