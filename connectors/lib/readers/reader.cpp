@@ -110,8 +110,9 @@ void Reader::choose(bool idle, bool complete) {
   }
   line_based_ = kind != Kind::kJson && kind != Kind::kAvro;
   const bool detected = options_.format == FileFormat::kAuto;
-  // After a hole, the bytes that were fed are not the start of the input.
-  const std::string_view head = hole_ > 0 && line_based_ ? std::string_view("\0\0\0\0", 4) : head_;
+  // A resumed reader sees the NUL bytes too, and must find the same encoding and line end.
+  const std::string after_hole = hole_ > 0 && line_based_ ? std::string(4, '\0') + head_ : std::string();
+  const std::string_view head = after_hole.empty() ? head_ : after_hole;
   decoder_ = make_decoder(kind, {.options = options_,
                                  .head = head,
                                  .position = hole_ > 0 ? Position{hole_, 0} : start_,

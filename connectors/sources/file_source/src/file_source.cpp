@@ -92,7 +92,7 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
              "Where to start in the files that exist when the connector first runs. Later files are always read in full.");
   b.value_alias("start_from", "beginning", "earliest");
   b.value_alias("start_from", "end", "latest");
-  b.alias("start_at", "start_from");
+  b.alias("start_at", "start_from", {{"beginning", "earliest"}, {"end", "latest"}});
   b.optional("encoding", &FileSourceConfig::encoding, "auto", {.min = 1, .max = 64},
              "`auto` (UTF-8, UTF-16 or UTF-32), `binary`, or an iconv name such as `windows-1252`.");
   b.optional("compression", &FileSourceConfig::compression, readers::Compression::kNone,

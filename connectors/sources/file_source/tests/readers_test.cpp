@@ -148,6 +148,7 @@ TEST(Readers, UntidyTextIsNotBinary) {
     expect_read(text_of(lines), {}, lines);
   }
   expect_read(std::string(4500, '\0') + "a\n" + std::string(100, '\0') + "b\n", {}, {"a", "b"});
+  expect_read(std::string(8, '\0') + "a\rb\rc\r", {}, {"a", "b", "c"});
   expect_read(as_utf16("one\r\ntwo\r\nthree\r\n", false).substr(2), {}, {"one", "two", "three"});
 }
 
