@@ -18,7 +18,10 @@ std::optional<ContainerLine> parse_docker_line(std::string_view line) {
   if (start == std::string_view::npos || line[start] != '"' || !line.ends_with('}')) return std::nullopt;
   std::size_t end = start + 1;
   bool ends_line = false;
-  for (; end < line.size() && line[end] != '"'; ++end) ends_line = line[end] == '\\' && ++end < line.size() && line[end] == 'n';
+  for (; end < line.size() && line[end] != '"'; ++end) {
+    ends_line = line.substr(end).starts_with("\\n");
+    if (line[end] == '\\') ++end;
+  }
   if (end >= line.size()) return std::nullopt;
   const std::string_view suffix = line.substr(end);
   const std::string_view stream = docker_member(suffix, suffix.find(R"("stream":)"), 9);
