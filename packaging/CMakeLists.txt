@@ -1,6 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # `cmake --install BUILD --component daemon`: programs, plugins and the unit; `--component sdk` is in sdk/ and templates/.
 install(TARGETS sluice sluice-plugin-host sluice-jq RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT daemon)
+# A library in lib/sluice/lib replaces the system's. Unlike RUNPATH, a program's RPATH also applies to its plugins.
+foreach(program sluice sluice-plugin-host)
+  set_target_properties(${program} PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/sluice/lib" BUILD_WITH_INSTALL_RPATH ON)
+  target_link_options(${program} PRIVATE LINKER:--disable-new-dtags)
+endforeach()
+configure_file(sluice-librdkafka.sh ${CMAKE_BINARY_DIR}/bin/sluice-librdkafka COPYONLY)
+install(PROGRAMS sluice-librdkafka.sh DESTINATION ${CMAKE_INSTALL_BINDIR} RENAME sluice-librdkafka COMPONENT daemon)
 # The unit names the prefix that is installed to, which may be given only then.
 install(CODE "set(CMAKE_INSTALL_BINDIR \"${CMAKE_INSTALL_BINDIR}\")
 configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/sluice.service.in\"
@@ -30,7 +37,7 @@ endif()
 add_custom_command(OUTPUT sluice.1.gz DEPENDS sluice make_man_page.py
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/make_man_page.py $<TARGET_FILE:sluice> ${SLUICE_VERSION} sluice.1.gz)
 add_custom_target(man_page ALL DEPENDS sluice.1.gz)
-foreach(program sluice sluice-plugin-host sluice-jq)
+foreach(program sluice sluice-plugin-host sluice-jq sluice-librdkafka)
   if(NOT program STREQUAL sluice)
     file(CREATE_LINK sluice.1.gz ${CMAKE_CURRENT_BINARY_DIR}/${program}.1.gz SYMBOLIC)
   endif()
@@ -74,6 +81,7 @@ sluice_debian_package(daemon sluice net "connector runtime with its own durable 
 sluice_debian_package(sdk sluice-sdk libdevel "headers, libraries and templates for building Sluice connectors")
 set(CPACK_DEBIAN_DAEMON_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_DAEMON_PACKAGE_DEPENDS "passwd, tzdata, libcurl4 (>= ${SLUICE_CURL_MINIMUM})")
+set(CPACK_DEBIAN_DAEMON_PACKAGE_SUGGESTS "python3-pip")  # for sluice-librdkafka
 set(CPACK_DEBIAN_SDK_PACKAGE_DEPENDS "sluice (= ${SLUICE_VERSION}), cmake (>= 3.25), libcurl4-openssl-dev (>= ${SLUICE_CURL_MINIMUM}), zlib1g-dev, libgtest-dev, libgmock-dev")
 set(CPACK_DEBIAN_SDK_PACKAGE_SUGGESTS "python3, iproute2")  # for share/sluice/blog/check_post.py
 set(CPACK_DEBIAN_DAEMON_PACKAGE_CONTROL_EXTRA "${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst;${CMAKE_CURRENT_SOURCE_DIR}/debian/prerm")

@@ -87,6 +87,7 @@ def page(program: str, version: str) -> Iterator[str]:
     yield ".SH NAME\nsluice \\- connector runtime with its own durable log"
     yield f".SH SYNOPSIS\n{escape(top.usage)}\n.SH DESCRIPTION\n{escape(top.summary)}"
     yield escape("Every command accepts --help. The daemon starts sluice-plugin-host and sluice-jq itself; do not run them directly.")
+    yield escape("sluice-librdkafka installs a current Kafka client library; see sluice-librdkafka --help.")
     yield ".SH OPTIONS"
     yield from definitions(top.options)
     yield ".SH COMMANDS"

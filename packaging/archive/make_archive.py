@@ -17,14 +17,19 @@ NOTICES = "share/doc/sluice/third-party"
 SYSTEM_FOLDER = Path("/usr/lib") / sysconfig.get_config_var("MULTIARCH")
 # These come from the user's system. A bundled libstdc++ would break plugins that were built with a newer compiler.
 SYSTEM_LIBRARY = re.compile(r"(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+))\.so")
+# The archive has Confluent's current build. Debian's is for Kerberos; `sluice-librdkafka remove` selects it.
+RDKAFKA = "librdkafka.so.1"
 # Loaded with dlopen, so ldd does not list them. paths.c names the folders.
-LOADED_LIBRARIES = ["librdkafka.so.1"]
 MODULES = {"mariadb": "libmariadb3/plugin/*.so", "openssl": "ossl-modules/legacy.so", "sasl": "sasl2/libgssapiv2.so"}
 
 
 def run(*command: str | Path, **environment: str) -> str:
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("LD_")}
     return subprocess.check_output(command, text=True, env=inherited | {"LC_ALL": "C"} | environment)
+
+
+def programs(root: Path) -> list[Path]:
+    return [file for file in root.glob("bin/*") if file.name != "sluice-librdkafka"]
 
 
 def needed_libraries(files: list[Path]) -> dict[str, Path]:
@@ -37,13 +42,14 @@ def needed_libraries(files: list[Path]) -> dict[str, Path]:
 
 def files_to_bundle(root: Path) -> dict[str, Path]:
     """Maps each name under LIBRARIES to the system's file."""
-    files = {name: SYSTEM_FOLDER / name for name in LOADED_LIBRARIES}
+    files = {f"debian/{RDKAFKA}": SYSTEM_FOLDER / RDKAFKA}
     for folder, pattern in MODULES.items():
         modules = sorted(SYSTEM_FOLDER.glob(pattern))
         if not modules:
             sys.exit(f"archive: {SYSTEM_FOLDER / pattern} not found; run scripts/setup.sh --build")
         files |= {f"{folder}/{module.name}": module for module in modules}
-    return files | needed_libraries([*root.glob("bin/*"), *root.glob("lib/sluice/plugins/*.so"), *files.values()])
+    files |= needed_libraries([*programs(root), *root.glob("lib/sluice/plugins/*.so"), *files.values()])
+    return {name: file for name, file in files.items() if name != RDKAFKA}
 
 
 def bundle(root: Path, files: dict[str, Path]) -> None:
@@ -54,7 +60,7 @@ def bundle(root: Path, files: dict[str, Path]) -> None:
         if run("patchelf", "--print-rpath", copy).strip():
             run("patchelf", "--remove-rpath", copy)  # it would hide the program's RPATH
     # Unlike RUNPATH, a program's RPATH applies to everything that it loads. Plugins cannot have their own, because the daemon loads copies.
-    for program in root.glob("bin/*"):
+    for program in programs(root):
         if program.name != "sluice-jq":  # jq programs must see an empty environment
             run("patchelf", "--add-needed", "libsluice_archive_paths.so", program)
         run("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/../{LIBRARIES}", program)
@@ -82,6 +88,10 @@ def add_licences(root: Path, files: dict[str, Path]) -> None:
         short_name = package.partition(":")[0]
         shutil.copyfile(f"/usr/share/doc/{short_name}/copyright", notices / f"{short_name}.copyright")
         rows.append(f"{name} {short_name}.copyright {sources[package]}")
+    included = ", ".join(f"{packages[name].partition(':')[0]}.copyright"
+                         for name in (f"debian/{RDKAFKA}", "libssl.so.3", "libcurl.so.4", "libz.so.1", "libzstd.so.1"))
+    rows += [f"# Confluent's build of librdkafka is not from Debian. These files also apply to the code in it: {included}.",
+             f"{RDKAFKA} confluent-kafka.copyright"]
     (notices / "libraries.txt").write_text("\n".join(rows) + "\n")
     shutil.copytree("/usr/share/common-licenses", notices / "common-licenses", symlinks=True)
 
@@ -106,6 +116,7 @@ def main() -> None:
         root = Path(stage + PREFIX).rename(Path(stage) / name)
         files = files_to_bundle(root)
         bundle(root, files)
+        run(Path(__file__).parents[1] / "sluice-librdkafka.sh", "install", root)
         add_licences(root, files)
         add_time_zones(root)
         run("tar", "--create", "--file", archive, "--use-compress-program=pigz --no-name", "--sort=name", "--owner=0", "--group=0",

@@ -53,7 +53,8 @@ class Archive(InstallationTest):
         self.assertEqual([member.name for member in members if member.linkname.startswith("/")], [])
 
     def test_nothing_needs_a_newer_glibc_than_the_name_says(self) -> None:
-        symbols = output_of("objdump", "--private-headers", *self.prefix.glob("bin/*"), *self.prefix.glob("lib/sluice/**/*.so*"))
+        programs = [file for file in self.prefix.glob("bin/*") if file.name != "sluice-librdkafka"]
+        symbols = output_of("objdump", "--private-headers", *programs, *self.prefix.glob("lib/sluice/**/*.so*"))
         needed = max(int(minor) for minor in re.findall(r"GLIBC_2\.(\d+)", symbols))
         self.assertLessEqual(needed, int(re.findall(r"glibc2\.(\d+)", self.archive.name)[0]))
         self.assertNotIn("GLIBC_PRIVATE", symbols)
@@ -105,7 +106,17 @@ class Archive(InstallationTest):
         with self.assertRaisesRegex(AssertionError, "this build of libjq is not supported"):
             self.assert_jq_job_is_right(PROGRAM)
 
+    def test_librdkafka_is_current_and_debians_is_there_for_kerberos(self) -> None:
+        self.system.write("/tmp/job/sluice.toml", 'data_dir = "/tmp/data"\n')
+        self.system.write("/tmp/job/connectors.d/out.toml", 'key = "out"\ntype = "sink"\nplugin = "kafka_sink"\n[[streams]]\nstream = "s"\n'
+                          'topic = "t"\n[plugin_config]\nbrokers = ["127.0.0.1:1"]\nsasl.mechanism = "GSSAPI"\n')
+        check = f"{PROGRAM} check --config /tmp/job/sluice.toml"
+        with self.assertRaisesRegex(AssertionError, r"(?s)librdkafka 2\.[1-9]\d\.\d+ has no Kerberos.*sluice-librdkafka remove"):
+            self.system.run(check, "nobody")
+        self.system.run(f"{PROGRAM}-librdkafka remove; {check}", "nobody")
+
     def test_the_kafka_back_end_finds_librdkafka_and_its_sasl_module(self) -> None:
+        self.system.run(f"{PROGRAM}-librdkafka remove", "nobody")
         self.system.write("/tmp/kafka.toml", f'data_dir = "/tmp/data"\n[http]\ntcp = false\n'
                           f'[backend]\ntype = "kafka"\nbrokers = ["127.0.0.1:{reserve_port()}"]\n')
         daemon = self.system.start(f"exec {PROGRAM} run --config /tmp/kafka.toml", "nobody", subprocess.DEVNULL)
@@ -115,7 +126,7 @@ class Archive(InstallationTest):
         happens_within(lambda: module in maps.read_text() or daemon.poll() is not None, 60, interval=0.1)
         self.assertIsNone(daemon.poll())
         self.assertIn(module, mapped := maps.read_text())
-        self.assertIn("/opt/sluice/lib/sluice/lib/librdkafka.so.1", mapped)
+        self.assertIn("/opt/sluice/lib/sluice/lib/debian/librdkafka.so.1", mapped)
 
     def test_mysql_sink_finds_its_authentication_module(self) -> None:
         server, port = self.server_system("mariadb-server"), reserve_port()

@@ -38,6 +38,9 @@ class FromSource(InstallationTest):
         self.assert_jq_job_is_right("/usr/local/bin/sluice")
 
     def test_the_packages_install_and_the_archive_names_this_glibc(self) -> None:
+        # The archive includes a download from PyPI, and the fresh system is set up for apt alone.
+        output_of("env", f"XDG_CACHE_HOME={self.system.path('/root/.cache')}", SOURCE / "packaging/sluice-librdkafka.sh", "install",
+                  self.system.path("/tmp/librdkafka"))
         self.system.run(f"cd {CLONE}/build/release; cpack")
         glibc = self.system.run("getconf GNU_LIBC_VERSION").split()[1]
         self.assertEqual(len(list(self.system.path(CLONE).glob(f"build/release/packages/*-glibc{glibc}.tar.gz"))), 1)
