@@ -3,6 +3,7 @@
 import contextlib
 import os
 import subprocess
+from collections.abc import Mapping
 from pathlib import Path
 
 from tests.support.certificates import write_certificate
@@ -19,13 +20,17 @@ QUICK_START = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 class Broker:
     """Has the listeners PLAINTEXT, SSL (requires a client certificate) and SASL_SSL (PLAIN and SCRAM)."""
 
-    def __init__(self, root: Path, jvm_options: tuple[str, ...] = QUICK_START, settings: str = "") -> None:
+    def __init__(self, root: Path, jvm_options: tuple[str, ...] = QUICK_START, settings: str = "",
+                 listeners: Mapping[str, str] | None = None, advertised_ports: Mapping[str, int] | None = None) -> None:
+        """`listeners` maps further listeners to their security protocols. `advertised_ports` is for listeners behind a proxy."""
         if not JARS.is_dir():
             raise SystemExit("Apache Kafka is not installed; run tests/servers/kafka/install.sh")
         self.root = root
         self.certificate, self.key, self.config = root / "cert.pem", root / "key.pem", root / "server.properties"
         self.java = ["java", *jvm_options, "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{JARS}/*"]
-        self.ports = {name: reserve_port() for name in ("PLAINTEXT", "SSL", "SASL_SSL", "CONTROLLER")}
+        self.protocols = {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL", "SASL_SSL": "SASL_SSL", "CONTROLLER": "PLAINTEXT", **(listeners or {})}
+        self.ports = {name: reserve_port() for name in self.protocols}
+        self.advertised_ports = {**self.ports, **(advertised_ports or {})}
         write_certificate(self.certificate, self.key, "127.0.0.1")
         (root / "keystore.pem").write_bytes(self.key.read_bytes() + self.certificate.read_bytes())
         self.config.write_text(self.properties() + settings)
@@ -43,7 +48,8 @@ node.id=1
 controller.quorum.voters=1@{self.address("CONTROLLER")}
 controller.listener.names=CONTROLLER
 listeners={",".join(f"{name}://{self.address(name)}" for name in self.ports)}
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT
+advertised.listeners={",".join(f"{name}://127.0.0.1:{port}" for name, port in self.advertised_ports.items())}
+listener.security.protocol.map={",".join(f"{name}:{protocol}" for name, protocol in self.protocols.items())}
 log.dirs={self.root}/data
 num.partitions={PARTITIONS}
 num.network.threads=1

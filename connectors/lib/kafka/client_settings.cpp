@@ -27,9 +27,9 @@ constexpr std::pair<std::string_view, std::string_view> kReservedProperties[] = 
     {"security.protocol", "use `tls.enabled` and `sasl.mechanism`"},
     {"sasl.mechanism", "use the [plugin_config.sasl] table"},
     {"sasl.mechanisms", "use the [plugin_config.sasl] table"},
-    {"sasl.username", "use the [plugin_config.sasl] table"},
-    {"sasl.password", "use the [plugin_config.sasl] table"},
-    {"sasl.jaas.config", "use the [plugin_config.sasl] table"},
+    {"sasl.username", "use `username`"},
+    {"sasl.password", "use `password`"},
+    {"sasl.jaas.config", "use `sasl.mechanism` with `username` and `password`, `oauth2` or `aws`"},
     {"plugin.library.paths", "remove it; librdkafka plugins are not supported"},
 };
 
@@ -51,24 +51,58 @@ void set_user_property(rd_kafka_conf_t* conf, const std::string& pointer, const 
   set_property(conf, pointer, name, value);
 }
 
-void validate_sasl(const SaslSettings& sasl) {
-  if (sasl.mechanism == "PLAIN" || sasl.mechanism == "SCRAM-SHA-256" || sasl.mechanism == "SCRAM-SHA-512") {
-    if (sasl.username.empty() || sasl.password.empty()) throw ConfigError("/sasl", sasl.mechanism + " needs a username and a password");
-  } else if (!sasl.mechanism.empty() && sasl.mechanism != "GSSAPI" && sasl.mechanism != "OAUTHBEARER") {
-    throw ConfigError("/sasl/mechanism", "unknown SASL mechanism " + sasl.mechanism,
-                      "use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, GSSAPI or OAUTHBEARER");
-  } else if (!sasl.username.empty() || !sasl.password.empty()) {
+bool has_kerberos() {
+  const Handle<rd_kafka_conf_t> conf(rd_kafka_conf_new());
+  return rd_kafka_conf_set(conf.get(), "builtin.features", "sasl_gssapi", nullptr, 0) == RD_KAFKA_CONF_OK;
+}
+
+void validate_mechanism(const ClientSettings& settings) {
+  const std::string& mechanism = settings.sasl.mechanism;
+  if (mechanism == "PLAIN" || mechanism == "SCRAM-SHA-256" || mechanism == "SCRAM-SHA-512") {
+    if (settings.username.empty() || settings.password.empty()) throw ConfigError("/sasl", mechanism + " needs a username and a password");
+  } else if (!mechanism.empty() && mechanism != "GSSAPI" && mechanism != "OAUTHBEARER" && !settings.uses_msk_iam()) {
+    throw ConfigError("/sasl/mechanism", "unknown SASL mechanism " + mechanism,
+                      "use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, GSSAPI, OAUTHBEARER or AWS_MSK_IAM");
+  } else if (!settings.username.empty() || !settings.password.empty()) {
     throw ConfigError("/sasl/mechanism", "a username and password need the mechanism PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
+  }
+  if (mechanism == "GSSAPI" && !has_kerberos()) {
+    throw ConfigError("/sasl/mechanism", std::string("this build of librdkafka ") + rd_kafka_version_str() + " has no Kerberos support",
+                      "run `sluice-librdkafka remove` to use Debian's build");
+  }
+}
+
+void validate_token_login(const ClientSettings& settings) {
+  const bool has_token = !settings.token.empty() || settings.oauth2.is_used();
+  if (!settings.token.empty() && settings.oauth2.is_used()) throw ConfigError("/oauth2", "set either `oauth2` or `token`");
+  if (has_token && !settings.sasl.mechanism.empty() && settings.sasl.mechanism != "OAUTHBEARER")
+    throw ConfigError("/sasl/mechanism", "`token` and `oauth2` need the mechanism OAUTHBEARER");
+  if (!has_token && !settings.sasl.extensions.empty()) throw ConfigError("/sasl/extensions", "extensions need `token` or `oauth2`");
+  if (settings.uses_msk_iam() && !settings.tls.enabled)
+    throw ConfigError("/tls/enabled", "AWS_MSK_IAM needs TLS", "set tls.enabled = true");
+  const aws::Settings& account = settings.aws;
+  const bool has_aws =
+      account.provider != aws::ProviderKind::kAuto ||
+      !(account.region + account.access_key_id + account.profile + account.file + account.role_arn + account.container_url).empty();
+  if (has_aws && !settings.uses_msk_iam()) throw ConfigError("/sasl/mechanism", "the `aws` table needs the mechanism AWS_MSK_IAM");
+  try {
+    settings.token_http().validate_http();
+  } catch (const ConfigError& error) {
+    throw ConfigError("/sasl/token_proxy", error.outcome().text, error.outcome().hint);
   }
 }
 
 }  // namespace
 
 void SaslSettings::bind(Binding<SaslSettings>& b) {
-  b.optional("mechanism", &SaslSettings::mechanism, {},
-             "`PLAIN`, `SCRAM-SHA-256`, `SCRAM-SHA-512`, `GSSAPI` or `OAUTHBEARER`. Empty disables SASL.");
-  b.optional("username", &SaslSettings::username, {}, "User name for PLAIN and SCRAM.");
-  b.optional("password", &SaslSettings::password, {}, "Password for PLAIN and SCRAM.");
+  b.optional(
+      "mechanism", &SaslSettings::mechanism, {},
+      "`PLAIN`, `SCRAM-SHA-256`, `SCRAM-SHA-512`, `GSSAPI`, `OAUTHBEARER` or `AWS_MSK_IAM`. `token` and `oauth2` imply `OAUTHBEARER`.");
+  b.optional("extensions", &SaslSettings::extensions, {}, "OAUTHBEARER extensions, such as Confluent Cloud's `logicalCluster`.");
+  b.optional("token_ca_file", &SaslSettings::token_ca_file, {},
+             "PEM file of the CAs of `oauth2.token_url` or STS. Empty uses the system's.");
+  b.path("token_ca_file");
+  b.optional("token_proxy", &SaslSettings::token_proxy, {}, "URL of a proxy for `oauth2.token_url` or STS.");
 }
 
 void ClientSettings::validate_client() const {
@@ -77,23 +111,25 @@ void ClientSettings::validate_client() const {
       throw ConfigError("/brokers", "\"" + broker + "\" is not a broker address", "write host:port, without a scheme");
     }
   }
-  validate_sasl(sasl);
+  validate_mechanism(*this);
+  validate_token_login(*this);
   (void)to_conf({});
 }
 
-Handle<rd_kafka_conf_t> ClientSettings::to_conf(Properties defaults) const {
+Handle<rd_kafka_conf_t> ClientSettings::to_conf(Properties defaults, const Properties& overrides) const {
+  const std::string mechanism = supplies_token() ? "OAUTHBEARER" : sasl.mechanism;
   defaults.insert({
       {"bootstrap.servers", broker_list()},
       {"socket.keepalive.enable", "true"},
       {"socket.nagle.disable", "true"},
-      {"security.protocol", std::string(sasl.mechanism.empty() ? "" : "sasl_") + (tls.enabled ? "ssl" : "plaintext")},
+      {"security.protocol", std::string(mechanism.empty() ? "" : "sasl_") + (tls.enabled ? "ssl" : "plaintext")},
       {"ssl.ca.location", tls.ca_file},
       {"ssl.certificate.location", tls.cert_file},
       {"ssl.key.location", tls.key_file},
       {"ssl.key.password", std::string(tls.key_password.reveal())},
-      {"sasl.mechanism", sasl.mechanism},
-      {"sasl.username", sasl.username},
-      {"sasl.password", std::string(sasl.password.reveal())},
+      {"sasl.mechanism", mechanism},
+      {"sasl.username", username},
+      {"sasl.password", std::string(password.reveal())},
   });
   Handle<rd_kafka_conf_t> conf(rd_kafka_conf_new());
   for (const auto& [name, value] : defaults) {
@@ -102,7 +138,12 @@ Handle<rd_kafka_conf_t> ClientSettings::to_conf(Properties defaults) const {
   for (const auto& [name, value] : properties) set_user_property(conf.get(), "/properties", name, value);
   for (const auto& [name, value] : secret_properties)
     set_user_property(conf.get(), "/secret_properties", name, std::string(value.reveal()));
+  for (const auto& [name, value] : overrides) set_property(conf.get(), "", name, value);
   return conf;
+}
+
+HttpSettings ClientSettings::token_http() const {
+  return {.connect_timeout = timeout, .timeout = timeout, .ca_file = sasl.token_ca_file, .proxy = sasl.token_proxy};
 }
 
 std::string ClientSettings::broker_list() const {

@@ -52,6 +52,7 @@ class PluginRestrictions {
     }
     if (const Tree* sasl = settings.find("sasl"); sasl != nullptr && string_at(*sasl, "mechanism") == "GSSAPI")
       needs_ambient(*sasl, "`sasl.mechanism` to PLAIN or SCRAM");
+    if (const Tree* sasl = settings.find("sasl"); sasl != nullptr && string_at(*sasl, "mechanism") == "AWS_MSK_IAM") s3(settings);
   }
 
   void postgres(const Tree& settings) {

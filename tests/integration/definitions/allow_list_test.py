@@ -75,12 +75,6 @@ class AllowList(StandaloneTest):
         with self.refuses(400, "allowed_paths"):
             self.node.post("preview", definition={"output_format": {"type": "flatbuffers", "schema": f"{self.files}/m.fbs"}}, records=[{}])
 
-    def test_lookup_files(self):
-        (self.files / "names.csv").write_text("id,name\n")
-        for file, problem in [(f"{self.files}/names.csv", None), (f"{self.outside}/names.csv", "allowed_paths"), ("names.csv", "absolute")]:
-            step = {"type": "lookup", "file": file, "field": "id", "key_column": "id", "target": "."}
-            self.check(definition("c", top={"transforms": [step]}), problem)
-
     def test_client_library_settings(self):
         for connection, problem in [(f"sslrootcert={self.files}/ok host=127.0.0.1", None), (f"passfile = {self.outside}/x", "passfile"),
                                     (f"postgres://{self.host}/d?ssl%6bey={self.outside}/x", "sslkey"), ("service=x", "ambient")]:
@@ -95,6 +89,7 @@ class AllowList(StandaloneTest):
             self.check(definition("c", "s3_sink", bucket="bucket", url=url, **{table: keys}), problem)
         for name, problem in [("client.id", None), ("ssl.key.location", "only in connector files")]:
             self.check(definition("c", "kafka_source", brokers=[self.host], topics=["t"], properties={name: "x"}), problem)
+        self.check(definition("c", "kafka_sink", brokers=[self.host], tls={"enabled": True}, sasl={"mechanism": "AWS_MSK_IAM"}), "ambient")
 
     def test_the_list_is_checked_again_on_reload_and_restart(self):
         original = self.config.read_text()

@@ -9,6 +9,7 @@ target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/kafka-4.1.1 # also named in kafka_
 missing=()
 command -v java >/dev/null || missing+=(default-jre-headless)
 command -v kcat >/dev/null || missing+=(kcat)
+/usr/bin/python3 -c 'import boto3, pip' 2>/dev/null || missing+=(python3-boto3 python3-pip)
 command -v openssl >/dev/null || missing+=(openssl)
 [[ -d $target && -d $target-tools ]] || command -v mvn >/dev/null || missing+=(maven)
 if ((${#missing[@]})); then
@@ -31,4 +32,12 @@ fetch_jars() (
 )
 fetch_jars pom.xml "$target"
 fetch_jars tools-pom.xml "$target-tools" # the command-line tools and Kafka Connect
+
+# Also named in kafka_case.py.
+"$here/../../../packaging/sluice-librdkafka.sh" install "$target-librdkafka" >/dev/null
+if ! cmp -s "$here/msk-signer-requirements.txt" "$target-msk-signer/requirements.txt"; then
+  /usr/bin/python3 -m pip install --quiet --disable-pip-version-check --root-user-action=ignore --no-deps --upgrade \
+    --target "$target-msk-signer" --requirement "$here/msk-signer-requirements.txt"
+  cp "$here/msk-signer-requirements.txt" "$target-msk-signer/requirements.txt"
+fi
 echo "Apache Kafka is in $target"

@@ -1,83 +1,88 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Kafka connectors against a real broker, checked with kcat. Usage: kafka_test.py BUILD_DIR [unittest arguments]"""
-import ctypes
-import json
-import os
 import signal
-import subprocess
-import tempfile
-import unittest
-from pathlib import Path
 
-from tests.support.command_line import BUILD, main
-from tests.support.demo import DemoDaemon
-from tests.support.kafka_broker import PARTITIONS, PASSWORD, USER, Broker
-from tests.support.waiting import wait_for
+from tests.servers.kafka.access_cases import Access
+from tests.servers.kafka.kafka_case import CURRENT_LIBRDKAFKA, KafkaCase
+from tests.servers.kafka.login_cases import Login
+from tests.servers.kafka.sasl_gateway import SaslGateway
+from tests.support.command_line import main
+from tests.support.kafka_broker import PARTITIONS, PASSWORD, USER
+
+__all__ = ["Access", "KafkaTest", "Login"]
 
 
-class KafkaTest(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.broker = Broker(Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="sluice-kafka-"))))
-        cls.addClassCleanup(cls.broker.kill)
-
-    def connector(self, kind, key, settings, listener="PLAINTEXT", options="", topic="records"):
-        return {key: f"""key = "{key}"
-type = "{kind}"
-plugin = "kafka_{kind}"
-restart.max_delay = "1s"
-{options}
-[[streams]]
-stream = "kafka"
-topic = "{topic}"
-partitions = {PARTITIONS}
-[plugin_config]
-brokers = ["{self.broker.address(listener)}"]
-properties."reconnect.backoff.max.ms" = "500"
-{settings}
-"""}
-
-    def start(self, connectors):
-        self.daemon = DemoDaemon(connectors)
-        self.addCleanup(self.daemon.remove)
-        self.daemon.start()
-
-    def wait(self, condition, what):
-        try:
-            wait_for(condition, what, 90)
-        except AssertionError as error:
-            error.add_note(self.daemon.read("daemon.log")[-6000:])
-            raise
-
-    def produce(self, topic, lines, *options):
-        self.broker.kcat("-P", "-t", topic, "-Xenable.idempotence=true", "-Xpartitioner=murmur2_random", *options, stdin=lines)
-
-    def read(self, topic):
-        """Every field of every record, by partition and then by offset."""
-        if f'"{topic}"'.encode() not in self.broker.kcat("-L"):
-            return []
-        output = self.broker.kcat("-Ce", "-t", topic, "-Xfetch.wait.max.ms=10", "-f", r"%p %T %K:%k %S:%s %h\n")
-        return sorted(output.splitlines(), key=lambda line: line[0])
-
-    def assert_mirrored(self, source, target):
-        expected = self.read(source)
-        self.assertTrue(expected)
-        self.wait(lambda: len(set(self.read(target))) >= len(expected), f"copy of {source} in {target}")
-        self.assertEqual(list(dict.fromkeys(self.read(target))), expected)
-
-    def wait_for_status(self, key, text):
-        self.wait(lambda: text in json.dumps(self.daemon.get(f"/api/v1/connectors/{key}")), f"'{text}' in the status of {key}")
-
-    def run_binary(self, name):
-        environment = {**os.environ, "SLUICE_TEST_KAFKA": self.broker.address(), "SLUICE_TEST_KAFKA_PID": str(self.broker.process.pid)}
-        self.addCleanup(self.broker.process.send_signal, signal.SIGCONT)
-        subprocess.run([f"{BUILD}/bin/{name}"], env=environment, check=True, timeout=300)
-
+class KafkaTest(KafkaCase):
     def test_driver_sink(self):
         self.run_binary("kafka_sink_test")
 
     def test_driver_source(self):
         self.run_binary("kafka_source_test")
+
+    def test_driver_source_with_the_current_librdkafka(self):
+        self.run_binary("kafka_source_test", "--gtest_filter=KafkaGaps.*:KafkaSource.*Group*", **CURRENT_LIBRDKAFKA)
+
+    def test_driver_sink_with_the_current_librdkafka(self):
+        self.run_binary("kafka_sink_test", "--gtest_filter=KafkaSink.*Topic*:KafkaSink.*Rejects", **CURRENT_LIBRDKAFKA)
+
+    def test_a_topic_recreated_under_a_frozen_daemon_is_held_until_acknowledged(self):
+        self.admin.create_topic("frozen")
+        self.produce("frozen", b"old 0\nold 1\n")
+        source = self.connector("source", "in", 'topics = ["frozen"]\nrefresh_interval = "200ms"')
+        self.start(source)
+        self.wait(lambda: len(self.payloads()) == 2, "the old records")
+        self.daemon.process.send_signal(signal.SIGSTOP)
+        self.admin.delete_topic("frozen")
+        self.admin.create_topic("frozen")
+        self.produce("frozen", b"new 0\nnew 1\nnew 2\n")
+        self.daemon.process.send_signal(signal.SIGCONT)
+        self.wait_for_status("in", "recreated")
+        self.assertEqual(self.daemon.stop(), 0)
+        self.daemon.start()
+        hint = self.condition("in", "kafka.offset_out_of_range")["hint"]
+        self.assertNotIn("new 0", self.payloads())
+        self.daemon.deploy("in", source["in"] + hint[hint.index("acknowledge_gaps_before"):hint.index(" to [plugin_config]")])
+        self.daemon.process.send_signal(signal.SIGHUP)
+        self.wait(lambda: self.payloads()[-3:] == ["new 0", "new 1", "new 2"], "the new records")
+        self.assertEqual(self.daemon.status("in")["conditions"], [])
+
+    def test_a_corrupt_batch_stops_only_its_partition_and_is_not_skipped(self):
+        self.admin.create_topic("corrupt", 2)
+        for line in (b"before", b"damaged", b"after"):
+            self.produce("corrupt", line, "-p0")
+        with next(self.broker.root.glob("data/corrupt-0/*.log")).open("r+b") as segment:
+            segment.seek(segment.read().index(b"damaged"))
+            segment.write(b"X")
+        self.start(self.connector("source", "in", 'topics = ["corrupt"]'))
+        self.assertIn("partition 0 at offset 1", self.condition("in", "kafka.unreadable")["text"])
+        self.produce("corrupt", b"healthy", "-p1")
+        self.wait(lambda: "healthy" in self.payloads(), "the other partition")
+        self.assertCountEqual(self.payloads(), ["before", "healthy"])
+
+    def assert_an_overtaken_request_is_sent_again(self, topic, **variables):
+        """A broker that is still starting refuses a request, and then accepts any sequence number from the unknown producer."""
+        refused = []
+
+        def refuse_once(request):
+            if refused or not request.startswith(b"\0\0"):  # only Produce
+                return request
+            refused.append(request)
+            return request.replace(topic.encode(), topic.upper().encode())
+
+        self.admin.create_topic(topic)
+        self.addCleanup(SaslGateway(self.broker, bool, refuse_once).stop)
+        settings = f'topic = "{topic}"\n{self.tls}token = "any"\nproperties."batch.num.messages" = "1"'
+        self.start(self.connector("sink", "out", settings, "GATEWAY"), **variables)
+        self.wait_for_status("out", '"running"')
+        self.daemon.command("produce", "kafka/records", stdin="".join(f'{{"key":"k","payload":"{n}"}}\n' for n in range(4)))
+        self.wait(lambda: self.daemon.delivered("out") == 4, "the delivery")
+        self.assertEqual(self.broker.kcat("-Ce", "-t", topic).split()[-4:], [b"0", b"1", b"2", b"3"])
+
+    def test_an_overtaken_request_is_sent_again(self):
+        self.assert_an_overtaken_request_is_sent_again("overtaken")
+
+    def test_an_overtaken_request_is_sent_again_with_the_current_librdkafka(self):
+        self.assert_an_overtaken_request_is_sent_again("overtaken-current", **CURRENT_LIBRDKAFKA)
 
     def test_every_field_survives_and_bad_records_are_dead_lettered(self):
         self.produce("fields", b"k|\xff\x00binary\n|empty key\nempty value|\nno key\n", "-K|", "-Ha=1", "-Ha=2", "-Hempty=", "-zzstd")
@@ -122,20 +127,16 @@ properties."reconnect.backoff.max.ms" = "500"
         mutual = f'{tls}tls.cert_file = "{self.broker.certificate}"\ntls.key_file = "{self.broker.key}"'
 
         def sasl(mechanism, password=PASSWORD):
-            return f'{tls}sasl = {{ mechanism = "{mechanism}", username = "{USER}", password = "{password}" }}'
+            return f'{tls}sasl.mechanism = "{mechanism}"\nusername = "{USER}"\npassword = "{password}"'
 
         def sink(key, settings, listener):
             return self.connector("sink", key, f'topic = "{key}"\nconnect.max_attempts = 1\n{settings}', listener)
 
         self.start(self.connector("source", "in", 'topics = ["secure"]\n' + sasl("PLAIN"), "SASL_SSL")
-                   | sink("plain", sasl("PLAIN"), "SASL_SSL") | sink("scram", sasl("SCRAM-SHA-256"), "SASL_SSL") | sink("mutual", mutual, "SSL")
+                   | sink("plain", sasl("PLAIN"), "SASL_SSL") | sink("mutual", mutual, "SSL")
                    | sink("denied", sasl("PLAIN", "outdated-secret"), "SASL_SSL") | sink("untrusted", "tls.enabled = true", "SSL"))
         for topic in ("plain", "mutual"):
             self.assert_mirrored("secure", topic)
-        if ctypes.CDLL("librdkafka.so.1").rd_kafka_version() >= 0x02060100:
-            self.assert_mirrored("secure", "scram")
-        else:
-            self.wait_for_status("scram", "needs librdkafka 2.6.1")
         self.wait_for_status("denied", "kafka.access_denied")
         self.wait_for_status("untrusted", "certificate verify failed")
         self.assertEqual(self.daemon.stop(), 0)

@@ -89,7 +89,8 @@ TEST(KafkaSink, FailsOnlyTheRecordThatTheBrokerRejects) {
 TEST(KafkaSink, SplitsARequestThatExceedsTheTopicsLimit) {
   const TestTopic topic(1, {{"max.message.bytes", "1500"}});
   // The first request is too large. The second fits, and may overtake it.
-  const auto report = write(topic.name(), keyed(100), R"("properties":{"linger.ms":"5000","batch.num.messages":"90"})");
+  const auto report =
+      write("any", keyed(100), R"("properties":{"linger.ms":"5000","batch.num.messages":"90"},"topic":")" + topic.name() + '"');
   EXPECT_TRUE(report.failed.empty());
   const Values stored = topic.read();
   ASSERT_GE(stored.size(), 100U);
@@ -108,18 +109,70 @@ TEST(KafkaSink, WaitsWhenTheProducerQueueIsFull) {
   EXPECT_EQ(topic.read(), numbered(0, 20));
 }
 
-TEST(KafkaSink, AMissingTopicMovesNoOffset) {
-  const auto report =
-      write("missing", keyed(3), R"("properties":{"allow.auto.create.topics":"false","topic.metadata.propagation.max.ms":"0"})");
+constexpr const char* kNoAutoCreation = R"("properties":{"allow.auto.create.topics":"false","topic.metadata.propagation.max.ms":"0"})";
+
+TEST(KafkaSink, AMissingFixedTopicMovesNoOffsetAndBlamesNoRecord) {
+  const auto report = write("any", keyed(3), std::string(R"("topic":"missing",)") + kNoAutoCreation);
   ASSERT_TRUE(report.failure);
   EXPECT_EQ(report.failure->code, "kafka.topic_missing");
   EXPECT_EQ(report.accepted_next, 0U);
   EXPECT_TRUE(report.failed.empty());
 }
 
+TEST(KafkaSink, TakesTheTopicFromTheRecordAndFailsOnlyBadNames) {
+  const std::string name = TestTopic::unique_name();
+  const TestTopic web(1, {}, name + "web");
+  const TestTopic api(1, {}, name + "api");
+  std::vector<testing::TestRecord> records;
+  for (const std::string& app :
+       Values{"a/b", web.name(), api.name(), "__consumer_offsets", web.name(), "", std::string(250, 'x'), api.name()})
+    records.push_back({.key = std::to_string(records.size()), .payload = R"({"log":{"app":")" + app + R"("}})"});
+  records.push_back({.payload = "not JSON"});
+  const auto report = write("any", records, R"("topic":"{field.log.app}","compression":"zstd")");
+  std::vector<std::uint32_t> failed;
+  for (const auto& failure : report.failed) {
+    failed.push_back(failure.index);
+    EXPECT_EQ(failure.outcome.outcome_class, OutcomeClass::kPermanent);
+  }
+  EXPECT_THAT(failed, ::testing::ElementsAre(0, 3, 5, 6, 8));
+  EXPECT_EQ(report.durable_next, records.size());
+  EXPECT_EQ(web.read("%k"), (Values{"1", "4"}));
+  EXPECT_EQ(api.read("%k"), (Values{"2", "7"}));
+}
+
+TEST(KafkaSink, AMissingTopicOfOneRecordIsRetriedWithoutRepeatingOthersUntilItExists) {
+  const TestTopic topic;
+  const std::string late = TestTopic::unique_name();
+  testing::SinkOf<KafkaSink> sink;
+  const testing::TestPartition part;
+  ASSERT_FALSE(sink->open(broker_config(std::string(R"("topic":"{key}",)") + kNoAutoCreation)));
+  ASSERT_FALSE(sink->assign({part}).failure);
+  std::vector<testing::TestRecord> records{
+      {.key = topic.name(), .payload = "0"}, {.key = late, .payload = "1"}, {.key = topic.name(), .payload = "2"}};
+  for (const std::uint32_t index : {1U, 0U}) {
+    const auto report = sink->write(part, records);
+    ASSERT_FALSE(report.failure) << report.failure->text;
+    ASSERT_EQ(report.failed.size(), 1U);
+    EXPECT_EQ(report.failed[0].index, index);
+    EXPECT_EQ(report.failed[0].outcome.outcome_class, OutcomeClass::kTransient);
+    EXPECT_THAT(report.failed[0].outcome.text, HasSubstr(late));
+    records.erase(records.begin(), records.begin() + index);
+  }
+  const TestTopic created(1, {}, late);
+  EXPECT_TRUE(sink->write(part, records).failed.empty());
+  EXPECT_EQ(topic.read(), (Values{"0", "2"}));
+  EXPECT_EQ(created.read(), Values{"1"});
+}
+
 TEST(Settings, NameTheMistake) {
   const Properties cases = {
-      {R"("topic":"{table}")", "not a valid Kafka topic name"},
+      {R"("topic":"{table}")", "unknown placeholder"},
+      {R"("topic":"a/{key}")", "not a valid Kafka topic name"},
+      {R"("token":"t","sasl":{"mechanism":"GSSAPI"})", "need the mechanism OAUTHBEARER"},
+      {R"("oauth2":{"client_id":"c"})", "needs token_url"},
+      {R"("sasl":{"extensions":{"a":"b"}})", "need `token` or `oauth2`"},
+      {R"("sasl":{"mechanism":"AWS_MSK_IAM"})", "needs TLS"},
+      {R"("aws":{"region":"eu-west-1"})", "needs the mechanism AWS_MSK_IAM"},
       {R"("properties":{"acks":"0"})", "cannot be set"},
       {R"("secret_properties":{"topic.acks":"0"})", "cannot be set"},
       {R"("properties":{"lingr.ms":"1"})", "lingr.ms"},
@@ -134,10 +187,18 @@ TEST(Settings, NameTheMistake) {
   }
 }
 
-TEST(Settings, TheTopicTakesOnlyStreamAndTopic) {
-  for (const std::string topic : {"{key}", "{partition}", "{date}", "{field.a}", "{{topic}}", "{topic", "topic}"}) {
-    EXPECT_THROW((void)parse_config<SinkSettings>(R"({"brokers":["127.0.0.1:1"],"topic":")" + topic + "\"}"), ConfigError) << topic;
-  }
+TEST(Settings, KeepTheOldSpellingOfTheLogin) {
+  const auto settings = parse_config<SinkSettings>(R"({"brokers":["b:1"],"sasl":{"mechanism":"PLAIN","username":"u","password":"p"}})");
+  EXPECT_EQ(settings.username, "u");
+  EXPECT_EQ(settings.password.reveal(), "p");
+}
+
+TEST(Settings, FindTheRegionInTheNameOfAnMskBroker) {
+  EXPECT_EQ(msk_region_of("b-1.demo.abc123.c2.kafka.eu-west-1.amazonaws.com:9098"), "eu-west-1");
+  EXPECT_EQ(msk_region_of("boot-abc123.c1.kafka-serverless.us-east-2.amazonaws.com:9098"), "us-east-2");
+  EXPECT_EQ(msk_region_of("b-1.demo.abc123.c2.kafka.cn-north-1.amazonaws.com.cn:9098"), "cn-north-1");
+  for (const char* other : {"kafka.example.com:9098", "proxy.elb.eu-west-1.amazonaws.com:9098", "s3.amazonaws.com"})
+    EXPECT_EQ(msk_region_of(other), "");
 }
 
 TEST(Settings, AreInTheReadme) {

@@ -3,8 +3,7 @@
 
 #include <sluice/testing/conformance.hpp>
 
-#include "kafka_source.hpp"
-#include "tests/servers/kafka/test_topic.hpp"
+#include "tests/servers/kafka/test_reader.hpp"
 
 namespace sluice::kafka {
 namespace {
@@ -12,19 +11,6 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
 constexpr int kRows = 14;
-
-template <typename Predicate>
-bool eventually(Predicate done) {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(kTestTimeoutMs);
-  while (std::chrono::steady_clock::now() < deadline) {
-    if (done()) return true;
-  }
-  return false;
-}
-
-std::string reading(const std::string& topic, const std::string& options = "") {
-  return broker_config(R"("topics":[")" + topic + R"("])" + options);
-}
 
 // The suite polls without waiting, but librdkafka fetches in the background. This adapter repeats a poll while rows remain.
 class WaitingSource final : public Source {
@@ -72,34 +58,6 @@ class Subject final : public WithStoppableBroker<testing::SourceSubjectOf<Waitin
 };
 SLUICE_SOURCE_CONFORMANCE(KafkaSourceConformance, Subject);
 
-// An open source that acknowledges every poll.
-struct Reader {
-  explicit Reader(const std::string& config, std::optional<std::string> state = {}) {
-    if (const auto failure = source->open(config, std::move(state))) throw OutcomeError(*failure);
-  }
-  void step() {
-    last = source->poll({.wait = 20ms});
-    if (last.failure) throw OutcomeError(*last.failure);
-    for (const auto& record : last.records) values.push_back(record.payload.value_or("null"));
-    if (source->batches_in_flight() == 0) return;
-    EXPECT_FALSE(source->ack());
-  }
-  Values take(std::size_t count) {
-    eventually([&] {
-      step();
-      return values.size() >= count;
-    });
-    return std::exchange(values, {});
-  }
-  bool logged(std::string_view text) {
-    return std::ranges::any_of(source.host().logs(), [&](const auto& line) { return line.text.contains(text); });
-  }
-
-  testing::SourceOf<KafkaSource> source;
-  testing::PollReport last;
-  Values values;
-};
-
 TEST(KafkaSource, SkipsAbortedTransactions) {
   const TestTopic topic;
   const auto producer = test_producer({{"transactional.id", topic.name()}});
@@ -127,13 +85,13 @@ TEST(KafkaSource, CheckpointsPastTransactionMarkersAfterEarlierRecords) {
   ASSERT_TRUE(eventually([&] { return first.source->poll({.wait = 20ms}).result_requested; }));
   ASSERT_FALSE(first.source->nack());
   first.step();
-  EXPECT_THAT(first.last.state.value_or(""), HasSubstr(R"({"0":2})"));
+  EXPECT_THAT(first.state.value_or(""), HasSubstr(R"({"0":2})"));
   ASSERT_FALSE(first.source->close());
 
   topic.delete_before(2);
   ASSERT_EQ(rd_kafka_begin_transaction(producer.get()), nullptr);
   topic.produce_with(producer.get(), {"open"});
-  Reader restarted(reading(topic.name()), first.last.state);
+  Reader restarted(reading(topic.name()), first.state);
   for (int i = 0; i < 5; ++i) EXPECT_FALSE(restarted.source->poll({.wait = 100ms}).state) << "passed an open transaction";
   ASSERT_EQ(rd_kafka_commit_transaction(producer.get(), -1), nullptr);
   EXPECT_EQ(restarted.take(1), Values{"open"});
@@ -193,7 +151,7 @@ TEST(KafkaSource, LatestAppliesOnlyToTheFirstRun) {
   Reader first(config);
   first.step();
   topic.produce({"new"});
-  EXPECT_EQ(Reader(config, first.last.state).take(1), Values{"new"});
+  EXPECT_EQ(Reader(config, first.state).take(1), Values{"new"});
 }
 
 TEST(KafkaSource, FindsNewTopicsAndPartitions) {
@@ -220,17 +178,38 @@ TEST(KafkaSource, WaitsForAMissingTopic) {
   EXPECT_EQ(reader.take(1), Values{"first"});
 }
 
-TEST(KafkaSource, ReportsRecordsDeletedBeforeTheyWereRead) {
+TEST(KafkaSource, AGroupReadsAnAddedPartition) {
   TestTopic topic;
-  topic.produce({"read"});
-  Reader first(reading(topic.name()));
-  first.take(1);
-  topic.produce({"deleted", "kept"});
-  topic.delete_before(2);
-  Reader strict(reading(topic.name()), first.last.state);
-  EXPECT_THROW(strict.take(1), OutcomeError);
-  EXPECT_EQ(strict.last.failure.value_or(Outcome{}).code, "kafka.offset_out_of_range");
-  EXPECT_EQ(Reader(reading(topic.name(), R"(,"on_out_of_range":"earliest")"), first.last.state).take(1), Values{"kept"});
+  topic.produce({"first"});
+  Reader reader(reading(topic.name(), R"(,"refresh_interval":"200ms","group_id":")" + topic.name() + '"'));
+  ASSERT_EQ(reader.take(1), Values{"first"});
+  topic.grow_to(2);
+  topic.produce({"second"}, 1);
+  EXPECT_EQ(reader.take(1), Values{"second"});
+}
+
+TEST(KafkaSource, StartsAtATimeAndAtTheEndOfPartitionsWithOnlyOlderRecords) {
+  const TestTopic topic(3);
+  topic.produce_at("too early", 1'700'000'000'000);
+  topic.produce_at("on time", 1'700'000'000'001);
+  topic.produce_at("too early", 1'600'000'000'000, 1);
+  const std::string config = reading(topic.name(), R"(,"start_time":"2023-11-14T23:13:20.0005+01:00")");
+  Reader first(config);
+  EXPECT_EQ(first.take(1), Values{"on time"});
+  for (const int partition : {0, 1, 2}) topic.produce_at("late arrival", 1'500'000'000'000, partition);
+  EXPECT_EQ(Reader(config, first.state).take(3), Values(3, "late arrival"));
+}
+
+TEST(KafkaSource, TheLagCountsUnreadRecordsAndIsZeroForIdlePartitions) {
+  TestTopic topic(2);
+  topic.produce(numbered(0, 1000));
+  topic.delete_before(100);
+  Reader reader(reading(topic.name(), R"(,"refresh_interval":"100ms")"));
+  const auto lag = [&] { return reader.source.host().metric("lag_records").value_or(-1); };
+  reader.step(1);
+  EXPECT_EQ(lag(), 900);
+  reader.take(900);
+  EXPECT_TRUE(reader.steps_until([&] { return lag() == 0; }));
 }
 
 TEST(KafkaSource, RejectsTheOffsetsOfAnotherCluster) {
@@ -311,6 +290,9 @@ TEST(Settings, NameTheMistake) {
       {R"("topics":[])", "exactly one"},
       {R"("topics":["a"],"topic_pattern":"b")", "exactly one"},
       {R"("topics":["a,b"])", "not a valid Kafka topic name"},
+      {R"("topics":["a"],"start_time":"2026-03-01")", "not an RFC 3339 time"},
+      {R"("topics":["a"],"acknowledge_gaps_before":"now")", "not an RFC 3339 time"},
+      {R"("topics":["a"],"start_time":"2026-03-01T00:00:00Z","start_from":"latest")", "either"},
       {R"("topic_pattern":"*")", "not a valid regular expression"},
       {R"("topics":["a"],"properties":{"enable.auto.commit":"true"})", "cannot be set"},
       {R"("topics":["a"],"properties":{"enable.partition.eof":"false"})", "cannot be set"},

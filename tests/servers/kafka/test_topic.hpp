@@ -76,11 +76,7 @@ class WithStoppableBroker : public Subject {
 class TestTopic {
  public:
   explicit TestTopic(int partitions = 1, const Properties& options = {}, std::string name = unique_name()) : name_(std::move(name)) {
-    rd_kafka_NewTopic_t* topic = rd_kafka_NewTopic_new(name_.c_str(), partitions, 1, nullptr, 0);
-    for (const auto& [key, value] : options) rd_kafka_NewTopic_set_config(topic, key.c_str(), value.c_str());
-    rd_kafka_CreateTopics(client_.get(), &topic, 1, nullptr, results_.get());
-    rd_kafka_NewTopic_destroy(topic);
-    wait_for_leader(partitions - 1);
+    create(partitions, options);
   }
 
   static std::string unique_name() {
@@ -88,6 +84,18 @@ class TestTopic {
     return "t" + std::to_string(::getpid()) + "-" + std::to_string(++count) + "t";
   }
   [[nodiscard]] const std::string& name() const { return name_; }
+
+  void recreate(int partitions = 1) {
+    rd_kafka_DeleteTopic_t* topic = rd_kafka_DeleteTopic_new(name_.c_str());
+    rd_kafka_DeleteTopics(client_.get(), &topic, 1, nullptr, results_.get());
+    rd_kafka_DeleteTopic_destroy(topic);
+    const Handle<rd_kafka_event_t> result(rd_kafka_queue_poll(results_.get(), kTestTimeoutMs));
+    ASSERT_TRUE(result);
+    results_.reset();
+    client_ = test_producer();  // the old one remembers the deleted topic
+    results_.reset(rd_kafka_queue_new(client_.get()));
+    create(partitions, {});
+  }
 
   void grow_to(int partitions) {
     rd_kafka_NewPartitions_t* change = rd_kafka_NewPartitions_new(name_.c_str(), static_cast<std::size_t>(partitions), nullptr, 0);
@@ -106,6 +114,13 @@ class TestTopic {
   }
 
   void produce(const Values& values, int partition = 0) const { produce_with(client_.get(), values, partition); }
+  void produce_at(std::string value, std::int64_t timestamp_ms, int partition = 0) const {
+    ASSERT_EQ(
+        rd_kafka_producev(client_.get(), RD_KAFKA_VTYPE_TOPIC, name_.c_str(), RD_KAFKA_VTYPE_PARTITION, partition, RD_KAFKA_VTYPE_VALUE,
+                          value.data(), value.size(), RD_KAFKA_VTYPE_TIMESTAMP, timestamp_ms, RD_KAFKA_VTYPE_END),
+        RD_KAFKA_RESP_ERR_NO_ERROR);
+    ASSERT_EQ(rd_kafka_flush(client_.get(), kTestTimeoutMs), RD_KAFKA_RESP_ERR_NO_ERROR);
+  }
   void produce_with(rd_kafka_t* producer, Values values, int partition = 0) const {
     const Handle<rd_kafka_topic_t> topic(rd_kafka_topic_new(producer, name_.c_str(), nullptr));
     for (std::string& value : values) {
@@ -129,6 +144,14 @@ class TestTopic {
   }
 
  private:
+  void create(int partitions, const Properties& options) {
+    rd_kafka_NewTopic_t* topic = rd_kafka_NewTopic_new(name_.c_str(), partitions, 1, nullptr, 0);
+    for (const auto& [key, value] : options) rd_kafka_NewTopic_set_config(topic, key.c_str(), value.c_str());
+    rd_kafka_CreateTopics(client_.get(), &topic, 1, nullptr, results_.get());
+    rd_kafka_NewTopic_destroy(topic);
+    wait_for_leader(partitions - 1);
+  }
+
   // Waits for the result of the admin request, then until the broker serves the partition.
   void wait_for_leader(int partition) {
     rd_kafka_event_t* result = rd_kafka_queue_poll(results_.get(), kTestTimeoutMs);

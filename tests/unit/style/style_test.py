@@ -58,8 +58,7 @@ INCLUDES.update({
     "runtime/plugin/contract": CLIENT + ["runtime/plugin"],
     "runtime/plugin/isolation": CLIENT + ["runtime/plugin"],
     "runtime/plugin/host": CLIENT + ["runtime/plugin", "runtime/plugin/isolation"],
-    "runtime/transform": TRANSFORM + ["sdk/src/json_reader.hpp", "sdk/src/unavailable_value.hpp", "sluice/csv_parser.hpp",
-                                      "sluice/csv_writer.hpp"],
+    "runtime/transform": TRANSFORM + ["sdk/src/json_reader.hpp", "sdk/src/unavailable_value.hpp"],
     "runtime/transform/format": ["runtime/transform", "runtime/base/parse_number.hpp", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp"] + PURE_SDK + HTTP_SDK,
     "runtime/transform/jq_worker": TRANSFORM,
     "runtime/config": CLIENT + ["runtime/transform", "runtime/transform/format"],
@@ -81,7 +80,7 @@ INCLUDES.update({
     "runtime/app/bench": ABOVE_API + HTTP_SDK + ["core/entry"],
 })
 ASIO_ALLOWED = ("core/bus", "core/node", "core/client", "runtime", "connectors", "tests")
-DLL_ALLOWED = ("runtime/plugin", "runtime/store/kafka/rdkafka", "tests/abi")
+DLL_ALLOWED = ("runtime/plugin", "connectors/lib/kafka", "runtime/store/kafka/rdkafka", "tests/abi")
 PURE = ("core/entry", "core/metadata", "core/partition", "core/vsr")
 PURE_FORBIDDEN = {"thread", "mutex", "condition_variable", "fstream", "filesystem", "iostream", "random", "future", "fcntl.h", "unistd.h"}
 # Inside core/, system calls on files live in core/storage alone.

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include <sluice/plugin.hpp>
 
@@ -25,12 +28,20 @@ class KafkaSink final : public Sink {
   void close() override { producer_.reset(); }
 
  private:
+  enum class TopicState : std::uint8_t { kUntried, kWritten, kRefused };
+
+  void connect();
+  void check_topic();
   void deliver(const Batch& batch, WriteResult& result);
+  // Returns the records to send next: up to `window` from `next` on, or one record alone if its topic might refuse it.
+  std::vector<std::uint32_t> select(const Routes& routes, const std::vector<bool>& done, std::uint32_t next, std::size_t window);
+  [[noreturn]] void fail_at(const std::string& topic, rd_kafka_resp_err_t error);
 
   Config settings_;
   Context& context_;
   NameTemplate topic_template_ = settings_.topic_template();
-  std::unique_ptr<Producer> producer_;  // null after a failure, until the next write
+  std::map<std::string, TopicState> topics_;  // of this producer
+  std::unique_ptr<Producer> producer_;        // null after a failure, until the next write
 };
 
 }  // namespace sluice::kafka

@@ -9,8 +9,9 @@ namespace {
 
 constexpr int kFlushSliceMs = 100;
 
-Properties producer_defaults() {
+Properties producer_defaults(const SinkSettings& settings) {
   return {
+      {"compression.type", std::string(enum_names(Compression{})[static_cast<std::size_t>(settings.compression)].name)},
       {"enable.idempotence", "true"},
       {"acks", "all"},
       {"partitioner", "murmur2_random"},
@@ -35,8 +36,12 @@ rd_kafka_headers_t* copy_headers(std::span<const Header> headers) {
   return copy;
 }
 
+// librdkafka reports success for a failed request once a later one succeeds. But a broker that does not know the producer yet accepts any
+// sequence number, so the earlier records may be missing. Their reports name no broker.
 void store_report(const rd_kafka_message_t& message) {
-  *static_cast<DeliveryReport*>(message._private) = {.error = message.err, .partition = message.partition};
+  const bool is_assumed = message.err == RD_KAFKA_RESP_ERR_NO_ERROR && rd_kafka_message_broker_id(&message) < 0;
+  *static_cast<DeliveryReport*>(message._private) = {.error = is_assumed ? RD_KAFKA_RESP_ERR__RETRY : message.err,
+                                                     .partition = message.partition};
 }
 
 }  // namespace
@@ -44,14 +49,19 @@ void store_report(const rd_kafka_message_t& message) {
 Producer::Producer(const SinkSettings& settings, const Context& context)
     : settings_(settings),
       context_(context),
-      client_(RD_KAFKA_PRODUCER, settings, producer_defaults(), context, {.delivery = store_report}) {
+      client_(RD_KAFKA_PRODUCER, settings, producer_defaults(settings), context, {.delivery = store_report}) {
   client_.metadata(false);
 }
 
-std::span<const DeliveryReport> Producer::send(const std::string& topic, const Batch& batch, std::span<const std::uint32_t> indexes) {
-  rd_kafka_topic_t* handle = client_.topic(topic);
+std::span<const DeliveryReport> Producer::send(const Batch& batch, const Routes& routes, std::span<const std::uint32_t> indexes) {
+  const std::string* topic = nullptr;
+  rd_kafka_topic_t* handle = nullptr;
   reports_.assign(indexes.size(), {});
   for (std::size_t i = 0; i < indexes.size(); ++i) {
+    if (topic != routes.topic_of(indexes[i])) {
+      topic = routes.topic_of(indexes[i]);
+      handle = client_.topic(*topic);
+    }
     const Record record = batch[indexes[i]];
     const bool preserve = settings_.partitioning == Partitioning::kPreserve;
     const std::int32_t partition = preserve ? static_cast<std::int32_t>(batch.origin_of(record).partition) : RD_KAFKA_PARTITION_UA;

@@ -9,6 +9,7 @@
 #include <sluice/record.hpp>
 
 #include "connectors/lib/kafka/client.hpp"
+#include "routes.hpp"
 #include "sink_settings.hpp"
 
 namespace sluice::kafka {
@@ -25,8 +26,8 @@ class Producer {
   Producer(const SinkSettings& settings, const Context& context);
 
   // Sends the records at `indexes` and waits for one report each. The reports are valid until the next call.
-  std::span<const DeliveryReport> send(const std::string& topic, const Batch& batch, std::span<const std::uint32_t> indexes);
-  [[nodiscard]] const Client& client() const { return client_; }
+  std::span<const DeliveryReport> send(const Batch& batch, const Routes& routes, std::span<const std::uint32_t> indexes);
+  [[nodiscard]] Client& client() { return client_; }
 
  private:
   rd_kafka_resp_err_t enqueue(rd_kafka_topic_t* topic, std::int32_t partition, const Record& record, DeliveryReport& report);

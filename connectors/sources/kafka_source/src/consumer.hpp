@@ -5,12 +5,16 @@
 #include <deque>
 #include <exception>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include <sluice/source.hpp>
 
 #include "connectors/lib/kafka/client.hpp"
+#include "gaps.hpp"
+#include "log_verifier.hpp"
 #include "message.hpp"
 #include "positions.hpp"
 #include "source_settings.hpp"
@@ -22,20 +26,34 @@ namespace sluice::kafka {
 class Consumer {
  public:
   // Connects and verifies the cluster id. Reading starts with the first fetch.
-  Consumer(const SourceSettings& settings, Positions& positions, const Context& context);
+  Consumer(const SourceSettings& settings, Positions& positions, Gaps& gaps, const Context& context);
   Consumer(const Consumer&) = delete;
   Consumer& operator=(const Consumer&) = delete;
   // Commits and leaves the group, if the coordinator responds in time.
   ~Consumer();
 
-  // Moves each partition to the group's committed offset, or else to its end. Call it before the first fetch.
-  void skip_to_latest();
+  // Throws if the user may not use the group, and sets a condition for each topic that the user may not read.
+  void check_access();
+  // Applies start_from and start_time, unless the group has an offset. Call it before the first fetch.
+  void choose_first_offsets();
   // Appends up to one batch. Messages appended before an exception are valid.
   void fetch(const PollRequest& request, std::deque<Message>& out);
+  // Calls Gaps::skip with current sizes of the gaps.
+  void skip_gaps(const std::deque<Message>& unacked);
+  // True if only a new consumer can read all partitions.
+  [[nodiscard]] bool is_outdated() const { return Clock::now() >= outdated_at_; }
 
  private:
   using Clock = std::chrono::steady_clock;
-  using PartitionList = rd_kafka_topic_partition_list_t;
+
+  struct Owned {
+    std::int64_t group_offset = kNoOffset;  // at assignment; commits must not undercut it
+    std::int64_t log_start = 0;             // looked up only while the position has no usable offset
+    std::int64_t log_end = 0;
+    bool is_new = true;     // its log is not verified yet
+    bool is_silent = true;  // nothing has arrived since the assignment, or since access was denied
+    bool stopped = false;   // until the next consumer
+  };
 
   [[nodiscard]] bool in_group() const { return !settings_.group_id.empty(); }
   // Lists the selected partitions (without a group, only the new ones) and sets conditions for missing topics.
@@ -48,20 +66,41 @@ class Consumer {
   void rebalance(rd_kafka_resp_err_t event, PartitionList& partitions) noexcept;
   void apply_assignment(bool assign, const PartitionList& partitions);
   void commit();
+  // Makes one attempt to look up an end of these logs. The result may be incomplete.
+  std::map<Position*, std::int64_t> look_up(const std::vector<Position*>& partitions, std::int64_t logical_offset);
+  void measure_logs();
+  void publish_lag();
+  void start_verification();
+  // Returns false while newly assigned partitions wait for their verification.
+  bool finish_verification(const PollRequest& request);
+  // Returns the size of the message that it appended, if any.
+  std::optional<std::size_t> take(const rd_kafka_message_t& message, std::deque<Message>& out);
   void handle_error(const rd_kafka_message_t& message);
-  void wake_fetchers();
+  void hold(Position& position);
+  void give_up(Position& position, const std::string& reason);
+  void stop(Position& position);
+  void report_denied(const std::string& topic) const;
+  void clear_unreadable(Position& position) const;
+  // At most a little more than one poll's wait.
+  [[nodiscard]] int remaining_wait_ms(const PollRequest& request) const;
 
   const SourceSettings& settings_;
   Positions& positions_;
+  Gaps& gaps_;
   const Context& context_;
   TopicFilter selects_;
-  std::map<const Position*, std::int64_t> owned_;  // to the group's offset at assignment, which commits must not undercut
+  Gauge lag_;
+  std::map<Position*, bool> listed_;  // the selected partitions, to whether they have a leader
+  std::map<Position*, Owned> owned_;
   std::set<std::string> subscription_;
   std::exception_ptr rebalance_error_;
   Block block_;
   bool closing_ = false;
-  Clock::time_point next_refresh_;
+  Clock::time_point next_refresh_;  // the epoch if a refresh must precede the next message
   Clock::time_point next_commit_;
+  Clock::time_point verify_until_;
+  Clock::time_point outdated_at_ = Clock::time_point::max();
+  LogVerifier verifier_;
   Client client_;
 };
 

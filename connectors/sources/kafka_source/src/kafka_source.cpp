@@ -6,9 +6,11 @@ namespace sluice::kafka {
 void KafkaSource::open(std::optional<std::string_view> state) {
   if (state) positions_.load(*state);
   has_stored_state_ = state.has_value();
+  gaps_.open();
   check_connectivity(context_, settings_.connect.policy(), [this] {
-    consumer_ = std::make_unique<Consumer>(settings_, positions_, context_);
-    if (!has_stored_state_ && settings_.start_from == QueueStart::kLatest) consumer_->skip_to_latest();
+    consumer_.reset();
+    connected().check_access();
+    if (!has_stored_state_) consumer_->choose_first_offsets();
   });
 }
 
@@ -18,7 +20,7 @@ void KafkaSource::poll(const PollRequest& request, SourceWriter& writer) {
   for (; end < unacked_.size(); ++end) {
     if (unacked_[end].is_record && append(unacked_[end], request.partitions, writer) == AppendResult::kFull) break;
   }
-  if (end == emitted_) {
+  if (end == emitted_ && !positions_.is_changed()) {
     // The start offsets are stored even without records. Otherwise a restart with start_from = "latest" would skip ahead again.
     if (!has_stored_state_ && in_flight_.empty()) writer.set_state(positions_.encode());
     return;
@@ -49,13 +51,19 @@ void KafkaSource::on_result(std::uint64_t batch_id, BatchResult result) {
   }
   in_flight_.pop_front();
   has_stored_state_ = true;
-  if (in_flight_.empty() && !unacked_.empty()) context_.wake();
+  if (in_flight_.empty() && (!unacked_.empty() || positions_.is_changed())) context_.wake();
+}
+
+Consumer& KafkaSource::connected() {
+  if (!consumer_) consumer_ = std::make_unique<Consumer>(settings_, positions_, gaps_, context_);
+  return *consumer_;
 }
 
 void KafkaSource::fetch(const PollRequest& request) {
-  if (!consumer_) consumer_ = std::make_unique<Consumer>(settings_, positions_, context_);
   try {
-    consumer_->fetch(request, unacked_);
+    if (gaps_.can_skip(unacked_)) connected().skip_gaps(unacked_);
+    if (consumer_ && consumer_->is_outdated()) consumer_.reset();
+    connected().fetch(request, unacked_);
   } catch (const CancelledError&) {
     throw;  // close follows, and may block
   } catch (...) {

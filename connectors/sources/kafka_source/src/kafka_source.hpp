@@ -34,12 +34,14 @@ class KafkaSource final : public Source {
     std::size_t messages;
   };
 
+  Consumer& connected();
   void fetch(const PollRequest& request);
   AppendResult append(const Message& message, std::uint32_t partitions, SourceWriter& writer);
 
   Config settings_;
   Context& context_;
   Positions positions_;
+  Gaps gaps_{settings_, positions_, context_};
   std::unique_ptr<Consumer> consumer_;
   std::deque<Message> unacked_;
   std::size_t emitted_ = 0;  // length of the prefix of unacked_ that is in flight

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "positions.hpp"
 
+#include <array>
 #include <charconv>
+#include <initializer_list>
+#include <utility>
 
 #include <sluice/json_document.hpp>
 #include <sluice/outcome.hpp>
@@ -22,7 +25,72 @@ std::int32_t partition_number(std::string_view text) {
   return number;
 }
 
+// The daemon stores 1 MiB. A source with so many partitions still runs, but cannot detect every recreated topic after a restart.
+constexpr std::size_t kStateBytesWithFingerprintsMax = 768U << 10;
+
+using StateNumbers = std::array<std::int64_t, 4>;
+
+void append_state_numbers(std::initializer_list<std::int64_t> numbers, std::string& state) {
+  char separator = '[';
+  for (const std::int64_t number : numbers) state.append(1, std::exchange(separator, ',')).append(std::to_string(number));
+  state += ']';
+}
+
+// Absent numbers are 0.
+StateNumbers parse_state_numbers(JsonValue array) {
+  StateNumbers numbers{};
+  std::size_t count = 0;
+  if (array.kind() != JsonKind::kArray) fail_corrupt_state();
+  for (const JsonValue element : array) {
+    const std::int64_t number = element.as_int64().value_or(-1);
+    if (number < 0 || count == numbers.size()) fail_corrupt_state();
+    numbers[count++] = number;
+  }
+  return numbers;
+}
+
+// Everything in the state beside the offsets.
+struct StateMember {
+  std::string_view name;
+  void (*encode)(const Position&, std::string&);
+  void (*load)(Position&, const StateNumbers&);
+};
+constexpr StateMember kStateMembers[] = {
+    {"fingerprints",
+     [](const Position& position, std::string& state) {
+       const auto& [first, second] = position.fingerprint;
+       if (second.exists()) return append_state_numbers({first.offset, first.hash, second.offset, second.hash}, state);
+       if (first.exists()) append_state_numbers({first.offset, first.hash}, state);
+     },
+     [](Position& position, const StateNumbers& n) {
+       position.fingerprint.first = {n[0], static_cast<std::uint32_t>(n[1])};
+       if (n[2] > n[0]) position.fingerprint.second = {n[2], static_cast<std::uint32_t>(n[3])};
+     }},
+    {"holds",
+     [](const Position& position, std::string& state) {
+       if (const auto& hold = position.hold) append_state_numbers({hold->found_us, hold->offset, hold->deleted}, state);
+     },
+     [](Position& position, const StateNumbers& n) { position.hold = Hold{n[0], n[1], n[2]}; }},
+    {"losses",
+     [](const Position& position, std::string& state) {
+       if (const auto& loss = position.loss) append_state_numbers({loss->found_us, loss->deleted, loss->replacements}, state);
+     },
+     [](Position& position, const StateNumbers& n) { position.loss = Loss{n[0], n[1], n[2]}; }},
+    {"stale_commits",
+     [](const Position& position, std::string& state) {
+       if (position.stale_commit > position.acked) append_state_numbers({position.stale_commit}, state);
+     },
+     [](Position& position, const StateNumbers& n) { position.stale_commit = n[0]; }},
+};
+
 }  // namespace
+
+void Position::sample(const rd_kafka_message_t& record) {
+  if (record.offset < fetched) candidate = {};
+  if (candidate.second.exists()) return;
+  (candidate.first.exists() ? candidate.second : candidate.first) = Sample::of(record);
+  if (!fingerprint.first.exists() || fingerprint.first == candidate.first) fingerprint = candidate;
+}
 
 Position& Positions::at(std::string_view topic, std::int32_t partition) {
   auto found = topics_.find(topic);
@@ -40,32 +108,58 @@ void Positions::bind_cluster(const std::string& cluster_id) {
   cluster_id_ = cluster_id;
 }
 
-void Positions::rewind_to_acked() {
+void Positions::for_each(const std::function<void(Position&)>& visit) {
   for (auto& [topic, partitions] : topics_) {
-    for (auto& [number, position] : partitions) position.emitted = position.acked;
+    for (auto& [number, position] : partitions) visit(position);
   }
 }
 
-std::string Positions::encode() const {
+void Positions::rewind_to_acked() {
+  for_each([](Position& position) { position.emitted = position.acked; });
+  changed_ = true;
+}
+
+std::string Positions::encode() {
+  changed_ = false;
   std::string state = R"({"cluster_id":)";
+  append_json_string(cluster_id_, state);
+  const auto offset = [](const Position& position, std::string& out) {
+    if (position.emitted != kNoOffset) out += std::to_string(position.emitted);
+  };
+  encode_member("offsets", offset, state);
+  for (const StateMember& member : kStateMembers) {
+    const std::size_t before = state.size();
+    encode_member(member.name, member.encode, state);
+    if (state.ends_with("{}") || (member.name == "fingerprints" && state.size() > kStateBytesWithFingerprintsMax)) state.resize(before);
+  }
+  return state + "}";
+}
+
+void Positions::encode_member(std::string_view name, void (*value)(const Position&, std::string&), std::string& state) const {
   const auto append_key = [&state](std::string_view key) {
     if (state.back() != '{') state += ',';
     append_json_string(key, state);
     state += ':';
   };
-  append_json_string(cluster_id_, state);
-  state += R"(,"offsets":{)";
+  append_key(name);
+  state += '{';
+  std::string text;
   for (const auto& [topic, partitions] : topics_) {
-    append_key(topic);
-    state += '{';
+    bool is_open = false;
     for (const auto& [number, position] : partitions) {
-      if (position.emitted == kNoOffset) continue;
+      text.clear();
+      value(position, text);
+      if (text.empty()) continue;
+      if (!std::exchange(is_open, true)) {
+        append_key(topic);
+        state += '{';
+      }
       append_key(std::to_string(number));
-      state += std::to_string(position.emitted);
+      state += text;
     }
-    state += '}';
+    if (is_open) state += '}';
   }
-  return state + "}}";
+  state += '}';
 }
 
 void Positions::load(std::string_view state) {
@@ -78,13 +172,20 @@ void Positions::load(std::string_view state) {
   }
   if (root["cluster_id"].kind() != JsonKind::kString || root["offsets"].kind() != JsonKind::kObject) fail_corrupt_state();
   cluster_id_ = root["cluster_id"].text();
-  for (const JsonValue topic : root["offsets"]) {
-    if (topic.kind() != JsonKind::kObject) fail_corrupt_state();
-    for (const JsonValue partition : topic) {
-      const std::int64_t offset = partition.as_int64().value_or(kNoOffset);
-      if (offset < 0) fail_corrupt_state();
-      at(topic.key(), partition_number(partition.key())).start_at(offset);
+  const auto load_member = [&](std::string_view name, const auto& load_value) {
+    if (root[name].exists() && root[name].kind() != JsonKind::kObject) fail_corrupt_state();
+    for (const JsonValue topic : root[name]) {
+      if (topic.kind() != JsonKind::kObject) fail_corrupt_state();
+      for (const JsonValue partition : topic) load_value(at(topic.key(), partition_number(partition.key())), partition);
     }
+  };
+  load_member("offsets", [](Position& position, JsonValue value) {
+    const std::int64_t offset = value.as_int64().value_or(kNoOffset);
+    if (offset < 0) fail_corrupt_state();
+    position.start_at(offset);
+  });
+  for (const StateMember& member : kStateMembers) {
+    load_member(member.name, [&](Position& position, JsonValue value) { member.load(position, parse_state_numbers(value)); });
   }
 }
 

@@ -4,12 +4,27 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "fingerprint.hpp"
+
 namespace sluice::kafka {
 
-inline constexpr std::int64_t kNoOffset = -1;
+// Kafka no longer has the records that follow a position, so the partition is not read.
+struct Hold {
+  std::int64_t found_us = 0;
+  std::int64_t offset = 0;
+  std::int64_t deleted = 0;  // offsets from `offset` to the start of the log; 0 if the log was replaced
+};
+
+// The gaps that on_out_of_range = "earliest" skipped and that are not acknowledged yet.
+struct Loss {
+  std::int64_t found_us = 0;  // of the latest one
+  std::int64_t deleted = 0;
+  std::int64_t replacements = 0;
+};
 
 // Progress in one Kafka partition. Each offset is that of the next record.
 struct Position {
@@ -20,26 +35,46 @@ struct Position {
   std::int64_t emitted = kNoOffset;  // given to the daemon
   std::int64_t acked = kNoOffset;    // stored in Sluice's log
 
+  Fingerprint fingerprint{};  // of the log that these offsets belong to
+  Fingerprint candidate{};    // of records read since the last verification began; it takes over once the next one passes
+  std::optional<Hold> hold{};
+  std::optional<Loss> loss{};
+  std::int64_t stale_commit = kNoOffset;  // after a skipped gap, the group's offsets up to this one are ignored
+  bool unreadable = false;                // the status has a kafka.unreadable condition
+
   void start_at(std::int64_t offset) { fetched = emitted = acked = offset; }
+  // Call it for each record, in order.
+  void sample(const rd_kafka_message_t& record);
+  [[nodiscard]] std::string subject() const { return topic + "/" + std::to_string(partition); }
+  [[nodiscard]] std::string description() const { return "Kafka topic " + topic + " partition " + std::to_string(partition); }
 };
 
-// The source's state: {"cluster_id":"…","offsets":{"TOPIC":{"PARTITION":OFFSET}}}.
+// The source's state: {"cluster_id":"…","offsets":{"TOPIC":{"PARTITION":OFFSET}}}. The optional members "fingerprints", "holds", "losses"
+// and "stale_commits" have the shape of "offsets", with arrays of numbers as values.
 class Positions {
  public:
   // Creates the position on first use. The reference stays valid.
   Position& at(std::string_view topic, std::int32_t partition);
+  void for_each(const std::function<void(Position&)>& visit);
   // Remembers the Kafka cluster. Throws FatalError if the offsets belong to another one.
   void bind_cluster(const std::string& cluster_id);
   void rewind_to_acked();
 
-  // Encodes the emitted offsets.
-  [[nodiscard]] std::string encode() const;
+  // Requests that the state is stored even if no record follows.
+  void mark_changed() { changed_ = true; }
+  [[nodiscard]] bool is_changed() const { return changed_; }
+  // Encodes the emitted offsets, and resets is_changed().
+  [[nodiscard]] std::string encode();
   // Throws FatalError if the state is corrupt.
   void load(std::string_view state);
 
  private:
+  // `value` appends a position's value to the state, or nothing.
+  void encode_member(std::string_view name, void (*value)(const Position&, std::string&), std::string& state) const;
+
   std::string cluster_id_;
   std::map<std::string, std::map<std::int32_t, Position>, std::less<>> topics_;
+  bool changed_ = false;
 };
 
 }  // namespace sluice::kafka

@@ -3,8 +3,11 @@
 
 #include <memory>
 #include <set>
+#include <utility>
 
 #include <re2/re2.h>
+
+#include <sluice/time/rfc3339.hpp>
 
 namespace sluice::kafka {
 
@@ -16,8 +19,12 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("group_id", &SourceSettings::group_id, {}, "Consumer group to join. Empty reads all partitions without a group.");
   b.optional("start_from", &SourceSettings::start_from, QueueStart::kEarliest,
              "Where the first run starts. Topics and partitions that appear later are read from their beginning.");
+  b.optional("start_time", &SourceSettings::start_time, {},
+             "RFC 3339 time. The first run starts each partition at its first record with this timestamp or a later one.");
   b.optional("on_out_of_range", &SourceSettings::on_out_of_range, OutOfRange::kError,
-             "Action when Kafka no longer has the next offset: fail, or continue at the earliest offset.");
+             "Action when Kafka has deleted or replaced unread records: hold that partition, or continue at its earliest offset.");
+  b.optional("acknowledge_gaps_before", &SourceSettings::acknowledge_gaps_before, {},
+             "RFC 3339 time. Accepts the gaps that were found before it: their conditions end, and held partitions continue.");
   b.optional("route_by_topic", &SourceSettings::route_by_topic, false,
              "Write each Kafka topic to a Sluice topic of the same name, in the stream of the first `[[streams]]` entry.");
   b.optional("partitioning", &SourceSettings::partitioning, Partitioning::kPreserve,
@@ -27,7 +34,7 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("metadata_headers", &SourceSettings::metadata_headers, false,
              "Add the headers `kafka.topic`, `kafka.partition` and `kafka.offset`.");
   b.optional("refresh_interval", &SourceSettings::refresh_interval, 10s, {100ms, 1h},
-             "How often to check the connection and look for new topics and partitions.");
+             "How often to check the connection, measure the lag, and look for new or recreated topics and partitions.");
   bind_client(b);
 }
 
@@ -39,8 +46,27 @@ void SourceSettings::validate() const {
                         "list each topic as its own string, or use `topic_pattern` for a regular expression");
     }
   }
+  for (const auto& [pointer, time] : {std::pair{"/start_time", start_time}, {"/acknowledge_gaps_before", acknowledge_gaps_before}}) {
+    if (!time.empty() && !rfc3339_to_us(time))
+      throw ConfigError(pointer, "\"" + time + "\" is not an RFC 3339 time", "write it like \"2026-03-01T12:30:00Z\"");
+  }
+  if (!start_time.empty() && start_from == QueueStart::kLatest) throw ConfigError("/start_time", "set either `start_time` or `start_from`");
   (void)topic_filter();
   validate_client();
+}
+
+Properties SourceSettings::consumer_properties(Properties own) const {
+  own.insert({
+      // librdkafka requires a group id even for manual assignment. The placeholder group is never joined or committed to.
+      {"group.id", group_id.empty() ? "sluice-unused" : group_id},
+      {"enable.auto.commit", "false"},
+      {"enable.auto.offset.store", "false"},
+      {"auto.offset.reset", "error"},
+      {"enable.partition.eof", "true"},
+      {"check.crcs", "true"},
+      {"fetch.wait.max.ms", "100"},  // metadata requests queue behind an idle fetch
+  });
+  return own;
 }
 
 TopicFilter SourceSettings::topic_filter() const {

@@ -25,7 +25,9 @@ struct SourceSettings : ClientSettings {
   std::string topic_pattern{};
   std::string group_id{};
   QueueStart start_from = QueueStart::kEarliest;
+  std::string start_time{};
   OutOfRange on_out_of_range = OutOfRange::kError;
+  std::string acknowledge_gaps_before{};
   bool route_by_topic = false;
   Partitioning partitioning = Partitioning::kPreserve;
   MessageFormat format = MessageFormat::kRaw;
@@ -36,6 +38,8 @@ struct SourceSettings : ClientSettings {
   void validate() const;
   // Selects the topics to read. Throws ConfigError for an invalid pattern.
   [[nodiscard]] TopicFilter topic_filter() const;
+  // Adds the librdkafka properties that all of the source's consumers need.
+  [[nodiscard]] Properties consumer_properties(Properties own) const;
 };
 
 }  // namespace sluice::kafka
