@@ -86,7 +86,8 @@ RecordTransformer::RecordTransformer(const config::ConnectorConfig& config, std:
 RecordTransformer::~RecordTransformer() = default;
 
 Result<std::vector<SharedOutputs>> RecordTransformer::run(std::span<const RecordView> records, std::span<const std::string_view> topics,
-                                                          std::span<const TimestampUs> stored_at) {
+                                                          std::span<const TimestampUs> stored_at, std::optional<std::uint64_t> scope) {
+  const std::uint64_t start = position();
   std::vector<SharedOutputs> results;
   results.reserve(records.size());
   std::uint64_t bytes = 0;
@@ -100,6 +101,7 @@ Result<std::vector<SharedOutputs>> RecordTransformer::run(std::span<const Record
       return;
     }
     RecordOutputs outputs = check_outputs(result, topics[results.size()], config_);
+    if (outputs.failure) forget_from(start + results.size());
     bytes += outputs.bytes;
     if (stopped()) return;
     // A connector that stops at a failed record has not lost it.
@@ -114,13 +116,25 @@ Result<std::vector<SharedOutputs>> RecordTransformer::run(std::span<const Record
     std::size_t count = 1;
     while (count < kChainRunRecordsMax && first + count < records.size() && topics[first + count] == topics[first]) ++count;
     chain_->run(records.subspan(first, count),
-                {.topic = topics[first], .stored_at = stored_at.empty() ? stored_at : stored_at.subspan(first, count)}, receive);
+                {.topic = topics[first], .stored_at = stored_at.empty() ? stored_at : stored_at.subspan(first, count), .scope = scope},
+                receive);
   }
   log_raised(config_, status_->steps.note(chain_->take_field_reports(), clock_.wall()));
+  forget_from(start + (unavailable ? 0 : results.size()));
   if (unavailable) return fail(sluice::Errc::kTimeout, *std::move(unavailable));
-  if (const auto noted = status_->changes.note(changes); !noted)
+  if (const auto noted = status_->changes.note(changes); !noted) {
+    forget_from(start);
     return fail(sluice::Errc::kTimeout, fmt::format("cannot store which tables lack a change: {}", noted.error().message()));
+  }
   return results;
+}
+
+std::uint64_t RecordTransformer::position() const {
+  return chain_->position();
+}
+
+void RecordTransformer::forget_from(std::uint64_t position) {
+  chain_->forget_from(position);
 }
 
 void RecordTransformer::cancel() {

@@ -56,7 +56,12 @@ class RecordTransformer {
   // `topics` has one entry per record, and so has `stored_at` for a sink. Returns the results of the longest prefix that fits
   // kTransformedBytesMax, which is at least one record. An error is retryable and not the fault of a record.
   [[nodiscard]] Result<std::vector<SharedOutputs>> run(std::span<const RecordView> records, std::span<const std::string_view> topics,
-                                                       std::span<const TimestampUs> stored_at = {});
+                                                       std::span<const TimestampUs> stored_at = {}, std::optional<std::uint64_t> scope = 0);
+  // A record can be a duplicate only within its `scope`. A sink needs a new one whenever it starts to read a partition.
+  [[nodiscard]] std::uint64_t new_scope() { return ++last_scope_; }
+  // To discard results, take the position before run() and forget from there. Otherwise the records are duplicates when they come again.
+  [[nodiscard]] std::uint64_t position() const;
+  void forget_from(std::uint64_t position);
   void cancel();
 
  private:
@@ -64,6 +69,7 @@ class RecordTransformer {
   std::unique_ptr<transform::Chain> chain_;
   std::shared_ptr<TransformStatus> status_;
   const Clock& clock_;
+  std::uint64_t last_scope_ = 0;
 };
 
 }  // namespace sluice::pipeline

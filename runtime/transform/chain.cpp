@@ -57,14 +57,22 @@ class PlannedChain final : public Chain {
       for (std::size_t bytes = 0; count < count_max && bytes < kChunkBytes; ++count) bytes += stored_bytes(records[start + count]);
       chunk_ = records.subspan(start, count);
       chunk_start_ = start;
-      if (transform_chunk()) {
-        deliver_chunk(start, receive);
-        start += count;
-      } else {
+      for (const Stage& stage : plan_.stages) stage.step->locate({chunk_.data(), position_ + start, options.scope});
+      const std::size_t delivered = transform_chunk() ? deliver_chunk(start, receive) : 0;
+      if (delivered < count) {
+        forget_from(position_ + start + delivered);
         alone_until = start + count;
       }
+      start += delivered;
       arena_.reset();
     }
+    position_ += records.size();
+  }
+
+  [[nodiscard]] std::uint64_t position() const override { return position_; }
+
+  void forget_from(std::uint64_t position) override {
+    for (const Stage& stage : plan_.stages) forgot_ = stage.step->forget_from(position) || forgot_;
   }
 
   [[nodiscard]] bool routes() const override { return plan_.routes; }
@@ -182,7 +190,9 @@ class PlannedChain final : public Chain {
     }
   }
 
-  void deliver_chunk(std::size_t start, const Receiver& receive) {
+  // Returns the number of records delivered. It stops after a record that steps had to forget, because later results may rest on it.
+  std::size_t deliver_chunk(std::size_t start, const Receiver& receive) {
+    forgot_ = false;
     auto event = events_.begin();
     for (std::size_t i = 0; i < chunk_.size(); ++i) {
       Transformed& result = results_[i];
@@ -201,9 +211,12 @@ class PlannedChain final : public Chain {
       // A blank line has nothing to parse and nothing to lose.
       if (result.failure && result.failure->error.is(Errc::kDecode) && plan_.builtin_input && is_blank_line(chunk_[i]))
         result.failure.reset();
+      if (result.failure || std::ranges::any_of(result.tolerated, &ToleratedFailure::dropped)) forget_from(position_ + start + i);
       receive(start + i, result);
       output_arena_.reset();
+      if (forgot_) return i + 1;
     }
+    return chunk_.size();
   }
 
   Result<void> encode(const Event& event, std::size_t& total_bytes) {
@@ -245,6 +258,8 @@ class PlannedChain final : public Chain {
   TimestampUs now_;
   std::span<const RecordView> chunk_;
   std::size_t chunk_start_ = 0;
+  std::uint64_t position_ = 0;  // of the first record of the run
+  bool forgot_ = false;
   Arena arena_;         // reset after each chunk
   Arena output_arena_;  // reset after each record
   Events events_;       // in the order of their source records

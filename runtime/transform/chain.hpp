@@ -19,6 +19,7 @@ namespace sluice::transform {
 struct ChainOptions {
   CodecFactory codecs{};
   std::string jq_worker{};  // path of sluice-jq; empty means beside the running program
+  std::string directory{};  // relative paths of steps start here
 };
 
 struct Output {
@@ -67,6 +68,8 @@ struct RunOptions {
   bool trace = false;
   // When the log stored each record. It is the $timestamp of a record without an origin time. If empty, the current time is.
   std::span<const TimestampUs> stored_at{};
+  // A record is a duplicate only of an earlier one in the same scope. Without a scope, no record is.
+  std::optional<std::uint64_t> scope = 0;
 };
 
 // One thread uses a chain at a time; make one per worker.
@@ -83,6 +86,11 @@ class Chain {
   virtual ~Chain() = default;
   // Calls `receive` once per record, in order. Blocks. Pass whole batches: a jq step costs a process round trip per call.
   virtual void run(std::span<const RecordView> records, const RunOptions& options, const Receiver& receive) = 0;
+  // The number of records in all finished runs, which is the position of the next record.
+  [[nodiscard]] virtual std::uint64_t position() const = 0;
+  // Makes steps forget the records at and after `position`, so that they are no duplicates of themselves when they come again. Call it
+  // whenever outputs are discarded. A receiver may call it for its own record. The chain forgets a failed record by itself.
+  virtual void forget_from(std::uint64_t position) = 0;
   // True if a step can change the topic.
   [[nodiscard]] virtual bool routes() const = 0;
   // The fields that steps found for the first time since the last call, and those that they have only missed so far.

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Feeds the input to every transform parser. If it has two lines, the first is also used as a list of transforms for the second.
 // Whatever is accepted must give JSON that reads back unchanged.
+#include <algorithm>
 #include <cstdlib>
 #include <sluice/utf8.hpp>
 
 #include "runtime/transform/chain.hpp"
 #include "runtime/transform/instant.hpp"
 #include "runtime/transform/json.hpp"
+#include "runtime/transform/lookup/lookup_table.hpp"
+#include "runtime/transform/parsers/grok.hpp"
 #include "runtime/transform/parsers/parsers.hpp"
 
 namespace sluice::transform {
@@ -26,14 +29,41 @@ void fuzz_parsers(std::string_view text) {
   };
   check(parse_json(text, arena));
   if (!is_utf8(text)) return;
-  for (const auto parse : {parse_logfmt, parse_syslog, parse_access_log, parse_container_log}) check(parse(text, arena));
+  for (const auto parse : {parse_logfmt, parse_access_log, parse_container_log}) check(parse(text, arena));
+  for (const bool has_hostname : {true, false}) check(parse_syslog(text, arena, has_hostname));
+  check(parse_key_value(text, {}, arena));
+  check(parse_key_value(text, {.field_separator = ", ", .value_separator = ":", .bare_words = KeyValueSyntax::BareWords::kAppend}, arena));
   for (const char* const name : {"rfc3339", "unix", "unix_ns"}) {
     const TimeFormat format(name);
     if (const auto time = format.read(text); time && !format.read(format.write(*time, arena).text())) std::abort();
   }
 }
 
+// Uses the first line as a time pattern and as a grok pattern for the rest.
+void fuzz_patterns(std::string_view pattern, std::string_view text) {
+  if (!is_utf8(pattern) || !is_utf8(text)) return;
+  Arena arena;
+  static const LocalTimeRules kRules{.zone = TimeZone::load("Australia/Lord_Howe").value(), .repeated = LocalTimeRules::Repeated::kNearest};
+  if (const TimeFormat format(pattern); format.problem(/*reading=*/true).empty()) {
+    if (const auto time = format.try_read(text, kRules, 1'700'000'000).value_or(std::nullopt)) {
+      const TimeFormat rfc3339("rfc3339");
+      if (rfc3339.read(rfc3339.write(*time, arena, kRules.zone).text()).value().seconds != time->seconds) std::abort();
+      if (format.problem(/*reading=*/false).empty() && !is_utf8(format.write(*time, arena, kRules.zone).text())) std::abort();
+    }
+  }
+  if (const auto grok = Grok::compile(pattern, {{"TEXT", text}})) {
+    const auto value = grok->match(text, arena).value_or(std::nullopt);
+    if (std::string json; value && write_json(*value, json)) require_stable(json);
+  }
+}
+
+void fuzz_lookup_table(std::string_view bytes) {
+  const auto table = LookupTable::read(bytes, {.key_column = "id"});
+  if (table && !table->find("1").empty() && !std::ranges::all_of(table->find("1"), is_utf8)) std::abort();
+}
+
 void fuzz_chain(std::string_view steps, std::string_view payload) {
+  if (steps.contains("lookup")) return;  // it would open the file that the input names
   const auto chain = Chain::create(R"({"transforms":[)" + std::string(steps) + R"(],"output_format":"json"})", {.jq_worker = "/dev/null"});
   if (!chain) return;
   std::vector<RecordView> records(2);  // the second is a tombstone
@@ -53,7 +83,10 @@ void fuzz_chain(std::string_view steps, std::string_view payload) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   sluice::transform::fuzz_parsers(text);
-  if (const std::size_t end = text.find('\n'); end != std::string_view::npos)
+  sluice::transform::fuzz_lookup_table(text);
+  if (const std::size_t end = text.find('\n'); end != std::string_view::npos) {
+    sluice::transform::fuzz_patterns(text.substr(0, end), text.substr(end + 1));
     sluice::transform::fuzz_chain(text.substr(0, end), text.substr(end + 1));
+  }
   return 0;
 }

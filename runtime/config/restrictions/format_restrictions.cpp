@@ -62,6 +62,12 @@ std::optional<std::vector<std::string>> imported_names(std::string_view text, st
 }
 
 void restrict_formats(const AllowList& allowed, const Tree& definition, std::vector<Finding>& findings) {
+  if (const Tree* steps = definition.find("transforms"); steps != nullptr && steps->get<Tree::Array>() != nullptr) {
+    for (const Tree& step : *steps->get<Tree::Array>()) {
+      const Denial denial = step.find("file") != nullptr ? check_path(allowed, string_at(step, "file")) : std::nullopt;
+      if (denial) findings.push_back(error_at(step.find("file")->origin, fmt::format("`file` of a transform: {}", *denial)));
+    }
+  }
   for (const char* side : kChainSettings) {
     const Tree* options = definition.find(side);
     if (options == nullptr) continue;

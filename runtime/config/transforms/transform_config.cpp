@@ -16,7 +16,8 @@ namespace {
 constexpr std::size_t kChainErrorBytesMax = 2048;
 
 transform::Configured<std::unique_ptr<transform::Chain>> compile_chain(std::string_view text, const std::filesystem::path& file) {
-  return transform::Chain::create(text, {.codecs = format::make_codec_factory(file.parent_path())});
+  return transform::Chain::create(text,
+                                  {.codecs = format::make_codec_factory(file.parent_path()), .directory = file.parent_path().string()});
 }
 
 void collect_chain_secrets(const Tree& tree, const std::string& path, Secrets& secrets) {
@@ -40,6 +41,21 @@ std::string chain_key_path(const std::string& pointer) {
   for (const auto& segment : std::filesystem::path(pointer).relative_path())
     path = path == "transforms" ? fmt::format("transforms[{}]", segment.string()) : member_path(path, segment.string());
   return path;
+}
+
+// A sink drops a duplicate before the destination has accepted the first copy, so that copy must not be discarded.
+void check_deduplicating_sink(const Tree& connector, std::vector<Finding>& findings) {
+  const Tree* failure = connector.find("failure");
+  const Tree* steps = connector.find("transforms");
+  if (failure == nullptr || steps == nullptr || string_at(connector, "type") != "sink") return;
+  const Tree* transient = failure->find("transient");
+  if (string_at(*failure, "record") != "skip" && (transient == nullptr || string_at(*transient, "then") != "skip")) return;
+  for (const Tree& step : *steps->get<Tree::Array>()) {
+    if (string_at(step, "type") != "deduplicate") continue;
+    findings.push_back(error_at(step.origin,
+                                "a sink that skips failed records cannot deduplicate, because it could lose every copy of a record; "
+                                "use \"dead_letter\" or \"stop\" in [failure], or deduplicate in the source"));
+  }
 }
 
 }  // namespace
@@ -67,6 +83,7 @@ std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector
         error_at(origin_of_pointer(written.origins, "/transforms"),
                  "a sink's transforms cannot change the topic; route in the source and read the topics with `topic_pattern`"));
   }
+  if (chain) check_deduplicating_sink(connector, findings);
   return std::move(written.json);
 }
 

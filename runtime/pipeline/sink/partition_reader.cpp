@@ -67,7 +67,9 @@ Result<std::vector<SharedOutputs>> PartitionReader::apply_transforms(client::Rea
     stored_at.push_back(stored.timestamp);
     topics.emplace_back(redrive_end_ ? origins_.at(stored.offset).source.topic.topic : assignment_.topic.topic);
   }
-  SLUICE_TRY(auto outputs, session_.transformer()->run(records, topics, stored_at));
+  // A dead letter that fails again returns at a later offset, so retried dead letters have no scope.
+  if (!transform_scope_ && !redrive_end_) transform_scope_ = session_.transformer()->new_scope();
+  SLUICE_TRY(auto outputs, session_.transformer()->run(records, topics, stored_at, transform_scope_));
   if (outputs.size() < records.size()) {
     result.next = result.records[outputs.size()].offset;
     result.records.resize(outputs.size());

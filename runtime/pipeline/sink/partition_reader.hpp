@@ -66,6 +66,7 @@ class PartitionReader {
   std::optional<Offset> redrive_end_;
   std::set<Offset> replaced_;
   RedriveOrigins origins_;
+  std::optional<std::uint64_t> transform_scope_;
   std::deque<std::pair<Offset, TimestampUs>> arrivals_;  // first offset and timestamp of each read that is not fully committed
   std::uint64_t record_bytes_mean_ = 256;                // of recent reads
   bool reading_ = false;

@@ -95,6 +95,7 @@ std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
   context_.board->update([&](ConnectorStatus&, StateTracker& tracker, Instant at) { tracker.call_begins(draining ? at : wait_until); });
   plugin::RecordSink& target = transforms_ ? static_cast<plugin::RecordSink&>(*transforms_) : *batch_;
   auto report = gate_.pass([&] { return instance_->poll(request, target, call_options(retry_.attempts() + 1)); });
+  const std::uint64_t transform_position = transforms_ ? transformer_->position() : 0;
   PolledRecords records = transforms_ ? transforms_->take() : batch_->take();
   context_.board->update([&](ConnectorStatus& status, StateTracker& tracker, Instant at) {
     tracker.call_ends();
@@ -104,7 +105,7 @@ std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
   });
   if (!draining && !records.stop && !report.failure) rate_.take(report.records);
   pacer_.polled(now(), report.records, report.full || report.records >= records_max_);
-  return Polled{request.batch_id, request.wait_until, std::move(report), std::move(records)};
+  return Polled{request.batch_id, request.wait_until, std::move(report), std::move(records), transform_position};
 }
 
 Instant SourceWorker::poll_deadline() const {
@@ -131,6 +132,7 @@ void SourceWorker::take(Polled polled) {
     const bool restartable = polled.records.stop->outcome_class == plugin::OutcomeClass::kTransient;
     return fail_session(*std::move(polled.records.stop), restartable);
   }
+  if (report.failure || polled.records.incomplete) forget(polled);
   if (report.failure) return poll_failed(*report.failure);
   if (polled.records.incomplete) {
     report_result(polled, /*stored=*/false);
@@ -155,8 +157,13 @@ void SourceWorker::take(Polled polled) {
 }
 
 void SourceWorker::give_back(const Polled& polled) {
+  forget(polled);
   if (!polled.report.needs_result()) return;
   std::ignore = gate_.pass([&] { return instance_->on_result(polled.batch_id, /*acknowledged=*/false, call_options()); });
+}
+
+void SourceWorker::forget(const Polled& polled) {
+  if (transforms_) transformer_->forget_from(polled.transform_position);
 }
 
 void SourceWorker::idle(Instant until) {
@@ -215,6 +222,7 @@ void SourceWorker::deliver(Polled& polled) {
     context_.board->progressed(/*delivered=*/polled.records.records > 0);
     return;
   }
+  forget(polled);
   // What came after it can only follow it.
   if (ahead_) give_back(*std::exchange(ahead_, std::nullopt));
   plugin::Outcome outcome = to_outcome(appended.error());

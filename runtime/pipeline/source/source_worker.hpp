@@ -109,6 +109,7 @@ class SourceWorker final : public Worker {
     Instant wait_until;
     plugin::PollReport report;
     PolledRecords records;
+    std::uint64_t transform_position = 0;  // of its first record
   };
 
   // source_worker.cpp
@@ -126,6 +127,8 @@ class SourceWorker final : public Worker {
   void give_back(const Polled& polled);
   // Stores what a source with the trait `drains` has received.
   void drain();
+  // The records of this poll and the one after it are not stored, so the transforms must accept them again.
+  void forget(const Polled& polled);
   void wind_down();
   void show_retry();
   void poll_failed(const plugin::Outcome& outcome);

@@ -47,13 +47,26 @@ def walk(f):
 // libjq 1.6 repeats empty matches, and its gsub matches ^ again after each replacement.
 // libjq 1.7 gives empty matches captures, and adds an empty match after a match that reaches the end of the text.
 // It also finds an empty match inside a multi-byte character, and gives it the offset of the next character.
+// Neither reports the groups of an empty match correctly, so _empty_match_groups matches again at that offset and takes one more character.
+// An empty text has none to take; there, a backreference shows whether a group took part. "(?x)\n" ends a comment in the expression.
 constexpr std::string_view kRegularExpressions = R"jq(
 def _library_match($regex; $flags): match($regex; $flags);
+def _empty_match_groups($regex; $flags; $offset):
+  ($flags // "" | split("") - ["g", "l"] | join("")) as $once | "(?>\($regex)(?x)\n)" as $atom
+  | if $regex | contains("(") | not then []
+    elif . == "" then
+      ("x" | _library_match("x|\($atom)"; $once).captures) as $groups
+      | [range($groups | length) as $index
+        | $groups[$index] + if test("\($atom)\\k<\($index + 1)>"; $once) then {offset: 0, string: ""} else {} end]
+    else
+      [_library_match("\\A(?:[\\s\\S]{1000}){\($offset / 1000 | floor)}[\\s\\S]{\($offset % 1000)}\($atom)[\\s\\S]?"; $once).captures[]]
+    end;
 def match($regex; $flags):
-  length as $length | [_library_match($regex; $flags)] as $all
+  . as $text | length as $length | [_library_match($regex; $flags)] as $all
   | foreach (range($all | length) as $index | $all[$index] | select(.length > 0 or $all[$index + 1].offset != .offset)) as $match ([-1];
       [$match.offset + ([$match.length, 1] | max), $match.offset >= .[0] and .[0] != $length];
-      if .[1] | not then empty elif $match.length == 0 then $match + {captures: []} else $match end);
+      if .[1] | not then empty elif $match.length > 0 then $match
+      else $match + {captures: ($text | _empty_match_groups($regex; $flags; $match.offset))} end);
 def match($regex): if $regex | type == "array" then match($regex[0]; $regex[1]) else match($regex; null) end;
 def _named_groups: reduce (.captures[] | select(.name != null)) as $group ({}; .[$group.name] = $group.string);
 def capture($regex; $flags): match($regex; $flags) | _named_groups;

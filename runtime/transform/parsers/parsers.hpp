@@ -8,12 +8,24 @@
 namespace sluice::transform {
 
 [[nodiscard]] Result<Value> parse_logfmt(std::string_view line, Arena& arena);
-// RFC 5424, RFC 3164, and the same without a priority, as syslog daemons write to files.
-[[nodiscard]] Result<Value> parse_syslog(std::string_view line, Arena& arena);
+// RFC 5424, RFC 3164 and its dialects, and the same without a priority, as syslog daemons write to files.
+// Without `has_hostname`, the word after an RFC 3164 time is never a host name.
+[[nodiscard]] Result<Value> parse_syslog(std::string_view line, Arena& arena, bool has_hostname = true);
 // The common and combined formats of nginx and Apache.
 [[nodiscard]] Result<Value> parse_access_log(std::string_view line, Arena& arena);
 // CRI, or Docker's json-file.
 [[nodiscard]] Result<Value> parse_container_log(std::string_view line, Arena& arena);
+
+struct KeyValueSyntax {
+  // What a word without a value separator is.
+  enum class BareWords : std::uint8_t { kKey, kAppend, kFail };
+
+  std::string_view field_separator = " ";  // neither separator is empty
+  std::string_view value_separator = "=";
+  std::string_view quotes = "\"'";
+  BareWords bare_words = BareWords::kKey;
+};
+[[nodiscard]] Result<Value> parse_key_value(std::string_view line, const KeyValueSyntax& syntax, Arena& arena);
 
 [[nodiscard]] inline std::string_view without_line_end(std::string_view line) {
   if (line.ends_with('\n')) line.remove_suffix(1);

@@ -35,11 +35,11 @@ struct Scanner {
     return taken;
   }
 
-  // The text between double quotes, still escaped.
-  std::optional<std::string_view> quoted() {
-    if (!rest.starts_with('"')) return std::nullopt;
+  // The text between quotes, still escaped.
+  std::optional<std::string_view> quoted(char quote = '"') {
+    if (!rest.starts_with(quote)) return std::nullopt;
     for (std::size_t at = 1; at < rest.size(); at += rest[at] == '\\' ? 2 : 1) {
-      if (rest[at] == '"') return first(at + 1).substr(1, at - 1);
+      if (rest[at] == quote) return first(at + 1).substr(1, at - 1);
     }
     return std::nullopt;
   }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
-#include <re2/re2.h>
 
 #include <array>
+#include <sluice/time/time_parser.hpp>
 
 #include "runtime/base/parse_number.hpp"
-#include "runtime/transform/instant.hpp"
 #include "runtime/transform/parsers/parsers.hpp"
 #include "runtime/transform/parsers/scanner.hpp"
+#include "runtime/transform/parsers/syslog_header.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -16,11 +16,6 @@ constexpr std::array<std::string_view, 8> kSyslogSeverities{"emerg", "alert", "c
 constexpr std::array<std::string_view, 24> kSyslogFacilities{
     "kern", "user",  "mail",  "daemon", "auth",   "syslog", "lpr",    "news",   "uucp",   "cron",   "authpriv", "ftp",
     "ntp",  "audit", "alert", "clock",  "local0", "local1", "local2", "local3", "local4", "local5", "local6",   "local7"};
-
-struct SyslogParts {
-  std::string_view facility{}, severity{}, time{}, hostname{}, app_name{}, proc_id{}, msg_id{};
-  Value structured_data{};
-};
 
 std::unexpected<Error> syslog_expected(std::string_view what) {
   return fail(Errc::kDecode, fmt::format("invalid syslog line: expected {}", what));
@@ -47,51 +42,41 @@ Result<Value> read_structured_data(Scanner& in, Arena& arena) {
   return elements;
 }
 
-Result<void> read_rfc5424_header(Scanner& in, SyslogParts& parts, Arena& arena) {
-  for (auto* const part : {&parts.time, &parts.hostname, &parts.app_name, &parts.proc_id, &parts.msg_id}) *part = in.word();
-  if (parts.time != "-" && !TimeFormat("rfc3339").read(parts.time)) return syslog_expected("an RFC 3339 timestamp");
-  SLUICE_TRY(parts.structured_data, read_structured_data(in, arena));
-  if (!in.take(" ") && !in.rest.empty()) return syslog_expected("a space before the message");
-  in.take("\xEF\xBB\xBF");
-  return {};
-}
-
-Result<void> read_rfc3164_header(Scanner& in, SyslogParts& parts) {
-  static const RE2 kTime(R"(([A-Z][a-z]{2} +\d\d? \d\d:\d\d:\d\d(?:\.\d+)?|\d{4}-\d\d-\d\dT\d\d:\d\d:\S+) )");
-  re2::StringPiece time;
-  if (!kTime.Match({in.rest.data(), in.rest.size()}, 0, in.rest.size(), RE2::ANCHOR_START, &time, 1)) {
-    // RFC 3164, 4.3.2: without a valid timestamp, everything after the priority is the message.
-    if (!parts.facility.empty()) return {};
-    return syslog_expected("a timestamp such as \"Mar  1 12:30:45\"");
-  }
-  parts.time = in.first(time.size() - 1);
-  in.skip_blanks();
-  // Local senders omit the host name, and some senders omit the tag.
-  const auto at_tag = [&in] { return Scanner(in).word().ends_with(':'); };
-  if (!at_tag()) parts.hostname = in.word();
-  if (!at_tag()) return {};
-  Scanner tag{in.word()};
-  tag.rest.remove_suffix(1);
-  parts.app_name = tag.until("[");
-  if (tag.take("[")) parts.proc_id = tag.until("]");
-  return {};
+// Consumes nothing if it fails.
+Result<SyslogHeader> read_rfc5424_header(Scanner& line, Arena& arena) {
+  Scanner in = line;
+  in.take("1 ");
+  SyslogHeader header;
+  for (auto* const part : {&header.time, &header.hostname, &header.app_name, &header.proc_id, &header.msg_id}) *part = in.word();
+  if (header.time != "-" && !parse_rfc3339_time(header.time)) return syslog_expected("an RFC 3339 timestamp");
+  Scanner message = in;
+  auto data = read_structured_data(message, arena);
+  if (data && !message.take(" ") && !message.rest.empty()) data = syslog_expected("a space before the message");
+  // Heroku omits the structured data, and Check Point has its own form. A "-" before it shows that the header is otherwise complete.
+  if (!data && header.msg_id != "-") return fail(data.error());
+  header.structured_data = data.value_or(Value());
+  line = data ? message : in;
+  line.take("\xEF\xBB\xBF");
+  return header;
 }
 
 }  // namespace
 
-Result<Value> parse_syslog(std::string_view line, Arena& arena) {
+Result<Value> parse_syslog(std::string_view line, Arena& arena, bool has_hostname) {
   Scanner in{line};
-  SyslogParts parts;
+  std::optional<std::size_t> priority;
   if (in.take("<")) {
-    const auto priority = parse_number<std::size_t>(in.until(">"));
+    priority = parse_number<std::size_t>(in.until(">"));
     if (!priority || *priority > 191 || !in.take(">")) return syslog_expected("a priority from <0> to <191>");
-    parts.facility = kSyslogFacilities.at(*priority / 8);
-    parts.severity = kSyslogSeverities.at(*priority % 8);
   }
-  SLUICE_CHECK(in.take("1 ") ? read_rfc5424_header(in, parts, arena) : read_rfc3164_header(in, parts));
+  const SyslogHost host = !has_hostname ? SyslogHost::kAbsent : priority ? SyslogHost::kOptional : SyslogHost::kExpected;
+  const auto header = in.rest.starts_with("1 ") ? read_rfc5424_header(in, arena) : read_bsd_header(in, host, arena);
+  // RFC 3164, 4.3.2: without a valid header, everything after the priority is the message.
+  if (!header && !priority) return fail(header.error());
+  const SyslogHeader parts = header.value_or(SyslogHeader());
   Value parsed = Value::object();
-  parsed.append(arena, "facility", string_or_null(parts.facility));
-  parsed.append(arena, "severity", string_or_null(parts.severity));
+  parsed.append(arena, "facility", priority ? Value::string(kSyslogFacilities.at(*priority / 8)) : Value());
+  parsed.append(arena, "severity", priority ? Value::string(kSyslogSeverities.at(*priority % 8)) : Value());
   parsed.append(arena, "time", string_or_null(parts.time));
   parsed.append(arena, "hostname", string_or_null(parts.hostname));
   parsed.append(arena, "app_name", string_or_null(parts.app_name));

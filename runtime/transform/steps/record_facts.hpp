@@ -6,11 +6,19 @@
 
 namespace sluice::transform {
 
-// The value of $timestamp.
+// $timestamp, without loading the metadata.
 [[nodiscard]] inline std::int64_t record_time_us(const Event& event) {
   const Value* const current = event.loaded_metadata.find("timestamp");
-  const std::int64_t time = current != nullptr ? current->to_int64().value_or(0) : event.source->origin_timestamp.value();
-  return time != 0 ? time : event.read_at.value();
+  if (const auto time = current != nullptr ? current->to_int64() : std::nullopt) return *time;
+  return (event.source->origin_timestamp.value() != 0 ? event.source->origin_timestamp : event.read_at).value();
+}
+
+// A Debezium-style envelope, or anything made from an event of postgres_cdc_source.
+[[nodiscard]] inline bool is_change_event(const Event& event) {
+  const Value* const wrapped = event.value.find("schema") != nullptr ? event.value.find("payload") : nullptr;
+  const Value& envelope = wrapped != nullptr ? *wrapped : event.value;
+  if (envelope.find("op") != nullptr && (envelope.find("after") != nullptr || envelope.find("before") != nullptr)) return true;
+  return event.source->headers.find("sluice.table").has_value();
 }
 
 }  // namespace sluice::transform

@@ -10,6 +10,13 @@ namespace sluice::transform {
 
 using Events = std::vector<Event>;
 
+// Where the records of the next prepare() are among all records of the chain.
+struct ChunkPlace {
+  const RecordView* first = nullptr;
+  std::uint64_t position = 0;            // of `first`; see Chain::position()
+  std::optional<std::uint64_t> scope{};  // see RunOptions
+};
+
 class Step {
  public:
   virtual ~Step() = default;
@@ -17,6 +24,9 @@ class Step {
   virtual void prepare(std::span<Event* const> /*events*/) {}
   // Appends the results to `out`. After an error the chain discards everything made from the same record.
   [[nodiscard]] virtual Result<void> apply(Event& event, Arena& arena, Events& out) = 0;
+  // A step that remembers earlier records needs these two. forget_from() returns whether it had anything to forget.
+  virtual void locate(const ChunkPlace& /*place*/) {}
+  virtual bool forget_from(std::uint64_t /*position*/) { return false; }
   // [any thread]
   virtual void cancel() {}
 };
@@ -50,6 +60,9 @@ StepPtr editing_step(Function function) {
 [[nodiscard]] std::vector<std::pair<Path, Value>> read_path_table(Options& options, std::string_view key,
                                                                   Path::Matches matches = Path::Matches::kOne);
 
+// Converts text as the cast transform does. `type` is string, integer, number or boolean.
+[[nodiscard]] Result<Value> cast_text(std::string_view text, std::string_view type, Arena& arena);
+
 struct StepType {
   std::string_view name;
   Keys keys;  // beside type, name, when and on_error
@@ -68,6 +81,8 @@ StepTypes value_steps();
 StepTypes time_steps();
 StepTypes record_steps();
 StepTypes parser_steps();
+StepTypes selection_steps();
+StepTypes lookup_steps();
 StepTypes jq_steps();
 // All of the above.
 [[nodiscard]] const StepTypes& step_types();

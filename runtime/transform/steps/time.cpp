@@ -4,6 +4,7 @@
 
 #include "runtime/transform/instant.hpp"
 #include "runtime/transform/parsers/scanner.hpp"
+#include "runtime/transform/steps/field_derivation.hpp"
 #include "runtime/transform/steps/record_facts.hpp"
 #include "runtime/transform/steps/step.hpp"
 
@@ -38,6 +39,10 @@ TimeZone read_time_zone(Options& options, std::string_view key, std::span<const 
   return zone.value_or(TimeZone());
 }
 
+bool is_empty_time(const Value& value) {
+  return !value.is_container() && trim_blanks(value.text()).empty();
+}
+
 class TimeConverter {
  public:
   TimeConverter(Options& options, const Path& source, const Path& target) {
@@ -55,8 +60,8 @@ class TimeConverter {
   }
 
   [[nodiscard]] Result<Value> convert(const Value& value, const Event& event, Arena& arena) const {
+    if (is_empty_time(value)) return Value();
     const std::string_view text = trim_blanks(value.text());
-    if (text.empty() && !value.is_container()) return Value();
     const std::int64_t reference = record_time_us(event) / 1'000'000;
     for (const TimeFormat& format : from_) {
       SLUICE_TRY(const auto time, format.try_read(text, rules_, reference));
@@ -74,13 +79,20 @@ class TimeConverter {
 };
 
 StepPtr make_timestamp(Options& options) {
-  const Path source(options.text("field"), options, "field");
-  const Path target(options.text("target", source.text()), options, "target");
-  return editing_step([source, target, converter = TimeConverter(options, source, target)](Event& event, Arena& arena) -> Result<void> {
-    return source.convert_to(target, event, arena, [&](Value& value) -> Result<void> {
+  const FieldDerivation fields(options, options.text("target", options.text("field")));
+  const TimeConverter converter(options, fields.source(), fields.target());
+  return editing_step([fields, converter](Event& event, Arena& arena) -> Result<void> {
+    if (fields.target().text() == "$timestamp") {
+      // A record always has a time, so it keeps the one that it has.
+      const Value* const value = fields.source().peek(event, arena);
+      if (value != nullptr && is_empty_time(*value)) return {};
+    }
+    const auto convert = [&](Value& value) -> Result<void> {
       SLUICE_TRY(value, converter.convert(value, event, arena));
       return {};
-    });
+    };
+    // A time cannot be merged, so it replaces the payload.
+    return fields.merges() ? fields.source().convert_to(fields.target(), event, arena, convert) : fields.apply(event, arena, convert);
   });
 }
 

@@ -122,6 +122,12 @@ StepPtr make_hash(Options& options) {
 
 }  // namespace
 
+Result<Value> cast_text(std::string_view text, std::string_view type, Arena& arena) {
+  if (type == "integer") return cast_to_integer(text, arena);
+  if (type == "number") return cast_to_number(text, arena);
+  return type == "boolean" ? cast_to_boolean(text, arena) : cast_to_string(text, arena);
+}
+
 StepTypes value_steps() {
   using enum config::Kind;
   return {

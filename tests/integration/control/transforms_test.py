@@ -110,6 +110,47 @@ plugin_config = {{path = "../out/out.ndjson", format = "ndjson"}}
     def test_output_too_large_for_one_read_arrives_once(self):
         self.check_large_output("sink")
 
+    def check_deduplication(self, side):
+        """The output is too large for one batch, so records pass the step twice. The first copy of record 0 fails after the step."""
+        self.configure(**{side: f"""transforms = [{{type = "deduplicate", fields = ["n"]}}, {{type = "cast", fields = {{v = "integer"}}}},
+            {{type = "add_fields", fields = {{pad = "{"x" * 100_000}"}}}}]"""})
+        self.drain('{"n": 0, "v": "x"}', *(json.dumps({"n": n // 2}) for n in range(700)))
+        self.assertEqual([json.loads(payload)["n"] for payload in self.output()], list(range(350)))
+
+    def test_a_nacked_poll_is_not_its_own_duplicate(self):
+        self.check_deduplication("source")
+
+    def test_a_repeated_read_is_not_its_own_duplicate(self):
+        self.check_deduplication("sink")
+
+    def test_a_sink_that_skips_failures_cannot_deduplicate(self):
+        self.configure(sink='failure.record = "skip"\ntransforms = [{type = "deduplicate", fields = ["n"]}]')
+        self.assertIn("cannot deduplicate", "".join(self.daemon.run("check")[1:]))
+
+    def test_lookup_follows_its_file_and_waits_while_it_is_broken(self):
+        self.daemon.write("connectors.d/names.csv", "id,name\n1,old\n")
+        self.configure(source="""transforms = [{type = "deduplicate", fields = ["n"]},
+            {type = "lookup", file = "names.csv", field = "id", key_column = "id", value_column = "name", target = "name"}]""")
+        log, output = self.root / "in.log", self.root / "out/out.ndjson"
+        log.write_text('{"id": 1, "n": 0}\n')
+        self.daemon.start()
+        wait_for(lambda: output.exists() and output.read_text().endswith("\n"), "first record", 60)
+        self.daemon.write("connectors.d/names.csv", "id,name\n1,a\n1,b\n")
+        sent = [0]
+
+        def send_until_the_error_shows():
+            sent.append(len(sent))
+            with log.open("a") as file:
+                file.write(json.dumps({"id": 1, "n": sent[-1]}) + "\n")
+            return "line 3 repeats the key" in str(self.daemon.get("/api/v1/connectors/in"))
+
+        wait_for(send_until_the_error_shows, "the file's error", 60)
+        self.daemon.write("connectors.d/names.csv", "id,name\n1,new\n")
+        wait_for(lambda: output.read_text().count("\n") == len(sent), "every record", 60)
+        records = [json.loads(payload) for payload in self.output()]
+        self.assertEqual([record["n"] for record in records], sent)
+        self.assertEqual([records[0]["name"], records[-1]["name"]], ["old", "new"])
+
     def test_check_gives_positions_and_masks_secrets(self):
         self.configure('transforms = [{type = "hash", fields = ["a"], secret = "correct-horse-battery"},\n{type = "correct-horse-battery"}]',
                        'transforms = [{type = "route", topic = "x"}]')

@@ -75,6 +75,12 @@ class AllowList(StandaloneTest):
         with self.refuses(400, "allowed_paths"):
             self.node.post("preview", definition={"output_format": {"type": "flatbuffers", "schema": f"{self.files}/m.fbs"}}, records=[{}])
 
+    def test_lookup_files(self):
+        (self.files / "names.csv").write_text("id,name\n")
+        for file, problem in [(f"{self.files}/names.csv", None), (f"{self.outside}/names.csv", "allowed_paths"), ("names.csv", "absolute")]:
+            step = {"type": "lookup", "file": file, "field": "id", "key_column": "id", "target": "."}
+            self.check(definition("c", top={"transforms": [step]}), problem)
+
     def test_client_library_settings(self):
         for connection, problem in [(f"sslrootcert={self.files}/ok host=127.0.0.1", None), (f"passfile = {self.outside}/x", "passfile"),
                                     (f"postgres://{self.host}/d?ssl%6bey={self.outside}/x", "sslkey"), ("service=x", "ambient")]:

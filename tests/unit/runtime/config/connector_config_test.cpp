@@ -113,7 +113,7 @@ TEST_F(ConnectorFiles, CarryExactNumbersAndDatesToThePlugin) {
                 "batch = 500\nratio = 1\nverify = false\npaths = [\"a\"]\ntimeout = \"5s\"\ncode = \"ABC\"\nconnect.max_attempts = 3\n"));
   EXPECT_EQ(
       only().plugin_config_json,
-      R"({"url":"http://x","batch":500,"ratio":1E0,"verify":false,"paths":["a"],"timeout":"5s","code":"ABC","connect":{"max_attempts":3}})");
+      R"({"url":"http://x","batch":500,"ratio":1.0,"verify":false,"paths":["a"],"timeout":"5s","code":"ABC","connect":{"max_attempts":3}})");
 }
 
 TEST_F(ConnectorFiles, LeaveTheOthersRunningWhenOneIsBad) {

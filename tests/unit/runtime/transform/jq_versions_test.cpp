@@ -53,7 +53,14 @@ TEST(Jq, SubstitutionsMatchTheOriginalText) {
 
 TEST(Jq, EmptyMatchesCountOnce) {
   check(jq("gsub(`(?=u)`; `-`), gsub(`$`; `!`), gsub(`x*$`; `!`), [splits(``)], [scan(`(z)?`)]"),
-        {{"qux", "q-ux | qux! | qu! | [``,`q`,`u`,`x`] | [``,``,``]"}});
+        {{"qux", "q-ux | qux! | qu! | [``,`q`,`u`,`x`] | [[null],[null],[null]]"}});
+}
+
+TEST(Jq, AnEmptyMatchHasItsGroups) {
+  check(jq(".s | capture(`^(?<a>x)?(?<b>[0-9]*)`)"),
+        {{"{`s`:``}", "{`a`:null,`b`:``}"}, {"{`s`:`é`}", "{`a`:null,`b`:``}"}, {"{`s`:`x1`}", "{`a`:`x`,`b`:`1`}"}});
+  check(jq("capture(`(?=(?<next>U.)) # comment`; `xi`), gsub(`(?=(?<c>[ux]))`; `<\\(.c)>`), capture(`(?<end>z*)$`)"),
+        {{"qux", "{`next`:`ux`} | q<u>u<x>x | {`end`:``}"}});
 }
 
 // libjq 1.6, where "a" * 0 is null, cannot run these patterns on non-ASCII text.

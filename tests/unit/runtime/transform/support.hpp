@@ -5,11 +5,22 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cstdlib>
+#include <iostream>
+#include <random>
 #include <stdexcept>
 
 #include "runtime/transform/chain.hpp"
 
 namespace sluice::transform::test {
+
+// From SLUICE_SEED, or else random.
+inline std::uint64_t test_seed() {
+  const char* const given = std::getenv("SLUICE_SEED");
+  const std::uint64_t seed = given != nullptr ? std::stoull(given) : std::random_device()();
+  std::cout << "SLUICE_SEED=" << seed << '\n';
+  return seed;
+}
 
 inline std::string json(std::string text) {
   std::ranges::replace(text, '`', '"');

@@ -69,6 +69,13 @@ TEST(Times, SeveralFormatsOptionalFractionsAndEmptyCells) {
   EXPECT_EQ(TimeFormat("%T.%f").read("01:00:02.5").value().seconds, 3602);
 }
 
+TEST(Times, ReachesIntoArrays) {
+  check("{`type`:`timestamp`,`field`:`a[*].t`,`from`:`unix`}",
+        {{"{`a`:[{`t`:0},{`t`:``}]}", "{`a`:[{`t`:`1970-01-01T00:00:00Z`},{`t`:null}]}"}});
+  check("{`type`:`timestamp`,`field`:`a.t`,`target`:`a.u`,`from`:`unix`,`to`:`unix_ms`}",
+        {{"{`a`:[{`t`:1},{},{`t`:2}]}", "{`a`:[{`t`:1,`u`:1000},{},{`t`:2,`u`:2000}]}"}, {"{`a`:[{`t`:`x`}]}", "!field 'a.t'"}});
+}
+
 TEST(Times, RepeatedAndSkippedHoursFollowTheirRule) {
   const std::string berlin = "`from`:[`%F %T`,`%F %T %Z`],`timezone`:`Europe/Berlin`";
   check(time_step(berlin), {{"2024-01-15 12:00:00", "2024-01-15T11:00:00Z"},
