@@ -26,6 +26,7 @@ namespace sluice::store::kafka {
   X(error_destroy) X(error_string) X(event_destroy) X(event_error) X(event_error_string) X(event_message_next) \
   X(event_topic_partition_list) X(event_type) X(flush) X(get_watermark_offsets) X(header_add) X(header_cnt) X(header_get_all) \
   X(headers_destroy) X(headers_new) X(init_transactions) X(last_error) X(mem_malloc) X(message_destroy) X(message_headers) \
+  X(message_broker_id) \
   X(message_status) X(message_timestamp) X(metadata) X(metadata_destroy) X(offsets_for_times) X(producev) X(queue_cb_event_enable) \
   X(queue_destroy) X(queue_forward) X(queue_get_background) X(queue_get_main) X(queue_length) X(queue_new) X(queue_poll) \
   X(subscribe) X(topic_conf_set) X(topic_destroy) X(topic_name) X(topic_new) X(topic_partition_list_add) \

@@ -25,7 +25,10 @@ struct Producer::Deliveries {
       Progress& progress = found->second;
       --progress.outstanding;
       if (progress.first_offset < 0) progress.first_offset = message->offset;
-      if (!progress.error) progress.error = message->err;
+      // librdkafka reports success for a failed request once a later one succeeds, although a broker that did not know the producer may
+      // lack its records. Such a report names no broker, and the outcome is unknown, as after a timeout.
+      const bool is_assumed = !message->err && rd().message_broker_id(message) < 0;
+      if (!progress.error) progress.error = is_assumed ? RD_KAFKA_RESP_ERR__MSG_TIMED_OUT : message->err;
       progress.maybe_stored = progress.maybe_stored || rd().message_status(message) != RD_KAFKA_MSG_STATUS_NOT_PERSISTED;
     }
     changed.notify_all();
