@@ -17,7 +17,8 @@ function defaultText({ default: value = '' }) {
 
 /** @param {Schema} schema @param {string} name @returns {Editor} */
 function scalarEditor(schema, name) {
-  const choices = schema.type === 'boolean' ? [true, false] : schema.enum?.filter((choice) => !schema['x-sluice-deprecated-values']?.includes(choice));
+  const old = schema['x-sluice-deprecated-values'] ?? [];
+  const choices = schema.type === 'boolean' ? [true, false] : schema.enum?.filter((choice) => !old.includes(choice));
   const placeholder = defaultText(schema);
   const element = choices
     ? select(name, [['', placeholder && `${placeholder} (default)`], ...choices.map((choice) => [String(choice)])])
