@@ -15,6 +15,7 @@ struct Event {
   bool tombstone = false;
   bool builtin_input = false;  // decoded as auto, json, text or raw
   bool modified = false;       // a step may have changed the payload
+  bool unwrapped = false;      // the payload is the row of a change event
 
   // The object {key, headers, timestamp, topic}. Header names may repeat in it.
   Value& metadata(Arena& arena);

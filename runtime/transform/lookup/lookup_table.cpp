@@ -82,6 +82,8 @@ class LookupTable::Reader {
     // Concatenated files repeat their header.
     if (std::ranges::equal(std::span(cells).first(header_.size()), header_, {}, trim_blanks)) return {};
     const std::string_view key = trim_blanks(cells[key_index_]);
+    // A null or empty field matches no row.
+    if (key.empty()) return {};
     const auto known = table_.rows_.find(key);
     if (known != table_.rows_.end() && layout_.duplicates != Duplicates::kLast) {
       const auto cell_at = [&](std::size_t index) { return std::string_view(cells[index]); };

@@ -13,12 +13,12 @@ namespace sluice::transform {
   return (event.source->origin_timestamp.value() != 0 ? event.source->origin_timestamp : event.read_at).value();
 }
 
-// A Debezium-style envelope, or anything made from an event of postgres_cdc_source.
+// A Debezium-style envelope, its unwrapped row, or anything made from an event of postgres_cdc_source.
 [[nodiscard]] inline bool is_change_event(const Event& event) {
   const Value* const wrapped = event.value.find("schema") != nullptr ? event.value.find("payload") : nullptr;
   const Value& envelope = wrapped != nullptr ? *wrapped : event.value;
   if (envelope.find("op") != nullptr && (envelope.find("after") != nullptr || envelope.find("before") != nullptr)) return true;
-  return event.source->headers.find("sluice.table").has_value();
+  return event.unwrapped || event.source->headers.find("sluice.table").has_value();
 }
 
 }  // namespace sluice::transform

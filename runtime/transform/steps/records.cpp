@@ -33,6 +33,7 @@ struct EnvelopeUnwrapper {
       SLUICE_TRY(const Value* const value, source.lookup(event, arena));
       if (value != nullptr && !is_unchanged(*value)) SLUICE_CHECK(target.set(row, arena, value->clone(arena)));
     }
+    row.unwrapped = true;
     out.push_back(row);
     return {};
   }

@@ -47,6 +47,11 @@ TEST_F(Lookup, AddsTheRowOrOneValue) {
          {"{`a`:{`u`:`__debezium_unavailable_value`}}", "{`a`:{`u`:`__debezium_unavailable_value`,`n`:`__debezium_unavailable_value`}}"}});
 }
 
+TEST_F(Lookup, ARowWithoutAKeyMatchesNothing) {
+  write("id,name\n1,Ada\n,Total\n ,Note\n");
+  check(step("`field`:`u`,`target`:`n`,`value_column`:`name`"), {{"{`u`:null}", "{`u`:null,`n`:null}"}, {"{`u`:``}", "{`u`:``,`n`:null}"}});
+}
+
 TEST_F(Lookup, AnUnusableFileIsAConfigurationError) {
   const std::string keys = "`field`:`u`,`target`:`t`";
   check_rejected(step(keys), "/file", "No such file");

@@ -74,6 +74,12 @@ TEST(Deduplicate, DoesNotUndoChanges) {
   EXPECT_EQ(output_counts(*deduplicating(",`change_events`:`deduplicate`"), {change, change}), "10");
 }
 
+TEST(Deduplicate, AnUnwrappedRowCanReturnToAnEarlierValue) {
+  const auto chain = chain_of("{`type`:`unwrap_envelope`},{`type`:`deduplicate`,`fields`:[`.`]}");
+  const KeyedInput open{"{`op`:`u`,`after`:{`id`:1,`open`:true}}", "1"};
+  EXPECT_EQ(output_counts(*chain, {open, {"{`op`:`u`,`after`:{`id`:1,`open`:false}}", "1"}, open}), "111");
+}
+
 TEST(Deduplicate, TopicsAndScopesAreSeparate) {
   const auto chain = deduplicating();
   EXPECT_EQ(output_counts(*chain, numbered_inputs(2, 1), {.topic = "a"}), "10");
