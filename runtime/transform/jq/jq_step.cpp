@@ -5,6 +5,7 @@
 
 #include "runtime/transform/jq/jq_process.hpp"
 #include "runtime/transform/jq/protocol.hpp"
+#include "runtime/transform/jq/union_branches.hpp"
 #include "runtime/transform/json.hpp"
 #include "runtime/transform/steps/step.hpp"
 
@@ -36,8 +37,11 @@ class JqStep final : public Step {
     if (reply_.empty()) SLUICE_CHECK(fetch(arena));
     std::string_view lines = arena.copy(take_outputs());
     if (lines.starts_with(kJqErrorMark)) return fail(Errc::kDecode, std::string(take_line(lines).substr(1)));
+    const Value tagged = event.builtin_input ? Value() : event.value;
+    const UnionBranches branches(tagged, arena);
     for (auto line = take_line(lines); !line.empty(); line = take_line(lines)) {
-      SLUICE_TRY(const Value value, parse_json(line, arena));
+      SLUICE_TRY(Value value, parse_json(line, arena));
+      branches.restore(value);
       out.push_back(event.with_value(value, arena));
       SLUICE_CHECK(check_memory(arena));
     }

@@ -9,6 +9,7 @@
 #include "runtime/transform/format/avro/avro.hpp"
 #include "runtime/transform/format/avro/logical.hpp"
 #include "runtime/transform/format/wire.hpp"
+#include "runtime/transform/type_tag.hpp"
 
 namespace sluice::format {
 namespace {
@@ -23,6 +24,12 @@ bool is_same_avro_type(const AvroType& writer, const AvroType& reader) {
 bool is_promotable(AvroKind from, AvroKind to) {
   if (from >= AvroKind::kInt && from < to && to <= AvroKind::kDouble) return true;
   return (from == AvroKind::kBytes && to == AvroKind::kString) || (from == AvroKind::kString && to == AvroKind::kBytes);
+}
+
+bool has_rival_branches(const AvroType& type) {
+  if (type.kind != AvroKind::kUnion) return false;
+  return type.children.size() > 2 ||
+         (type.children.size() == 2 && std::ranges::count(type.children, AvroKind::kNull, &AvroType::kind) == 0);
 }
 
 // The reader's type, or the branch of it, that takes values of `writer`.
@@ -64,7 +71,7 @@ class AvroDecoder {
     const bool converts = options_.connect_types && (written.connect || reader.connect);
     Value value =
         converts ? read_connect(written, reader, depth + (is_named ? 1 : 0)) : read_as(written, reader, depth + (is_named ? 1 : 0));
-    value.set_type_tag(reader.tag);
+    value.set_type_tag(has_rival_branches(wanted) ? static_cast<std::uint16_t>(reader.tag | transform::kUnionChoiceTag) : reader.tag);
     if (!is_named) return value;
     Value wrapper = Value::object();
     wrapper.append(arena_, reader.branch_name(), value);

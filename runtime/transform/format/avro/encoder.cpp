@@ -12,6 +12,7 @@
 #include "runtime/transform/format/postgres_text.hpp"
 #include "runtime/transform/format/real.hpp"
 #include "runtime/transform/format/wire.hpp"
+#include "runtime/transform/type_tag.hpp"
 
 namespace sluice::format {
 namespace {
@@ -154,7 +155,9 @@ class AvroEncoder {
     return count == 1 ? last : kNoBranch;
   }
 
-  static bool was_decoded_as(const AvroType& type, const Value& value) { return type.tag != 0 && type.tag == value.type_tag(); }
+  static bool was_decoded_as(const AvroType& type, const Value& value) {
+    return type.tag != 0 && type.tag == (value.type_tag() & transform::kTypeTagMax);
+  }
 
   // The number of fields that `type` would drop. Empty if the value does not fit; the first reason is kept in `choice`.
   std::optional<std::size_t> try_branch(const AvroType& type, const Value& value, Place place, Choice& choice) {

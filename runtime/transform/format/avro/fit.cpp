@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "runtime/transform/format/real.hpp"
+#include "runtime/transform/type_tag.hpp"
 
 namespace sluice::format {
 namespace {
@@ -47,6 +48,7 @@ AvroFit avro_fit(const AvroType& type, const Value& value) {
 }
 
 bool is_rival_branch(const AvroType& chosen, const AvroType& other, const Value& value) {
+  if (value.type_tag() == transform::kUnionChoiceTag) return true;
   // A number is the same number in every numeric type, but not as a count of days or milliseconds.
   if (value.is(Kind::kNumber)) return chosen.is_temporal();
   if (value.is(Kind::kString) && is_non_finite(value.text()) && scalar_kind(chosen) == Kind::kNumber && scalar_kind(other) == Kind::kNumber)

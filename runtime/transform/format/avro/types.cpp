@@ -7,6 +7,8 @@
 #include <array>
 #include <mutex>
 
+#include "runtime/transform/type_tag.hpp"
+
 namespace sluice::format {
 namespace {
 
@@ -56,7 +58,7 @@ std::uint16_t tag_of_avro_type(const AvroType& type) {
   static std::map<std::string, std::uint16_t> tags;
   const std::scoped_lock lock(mutex);
   if (const auto found = tags.find(type.full_name); found != tags.end()) return found->second;
-  if (kFirstNamedTag + tags.size() > UINT16_MAX || type.full_name.size() > kNameBytesMax) return 0;
+  if (kFirstNamedTag + tags.size() > transform::kTypeTagMax || type.full_name.size() > kNameBytesMax) return 0;
   return tags.emplace(type.full_name, static_cast<std::uint16_t>(kFirstNamedTag + tags.size())).first->second;
 }
 
