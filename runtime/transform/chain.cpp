@@ -35,6 +35,17 @@ bool is_blank_line(const RecordView& record) {
   return record.payload && as_text(*record.payload).find_first_not_of(" \t\r\n") == std::string_view::npos;
 }
 
+// The SQL sinks read this header. Without it, they could not tell converted bytes and JSON columns from ordinary strings.
+Result<void> mark_database_text(RecordView& record, Arena& arena) {
+  constexpr std::string_view kName = "sluice.values";
+  if (record.headers.find(kName) || is_change_marker(record)) return {};
+  Headers all;
+  for (const HeaderView header : record.headers) SLUICE_CHECK(all.add(header.name, header.value));
+  SLUICE_CHECK(all.add(kName, as_bytes(std::string_view("postgres_text"))));
+  record.headers = HeadersView::from_checked(as_bytes(arena.copy(as_text(all.view().encoded()))));
+  return {};
+}
+
 // An unset id stays unset.
 U128 derived_id(U128 id, std::uint64_t position) {
   if (position == 0 || id == U128{}) return id;
@@ -230,6 +241,7 @@ class PlannedChain final : public Chain {
     encoding_ = "output_format";
     SLUICE_CHECK(drop_schema_header(plan_.decoder.get(), record, output_arena_));
     SLUICE_CHECK(drop_schema_header(plan_.encoder.get(), record, output_arena_));
+    if (plan_.marks_database_text) SLUICE_CHECK(mark_database_text(record, output_arena_));
     if (event.tombstone) {
       record.payload.reset();
     } else if (event.modified || !plan_.keeps_unmodified) {

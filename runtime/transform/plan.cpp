@@ -104,6 +104,10 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   plan.encoder = std::move(output.codec);
   plan.builtin_input = make_builtin_codec(input.type) != nullptr;
   plan.keeps_unmodified = plan.builtin_input && output.type == "auto";
+  const Value input_table = root.get("input_format");
+  const Value* const connect_types = input_table.find("connect_types");
+  const bool converts = input.type == "connect_json" || (connect_types != nullptr && connect_types->is_true());
+  plan.marks_database_text = converts && make_builtin_codec(output.type) != nullptr;
   plan.is_identity = plan.stages.empty() && input.type == "auto" && output.type == "auto";
   return plan;
 }

@@ -17,6 +17,7 @@ struct Plan {
   bool keeps_unmodified = false;  // a payload that no step changed is not encoded again
   bool is_identity = false;       // of payloads; keys may still be converted
   bool routes = false;
+  bool marks_database_text = false;  // the output is JSON whose strings are in PostgreSQL's text format
 
   void for_each_codec(void (Codec::*action)()) const;
   [[nodiscard]] static Configured<Plan> compile(std::string_view config_json, const ChainOptions& chain);

@@ -11,6 +11,7 @@ RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, A
   change_.values.clear();
   change_.match.clear();
   key_object_ = {};
+  change_.has_postgres_text = header_or_empty(record, "sluice.values") == "postgres_text";
   if (settings_.mode == Mode::kCdc) return decode_event(record, applied);
   change_.table = table_or(topic);
   change_.source_columns = header_or_empty(record, cdc::kColumnsHeader);

@@ -44,6 +44,7 @@ struct RowChange {
   bool is_snapshot_row = false;
   bool is_partial = false;          // `values` lacks columns that did not change
   bool row_may_be_missing = false;  // an update or delete that finds no row is not an error
+  bool has_postgres_text = false;   // an input format has written its strings as a PostgreSQL source would
   std::string_view source_columns;  // input for describe_columns; empty unless a database source wrote the record
 };
 

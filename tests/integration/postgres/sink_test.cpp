@@ -66,6 +66,28 @@ TEST(PostgresSink, MapsJsonFieldsAlikeWithAndWithoutCopy) {
             Lines{"40"});
 }
 
+TEST(PostgresSink, StoresConvertedConnectValuesExactlyAndWarnsOfBase64) {
+  const Client db = fresh_database("CREATE TABLE topic (id bytea PRIMARY KEY, j jsonb)");
+  Writer writer(R"("mode": "upsert")");
+  const auto converted = [](const char* key, std::optional<std::string> payload) {
+    return testing::TestRecord{.key = key, .payload = std::move(payload), .headers = {{"sluice.values", "postgres_text"}}};
+  };
+  EXPECT_EQ(writer.write({converted("\\x01", R"({"j":"\"a\""})"),
+                          converted("\\x02", R"({"j":"null"})"),
+                          converted("\\x03", R"({"j":null})"),
+                          converted("\\x04", R"({"id":"\\x04","j":1})"),
+                          converted("\\x04", std::nullopt),
+                          {.payload = R"({"id":"plain text","j":"null"})"}}),
+            Lines{});
+  EXPECT_EQ(db("SELECT encode(id, 'escape') || ' ' || coalesce(j::text, 'none') FROM topic ORDER BY id"),
+            (Lines{"\x01 \"a\"", "\x02 null", "\x03 none", "plain text \"null\""}));
+  EXPECT_TRUE(writer.sink.host().conditions().empty());
+  EXPECT_EQ(writer.write({{.payload = R"({"id":"AP8="})"}}), Lines{});
+  const auto conditions = writer.sink.host().conditions();
+  ASSERT_EQ(conditions.size(), 1U);
+  EXPECT_EQ(conditions[0].code + " " + conditions[0].subject, "postgres.base64 topic.id");
+}
+
 TEST(PostgresSink, RejectsEachBadRecordAlone) {
   const Client db = fresh_database("CREATE TABLE t (n int NOT NULL, s text)");
   const Lines bad = {

@@ -82,6 +82,15 @@ class Sink(catalogue.SinkCase):
         self.write({"added": 1})
         self.assertIn([1], self.select("added"))
 
+    def test_converted_bytes_are_decoded_and_base64_is_reported(self):
+        self.connect(self.create("id INT PRIMARY KEY, raw BLOB"))
+        converted = {"payload": json.dumps({"id": 1, "raw": "\\x00ff"}), "headers": [{"name": "sluice.values", "value": "postgres_text"}]}
+        self.deliver([converted, {"payload": json.dumps({"id": 2, "raw": "\\x00"})}])
+        self.assertEqual(self.select("id, HEX(raw)"), [[1, "00FF"], [2, "5C783030"]])
+        self.assertNotIn("mysql.base64", str(self.status()["conditions"]))
+        self.write({"id": 3, "raw": "AP8="})
+        self.wait_for_error("connect_types")
+
     def test_large_rows_and_a_closed_connection_over_tls(self):
         self.connect(self.with_tls(self.create("body LONGBLOB"), self.server.tls.ca) | {"payload_column": "body"})
         self.write("x" * 2_000_000)

@@ -74,6 +74,10 @@ void ChangeWriter::prepare(const Table& table, RowChange& change) {
 }
 
 void ChangeWriter::write(const Table& table, RowChange& change) {
+  for (const Field& field : change.values) {
+    if (field.column->kind == ColumnKind::kBinary && !change.has_postgres_text && change.source_columns.empty())
+      base64_.check(table.quoted(), field);
+  }
   // Records whose fields differ only in order can then share a statement.
   std::ranges::sort(change.values, {}, &Field::column);
   rows_.write(table, change, settings_.mode == Mode::kCdc && !change.source_columns.empty() ? exact_collation_ : "");

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "connectors/lib/sql/binary_values.hpp"
 #include "row_writer.hpp"
 #include "settings.hpp"
 #include "value_fit.hpp"
@@ -41,6 +42,7 @@ class ChangeWriter {
   Connection& sql_;
   const Settings& settings_;
   const Context& context_;
+  sql::Base64Warning base64_{context_, "mysql.base64"};
   RowWriter rows_{sql_};
   std::string_view exact_collation_;
   bool folds_names_ = false;  // lower_case_table_names

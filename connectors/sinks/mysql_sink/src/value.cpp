@@ -9,6 +9,7 @@
 #include <sluice/time/time_parser.hpp>
 #include <sluice/utf8.hpp>
 
+#include "connectors/lib/sql/binary_values.hpp"
 #include "table.hpp"
 
 namespace sluice::mysql_sink {
@@ -46,9 +47,8 @@ void append_number(const Field& cell, std::string_view text, std::string& sql) {
 }
 
 void append_binary(bool from_postgres, std::string_view text, std::string& sql) {
-  constexpr std::string_view kHex = "0123456789abcdef";
   sql += "X'";
-  if (from_postgres && text.starts_with("\\x") && text.size() % 2 == 0 && text.find_first_not_of(kHex, 2) == text.npos) {
+  if (from_postgres && sql::is_bytea_text(text)) {
     sql += text.substr(2);
   } else {
     sql::append_hex(text, sql);
@@ -72,7 +72,7 @@ void append_value(const Connection& connection, const RowChange& change, const F
   } else if (kind == ColumnKind::kNumber || kind == ColumnKind::kFloat || kind == ColumnKind::kBit) {
     append_number(cell, text, sql);
   } else if (kind == ColumnKind::kBinary) {
-    append_binary(!change.source_columns.empty() && !cell.is_payload, text, sql);
+    append_binary((change.has_postgres_text || !change.source_columns.empty()) && !cell.is_payload, text, sql);
   } else if (json == JsonKind::kMissing && !is_utf8(text)) {
     reject_record(fmt::format("the value for column {} is not UTF-8; use a BLOB column for binary data", cell.column->quoted));
   } else if (kind != ColumnKind::kDateTime) {

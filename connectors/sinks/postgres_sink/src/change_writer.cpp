@@ -40,6 +40,9 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
   }
   const Statement& chosen = statement(change, options.staging);
   chosen.bind(change, row_, scratch_);
+  if (!change.has_postgres_text && change.source_columns.empty()) {
+    for (const std::size_t field : chosen.binary_values()) base64_.check(change.table, change.values[field]);
+  }
   writer_.write(chosen, row_, change.operation == ChangeOperation::kInsert || (options.optimistic && change.expect_new),
                 chosen.needs_row() && !change.row_may_be_missing);
 }
@@ -53,7 +56,7 @@ TargetTable& ChangeWriter::table(std::string_view schema, std::string_view name)
 
 const Statement& ChangeWriter::statement(const RowChange& change, std::string_view staging) {
   // The separators never occur in UTF-8.
-  const bool fields_are_text = config_.mode == Mode::kCdc || !change.source_columns.empty();
+  const bool fields_are_text = config_.mode == Mode::kCdc || change.has_postgres_text || !change.source_columns.empty();
   shape_ = {static_cast<char>(change.operation), static_cast<char>(change.match_whole_row), static_cast<char>(change.changes_key),
             static_cast<char>(fields_are_text), static_cast<char>(staging.empty())};
   shape_.append(change.schema).append("\xFF").append(change.table);

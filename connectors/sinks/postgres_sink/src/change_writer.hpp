@@ -5,6 +5,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "connectors/lib/sql/binary_values.hpp"
 #include "row_writer.hpp"
 
 namespace sluice::postgres {
@@ -19,7 +20,8 @@ class ChangeWriter {
     bool atomic = false;
   };
 
-  ChangeWriter(Connection& sql, const SinkConfig& config) : sql_(sql), config_(config) {}
+  ChangeWriter(Connection& sql, const SinkConfig& config, const Context& context)
+      : sql_(sql), config_(config), base64_(context, "postgres.base64") {}
 
   // Errors surface in a later write or in finish.
   void write(RowChange& change, const Options& options);
@@ -34,6 +36,7 @@ class ChangeWriter {
 
   Connection& sql_;
   const SinkConfig& config_;
+  sql::Base64Warning base64_;
   RowWriter writer_{sql_};
   std::map<std::pair<std::string, std::string>, TargetTable> tables_;
   std::unordered_map<std::string, Statement> statements_;

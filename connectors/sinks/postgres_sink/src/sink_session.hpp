@@ -42,7 +42,7 @@ class SinkSession final : public sql::Session {
   const SinkConfig& config_;
   Connection sql_;
   sql::RecordDecoder decoder_{kDialect, config_};
-  ChangeWriter writer_{sql_, config_};
+  ChangeWriter writer_;
   MirrorTables mirror_;
   std::vector<std::string> key_;  // of the current record
 };

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/sql/binary_values.hpp"
+
 namespace sluice::postgres {
 namespace {
 
@@ -42,6 +44,8 @@ std::string_view bytes_as_text(std::string_view bytes, ColumnKind kind, std::str
 
 std::string_view field_as_text(const Field& field, ColumnKind target, bool is_text, std::string& scratch) {
   const JsonKind kind = field.value.kind();
+  // A key that is one converted value is bytea text already.
+  if (kind == JsonKind::kMissing && is_text && !field.is_payload && sql::is_bytea_text(field.bytes)) return field.bytes;
   if (kind == JsonKind::kMissing) return bytes_as_text(field.bytes, target, scratch);
   if (kind != JsonKind::kArray && kind != JsonKind::kObject && (is_text || target != ColumnKind::kJson)) return field.value.text();
   scratch.clear();
@@ -94,6 +98,7 @@ Statement::Statement(const TargetTable& table, const RowChange& change, bool fie
 
 std::string Statement::parameter(bool from_match, std::size_t field, const Column& column) {
   parameters_.push_back({.from_match = from_match, .field = field, .kind = column.kind});
+  if (!from_match && column.kind == ColumnKind::kBinary) binary_values_.push_back(field);
   return fmt::format("${}", parameters_.size());
 }
 

@@ -20,6 +20,8 @@ class Statement {
   [[nodiscard]] const std::string& sql() const { return sql_; }
   // Empty if COPY cannot replace the statement.
   [[nodiscard]] const std::string& copy_sql() const { return copy_sql_; }
+  // The positions in RowChange::values of the fields for bytea columns.
+  [[nodiscard]] const std::vector<std::size_t>& binary_values() const { return binary_values_; }
   // Whether the change is lost unless the statement finds a row.
   [[nodiscard]] bool needs_row() const { return needs_row_; }
 
@@ -39,6 +41,7 @@ class Statement {
   bool fields_are_text_;
   bool needs_row_ = false;
   std::vector<Parameter> parameters_;
+  std::vector<std::size_t> binary_values_;
   std::string sql_;
   std::string copy_sql_;
 };

@@ -46,6 +46,30 @@ TEST_F(AvroBranch, JqNeedsNamedUnions) {
   EXPECT_EQ(run(jq(".[].id = 1"), cancelled_, "named"), "\x02\x02\x02\x02x");
 }
 
+TEST_F(AvroBranch, JqKeepsTheBranchOfAScalarOrFails) {
+  const std::string type = "`type`:[`null`,`int`,`long`,`string`,`bytes`]";
+  std::ofstream(schema_) << json("{`type`:`record`,`name`:`Pair`,`fields`:[{`name`:`a`," + type + "},{`name`:`b`," + type + "}]}");
+  const std::string int_7 = "\x02\x0e";
+  const std::string long_7 = "\x04\x0e";
+  const std::string bytes = "\x08\x02x";
+  for (const std::string& pair : {long_7 + bytes, int_7 + long_7, bytes + "\x06\x08" + "eA=="}) EXPECT_EQ(run(jq("{b, a}"), pair), pair);
+  EXPECT_EQ(run(jq("{a: .b, b: .a}"), long_7 + bytes), bytes + long_7);
+  EXPECT_EQ(run(jq(".a += 1"), long_7 + bytes), "\x02\x10" + bytes);
+  EXPECT_THAT(run(jq(".b = 1 | {x: .a}") + "," + jq("{a: .x}"), int_7 + long_7), ::testing::HasSubstr("the value fits both int and long"));
+}
+
+TEST_F(AvroBranch, OnlyConvertedValuesAreMarkedForTheSqlSinks) {
+  std::ofstream(schema_) << json("[`null`,`bytes`]");
+  const auto read = [&](const std::string& converts) {
+    const std::string avro = "{`type`:`avro`,`schema`:`" + schema_.string() + "`,`connect_types`:" + converts + "}";
+    const auto chain =
+        Chain::create(json("{`input_format`:" + avro + ",`output_format`:`json`}"), {.codecs = format::make_codec_factory(".")});
+    return run_batch(*chain.value(), {"\x02\x02x"}).front();
+  };
+  EXPECT_EQ(read("true"), "`\\\\x78` sluice.values:postgres_text");
+  EXPECT_EQ(read("false"), "`eA==`");
+}
+
 TEST_F(AvroBranch, ANamedBranchSelectsEvents) {
   const std::string filter = "{`type`:`filter`,`keep`:{`field`:`\\`shop.Cancelled\\``,`exists`:true}}";
   EXPECT_EQ(run(filter, cancelled_, "named"), cancelled_);

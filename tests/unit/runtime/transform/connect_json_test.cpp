@@ -10,7 +10,11 @@ namespace {
 std::string read_connect(const std::string& document) {
   const auto chain =
       Chain::create(json("{`input_format`:`connect_json`,`output_format`:`json`}"), {.codecs = format::make_codec_factory(".")});
-  return run_batch(*chain.value(), {document}).front();
+  constexpr std::string_view kHeader = " sluice.values:postgres_text";
+  std::string shown = run_batch(*chain.value(), {document}).front();
+  if (shown.starts_with("FAILED")) return shown;
+  EXPECT_TRUE(shown.ends_with(kHeader)) << shown;
+  return shown.substr(0, shown.size() - kHeader.size());
 }
 
 std::string read_connect(const std::string& schema, const std::string& payload) {
