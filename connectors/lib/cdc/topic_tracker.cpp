@@ -9,10 +9,13 @@
 #include <sluice/time/rfc3339.hpp>
 #include <sluice/utf8.hpp>
 
+#include "connectors/lib/cdc/fingerprint.hpp"
+
 namespace sluice::cdc {
 namespace {
 
 constexpr std::size_t kRepeatRangesMax = 64;
+constexpr std::size_t kRejectedRowsMax = 1000;
 constexpr const char* kDroppedCode = "mirror.dropped";
 
 std::uint64_t stored_number(JsonValue value) {
@@ -25,6 +28,10 @@ std::uint64_t stored_number(JsonValue value) {
 std::string storable_text(std::string text) {
   if (!is_utf8(text)) std::ranges::replace_if(text, [](char c) { return static_cast<unsigned char>(c) > 127; }, '?');
   return text;
+}
+
+std::string row_fingerprint(std::string_view row) {
+  return fmt::format("{:x}", Fingerprint().add(row).value());
 }
 
 std::string difference(const std::string& table, std::string_view reason) {
@@ -68,6 +75,7 @@ void TopicTracker::decode(std::string_view stored) {
   root["applied"].append_json(applied);
   applied_ = AppliedChanges::from_json(applied);
   for (const JsonValue range : root["repeats"]) repeats_.emplace_back(stored_number(range["first"]), stored_number(range["end"]));
+  for (const JsonValue row : root["rejected"]) rejected_.emplace(row.key(), stored_number(row));
   for (const JsonValue table : root["emptied_until"]) emptied_until_.emplace(table.key(), stored_number(table));
 }
 
@@ -78,7 +86,7 @@ std::string TopicTracker::encode() const {
     return out;
   };
   const auto range = [](std::uint64_t first, std::uint64_t end) { return fmt::format(R"({{"first":{},"end":{}}})", first, end); };
-  const auto emptied = [](const std::string& table, std::uint64_t end) { return fmt::format("{}:{}", json_quote(table), end); };
+  const auto offset = [](const std::string& name, std::uint64_t at) { return fmt::format("{}:{}", json_quote(name), at); };
   const auto owner = [](const std::string& target, const std::string& table) { return json_quote(target) + ':' + json_quote(table); };
   const auto problem = [](const ProblemKey& key, const Problem& found) {
     return fmt::format(R"({{"table":{},"code":{},"text":{},"found_us":{},"offset":{}}})", json_quote(key.first), json_quote(key.second),
@@ -87,9 +95,10 @@ std::string TopicTracker::encode() const {
   const std::string retried =
       retried_ ? fmt::format(R"({{"offset":{},"table":{}}})", retried_->first, json_quote(retried_->second)) : "null";
   return fmt::format(R"({{"log":{},"source":{},"first_version":{},"next_offset":{},"applied":{},"repeats":[{}],"emptied_until":{{{}}},)"
-                     R"("owners":{{{}}},"problems":[{}],"retried":{}}})",
+                     R"("owners":{{{}}},"problems":[{}],"retried":{},"rejected":{{{}}}}})",
                      json_quote(log_.identity), json_quote(source_), first_version_, next_offset_, applied_.to_json(),
-                     join(repeats_, range), join(emptied_until_, emptied), join(owners_, owner), join(problems_, problem), retried);
+                     join(repeats_, range), join(emptied_until_, offset), join(owners_, owner), join(problems_, problem), retried,
+                     join(rejected_, offset));
 }
 
 void TopicTracker::save(const std::function<void(const std::string&)>& store) {
@@ -164,6 +173,27 @@ void TopicTracker::expect_retry(const Record& record, const std::string& table) 
   changed_ = true;
 }
 
+void TopicTracker::note_applied(std::string_view row) {
+  if (!rejected_.empty() && rejected_.erase(row_fingerprint(row)) > 0) changed_ = true;
+}
+
+void TopicTracker::note_rejected(std::string_view row, std::uint64_t offset) {
+  note_applied(row);
+  if (rejected_.size() >= kRejectedRowsMax) return;
+  rejected_.emplace(row_fingerprint(row), offset);
+  changed_ = true;
+}
+
+void TopicTracker::forget_rejected() {
+  changed_ = changed_ || !rejected_.empty();
+  rejected_.clear();
+}
+
+bool TopicTracker::is_last_event(std::string_view row, std::uint64_t offset) const {
+  const auto found = rejected_.find(row_fingerprint(row));
+  return found != rejected_.end() && found->second == offset;
+}
+
 void TopicTracker::mark_incomplete(const std::string& table, std::string_view reason, const char* code) {
   add_problem({table, code}, difference(table, reason), 0);
 }
@@ -194,7 +224,11 @@ void TopicTracker::show(const ProblemKey& key, const Problem& problem) const {
 
 void TopicTracker::show_problems(std::string_view acknowledged) {
   const std::int64_t before_us = rfc3339_to_us(acknowledged).value_or(0);
-  if (std::erase_if(problems_, [&](const auto& entry) { return entry.second.found_us < before_us; }) > 0) changed_ = true;
+  if (std::erase_if(problems_, [&](const auto& entry) { return entry.second.found_us < before_us; }) > 0) {
+    changed_ = true;
+    // A retry on another worker can race with a new event, so none is allowed without the condition.
+    forget_rejected();
+  }
   for (const auto& [key, problem] : problems_) show(key, problem);
 }
 

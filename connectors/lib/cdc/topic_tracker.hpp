@@ -54,6 +54,14 @@ class TopicTracker {
   // The record will be retried. If admit gets a later record first, the daemon has given up on it, and its table is marked incomplete.
   void expect_retry(const Record& record, const std::string& table);
 
+  // For a target without row versions, where a retried dead letter is safe only while it is the last event of its row.
+  // Call note_applied before a row's event is written, and note_rejected after it has failed.
+  void note_applied(std::string_view row);
+  void note_rejected(std::string_view row, std::uint64_t offset);
+  void forget_rejected();
+  // False also if the tracker no longer knows: it keeps the first 1,000 rows, until a truncate event or an acknowledgement.
+  [[nodiscard]] bool is_last_event(std::string_view row, std::uint64_t offset) const;
+
   // Shows a condition until the table is emptied or the operator acknowledges it.
   void mark_incomplete(const std::string& table, std::string_view reason, const char* code = kIncompleteCode);
   // The table's target is empty as of the truncate event at `offset`.
@@ -97,6 +105,7 @@ class TopicTracker {
   std::vector<std::pair<std::uint64_t, std::uint64_t>> repeats_;  // half-open ranges of offsets
   std::map<std::string, std::uint64_t> emptied_until_;
   std::map<std::string, std::string> owners_;
+  std::map<std::string, std::uint64_t> rejected_;  // offsets, by the fingerprint of the row
   std::map<ProblemKey, Problem> problems_;
   std::string source_;                                            // the key of the source connector
   std::optional<std::pair<std::uint64_t, std::string>> retried_;  // offset and table

@@ -105,6 +105,18 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.deliver([event(1, "c", 1, n=1, big="a"), event(2, "c", 2, n=2, big="b")])
         self.assertIn("gave up on the event at offset 0", str(self.conditions()["mirror.incomplete"]))
 
+    def test_mirror_keeps_newer_documents_when_a_dead_letter_is_retried(self):
+        self.connect(self.create_mirror())
+        self.deliver([event(1, "c", 1, n="x", big="truncated"), event(2, "t"), event(3, "c", 2, n="x", big="old"),
+                      event(4, "u", 2, n=1, big="new"), event(5, "c", 3, n="x", big="deleted"), event(6, "c", 4, n="x", big="old"),
+                      event(7, "c", 5, n="x", big="first"), event(8, "u", 5, n="x", big="last")])
+        self.restart_daemon()
+        self.deliver([event(9, "d", 3), event(10, "u", 4, n=1, big="new")])
+        request("PUT", f"{self.server.url}/{self.name}/_mapping", json.dumps({"properties": {"n": {"type": "long", "ignore_malformed": True}}}))
+        self.daemon.command("dlq", "retry", self.name)
+        self.wait(lambda: self.mirrored().get(5) == ("x", "last"), "the retried events")
+        self.assertEqual(self.mirrored(), {2: (1, "new"), 4: (1, "new"), 5: ("x", "last")})
+
     def test_moves_to_another_node_and_back(self):
         proxy = self.server.proxy
         (self.server.directory / "second").mkdir()

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "checkpoints.hpp"
 
+#include <utility>
+
 namespace sluice::elasticsearch_sink {
 namespace {
 
@@ -20,7 +22,7 @@ void Checkpoints::report_refusal(const HttpResult& response) const {
                           .hint = "let the user create, read and write that index, or set checkpoint_index to a name that it may use"});
 }
 
-void Checkpoints::load(const cdc::TrackedLog& log) {
+cdc::TopicTracker Checkpoints::read(const cdc::TrackedLog& log) {
   const HttpResult& response = cluster_.send("GET", target_of(log));
   JsonDocument document;
   std::string_view stored;
@@ -35,8 +37,13 @@ void Checkpoints::load(const cdc::TrackedLog& log) {
   } else if (response.status != 404) {
     throw_http_error(response);
   }
+  return {context_, log, stored};
+}
+
+void Checkpoints::load(const cdc::TrackedLog& log) {
+  cdc::TopicTracker tracker = read(log);
   trackers_.erase(log.id);
-  trackers_.try_emplace(log.id, context_, log, stored).first->second.show_problems(settings_.acknowledge_gaps_before);
+  trackers_.emplace(log.id, std::move(tracker)).first->second.show_problems(settings_.acknowledge_gaps_before);
 }
 
 cdc::TopicTracker& Checkpoints::find(const cdc::TrackedLog& log) {

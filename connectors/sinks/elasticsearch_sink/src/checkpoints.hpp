@@ -18,6 +18,8 @@ class Checkpoints {
   // Reads the stored tracker and shows its conditions.
   void load(const cdc::TrackedLog& log);
   [[nodiscard]] cdc::TopicTracker& find(const cdc::TrackedLog& log);
+  // Reads the stored tracker, which another worker may own.
+  [[nodiscard]] cdc::TopicTracker read(const cdc::TrackedLog& log);
   void save(cdc::TopicTracker& tracker);
 
  private:

@@ -105,12 +105,14 @@ void ElasticsearchSink::write(const Batch& batch, WriteResult& result) {
 void ElasticsearchSink::write_changes(const Batch& batch) {
   cdc::TopicTracker& tracker = checkpoints_.find(cdc::TrackedLog::of(context_, batch.abi()));
   reported_ = 0;
+  row_ids_.assign(batch.size(), "");
   try {
     for (const Record record : batch) body_.add([&](std::string& out) { encode_change(batch, record, tracker, out); });
     send_changes(batch, tracker);
   } catch (const TransientError&) {
     const Record record = batch[body_.settled()];
     tracker.expect_retry(record, source_table_of(record, tracker));
+    if (const std::string& id = row_ids_[body_.settled()]; !id.empty()) tracker.note_rejected(id, record.offset());
     checkpoints_.save(tracker);
     throw;
   }
@@ -122,7 +124,11 @@ void ElasticsearchSink::send_changes(const Batch& batch, cdc::TopicTracker& trac
       if (row < reported_ || row >= body_.settled() || batch[row].is_redriven()) continue;
       tracker.mark_incomplete(source_table_of(batch[row], tracker), "an event was rejected: " + outcome.text);
     }
-    reported_ = body_.settled();
+    for (; reported_ < body_.settled(); ++reported_) {
+      const std::string& id = row_ids_[reported_];
+      if (id.empty()) continue;
+      body_.rejected().contains(reported_) ? tracker.note_rejected(id, batch[reported_].offset()) : tracker.note_applied(id);
+    }
     checkpoints_.save(tracker);
   };
   checkpoints_.save(tracker);
@@ -140,11 +146,20 @@ void ElasticsearchSink::truncate(const Batch& batch, const Record& record, const
   // In a replay, the index has the documents that followed the event.
   if (!settings_.apply_truncates && record.offset() < tracker.emptied_until(table)) return;
   send_changes(batch, tracker);
+  tracker.forget_rejected();
+  checkpoints_.save(tracker);
   if (!api_.truncate(index_)) {
     throw RecordError("elasticsearch.rejected", "the table was truncated or snapshotted again, but the index " + index_ + " has documents",
                       {.hint = "set apply_truncates if the index holds only this table; do not retry this dead letter"});
   }
   tracker.mark_emptied(table, record.offset());
+}
+
+void ElasticsearchSink::check_retry(const Record& record) {
+  const sluice_origin& origin = *record.abi().origin;
+  if (checkpoints_.read(cdc::TrackedLog::of(context_, origin)).is_last_event(id_, origin.offset)) return;
+  throw RecordError("elasticsearch.rejected", "the retried event could replace a newer version of its document in " + index_,
+                    {.hint = "request a snapshot instead of retrying this dead letter"});
 }
 
 void ElasticsearchSink::select_index(const Batch& batch, const Record& record) {
@@ -196,6 +211,12 @@ void ElasticsearchSink::encode_change(const Batch& batch, const Record& record, 
     throw RecordError("elasticsearch.rejected", "the change event has no key", {.hint = "give the table a primary key"});
   id_ = event->match.size() == 1 ? event->match[0].text() : "";
   if (id_.empty()) append_object(event->match, id_);
+  if (record.is_redriven()) {
+    check_retry(record);
+  } else {
+    tracker.note_applied(id_);
+    row_ids_[body_.size()] = id_;
+  }
   if (event->operation == ChangeOperation::kDelete) return begin_item("delete", out);
   const bool merge = event->operation == ChangeOperation::kUpdate;
   if (merge && event->expect_new) {

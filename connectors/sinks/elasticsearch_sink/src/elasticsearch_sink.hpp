@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <sluice/change_event.hpp>
 #include <sluice/name_template.hpp>
@@ -37,6 +38,8 @@ class ElasticsearchSink : public Sink {
   // Sends the rows so far, and marks the tables of the rejected ones as incomplete.
   void send_changes(const Batch& batch, cdc::TopicTracker& tracker);
   void encode_change(const Batch& batch, const Record& record, cdc::TopicTracker& tracker, std::string& out);
+  // Throws RecordError unless the dead letter is the last event of the document id_.
+  void check_retry(const Record& record);
   void truncate(const Batch& batch, const Record& record, const std::string& table, cdc::TopicTracker& tracker);
   void select_index(const Batch& batch, const Record& record);
   void begin_item(std::string_view action, std::string& out) const;
@@ -52,8 +55,9 @@ class ElasticsearchSink : public Sink {
   ChangeEventReader changes_{"elasticsearch.rejected", KeyChanges::kDeleteAndInsert};
   std::map<std::string, std::string> table_of_index_;
   BulkBody body_;
-  std::uint32_t reported_ = 0;  // the rejections of the rows below it are in the tracker
-  std::string index_;           // of the record being encoded
+  std::vector<std::string> row_ids_;  // in cdc mode; empty for a retried dead letter and a row without a document
+  std::uint32_t reported_ = 0;        // the rejections of the rows below it are in the tracker
+  std::string index_;                 // of the record being encoded
   std::string id_;
 };
 
