@@ -78,6 +78,34 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.deliver_rows({"small": 256})
         self.assertEqual(self.dead_lettered(), len(bad))
 
+    def test_no_nested_or_wide_number_is_wrapped_and_no_decimal_is_truncated(self):
+        settings = self.table("(pair Tuple(a Int8, `b\\`, (` Tuple(String, UInt8)), map Map(Int8, Array(UInt8)), wide Int128, f Float32, "
+                              "e Enum8('a,)' = 1), top SimpleAggregateFunction(max, Int8), d Decimal(5, 2)) ENGINE = MergeTree ORDER BY d")
+        self.connect(settings)
+        bad = [{"pair": {"a": 128}}, {"pair": {"b`, (": ["x", 256]}}, {"map": {"300": []}}, {"map": {"1": [256]}}, {"wide": 2**127},
+               {"f": 1e60}, {"e": 257}, {"top": 300}, {"d": 1.239}, {"d": "-1.239"}, {"d": 1e-7}]
+        good = {"pair": {"b`, (": ["300", 255], "a": -128}, "map": {"127": [255]}, "wide": -2**127, "f": 1.5, "e": 1, "top": 1, "d": "1.2300"}
+        self.deliver_rows(*bad, good)
+        self.assertEqual(self.select("pair, map, toString(wide), d"), [[good["pair"], good["map"], str(-2**127), 1.23]])
+        self.assertEqual((self.dead_lettered(), self.conditions()), (len(bad), {}))
+        self.connect(settings | {"truncate_decimals": True})
+        self.daemon.produce([{"payload": '{"d": 4.569}'}])
+        self.wait(lambda: [4.56] in self.select("d"), "the truncated value")
+
+    def test_a_replaced_null_is_reported_unless_a_setting_decides(self):
+        settings = self.table("(id Int8, n Array(Int8), s LowCardinality(Nullable(String))) ENGINE = MergeTree ORDER BY id")
+        self.connect(settings)
+        self.deliver_rows({"id": 1, "s": None})
+        self.assertEqual(self.conditions(), {})
+        self.deliver_rows({"id": 2, "n": [None]})
+        self.assertIn("column n of t", str(self.conditions()["clickhouse.null_replaced"]))
+        for choice, last in (("1", 4), ("0", 6)):
+            self.connect(settings | {"settings": {"input_format_null_as_default": choice}})
+            self.daemon.produce([{"payload": json.dumps(row)} for row in ({"id": last - 1, "n": [None]}, {"id": last})])
+            self.wait(lambda last=last: [last] in self.select("id"), "the rows")
+            self.assertEqual(self.conditions(), {})
+        self.assertCountEqual(self.select("id"), [[1], [2], [3], [4], [6]])
+
     def test_a_function_that_fails_on_a_value_rejects_its_row_alone(self):
         for expression in ("toInt32(a / b)", "accurateCast(a - 1, 'UInt8')", "intDiv(a, b)", "toDecimal32(a / b, 2)", "range(a - 1)"):
             with self.subTest(expression):

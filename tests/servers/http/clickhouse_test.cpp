@@ -120,6 +120,29 @@ TEST_F(Clickhouse, ConfigurationErrorsAndLateExceptionsBlameNoRecord) {
   expect_blocked(send({"{}"}), "while receiving packet");
 }
 
+TEST(ColumnTypeTest, CountsDecimalPlacesInEveryNotation) {
+  const clickhouse_sink::ColumnType type("Decimal(9, 2)", {});
+  JsonDocument document;
+  for (const char* exact : {"0", "1.23", "-1.2300", "1200e-4", "1.234E+1", "0.000e-9", "1e5", R"("+.25")"}) {
+    EXPECT_EQ(type.loss_of(document.parse(exact)), clickhouse_sink::Loss::kNone) << exact;
+  }
+  for (const char* cut : {"1.231", "-0.001", "1200e-5", "1.2345E+1", "1e-3", R"(".251")", R"("1e-99999999999")"}) {
+    EXPECT_EQ(type.loss_of(document.parse(cut)), clickhouse_sink::Loss::kDecimalDigits) << cut;
+  }
+}
+
+TEST(ColumnTypeTest, AMalformedTypeRejectsNoValueThatFits) {
+  const std::string type = R"(Nested(a Map(Int8, Array(Nullable(Decimal(9, 2)))), `b\`` Tuple(Enum8('(' = 1), Float32)))";
+  JsonDocument document;
+  const JsonValue value = document.parse(R"([{"a": {"1": [1]}, "b`": [1, 1, 1]}, [{}, [], 1]])");
+  for (std::size_t first = 0; first < type.size(); ++first) {
+    for (std::size_t count = 0; first + count <= type.size(); ++count) {
+      const std::string damaged = std::string(type).erase(first, count);
+      EXPECT_EQ(clickhouse_sink::ColumnType(damaged, {}).loss_of(value), clickhouse_sink::Loss::kNone) << damaged;
+    }
+  }
+}
+
 // Debian's server predates insert_deduplication_token.
 TEST(DeduplicationToken, IsReusedOnlyForARetry) {
   const testing::LoopbackServer server([](const HttpSeen& request) {

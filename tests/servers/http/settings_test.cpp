@@ -2,7 +2,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "connectors/sinks/clickhouse_sink/src/settings.hpp"
+#include "connectors/sinks/clickhouse_sink/src/clickhouse_sink.hpp"
 #include "connectors/sinks/elasticsearch_sink/src/elasticsearch_sink.hpp"
 #include "connectors/sinks/influxdb_sink/src/settings.hpp"
 #include "connectors/sources/http_source/src/settings.hpp"
@@ -80,6 +80,28 @@ TEST(HttpSettingsTest, AnApiKeyNeedsNoMonitorPrivilege) {
   testing::SinkOf<elasticsearch_sink::ElasticsearchSink> sink;
   EXPECT_FALSE(sink->open(R"({"index": "a", "api_key": "k", "url": )" + json_string(server.url()) + "}"));
   EXPECT_EQ(server.seen().at(0).header("authorization"), "ApiKey k");
+}
+
+template <typename Sink>
+void expect_bearer_token(const std::string& members) {
+  const testing::LoopbackServer server([](const HttpSeen& request) {
+    if (request.header("authorization") != "Bearer right-secret") return HttpReply{401, "unauthorized"};
+    return HttpReply{.body = request.target.contains("INSERT") ? "" : R"({"version":{},"data":[]})"};
+  });
+  const auto open = [&](const std::string& token) {
+    testing::SinkOf<Sink> sink;
+    const auto failure = sink->open("{" + members + R"(, "token": ")" + token + R"(", "url": )" + json_string(server.url()) + "}");
+    return failure ? failure->text + failure->hint : "";
+  };
+  EXPECT_EQ(open("right-secret"), "");
+  EXPECT_THAT(open("wrong-secret"), ::testing::AllOf(HasSubstr("401"), ::testing::Not(HasSubstr("wrong-secret"))));
+  EXPECT_EQ(fault<typename Sink::Config>(members + R"(, "token": "t", "username": "u")"), "/token");
+  EXPECT_EQ(fault<typename Sink::Config>(members + R"(, "token": "t\r\nX: y")"), "/token");
+}
+
+TEST(HttpSettingsTest, StoresSendABearerToken) {
+  expect_bearer_token<clickhouse_sink::ClickhouseSink>(R"("table": "t")");
+  expect_bearer_token<elasticsearch_sink::ElasticsearchSink>(R"("index": "a")");
 }
 
 }  // namespace

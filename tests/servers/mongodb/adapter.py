@@ -7,7 +7,7 @@ import pymongo
 from bson import Decimal128, Int64
 
 from tests.servers.mirror_source import check_mirror
-from tests.servers.tracked_mirror import Conditions
+from tests.servers.tracked_mirror import Conditions, event
 from tests.support import catalogue, server
 from tests.support.catalogue import CACHE, PASSWORD, ndjson, run, timed
 
@@ -176,6 +176,18 @@ class Sink(Conditions, catalogue.SinkCase):
         self.assertEqual([[row["n"] for row in self.db[name].find()] for name in "az"], [[2, 5], [0, 3, 9]])
         self.assertEqual(self.dead_lettered(), 5)
         self.assertIn(f"not authorized to write to {self.name}.t", self.doctor(settings))
+
+    def test_a_retried_change_is_reported_and_never_truncates(self):
+        settings = self.create() | {"mode": "cdc", "collection": None}
+        self.connect(settings | {"checkpoint_collection": "items"})  # rejects every event of that table
+        self.deliver([event(1, "t"), event(2, "c", 1, n=1)])
+        self.db["items"].insert_one({"_id": 2})
+        self.connect(settings)
+        self.wait_until_running()
+        self.assertEqual(self.conditions(), {})
+        self.daemon.command("dlq", "retry", self.name)
+        self.wait(lambda: self.db["items"].find_one(1), "the retried event")
+        self.assertEqual((self.db["items"].count_documents({}), self.conditions().keys()), (2, {"mongodb.retried_change"}))
 
     def test_mirrors_postgres(self):
         settings = self.create() | {"collection": None, "date_fields": ["at"]}

@@ -4,8 +4,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
-#include <limits>
 
 #include <sluice/utf8.hpp>
 
@@ -17,42 +15,6 @@ constexpr std::chrono::minutes kDefinitionLifetime{1};
 constexpr const char* kMirrorLayout =
     "add the columns _version UInt64 and _deleted UInt8, and use ENGINE = ReplacingMergeTree(_version, _deleted) ORDER BY the source's key";
 
-template <typename T>
-constexpr Column::Range kRangeOf{std::numeric_limits<T>::min(), std::numeric_limits<T>::max()};
-
-std::optional<Column::Range> range_of(std::string_view type, const Dialect& dialect) {
-  static const std::map<std::string_view, Column::Range> kRanges{{"Int8", kRangeOf<std::int8_t>},     {"Int16", kRangeOf<std::int16_t>},
-                                                                 {"Int32", kRangeOf<std::int32_t>},   {"Int64", kRangeOf<std::int64_t>},
-                                                                 {"UInt8", kRangeOf<std::uint8_t>},   {"UInt16", kRangeOf<std::uint16_t>},
-                                                                 {"UInt32", kRangeOf<std::uint32_t>}, {"UInt64", kRangeOf<std::uint64_t>},
-                                                                 {"Date", {0, UINT16_MAX, true}},     {"DateTime", {0, UINT32_MAX, true}}};
-  const std::string_view name = type.substr(0, type.find_first_of("()"));
-  if (name != type && (name == "Nullable" || name == "LowCardinality" || name == "Array")) {
-    return range_of(type.substr(name.size() + 1), dialect);
-  }
-  // The years 0 to 9999.
-  if (name == "DateTime64" && dialect.reads_numbers_as_seconds) return Column::Range{-62'167'219'200, 253'402'300'799, true};
-  const auto found = kRanges.find(name);
-  return found == kRanges.end() ? std::nullopt : std::optional(found->second);
-}
-
-// Text that is not a number is left to the server.
-bool fits(JsonValue value, const Column::Range& range) {
-  if (value.kind() == JsonKind::kArray) {
-    bool all_fit = true;
-    for (const JsonValue item : value) all_fit = all_fit && fits(item, range);
-    return all_fit;
-  }
-  if (range.is_time && value.kind() != JsonKind::kNumber) return true;
-  std::string_view text = value.text();
-  if (text.starts_with('+')) text.remove_prefix(1);
-  const auto within = [&](auto number, const auto& holds) {
-    return std::from_chars(text.data(), text.data() + text.size(), number).ec != std::errc::result_out_of_range && holds(number);
-  };
-  if (text.starts_with('-')) return within(std::int64_t{0}, [&](std::int64_t number) { return number >= range.min; });
-  return within(std::uint64_t{0}, [&](std::uint64_t number) { return number <= range.max; });
-}
-
 bool is_table_name(std::string_view name) {
   // The inner tables of materialized views start with a dot.
   return !name.empty() && name.size() <= 255 && !name.starts_with('.') && is_utf8(name) &&
@@ -61,12 +23,18 @@ bool is_table_name(std::string_view name) {
 
 }  // namespace
 
-void Table::check_value(JsonValue member) const {
+Loss Table::check_loss(JsonValue member) const {
   const auto column = columns.find(member.key());
-  if (column == columns.end() || !column->second.range || fits(member, *column->second.range)) return;
+  const Loss loss = column == columns.end() ? Loss::kNone : column->second.parsed.loss_of(member);
+  if (loss <= Loss::kNull) return loss;
+  const std::string place = fmt::format("its {} column in {}", column->second.type, name);
+  if (loss == Loss::kDecimalDigits) {
+    throw RecordError("clickhouse.rejected", fmt::format("the field {} has more decimal places than {}", column->first, place),
+                      {.hint = "use a larger scale, round the value, or set truncate_decimals = true"});
+  }
   throw RecordError(
-      "clickhouse.rejected", fmt::format("the field {} is out of range for its {} column in {}", column->first, column->second.type, name),
-      {.hint = column->second.range->is_time ? "convert the time to RFC 3339 with a timestamp transform" : "use a wider column type"});
+      "clickhouse.rejected", fmt::format("the field {} is out of range for {}", column->first, place),
+      {.hint = loss == Loss::kTimeRange ? "convert the time to RFC 3339 with a timestamp transform" : "use a wider column type"});
 }
 
 void Catalog::check_target() {
@@ -127,9 +95,11 @@ void Catalog::throw_unsuitable(const char* code, const std::string& text, const 
 
 Table Catalog::describe(const std::string& name) {
   Table table{.name = name, .read_at = std::chrono::steady_clock::now()};
+  const ColumnType::Options options{.numbers_are_seconds = server_.dialect().reads_numbers_as_seconds,
+                                    .truncate_decimals = settings_.truncate_decimals};
   for (const JsonValue row : server_.select("DESCRIBE TABLE " + server_.qualify(name))) {
     const std::string_view type = row["type"].text();
-    table.columns.emplace(row["name"].text(), Column{std::string(type), range_of(type, server_.dialect())});
+    table.columns.emplace(row["name"].text(), Column{std::string(type), ColumnType(type, options)});
   }
   for (const std::string& column : {settings_.id_column, settings_.text_field}) {
     if (column.empty() || table.columns.contains(column)) continue;

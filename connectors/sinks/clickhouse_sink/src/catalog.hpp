@@ -2,27 +2,19 @@
 #pragma once
 
 #include <chrono>
-#include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
+#include "column_type.hpp"
 #include "server.hpp"
 
 namespace sluice::clickhouse_sink {
 
 struct Column {
-  // The numbers that the column, or each element of its arrays, stores unchanged.
-  struct Range {
-    std::int64_t min = 0;
-    std::uint64_t max = 0;
-    bool is_time = false;
-  };
-
-  std::string type{};
-  std::optional<Range> range{};
+  std::string type;
+  ColumnType parsed;
 };
 
 struct Table {
@@ -31,8 +23,10 @@ struct Table {
   std::vector<std::string> key{};  // the sorting key, in cdc mode
   std::chrono::steady_clock::time_point read_at{};
 
-  // Throws RecordError for a number that the server would wrap or clamp. No server setting prevents that.
-  void check_value(JsonValue member) const;
+  // Throws RecordError for a number that the server would wrap, clamp or truncate. No server setting prevents that.
+  void check_value(JsonValue member) const { (void)check_loss(member); }
+  // The same, and returns Loss::kNull for a null that its column cannot hold.
+  [[nodiscard]] Loss check_loss(JsonValue member) const;
 };
 
 // Chooses each record's table, and caches the tables' definitions. One thread at a time.

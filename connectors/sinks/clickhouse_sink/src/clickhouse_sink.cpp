@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clickhouse_sink.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -48,12 +50,30 @@ void ClickhouseSink::encode_row(QueuedBatch& queued, const Record& record, std::
     throw RecordError("clickhouse.rejected", "the record already has the field " + settings_.id_column,
                       {.hint = "choose another id_column"});
   }
-  catalog_.with_table(queued.batch, record, [&queued, &row](const Table& table) {
-    for (const JsonValue member : row) table.check_value(member);
+  catalog_.with_table(queued.batch, record, [this, &queued, &row](const Table& table) {
+    JsonValue replaced;
+    for (const JsonValue member : row) {
+      if (table.check_loss(member) == Loss::kNull) replaced = member;
+    }
+    if (replaced.exists()) report_null(table, replaced.key());
     if (queued.runs.empty() || queued.runs.back().table != table.name) queued.runs.push_back({queued.rows.size(), table.name});
   });
   payload_.append_to(out, settings_.id_column, settings_.id_column.empty() ? "" : dedup_key(queued.batch, record));
   out += '\n';
+}
+
+// Many tables avoid Nullable on purpose, so the row is stored.
+void ClickhouseSink::report_null(const Table& table, std::string_view column) {
+  constexpr std::size_t kReportedTablesMax = 100;
+  if (!server_.dialect().replaces_nulls || reported_nulls_.size() >= kReportedTablesMax) return;
+  if (!reported_nulls_.insert(table.name).second) return;
+  context_.set_condition(
+      {.code = "clickhouse.null_replaced",
+       .subject = table.name,
+       .text = fmt::format("the column {} of {} is not Nullable, so the server stores its default instead of a null", column, table.name),
+       .hint = fmt::format(R"(make the column Nullable and restart the connector, or set settings.{} to "1" to accept defaults or )"
+                           R"(to "0" to dead-letter such records)",
+                           kNullSetting)});
 }
 
 void ClickhouseSink::encode(QueuedBatch& queued) {

@@ -6,8 +6,11 @@
 #include <cstddef>
 #include <functional>
 #include <mutex>
+#include <set>
 #include <span>
 #include <stop_token>
+#include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -39,6 +42,7 @@ class ClickhouseSink : public AsyncSink {
  private:
   void encode(QueuedBatch& queued);
   void encode_row(QueuedBatch& queued, const Record& record, std::string& out);
+  void report_null(const Table& table, std::string_view column);
   void run();
   // The caller of these three holds mutex_.
   [[nodiscard]] bool queue_is_full() const { return queued_bytes_ >= settings_.max_request_size.bytes; }
@@ -52,6 +56,7 @@ class ClickhouseSink : public AsyncSink {
   PayloadObject payload_;
   Server server_;
   Catalog catalog_;
+  std::set<std::string> reported_nulls_;  // tables
   std::atomic<bool> ordered_ = true;
 
   // These belong to thread_.

@@ -122,7 +122,7 @@ std::map<std::string, std::string> preferred_settings(const Settings& settings) 
   chosen.insert(kFixedSettings.begin(), kFixedSettings.end());
   if (settings.mode == Mode::kCdc) {
     // The output settings let a stored value be inserted again unchanged.
-    chosen.insert({{"input_format_null_as_default", "0"}, {"date_time_output_format", "iso"}, {"output_format_json_quote_denormals", "1"}});
+    chosen.insert({{kNullSetting, "0"}, {"date_time_output_format", "iso"}, {"output_format_json_quote_denormals", "1"}});
   }
   return chosen;
 }
@@ -155,6 +155,7 @@ void Server::negotiate() {
   for (const JsonValue row : select("SELECT name, value FROM system.settings")) known.emplace(row["name"].text(), row["value"].text());
   dialect_.supports_tokens = known.contains(kTokenSetting);
   dialect_.reads_numbers_as_seconds = known.contains(kRawNumberSetting) && known.at(kRawNumberSetting) == "0";
+  dialect_.replaces_nulls = known.contains(kNullSetting) && known.at(kNullSetting) == "1" && !settings_.settings.contains(kNullSetting);
   std::map<std::string, std::string> chosen = preferred_settings(settings_);
   // Deduplication by content would drop a block of new records that equal earlier ones.
   if (!dialect_.supports_tokens && settings_.id_column.empty()) chosen.emplace("insert_deduplicate", "0");

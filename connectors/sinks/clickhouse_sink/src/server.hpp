@@ -20,6 +20,7 @@ struct Dialect {
   std::string url{};  // with the settings of every request
   bool supports_tokens = false;
   bool reads_numbers_as_seconds = false;  // in a DateTime64 column; before 26.8 they are ticks
+  bool replaces_nulls = false;            // with defaults, although `settings` does not ask for that
 };
 
 // The HTTP interface. One thread at a time.

@@ -19,6 +19,7 @@ inline constexpr auto kFixedSettings = std::to_array<std::pair<const char*, cons
                                                                                            {"distributed_foreground_insert", "1"},
                                                                                            {"input_format_allow_errors_num", "0"},
                                                                                            {"input_format_allow_errors_ratio", "0"}});
+inline constexpr const char* kNullSetting = "input_format_null_as_default";
 inline constexpr const char* kTokenSetting = "insert_deduplication_token";
 
 inline constexpr const char* kVersionColumn = "_version";
@@ -35,6 +36,7 @@ struct Settings : BulkSettings {
   Mode mode = Mode::kInsert;
   std::string id_column{};
   bool ignore_unknown_fields = false;
+  bool truncate_decimals = false;
   std::uint32_t insert_rows = 0;
   Duration insert_interval{};
   std::map<std::string, std::string> settings{};

@@ -26,14 +26,15 @@ Document same_fields(std::span<const JsonValue> fields, const DatePaths& dates) 
 
 }  // namespace
 
-Mirror::Mirror(const Settings& settings, std::string_view connector, const Batch& batch, Client& client, Collections& collections,
+Mirror::Mirror(const Settings& settings, const Context& context, const Batch& batch, Client& client, Collections& collections,
                BulkWriter& writer)
     : settings_(settings),
+      context_(context),
       batch_(batch),
       client_(client),
       collections_(collections),
       writer_(writer),
-      checkpoint_id_(single("_id", fmt::format("{}:{}/{}:{}", connector, batch.stream(), batch.topic(), batch.partition()))) {
+      checkpoint_id_(single("_id", fmt::format("{}:{}/{}:{}", context.connector_key(), batch.stream(), batch.topic(), batch.partition()))) {
   if (auto stored = client_.find_one(settings_.checkpoint_collection, checkpoint_id_)) {
     checkpoint_ = *std::move(stored);
     try {
@@ -49,6 +50,7 @@ void Mirror::apply(const Record& record) {
   const ChangeEvent* const event = reader_.read(record, &applied_);
   if (event == nullptr) return;
   select_collection(record, *event);
+  if (record.is_redriven()) check_retry(*event);
   if (event->operation == ChangeOperation::kTruncate) {
     if (settings_.apply_truncates) writer_.add(*collection_, Action::kDeleteAll, {});
   } else if (event->operation == ChangeOperation::kInsert) {
@@ -64,6 +66,18 @@ void Mirror::apply(const Record& record) {
     writer_.add(*collection_, event->operation == ChangeOperation::kUpdate ? Action::kMerge : whole,
                 with_fields(id_of(event->match), event->values, dates_));
   }
+}
+
+// Documents have no version, so the event's order among its document's changes is unknown.
+void Mirror::check_retry(const ChangeEvent& event) const {
+  if (event.operation == ChangeOperation::kTruncate) {
+    if (settings_.apply_truncates) reject_record("a retried truncate event would delete newer documents");
+    return;
+  }
+  context_.set_condition({.code = "mongodb.retried_change",
+                          .subject = collection_->name,
+                          .text = "a retried dead letter may have replaced a newer change in the collection " + collection_->name,
+                          .hint = "request a snapshot of the table with apply_truncates on, then restart the connector"});
 }
 
 void Mirror::select_collection(const Record& record, const ChangeEvent& event) {

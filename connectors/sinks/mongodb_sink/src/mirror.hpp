@@ -17,12 +17,13 @@ namespace sluice::mongodb_sink {
 // stores the event's source position, and no event up to there is applied again.
 class Mirror {
  public:
-  Mirror(const Settings& settings, std::string_view connector, const Batch& batch, Client& client, Collections& collections,
+  Mirror(const Settings& settings, const Context& context, const Batch& batch, Client& client, Collections& collections,
          BulkWriter& writer);
 
   void apply(const Record& record);
 
  private:
+  void check_retry(const ChangeEvent& event) const;
   void select_collection(const Record& record, const ChangeEvent& event);
   [[nodiscard]] std::string event_id(const Record& record, const ChangeEvent& event) const;
   void change_key(const Record& record, const ChangeEvent& event);
@@ -32,6 +33,7 @@ class Mirror {
   void save_checkpoint(const AppliedChanges& applied, const Document& pinned);
 
   const Settings& settings_;
+  const Context& context_;
   const Batch& batch_;
   Client& client_;
   Collections& collections_;

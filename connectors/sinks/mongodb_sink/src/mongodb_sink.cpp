@@ -31,7 +31,7 @@ void MongodbSink::write_records(const Batch& batch, WriteResult& result) {
   constexpr std::uint32_t kFirstChunk = 128;
   const bool start_small = std::exchange(after_rejection_, true);
   std::optional<Mirror> mirror;
-  if (settings_.mode == Mode::kCdc) mirror.emplace(settings_, context_.connector_key(), batch, *client_, collections_, writer);
+  if (settings_.mode == Mode::kCdc) mirror.emplace(settings_, context_, batch, *client_, collections_, writer);
   try {
     for (std::uint32_t i = 0; i < batch.size(); ++i) {
       if (mirror) {

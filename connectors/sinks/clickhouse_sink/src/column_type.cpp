@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "column_type.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <tuple>
+#include <utility>
+
+namespace sluice::clickhouse_sink {
+namespace {
+
+struct IntegerLimits {
+  std::string_view bits;
+  std::string_view lowest;
+  std::string_view highest;
+  std::string_view highest_unsigned;
+};
+
+constexpr auto kIntegerLimits =
+    std::to_array<IntegerLimits>({{"8", "128", "127", "255"},
+                                  {"16", "32768", "32767", "65535"},
+                                  {"32", "2147483648", "2147483647", "4294967295"},
+                                  {"64", "9223372036854775808", "9223372036854775807", "18446744073709551615"},
+                                  {"128", "170141183460469231731687303715884105728", "170141183460469231731687303715884105727",
+                                   "340282366920938463463374607431768211455"},
+                                  {"256", "57896044618658097711785492504343953926634992332820282019728792003956564819968",
+                                   "57896044618658097711785492504343953926634992332820282019728792003956564819967",
+                                   "115792089237316195423570985008687907853269984665640564039457584007913129639935"}});
+
+// Removes the characters in `set` from the start of `text`, and returns them.
+std::string_view take_all(std::string_view& text, std::string_view set) {
+  const std::string_view taken = text.substr(0, text.find_first_not_of(set));
+  text.remove_prefix(taken.size());
+  return taken;
+}
+
+// Removes the quoted text at the start of `text`, and returns it without quotes and backslashes.
+std::string take_quoted(std::string_view& text) {
+  std::string content;
+  std::size_t at = 1;
+  for (; at < text.size() && text[at] != text.front(); ++at) {
+    if (text[at] == '\\' && at + 1 < text.size()) ++at;
+    content += text[at];
+  }
+  text.remove_prefix(std::min(at + 1, text.size()));
+  return content;
+}
+
+// The arguments between the outer parentheses.
+std::vector<std::string_view> type_arguments(std::string_view type) {
+  std::vector<std::string_view> arguments;
+  std::size_t start = 0;
+  int depth = 0;
+  for (std::string_view rest = type; !rest.empty();) {
+    const char c = rest.front();
+    const std::size_t at = type.size() - rest.size();
+    if (c == '\'' || c == '`' || c == '"') {
+      (void)take_quoted(rest);
+      continue;
+    }
+    rest.remove_prefix(1);
+    if (depth == 1 && (c == ',' || c == ')')) {
+      (void)take_all(arguments.emplace_back(type.substr(start, at - start)), " \n");
+      start = at + 1;
+    }
+    if (c == '(' && ++depth == 1) start = at + 1;
+    if (c == ')') --depth;
+  }
+  return arguments;
+}
+
+// Removes the name of a tuple's element, if it has one.
+std::string take_element_name(std::string_view& element) {
+  std::string name;
+  if (element.starts_with('`') || element.starts_with('"')) {
+    name = take_quoted(element);
+  } else if (const std::size_t space = element.find(' '); space < element.find('(')) {
+    name = element.substr(0, space);
+    element.remove_prefix(space);
+  }
+  (void)take_all(element, " ");
+  return name;
+}
+
+// The position of the last digit that is not 0, counted from the decimal point. `number` has no sign.
+std::int64_t decimal_places(std::string_view number) {
+  const std::string_view mantissa = number.substr(0, number.find_first_not_of("0123456789."));
+  const std::size_t last = mantissa.find_last_not_of("0.");
+  if (last == std::string_view::npos) return 0;
+  const std::size_t point = std::min(mantissa.find('.'), mantissa.size());
+  number.remove_prefix(mantissa.size());
+  std::int32_t exponent = 0;
+  if (!take_all(number, "eE+").empty() &&
+      std::from_chars(number.data(), number.data() + number.size(), exponent).ec == std::errc::result_out_of_range) {
+    return INT32_MAX;
+  }
+  return static_cast<std::int64_t>(last) - static_cast<std::int64_t>(point) + (last < point ? 1 : 0) - exponent;
+}
+
+bool overflows_float32(std::string_view number) {
+  constexpr double kRoundsToInfinity = 0x1.ffffffp127;
+  double value = 0;
+  if (std::from_chars(number.data(), number.data() + number.size(), value).ec == std::errc::result_out_of_range) {
+    return decimal_places(number) <= 0;
+  }
+  return std::isfinite(value) && value >= kRoundsToInfinity;
+}
+
+}  // namespace
+
+ColumnType::ColumnType(std::string_view text, Options options, std::size_t depth) {
+  if (depth > kJsonNestingMax) return;
+  const std::string_view name = text.substr(0, text.find('('));
+  std::vector<std::string_view> arguments = type_arguments(text);
+  const auto nested = [&](std::string_view type) { return ColumnType(type, options, depth + 1); };
+  const std::string_view bits = name.substr(std::min(name.find_first_of("0123456789"), name.size()));
+  const std::string_view family = name.substr(0, name.size() - bits.size());
+  const auto limits = std::ranges::find(kIntegerLimits, bits, &IntegerLimits::bits);  // NOLINT(readability-qualified-auto)
+  if (!arguments.empty() && (name == "Nullable" || name == "LowCardinality" || name == "SimpleAggregateFunction")) {
+    *this = nested(arguments.back());
+    nullable_ = nullable_ || name == "Nullable";
+  } else if ((name == "Array" && arguments.size() == 1) || (name == "Map" && arguments.size() == 2) || name == "Tuple") {
+    kind_ = name == "Array" ? Kind::kArray : Kind::kTuple;
+    if (name == "Map") kind_ = Kind::kMap;
+    for (std::string_view& argument : arguments) {
+      std::string element_name = take_element_name(argument);
+      elements_.emplace_back(nested(argument)).name_ = std::move(element_name);
+    }
+  } else if (name == "Nested") {
+    *this = nested("Array(Tuple" + std::string(text.substr(name.size())) + ')');
+  } else if (limits != kIntegerLimits.end() && (family == "Int" || family == "Enum")) {
+    kind_ = family == "Int" ? Kind::kInteger : Kind::kEnum;
+    lowest_ = limits->lowest;
+    highest_ = limits->highest;
+  } else if (limits != kIntegerLimits.end() && family == "UInt") {
+    kind_ = Kind::kInteger;
+    highest_ = limits->highest_unsigned;
+  } else if (name == "Date" || name == "DateTime") {
+    kind_ = Kind::kTime;
+    highest_ = name == "Date" ? "65535" : "4294967295";
+  } else if (name == "DateTime64" && options.numbers_are_seconds) {
+    // The years 0 to 9999.
+    kind_ = Kind::kTime;
+    lowest_ = "62167219200";
+    highest_ = "253402300799";
+  } else if (family == "Decimal" && !arguments.empty() && !options.truncate_decimals) {
+    kind_ = Kind::kDecimal;
+    std::from_chars(arguments.back().data(), arguments.back().data() + arguments.back().size(), scale_);
+  } else if (name == "Float32") {
+    kind_ = Kind::kFloat32;
+  }
+  if (name == "Variant" || name == "Dynamic") nullable_ = true;
+}
+
+Loss ColumnType::loss_of(JsonValue value) const {
+  const JsonKind kind = value.kind();
+  if (kind == JsonKind::kNull) return nullable_ ? Loss::kNone : Loss::kNull;
+  // Text in a time or an enum is not a number.
+  if (kind == JsonKind::kString && (kind_ == Kind::kTime || kind_ == Kind::kEnum)) return Loss::kNone;
+  if (kind == JsonKind::kNumber || kind == JsonKind::kString) return loss_of_text(value.text());
+  if (kind_ == Kind::kTuple) return loss_of_tuple(value);
+  Loss worst = Loss::kNone;
+  if (kind_ == Kind::kArray && kind == JsonKind::kArray) {
+    for (const JsonValue item : value) worst = std::max(worst, elements_[0].loss_of(item));
+  } else if (kind_ == Kind::kMap && kind == JsonKind::kObject) {
+    for (const JsonValue item : value) worst = std::max({worst, elements_[0].loss_of_text(item.key()), elements_[1].loss_of(item)});
+  }
+  return worst;
+}
+
+Loss ColumnType::loss_of_tuple(JsonValue value) const {
+  Loss worst = Loss::kNone;
+  auto next = elements_.begin();
+  for (const JsonValue item : value) {
+    const auto element = value.kind() == JsonKind::kObject ? std::ranges::find(elements_, item.key(), &ColumnType::name_) : next;
+    if (element == elements_.end()) continue;
+    worst = std::max(worst, element->loss_of(item));
+    next = element + 1;
+  }
+  return worst;
+}
+
+Loss ColumnType::loss_of_text(std::string_view text) const {
+  if (kind_ == Kind::kOther) return Loss::kNone;
+  const std::string_view limit = take_all(text, "+-").ends_with('-') ? lowest_ : highest_;
+  if (kind_ == Kind::kDecimal) return decimal_places(text) > scale_ ? Loss::kDecimalDigits : Loss::kNone;
+  if (kind_ == Kind::kFloat32) return overflows_float32(text) ? Loss::kRange : Loss::kNone;
+  if (highest_.empty()) return Loss::kNone;
+  (void)take_all(text, "0");
+  const std::string_view digits = take_all(text, "0123456789");
+  if (std::tuple(digits.size(), digits) <= std::tuple(limit.size(), limit)) return Loss::kNone;
+  return kind_ == Kind::kTime ? Loss::kTimeRange : Loss::kRange;
+}
+
+}  // namespace sluice::clickhouse_sink
