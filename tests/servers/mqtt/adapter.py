@@ -56,6 +56,16 @@ class Source(BrokerCase, catalogue.SourceCase):
         self.send(rows)
         return timed(lambda: run(*self.server.session(self.name, "-C", len(rows))))
 
+    def test_a_clean_stop_stores_the_qos_0_messages_that_have_arrived(self):
+        rows = [{"id": n, "text": ""} for n in range(500)]
+        self.connect(self.create(), "rate_limit.records_per_second = 40\nbatching.max_records = 20")
+        self.wait_until_running()
+        run(*self.server.client("pub", self.name, "-l", "-q", "0"), stdin=ndjson(rows))
+        self.wait(lambda: self.progress() > 60, "progress")
+        self.assertEqual(self.daemon.stop(), 0)
+        self.daemon.start()
+        self.assertEqual(self.read(), rows)
+
     def test_changed_filters_retained_messages_and_a_lost_session(self):
         def publish(level, *options):
             run(*self.server.client("pub", f"{self.name}/{level}", "-m", level, *options))

@@ -148,6 +148,30 @@ class Source(catalogue.SourceCase):
         self.assertEqual([record["payload"] for record in records if record["payload"] != "<1>udp"], [*lines, "<1>cut"])
         self.assertEqual([record["payload"] for record in records if "syslog.truncated" in str(record["headers"])], ["<1>cut"])
 
+    def test_a_clean_stop_stores_the_backlog_in_the_senders_kernel(self):
+        self.listen({"queue_bytes": "64KiB"}, "rate_limit.records_per_second = 1\nbatching.max_records = 10")
+        line = b"<1>" + b"x" * 996 + b"\n"
+        sent = 0
+        with self.open_socket() as connection, suppress(TimeoutError):
+            connection.settimeout(0.2)
+            while True:
+                sent += connection.send(line[sent % len(line):])
+        self.assertEqual(self.daemon.stop(), 0)
+        self.daemon.start()
+        self.wait_until_running()
+        self.assertEqual((len(self.daemon.consume()), self.status()["conditions"]), (-(-sent // len(line)), []))
+
+    def test_a_stop_that_runs_out_of_time_is_reported(self):
+        self.daemon.stop()
+        self.daemon.write_config('shutdown_deadline = "2s"', "", "run")
+        self.daemon.start()
+        self.listen({}, "rate_limit.records_per_second = 1\nbatching.max_records = 1")
+        self.write(b"<1>x\n" * 100_000)
+        self.wait(self.progress, "the first message")
+        self.daemon.stop()
+        self.daemon.start()
+        self.wait_for_error("the last stop ended before")
+
     def test_the_status_warns_while_most_messages_become_dead_letters(self):
         self.listen({}, 'transforms = [{ type = "parse_syslog" }]')
         self.write(b"not syslog\n" * 20)

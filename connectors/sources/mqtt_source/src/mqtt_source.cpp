@@ -57,6 +57,7 @@ void MqttSource::open(std::optional<std::string_view> state) {
 }
 
 void MqttSource::poll(const PollRequest& request, SourceWriter& writer) {
+  draining_ = request.draining;
   QueueSource::poll(request, writer);
   if (client_ && client_->subscribed()) obsolete_filters_.clear();
   std::string state(kStateHeading);
@@ -75,7 +76,9 @@ void MqttSource::connect() {
 }
 
 void MqttSource::fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) {
-  client_->receive(count, wait, settings_.format, out);
+  // A drain fetches only once, and the broker does not repeat the QoS 0 messages that stay in the socket.
+  constexpr std::uint32_t kDrainCountMax = 200'000;
+  client_->receive(draining_ ? kDrainCountMax : count, wait, settings_.format, out);
 }
 
 }  // namespace sluice::mqtt

@@ -45,6 +45,7 @@ class MqttSource final : public QueueSource {
   GapReport gaps_{context(), settings_, "mqtt.session_lost", "enable persistence on the broker, and check session_expiry"};
   std::optional<Client> client_;
   std::vector<std::string> obsolete_filters_;
+  bool draining_ = false;
   bool had_session_ = false;
 };
 

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <linux/sock_diag.h>
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <map>
@@ -33,6 +34,8 @@ constexpr std::chrono::seconds kTick(1);
 constexpr std::chrono::seconds kHandshakeTimeout(30);
 constexpr std::chrono::minutes kWarningLifetime(5);
 constexpr std::chrono::milliseconds kDisconnectGrace(500);
+constexpr std::chrono::seconds kBacklogGrace(10);
+constexpr std::size_t kBacklogBytes = std::size_t{256} << 10;  // more in one kDisconnectGrace counts as a backlog
 constexpr int kKeepaliveIdleSeconds = 120;
 constexpr std::string_view kTlsHello = "\x16\x03";
 
@@ -46,12 +49,18 @@ struct Connection {
   Connection(tcp::socket accepted, std::string from, std::size_t max_message_bytes)
       : socket(std::move(accepted)), sender(std::move(from)), framer(max_message_bytes) {}
 
+  [[nodiscard]] bool has_backlog() const {
+    error_code ignored;
+    return recent_bytes > kBacklogBytes || socket.available(ignored) > 0;
+  }
+
   tcp::socket socket;
   std::optional<asio::ssl::stream<tcp::socket&>> tls;
   asio::steady_timer handshake_timer{socket.get_executor()};
   std::string sender;
   Framer framer;
   bool first_read = true;
+  std::size_t recent_bytes = 0;
   std::array<char, 16'384> buffer{};
 };
 
@@ -89,18 +98,29 @@ class Listener::Impl {
   void finish() {
     asio::post(io_, [this] {
       if (std::exchange(finishing_, true)) return;
-      if (udp_.is_open()) finish_udp();
       if (acceptor_.is_open()) finish_accepting();
       shut_down_connections(tcp::socket::shutdown_send);
-      timer_.expires_after(connections_.empty() ? std::chrono::milliseconds(0) : kDisconnectGrace);
-      timer_.async_wait([this](error_code) {
-        cut_off_ = true;
-        shut_down_connections(tcp::socket::shutdown_receive);  // reads return the buffered bytes, and then the end
-      });
+      await_disconnects(Clock::now() + kBacklogGrace);
     });
   }
 
  private:
+  // After backpressure, a sender's kernel holds megabytes that the sender counts as delivered. Closing would discard them.
+  void await_disconnects(Clock::time_point limit) {
+    for (Connection* connection : connections_) connection->recent_bytes = 0;
+    timer_.expires_after(connections_.empty() ? std::chrono::milliseconds(0) : kDisconnectGrace);
+    timer_.async_wait([this, limit](error_code) {
+      const auto busy = std::ranges::find_if(connections_, &Connection::has_backlog);
+      if (busy != connections_.end()) {
+        if (Clock::now() < limit) return await_disconnects(limit);
+        gaps_.add((*busy)->sender + " was still sending when the source stopped, so its messages in transit are lost");
+      }
+      cut_off_ = true;
+      if (udp_.is_open()) finish_udp();
+      shut_down_connections(tcp::socket::shutdown_receive);  // reads return the buffered bytes, and then the end
+    });
+  }
+
   void finish_udp() {
     error_code error;
     // A connected socket queues nothing more from other senders. The operation in progress still has its datagram.
@@ -158,7 +178,7 @@ class Listener::Impl {
   void receive_datagram() {
     udp_.async_receive_from(asio::buffer(datagram_), udp_peer_, [this](error_code error, std::size_t size) {
       if (!error) put_datagram(size);
-      finishing_ ? read_queued_datagrams() : receive_datagram();
+      cut_off_ ? read_queued_datagrams() : receive_datagram();
     });
   }
 
@@ -207,6 +227,7 @@ class Listener::Impl {
         warn("syslog.rejected", connection->sender + " uses TLS, but tls.cert_file is not set");
         return release(*connection);
       }
+      connection->recent_bytes += size;
       connection->framer.feed(bytes, messages_);
       if (error) connection->framer.finish(error == asio::error::eof && !cut_off_, messages_);
       inbox_.put(messages_, connection->sender);

@@ -11,14 +11,18 @@ namespace sluice::syslog_source {
 namespace {
 
 constexpr std::string_view kStateHeading = "syslog gaps\n";
+// Stored with each batch of a drain. The final, empty poll replaces it.
+constexpr std::string_view kDrainingHeading = "syslog draining\n";
 
 }  // namespace
 
 void SyslogSource::open(std::optional<std::string_view> state) {
-  if (state && !state->starts_with(kStateHeading)) {
+  const bool drain_unfinished = state && state->starts_with(kDrainingHeading);
+  if (state && !state->starts_with(kStateHeading) && !drain_unfinished) {
     throw FatalError("push_source.state", "another source has stored a state under this connector key", {.hint = "Choose a new key."});
   }
-  if (state) gaps_.restore(state->substr(kStateHeading.size()));
+  if (state) gaps_.restore(state->substr(state->find('\n') + 1));
+  if (drain_unfinished) gaps_.add("the last stop ended before the received messages were stored, so some may be lost");
   has_state_ = state.has_value();
   check_connectivity(context_, settings_.connect.policy(), [this] { listener_.emplace(settings_, context_, inbox_, gaps_); });
   context_.log(LogLevel::kInfo, fmt::format("listening on {} port {}", settings_.address, settings_.port));
@@ -46,10 +50,11 @@ void SyslogSource::poll(const PollRequest& request, SourceWriter& writer) {
     listener_->finish();
     if (emitted_ == pending_.size()) inbox_.wait();
   }
-  const std::string gaps = gaps_.encode();
-  has_state_ = has_state_ || !gaps.empty();
-  if (has_state_) writer.set_state(std::string(kStateHeading) + gaps);
   if (emitted_ == pending_.size()) inbox_.take_all(pending_);
+  const bool drain_unfinished = request.draining && (!pending_.empty() || context_.cancelled());
+  const std::string gaps = gaps_.encode();
+  has_state_ = has_state_ || drain_unfinished || !gaps.empty();
+  if (has_state_) writer.set_state(std::string(drain_unfinished ? kDrainingHeading : kStateHeading) + gaps);
   for (std::size_t i = emitted_; i < pending_.size(); ++i) {
     auto& [message, sender] = pending_[i];
     const Format format = decode(message);

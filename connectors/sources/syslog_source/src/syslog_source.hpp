@@ -34,7 +34,8 @@ class SyslogSource final : public Source {
   const Settings settings_;
   Context& context_;
   Inbox inbox_{context_, settings_.queue_bytes.bytes};
-  GapReport gaps_{context_, settings_, "syslog.dropped", "use TCP, or raise net.core.rmem_max and queue_bytes"};
+  GapReport gaps_{context_, settings_, "syslog.dropped",
+                  "for UDP, raise net.core.rmem_max and queue_bytes; for a stop, check shutdown_deadline and the lag"};
   bool has_state_ = false;
   std::deque<Received> pending_;
   std::size_t emitted_ = 0;  // the prefix of `pending_` that is in flight
