@@ -75,6 +75,27 @@ class Source(BrokerCase, catalogue.SourceCase):
         self.connect(settings | {"consumer": "small"})
         self.expect(rows)
 
+    def test_a_stream_that_is_recreated_with_its_consumer_is_reported(self):
+        rows = [{"id": n, "text": ""} for n in range(10)]
+        self.connect(self.create())
+        self.send(rows[:2])
+        self.expect(rows[:2])
+        self.daemon.stop()
+        self.server.api(f"STREAM.UPDATE.{self.name}", name=self.name, max_msgs=100)
+        self.server.stop()
+        self.server.start()
+        self.send(rows[2:3])
+        self.daemon.start()
+        self.wait(lambda: rows[2] in self.read(), "the message after the update")
+        self.assertEqual(self.status()["conditions"], [])
+        self.daemon.stop()
+        self.server.api(f"STREAM.DELETE.{self.name}")
+        self.create()
+        self.add_consumer(f"sluice-{self.name}", ack_policy="explicit")
+        self.send(rows[3:])
+        self.daemon.start()
+        self.wait_for_error("was replaced")
+
     def test_filtered_work_queue_and_a_deleted_consumer(self):
         rows = [{"id": n, "text": ""} for n in range(3)]
         self.connect(self.create(retention="workqueue", subjects=[self.name, f"{self.name}.other"]) | {"subject": self.name})

@@ -65,6 +65,16 @@ class Source(BrokerCase, catalogue.SourceCase):
         self.wait_for_error("redis.entries_trimmed")
         self.wait(lambda: self.server.call("XPENDING", self.name, "readers")[0] == 0, "XACK")
 
+    def test_a_replay_of_a_trimmed_stream_is_no_gap(self):
+        self.connect(self.create())
+        self.send([{"id": n, "text": ""} for n in range(10)])
+        self.wait(lambda: self.progress() == 10, "the entries")
+        self.wait(lambda: self.server.call("XPENDING", self.name, "readers")[0] == 0, "XACK")
+        self.server.call("XTRIM", self.name, "MAXLEN", 4)
+        self.server.call("XGROUP", "SETID", self.name, "readers", 0)
+        self.wait(lambda: self.progress() == 14, "the replay")
+        self.assertEqual(self.status()["conditions"], [])
+
     def test_latest_binary_fields_and_a_recreated_stream(self):
         self.send([{"id": 0, "text": "old"}])
         self.connect(self.create() | {"start": "latest", "payload_field": "body"})

@@ -81,10 +81,11 @@ StreamState NatsSource::stream_state() {
                        "cannot inspect JetStream stream " + settings_.stream + ": " + std::string(info["error"]["description"].text()));
 }
 
-void NatsSource::watch_removals(std::uint64_t delivered) {
+void NatsSource::watch_removals(const ConsumerState& consumer) {
   watches_removals_ = false;
   try {
-    report(removals_.connected(stream_state(), delivered, consumer_is_new_));
+    const StreamState stream = stream_state();
+    report(removals_.connected(stream, consumer.delivered, consumer_is_new_ || consumer.is_unused_on(stream)));
   } catch (const ConnectorError& error) {
     if (error.outcome().code != "nats.access_denied") throw;
     context().set_condition({.code = "queue.gaps_unchecked",
@@ -109,7 +110,7 @@ void NatsSource::connect() {
   first_pull_ns_ = 0;
   const bool has_unacknowledged = info["num_ack_pending"].as_int64().value_or(0) > 0;
   const std::chrono::nanoseconds ack_wait(config["ack_wait"].as_int64().value_or(0));
-  watch_removals(parse_number(info["delivered"]["stream_seq"].text()).value_or(0));  // invalidates info
+  watch_removals(ConsumerState::parse(info));  // invalidates info
   if (!has_unacknowledged) return;
   // The server redelivers those messages only after ack_wait. An earlier pull would let newer messages overtake them.
   const Duration delay = std::min(std::chrono::ceil<Duration>(ack_wait), kRedeliveryWaitMax) + kServerTimerSlack;

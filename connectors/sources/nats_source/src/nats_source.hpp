@@ -47,7 +47,7 @@ class NatsSource final : public QueueSource {
   [[nodiscard]] JsonValue find_or_create_consumer();
   void check_consumer(JsonValue config) const;
   [[nodiscard]] StreamState stream_state();
-  void watch_removals(std::uint64_t delivered);
+  void watch_removals(const ConsumerState& consumer);
   void report(std::string loss);
   void pull(std::size_t count, Duration wait);
   std::string_view call(std::string_view subject, std::string_view body);

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <sstream>
 
+#include <sluice/time/rfc3339.hpp>
+
 #include "connectors/lib/nats/protocol.hpp"
 
 namespace sluice::nats {
@@ -15,6 +17,17 @@ StreamState StreamState::parse(JsonValue info) {
           .last = number("last_seq"),
           .has_holes = number("num_deleted") > 0,
           .keeps_acknowledged = info["config"]["retention"].text() == "limits"};
+}
+
+ConsumerState ConsumerState::parse(JsonValue info) {
+  const auto number = [&](const char* name) { return parse_number(info["delivered"][name].text()).value_or(0); };
+  return {.created_us = rfc3339_to_us(info["created"].text()).value_or(0),
+          .delivered = number("stream_seq"),
+          .has_delivered = number("consumer_seq") > 0};
+}
+
+bool ConsumerState::is_unused_on(const StreamState& stream) const {
+  return !has_delivered && created_us >= rfc3339_to_us(stream.created).value_or(0);
 }
 
 std::string RemovalWatch::connected(const StreamState& state, std::uint64_t delivered, bool consumer_is_new) {

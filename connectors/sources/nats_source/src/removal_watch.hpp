@@ -22,6 +22,18 @@ struct StreamState {
   [[nodiscard]] static StreamState parse(JsonValue info);
 };
 
+// What the watch needs of a response to $JS.API.CONSUMER.INFO.
+struct ConsumerState {
+  std::int64_t created_us = 0;
+  std::uint64_t delivered = 0;  // the last stream sequence
+  bool has_delivered = false;
+
+  [[nodiscard]] static ConsumerState parse(JsonValue info);
+  // True of a consumer that a deployment tool has just created together with its stream. A stream's creation time alone proves nothing,
+  // because nats-server 2.9 replaces it with the time of the last update when it restarts.
+  [[nodiscard]] bool is_unused_on(const StreamState& stream) const;
+};
+
 // Finds the messages that left a stream before they were delivered. It keeps its own position, because the server moves a consumer's past
 // removed messages. No I/O.
 class RemovalWatch {

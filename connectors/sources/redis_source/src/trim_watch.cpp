@@ -48,8 +48,10 @@ std::int64_t TrimWatch::observe(const redisReply& stream, const Group& before, s
   const std::int64_t added = counter(stream, "entries-added").value_or(0);
   const std::int64_t length = counter(stream, "length").value_or(0);
   std::optional<std::int64_t> counted;
+  // After XGROUP SETID to an earlier entry, the missing entries are those that were read and then trimmed.
+  const bool rewound = before.last_delivered < std::exchange(last_delivered_, after.last_delivered);
   // Without entries-read, the reads of other consumers are unknown.
-  if (before.entries_read || before.last_delivered == EntryId{} || (difference_ != 0 && before.consumers <= 1)) {
+  if (!rewound && (before.entries_read || before.last_delivered == EntryId{} || (difference_ != 0 && before.consumers <= 1))) {
     counted = before.entries_read.value_or(0) + difference_;
   }
   std::optional<std::int64_t> actual;

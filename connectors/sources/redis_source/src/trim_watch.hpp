@@ -35,6 +35,7 @@ class TrimWatch {
 
  private:
   std::int64_t difference_ = 0;
+  std::pair<std::uint64_t, std::uint64_t> last_delivered_;
 };
 
 }  // namespace sluice::redis
