@@ -62,8 +62,10 @@ class NumberedPaging : public ::testing::Test {
     if (first > 0 && first >= rows.size() && status_past_end_ != 200) return {.status = status_past_end_};
     std::string items;
     for (std::size_t i = first; i < std::min(first + kPageSize, rows.size()); ++i) items += (i == first ? "" : ",") + rows[i].json();
-    return {.body = R"({"total":)" + std::to_string(rows.size()) + R"(,"more":)" + (first + kPageSize < rows.size() ? "true" : "false") +
-                    R"(,"items":[)" + items + "]}"};
+    if (request.method == "POST" && request.header("if-none-match")) return {.status = 412};
+    return {.body = R"({"next":"same","total":)" + std::to_string(rows.size()) + R"(,"more":)" +
+                    (first + kPageSize < rows.size() ? "true" : "false") + R"(,"items":[)" + items + "]}",
+            .headers = {{"ETag", "\"1\""}}};
   }
 
   // The server reads these only during a request, while the test waits for the response.
@@ -124,6 +126,31 @@ TEST_F(NumberedPaging, AnIgnoredParameterEndsThePassWithAWarning) {
   open(R"("paging": {"type": "page", "parameter": "p", "first": 1})");
   EXPECT_EQ(read().size(), kPageSize);
   EXPECT_EQ(source_->host().conditions().size(), 1U);
+}
+
+TEST_F(NumberedPaging, AnIgnoredTokenEndsThePassWithAWarning) {
+  fill(10);
+  open(R"("method": "POST", "parameters_in": "body", "paging": {"type": "token", "field": "next", "parameter": "after"})");
+  EXPECT_EQ(read().size(), 2 * kPageSize);
+  EXPECT_EQ(source_->host().conditions().size(), 1U);
+}
+
+TEST_F(NumberedPaging, TheWarningEndsWhenPagesDifferAgain) {
+  fill(8);
+  open(kByPage);
+  EXPECT_EQ(read(1).size(), kPageSize);
+  rows_.insert(rows_.begin(), {{8, 1}, {9, 1}, {10, 1}, {11, 1}});
+  EXPECT_EQ(read(1), Texts{});
+  EXPECT_EQ(source_->host().conditions().size(), 1U);
+  EXPECT_EQ(read(), all_rows());
+  EXPECT_TRUE(source_->host().conditions().empty());
+}
+
+TEST_F(NumberedPaging, APostIsNotConditional) {
+  fill(3);
+  open(R"("method": "POST")");
+  EXPECT_EQ(read(), all_rows());
+  EXPECT_EQ(read(), Texts{});
 }
 
 TEST_F(NumberedPaging, AnOffsetFollowsTheTail) {

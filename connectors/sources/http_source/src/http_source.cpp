@@ -64,19 +64,25 @@ bool HttpSource::fetch() {
     if (!is_end || !paging.is_numbered() || position_.page.empty()) throw;
     page_.clear();
   }
-  if (paging.is_numbered() && !position_.page.empty()) drop_repeated_page();
+  if (!position_.page.empty() && !paging.parameter.empty()) check_repeated_page();
   update_conditions();
   next_page_ = page_after(settings_, position_, page_);
   return true;
 }
 
-void HttpSource::drop_repeated_page() {
-  if (page_.size() == 0 || digest_of(0, page_.size()) != previous_page_digest_) return;
-  page_.clear();
+void HttpSource::check_repeated_page() {
+  // With tokens, equal pages are valid while the token changes, and `tail` requests its last page again.
+  const PagingSettings& paging = settings_.paging;
+  const bool must_differ = paging.is_numbered() || (!paging.tail && page_after(settings_, position_, page_) == position_.page);
+  if (!must_differ || page_.size() == 0 || digest_of(0, page_.size()) != previous_page_digest_) {
+    return context_.clear_condition("http.check_paging", "paging.parameter");
+  }
+  if (paging.is_numbered()) page_.clear();
   context_.set_condition(
       {"http.check_paging", "paging.parameter", Severity::kWarning,
        "the API returned the same records for the next value of " + settings_.paging.parameter + ", so reading stopped there",
-       "check paging.parameter; if the API repeats its last page, set paging.field to its total or has-more field"});
+       paging.is_numbered() ? "check paging.parameter; if the API repeats its last page, set paging.field to its total or has-more field"
+                            : "check paging.parameter, and that the query in body uses it"});
 }
 
 void HttpSource::skip_emitted_records() {
@@ -173,7 +179,7 @@ void HttpSource::advance() {
   pass_cursors_.append(page_.cursors());
   if (!page_.cursor().empty()) position_.last_cursor = page_.cursor();
   if (page_.size() > 0 || !settings_.paging.is_numbered()) last_value_ = overlap_from(page_.cursor_start());
-  if (page_.size() > 0 && settings_.paging.is_numbered()) previous_page_digest_ = digest_of(0, page_.size());
+  if (page_.size() > 0 && !settings_.paging.parameter.empty()) previous_page_digest_ = digest_of(0, page_.size());
   if (next_page_.empty() || was_visited({.page = next_page_, .cursor = position_.cursor})) return finish_pass();
   if (settings_.paging.is_numbered() && restart_at_cursor()) return;
   position_.page = next_page_;

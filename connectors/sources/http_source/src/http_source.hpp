@@ -42,7 +42,7 @@ class HttpSource : public Source {
   [[nodiscard]] std::uint64_t digest_of(std::size_t first, std::size_t end) const;
   // Loads page_ and next_page_. Returns false if the page is not modified.
   bool fetch();
-  void drop_repeated_page();
+  void check_repeated_page();
   void skip_emitted_records();
   void update_conditions() const;
   void handle_failure(const Outcome& failure);

@@ -51,7 +51,8 @@ void Page::parse(const HttpResult& response) {
   clear();
   next_ = settings_.paging.type == Paging::kLink ? find_next_link(response.header("Link")) : "";
   etag_ = response.header("ETag");
-  if (!is_utf8(etag_) || etag_.size() > kStateValueBytesMax) etag_.clear();
+  // A server responds to a POST with a matching If-None-Match with 412, not 304.
+  if (settings_.method == RequestMethod::kPost || !is_utf8(etag_) || etag_.size() > kStateValueBytesMax) etag_.clear();
   const bool has_successor = !next_.empty() || settings_.paging.type == Paging::kPage;
   const bool known_length = has_known_length(response);
   try {
