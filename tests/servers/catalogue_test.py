@@ -88,11 +88,32 @@ class SharedTests:
         self.assertEqual(self.daemon.process.wait(60), 0, self.daemon.latest_log()[-3000:])
 
 
+class SharedSourceTests(SharedTests):
+    def test_clean_stops_under_load_lose_nothing(self):
+        self.connect(self.create(), SLOW)
+        self.wait_until_running()
+        sent = []
+        for stop in ("connector", "daemon"):
+            before = len(sent)
+            sent += rows(before, 500)
+            self.send(sent[before:])
+            self.wait(lambda before=before: self.progress() > before, "progress")
+            if stop == "connector":
+                self.daemon.command("connector", "restart", self.name)
+            else:
+                self.assertEqual(self.daemon.stop(), 0, self.daemon.log_tail())
+                self.daemon.start()
+            self.wait_until_running()
+            self.expect(sent, self.duplicates)
+        self.assertEqual((self.dead_lettered(), self.status()["conditions"]), (0, []))
+
+
 def main(build, system, *parts):
     loader = unittest.TestLoader()
     loader.testNamePatterns = [f"*{part}*" for part in parts] or None
     with catalogue.serve(system, Path(build)) as cases:
-        suite = unittest.TestSuite(loader.loadTestsFromTestCase(type(case.__name__, (case, SharedTests), {})) for case in cases)
+        shared = {case: SharedSourceTests if issubclass(case, catalogue.SourceCase) else SharedTests for case in cases}
+        suite = unittest.TestSuite(loader.loadTestsFromTestCase(type(case.__name__, (case, shared[case]), {})) for case in cases)
         result = unittest.TextTestRunner(verbosity=2).run(suite)
     return 0 if result.wasSuccessful() and result.testsRun else 1
 
