@@ -35,6 +35,10 @@ bool is_blank_line(const RecordView& record) {
   return record.payload && as_text(*record.payload).find_first_not_of(" \t\r\n") == std::string_view::npos;
 }
 
+bool may_be_due_to_payload(const Failure& failure) {
+  return failure.error.is(Errc::kDecode) && failure.step != "input_key_format" && failure.step != "output_key_format";
+}
+
 // The SQL sinks read this header. Without it, they could not tell converted bytes and JSON columns from ordinary strings.
 Result<void> mark_database_text(RecordView& record, Arena& arena) {
   constexpr std::string_view kName = "sluice.values";
@@ -220,7 +224,7 @@ class PlannedChain final : public Chain {
       }
       if (!result.failure) result.outputs = outputs_;
       // A blank line has nothing to parse and nothing to lose.
-      if (result.failure && result.failure->error.is(Errc::kDecode) && plan_.builtin_input && is_blank_line(chunk_[i]))
+      if (result.failure && may_be_due_to_payload(*result.failure) && plan_.builtin_input && is_blank_line(chunk_[i]))
         result.failure.reset();
       if (result.failure || std::ranges::any_of(result.tolerated, &ToleratedFailure::dropped)) forget_from(position_ + start + i);
       receive(start + i, result);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gmock/gmock.h>
+#include <sluice/abi/record.h>
 
 #include "runtime/transform/format/codecs.hpp"
 #include "tests/unit/runtime/transform/support.hpp"
@@ -11,6 +12,7 @@ struct KeyedRecord {
   std::optional<std::string> key{};
   std::optional<std::string> payload{};
   std::vector<std::pair<std::string, std::string>> headers{};
+  decltype(RecordView::format) format = SLUICE_FORMAT_RAW;
 };
 
 std::string run_keyed(const std::string& config, const KeyedRecord& given) {
@@ -24,6 +26,7 @@ std::string run_keyed(const std::string& config, const KeyedRecord& given) {
   if (given.key) record.key = as_bytes(key);
   if (given.payload) record.payload = as_bytes(payload);
   record.headers = headers.view();
+  record.format = given.format;
   std::string shown;
   (*chain)->run({&record, 1}, {.topic = "in"}, [&](std::size_t, const Transformed& result) { shown = show(result); });
   return shown;
@@ -66,6 +69,12 @@ TEST(KeyFormat, AJsonKeyKeepsItsBytesUnlessAStepChangesIt) {
   EXPECT_EQ(run_keyed("`input_key_format`:`json`,`output_key_format`:`json`", {"{ `id`: 7 }", "x"}), "x key={`id`:7}");
   EXPECT_EQ(run_keyed("`input_key_format`:`json`,`transforms`:[{`type`:`mask`,`fields`:[`$key.id`]}]", {"{ `id`: 7 }", "{}"}),
             "{} key={`id`:`***`}");
+}
+
+TEST(KeyFormat, ABlankPayloadDoesNotHideABadKey) {
+  const KeyedRecord blank{.key = "{ broken", .payload = " ", .format = SLUICE_FORMAT_TEXT};
+  EXPECT_THAT(run_keyed("`input_key_format`:`json`", blank), ::testing::StartsWith("FAILED input_key_format: "));
+  EXPECT_THAT(run_keyed(kCsvKeyOut, blank), ::testing::StartsWith("FAILED output_key_format: "));
 }
 
 TEST(KeyFormat, AFailureNamesTheKeyAndItsSetting) {
