@@ -111,6 +111,27 @@ class LogicalTypes(unittest.TestCase):
         self.assertEqual(convert(JSON, avro_format("double"), [b"-1e-400"]), [struct.pack("<d", -0.0)])
         self.assertEqual(encode(avro_format(logical("fixed", "decimal", name="F", size=1, precision=3)), -128), b"\x80")
 
+    def test_distant_times_keep_their_meaning(self):
+        millis, micros = logical("long", "timestamp-millis"), logical("long", "timestamp-micros")
+        for kind, number, text in [
+            (millis, 253402300800000, "+10000-01-01T00:00:00.000Z"),
+            (millis, -62135769600000, "0000-12-30T00:00:00.000Z"),
+            (millis, 2**63 - 1, "+292278994-08-17T07:12:55.807Z"),
+            (millis, -(2**63), "-292275055-05-16T16:47:04.192Z"),
+            (logical("long", "local-timestamp-micros"), 2**63 - 1, "+294247-01-10T04:00:54.775807"),
+            (logical("int", "date"), -719529, "-0001-12-31"),
+            (logical("int", "date"), 2**31 - 1, "+5881580-07-11"),
+            (logical("int", "date"), -(2**31), "-5877641-06-23"),
+        ]:
+            self.assertEqual(decode(avro_format(kind), avro_write("long", number)), text)
+            self.assertEqual(encode(avro_format(kind), text), avro_write("long", number))
+        for number in (253402300800000, -62135769600000):
+            value = decode(avro_format(millis), avro_write("long", number))
+            self.assertEqual(encode(avro_format(micros), value), avro_write("long", number * 1000))
+        self.assertIn("bad cannot encode", encode(avro_format(micros), "+292278994-08-17T07:12:55.807Z"))
+        for text in ("+10100-02-29", "+5881580-07-12", "0000-00-00", "-1-01-01", "+9999999999-01-01"):
+            self.assertIn("bad cannot encode", encode(avro_format(logical("int", "date")), text), text)
+
     def test_refused_forms(self):
         for kind, value in [
             (logical("long", "timestamp-nanos"), "1970-01-01T00:00:00.0000000001Z"),

@@ -9,6 +9,7 @@
 #include <cstring>
 #include <utility>
 
+#include "runtime/base/parse_number.hpp"
 #include "runtime/transform/format/exact_time.hpp"
 #include "runtime/transform/format/postgres_text.hpp"
 #include "runtime/transform/format/unscaled.hpp"
@@ -20,8 +21,10 @@ namespace {
 
 constexpr auto kDurationParts = std::to_array<std::string_view>({"months", "days", "milliseconds"});
 constexpr std::int64_t kDaySeconds = 86'400;
-constexpr std::int64_t kFirstDayOfYear1 = -719'162;
-constexpr std::int64_t kLastDayOfYear9999 = 2'932'896;
+// The calendar repeats after 400 years, so a distant date is handled as a near one.
+constexpr std::int64_t kCalendarCycleYears = 400;
+constexpr std::int64_t kCalendarCycleDays = 146'097;
+constexpr std::size_t kExpandedYearDigitsMax = 9;
 
 std::string encode_avro_decimal(const AvroType& type, std::string_view literal) {
   Unscaled number = encode_unscaled(literal, type.scale);
@@ -93,12 +96,34 @@ std::int64_t ticks_per_second(const AvroType& type) {
   return ticks;
 }
 
+// A year outside 0 to 9999 has a sign, as in ISO 8601's expanded form.
+std::string write_avro_date(std::int64_t days) {
+  const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(days % kCalendarCycleDays))};
+  const std::int64_t year = static_cast<int>(date.year()) + days / kCalendarCycleDays * kCalendarCycleYears;
+  return fmt::format("{}-{:02}-{:02}", year >= 0 && year <= 9999 ? fmt::format("{:04}", year) : fmt::format("{:+05}", year),
+                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()));
+}
+
+// Reads text that starts with a date as write_avro_date() gives it. `read` takes only the years 1 to 9999.
+std::optional<UnixTime> read_in_any_year(std::string_view text, std::optional<UnixTime> (*read)(std::string_view)) {
+  const bool has_sign = text.starts_with('+') || text.starts_with('-');
+  if (!has_sign && !text.starts_with("0000-")) return read(text);
+  const std::string_view rest = text.substr(has_sign ? 1 : 0);
+  const std::string_view digits = rest.substr(0, rest.find_first_not_of("0123456789"));
+  if (digits.size() < 4 || digits.size() > kExpandedYearDigitsMax) return std::nullopt;
+  const std::int64_t year = parse_number<std::int64_t>(digits).value_or(0) * (text.starts_with('-') ? -1 : 1);
+  const std::int64_t near_year = 2000 + year % kCalendarCycleYears;
+  std::optional<UnixTime> time = read(fmt::format("{}{}", near_year, rest.substr(digits.size())));
+  if (time) time->seconds += (year - near_year) / kCalendarCycleYears * kCalendarCycleDays * kDaySeconds;
+  return time;
+}
+
 std::optional<std::int64_t> read_avro_ticks(const AvroType& type, std::string_view text) {
   std::optional<UnixTime> time;
-  if (type.logical == AvroLogical::kDate) time = read_exact_date(text);
+  if (type.logical == AvroLogical::kDate) time = read_in_any_year(text, read_exact_date);
   if (type.logical == AvroLogical::kTime) time = read_exact_time_of_day(text);
-  if (type.logical == AvroLogical::kTimestamp) time = read_exact_timestamp(text);
-  if (type.logical == AvroLogical::kLocalTimestamp) time = read_exact_local_timestamp(text);
+  if (type.logical == AvroLogical::kTimestamp) time = read_in_any_year(text, read_exact_timestamp);
+  if (type.logical == AvroLogical::kLocalTimestamp) time = read_in_any_year(text, read_exact_local_timestamp);
   const std::int64_t second = ticks_per_second(type);
   const std::int64_t tick_nanoseconds = 1'000'000'000 / second;
   if (!time || time->nanoseconds % tick_nanoseconds != 0) return std::nullopt;
@@ -140,14 +165,8 @@ Value decode_temporal(const AvroType& type, std::int64_t number, Arena& arena) {
   const std::int64_t day = type.logical == AvroLogical::kDate ? 1 : second * kDaySeconds;
   const std::int64_t days = number / day - (number % day < 0 ? 1 : 0);
   const std::int64_t ticks = (number % day + day) % day;
-  if (days < kFirstDayOfYear1 || days > kLastDayOfYear9999 || (type.logical == AvroLogical::kTime && days != 0))
-    return Value::integer(arena, number);
-  std::string text;
-  if (type.logical != AvroLogical::kTime) {
-    const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(days))};
-    text = fmt::format("{:04}-{:02}-{:02}", static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
-                       static_cast<unsigned>(date.day()));
-  }
+  if (type.logical == AvroLogical::kTime && days != 0) return Value::integer(arena, number);
+  std::string text = type.logical == AvroLogical::kTime ? std::string() : write_avro_date(days);
   if (type.logical != AvroLogical::kDate) {
     const std::int64_t seconds = ticks / second;
     text += fmt::format("{}{:02}:{:02}:{:02}.{:0{}}", text.empty() ? "" : "T", seconds / 3600, seconds / 60 % 60, seconds % 60,
