@@ -8,6 +8,7 @@
 
 #include "runtime/transform/changes/unchanged.hpp"
 #include "runtime/transform/fields/comparison.hpp"
+#include "runtime/transform/fields/line_spacing.hpp"
 #include "runtime/transform/pattern.hpp"
 
 namespace sluice::transform {
@@ -134,7 +135,8 @@ struct FieldTest {
     if (reads_value && !*accepts_unchanged && is_unchanged(value)) return fail(Errc::kDecode, std::string(kUnchangedHint));
     Subject subject{value};
     if (reads_value && path.is_payload() && value.is_container()) {
-      SLUICE_TRY(subject.line, event.payload_text(arena));
+      SLUICE_TRY(const auto line, event.payload_text(arena));
+      subject.line = with_input_spacing(event, line, arena).value_or(line);
     }
     return combine_tests(tests, false, [&](const ValueTest& one) { return one(subject, arena); });
   }

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <ctime>
 
+#include "runtime/transform/fields/line_spacing.hpp"
 #include "runtime/transform/json.hpp"
 #include "runtime/transform/pattern.hpp"
 
@@ -104,7 +105,7 @@ class Masker {
 
   Result<void> mask(const Path& path, Event& event, Arena& arena) const {
     SearchBudget budget;
-    if (pattern_ && path.is_payload() && event.value.is_container() && event.builtin_input) SLUICE_CHECK(mask_line(event, arena, budget));
+    if (pattern_ && path.is_payload() && event.value.is_container() && event.builtin_input) SLUICE_CHECK(mask_json(event, arena, budget));
     return path.update(event, arena,
                        [&](Value& value) { return pattern_ ? mask_scalars(value, arena, budget) : mask_whole(value, arena); });
   }
@@ -154,10 +155,19 @@ class Masker {
     return check_memory(arena);
   }
 
-  // Masks the matches in a JSON line that start outside a value and reach into one, such as "password":"x". mask_scalars() cannot see them.
-  Result<void> mask_line(Event& event, Arena& arena, SearchBudget& budget) const {
-    constexpr std::size_t kOverlappingSearchesMax = 32;
+  // After an earlier step's edit, a pattern may be written for the input's spacing or for compact JSON.
+  Result<void> mask_json(Event& event, Arena& arena, SearchBudget& budget) const {
     SLUICE_TRY(const auto line, event.payload_text(arena));
+    const auto spaced = with_input_spacing(event, line, arena);
+    SLUICE_CHECK(mask_line(spaced.value_or(line), event, arena, budget));
+    if (!spaced || !event.value.is_container()) return {};
+    SLUICE_TRY(const auto compact, event.payload_text(arena));
+    return mask_line(compact, event, arena, budget);
+  }
+
+  // Masks the matches in a JSON line that start outside a value and reach into one, such as "password":"x". mask_scalars() cannot see them.
+  Result<void> mask_line(std::string_view line, Event& event, Arena& arena, SearchBudget& budget) const {
+    constexpr std::size_t kOverlappingSearchesMax = 32;
     std::string scratch;
     const std::string_view searched = matchable(line, scratch);
     budget.add_text(line.size());

@@ -60,6 +60,18 @@ TEST(Mask, PatternSeesAJsonLineAsWritten) {
   check("{`type`:`mask`,`fields`:`.`,`pattern`:`.*secret.*`}", {{"{`a`:1,`secret`:`x`}", "!matches across the fields"}});
 }
 
+TEST(Mask, AnEarlierStepDoesNotHideTheSpacingOfAJsonLine) {
+  const auto mask = [](const std::string& start) {
+    return R"({`type`:`mask`,`fields`:`.`,`pattern`:`)" + start + R"(\`[^\`]*\``,`replacement`:`)" + start + "null`}";
+  };
+  const std::string edit = "{`type`:`add_fields`,`fields`:{`n`:1}},";
+  check(mask(R"(\`a\`: )") + "," + mask(R"(, \`b\`: )"),
+        {{R"({`a`: `x`, `c`: `\`:,\\`, `b`: `y`})", R"({`a`:null,`c`:`\`:,\\`,`b`:null})"}});
+  check(edit + mask(R"(\`a\` : )"), {{"{`a` : `x`}", "{`a`:null,`n`:1}"}});
+  check(edit + mask(R"(\`a\`:)"), {{"{`a`: `x`}", "{`a`:null,`n`:1}"}});
+  check(edit + R"({`type`:`filter`,`keep`:{`field`:`.`,`contains`:`\`a\`: 1`}})", {{"{`a`: 1}", "{`a`:1,`n`:1}"}, {"{`a`: 2}", ""}});
+}
+
 TEST(Mask, ManyMatchesAreMaskedButQuadraticWorkIsRefused) {
   std::string text;
   std::string masked;
