@@ -155,6 +155,15 @@ class Masker {
     return check_memory(arena);
   }
 
+  // A pattern such as \S+@\S+ spills from a value over the names and values around it. mask_scalars() masks that value alone.
+  [[nodiscard]] bool covers_matching_value(std::string_view line, TextRange match, JsonScalars scalars) const {
+    for (std::size_t at = match.begin; at < match.end && scalars.seek(at); at = scalars.value().end) {
+      const TextRange covered{scalars.value().begin, std::min(scalars.value().end, match.end)};
+      if (covered.begin < covered.end && RE2::FullMatch(for_re2(covered.of(line)), *pattern_)) return true;
+    }
+    return false;
+  }
+
   // After an earlier step's edit, a pattern may be written for the input's spacing or for compact JSON.
   Result<void> mask_json(Event& event, Arena& arena, SearchBudget& budget) const {
     SLUICE_TRY(const auto line, event.payload_text(arena));
@@ -185,7 +194,9 @@ class Masker {
       const bool starts_in_name =
           match->begin >= scalars.name_start() && line.substr(match->begin, value.begin - match->begin).contains(':');
       const auto value_suffices = [&] { return value.begin == value.end || RE2::PartialMatch(for_re2(value.of(searched)), *pattern_); };
-      if (match->begin >= value.begin || (!starts_in_name && value_suffices())) {
+      const bool starts_at_name = starts_in_name && line[match->begin] == '"';
+      if (match->begin >= value.begin || (!starts_in_name && value_suffices()) ||
+          (!starts_at_name && covers_matching_value(searched, *match, scalars))) {
         // The match belongs to the value. What it covers beyond the value may hold another match.
         if (match->end > value.end && ++overlapping <= kOverlappingSearchesMax) at = value.end;
         continue;

@@ -60,6 +60,15 @@ TEST(Mask, PatternSeesAJsonLineAsWritten) {
   check("{`type`:`mask`,`fields`:`.`,`pattern`:`.*secret.*`}", {{"{`a`:1,`secret`:`x`}", "!matches across the fields"}});
 }
 
+TEST(Mask, PatternThatSpillsOverAValueMasksOnlyTheValue) {
+  for (const std::string pattern : {R"(\\S+@\\S+)", R"(\\b\\S+@\\S+\\b)"}) {
+    check("{`type`:`mask`,`fields`:`.`,`pattern`:`" + pattern + "`}",
+          {{"{`a`:1,`e`:``,`m`:`x@y.org`}", "{`a`:1,`e`:``,`m`:`***`}"},
+           {"{`m`:`x@y.org`,`a`:1}", "{`m`:`***`,`a`:1}"},
+           {"{`a`:[1],`m`:`x@y.org wrote`,`b`:2,`n`:`z@y.org`}", "{`a`:[1],`m`:`*** wrote`,`b`:2,`n`:`***`}"}});
+  }
+}
+
 TEST(Mask, AnEarlierStepDoesNotHideTheSpacingOfAJsonLine) {
   const auto mask = [](const std::string& start) {
     return R"({`type`:`mask`,`fields`:`.`,`pattern`:`)" + start + R"(\`[^\`]*\``,`replacement`:`)" + start + "null`}";
