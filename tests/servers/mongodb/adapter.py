@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """mongodb_sink against MongoDB, checked with PyMongo."""
 import json
+import re
 from datetime import datetime
 
 import pymongo
@@ -184,10 +185,43 @@ class Sink(Conditions, catalogue.SinkCase):
         self.db["items"].insert_one({"_id": 2})
         self.connect(settings)
         self.wait_until_running()
+        self.db["items"].delete_many({"state": {"$exists": True}})
         self.assertEqual(self.conditions(), {})
         self.daemon.command("dlq", "retry", self.name)
         self.wait(lambda: self.db["items"].find_one(1), "the retried event")
         self.assertEqual((self.db["items"].count_documents({}), self.conditions().keys()), (2, {"mongodb.retried_change"}))
+
+    def test_a_mirror_is_incomplete_until_a_snapshot_or_an_acknowledgement(self):
+        settings = self.create() | {"mode": "cdc", "date_fields": ["at"]}
+        self.db.create_collection("t", validator={"n": {"$ne": 0}})
+        self.connect(settings)
+        self.deliver([event(1, "t"), event(2, "c", 1, n=0), event(3, "c", 2, n=1)])
+        self.restart_daemon()
+        self.wait(self.conditions, "the condition")
+        self.assertIn("sluice connector snapshot capture public.items", self.conditions()["mirror.incomplete"]["hint"])
+        self.deliver([event(4, "c", 3, n=0), event(5, "t"), event(6, "r", 1, n=5)])
+        self.assertEqual((self.read(), self.conditions()), ([{"_id": 1, "id": 1, "n": 5}], {}))
+        self.deliver([event(7, "c", 4, at="soon")])
+        time = re.search(r'acknowledge_gaps_before = "(.*)"', self.conditions()["mirror.incomplete"]["hint"])[1]
+        self.connect(settings | {"acknowledge_gaps_before": time})
+        self.daemon.produce([event(8, "c", 5, n=1)])
+        self.wait(lambda: len(self.read()) == 2, "the next event")
+        self.assertEqual(self.conditions(), {})
+
+    def check_two_schemas(self, collection, kept, refused):
+        self.connect(self.create() | {"mode": "cdc", "collection": collection}, 'failure.transient = { policy = 1, then = "dead_letter" }')
+        other = {"schema": "sales", "id": "2"}
+        self.deliver([event(1, "t"), event(2, "c", 1), event(3, "t", table=other), event(4, "c", 2, other), event(5, "c", 3)])
+        self.assertEqual(([row["_id"] for row in self.db["items"].find()], self.dead_lettered()), (kept, refused))
+        self.assertIn("sales.items", str(self.conditions()["mirror.incomplete"]))
+
+    def test_a_template_cannot_mirror_two_tables_into_one_collection(self):
+        self.check_two_schemas("{field.source.table}", [1, 3], 2)
+
+    def test_tables_that_mirror_into_a_fixed_collection_cannot_empty_it(self):
+        self.check_two_schemas("items", [1, 2, 3], 1)
+        self.deliver([event(6, "t")])
+        self.assertEqual(self.db["items"].count_documents({}), 3)
 
     def test_mirrors_postgres(self):
         settings = self.create() | {"collection": None, "date_fields": ["at"]}

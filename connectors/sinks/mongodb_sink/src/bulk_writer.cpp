@@ -31,6 +31,13 @@ void append_operation(const BulkHandle& bulk, Action action, const Document& doc
   if (!try_append(bulk.get(), action, document, &error)) throw ConnectorError("mongodb.server", error.message);
 }
 
+void store_checkpoint(Client& client, const std::string& collection, const Document& checkpoint) {
+  const BulkHandle bulk = client.new_bulk(collection);
+  append_operation(bulk, Action::kReplace, checkpoint);
+  if (const auto rejection = client.execute(bulk))
+    throw ConnectorError("mongodb.server", "cannot store the checkpoint: " + rejection->text);
+}
+
 // After a rejection, the later operations of other collections are repeated. A time series would store them twice.
 void BulkWriter::add(const Collection& collection, Action action, Document document) {
   if ((collection.is_time_series || is_time_series_) && !operations_.contains(collection.name)) flush();

@@ -32,6 +32,8 @@ class BulkWriter {
 
   // The following operations belong to the record at this index.
   void begin_record(std::uint32_t index) { record_ = index; }
+  // After a failure, this is the record at fault.
+  [[nodiscard]] std::uint32_t current_record() const { return record_; }
   void add(const Collection& collection, Action action, Document document);
   // Delivers the records before the current one. If the server rejects one, delivers those before it and throws RecordError.
   void flush();
@@ -58,5 +60,7 @@ class BulkWriter {
 };
 
 void append_operation(const BulkHandle& bulk, Action action, const Document& document);
+// Throws ConnectorError if the server rejects it.
+void store_checkpoint(Client& client, const std::string& collection, const Document& checkpoint);
 
 }  // namespace sluice::mongodb_sink

@@ -34,6 +34,8 @@ Mirror::Mirror(const Settings& settings, const Context& context, const Batch& ba
       client_(client),
       collections_(collections),
       writer_(writer),
+      trackers_(settings, context, client),
+      tracker_(trackers_.load(cdc::TrackedLog::of(context, batch.abi()))),
       checkpoint_id_(single("_id", fmt::format("{}:{}/{}:{}", context.connector_key(), batch.stream(), batch.topic(), batch.partition()))) {
   if (auto stored = client_.find_one(settings_.checkpoint_collection, checkpoint_id_)) {
     checkpoint_ = *std::move(stored);
@@ -46,13 +48,20 @@ Mirror::Mirror(const Settings& settings, const Context& context, const Batch& ba
 }
 
 void Mirror::apply(const Record& record) {
+  // The tracker gets no event, because `applied_` decides which ones are repeats.
+  (void)tracker_.admit(record, nullptr);
+  trackers_.save(tracker_);
   applied_before_ = applied_;
   const ChangeEvent* const event = reader_.read(record, &applied_);
   if (event == nullptr) return;
   select_collection(record, *event);
   if (record.is_redriven()) check_retry(*event);
-  if (event->operation == ChangeOperation::kTruncate) {
-    if (settings_.apply_truncates) writer_.add(*collection_, Action::kDeleteAll, {});
+  const bool truncates = event->operation == ChangeOperation::kTruncate;
+  if (settings_.apply_truncates && !record.is_redriven()) {
+    trackers_.claim(tracker_, collection_->name, tracker_.table_of(record, event), truncates);
+  }
+  if (truncates) {
+    if (settings_.apply_truncates) truncate(record, *event);
   } else if (event->operation == ChangeOperation::kInsert) {
     writer_.add(*collection_, Action::kInsert, with_fields(single("_id", event_id(record, *event)), event->values, dates_));
   } else if (event->match_whole_row) {
@@ -66,6 +75,28 @@ void Mirror::apply(const Record& record) {
     writer_.add(*collection_, event->operation == ChangeOperation::kUpdate ? Action::kMerge : whole,
                 with_fields(id_of(event->match), event->values, dates_));
   }
+}
+
+void Mirror::truncate(const Record& record, const ChangeEvent& event) {
+  writer_.add(*collection_, Action::kDeleteAll, {});
+  writer_.flush();
+  tracker_.mark_emptied(tracker_.table_of(record, &event), record.offset());
+  trackers_.save(tracker_);
+}
+
+void Mirror::note_failure(const Record& record, const Outcome& failure) {
+  if (record.is_redriven()) return;
+  std::string table = tracker_.table_of(record, nullptr);
+  try {
+    table = tracker_.table_of(record, reader_.read(record));
+  } catch (const RecordError&) {  // NOLINT(bugprone-empty-catch): only the header can name the table
+  }
+  if (failure.outcome_class == OutcomeClass::kPermanent) {
+    tracker_.mark_incomplete(table, "an event was rejected: " + failure.text);
+  } else {
+    tracker_.expect_retry(record, table);
+  }
+  trackers_.save(tracker_);
 }
 
 // Documents have no version, so the event's order among its document's changes is unknown.
@@ -142,10 +173,7 @@ void Mirror::save_checkpoint(const AppliedChanges& applied, const Document& pinn
   Document checkpoint = checkpoint_id_.copy();
   checkpoint.add("applied", applied.to_json());
   checkpoint.add("pinned", pinned);
-  const BulkHandle bulk = client_.new_bulk(settings_.checkpoint_collection);
-  append_operation(bulk, Action::kReplace, checkpoint);
-  if (const auto rejection = client_.execute(bulk))
-    throw ConnectorError("mongodb.server", "cannot store the checkpoint: " + rejection->text);
+  store_checkpoint(client_, settings_.checkpoint_collection, checkpoint);
 }
 
 }  // namespace sluice::mongodb_sink

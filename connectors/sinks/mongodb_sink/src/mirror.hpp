@@ -7,6 +7,7 @@
 #include <sluice/change_event.hpp>
 
 #include "bulk_writer.hpp"
+#include "trackers.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -21,8 +22,11 @@ class Mirror {
          BulkWriter& writer);
 
   void apply(const Record& record);
+  // The record is dead-lettered or retried. Call it last.
+  void note_failure(const Record& record, const Outcome& failure);
 
  private:
+  void truncate(const Record& record, const ChangeEvent& event);
   void check_retry(const ChangeEvent& event) const;
   void select_collection(const Record& record, const ChangeEvent& event);
   [[nodiscard]] std::string event_id(const Record& record, const ChangeEvent& event) const;
@@ -38,6 +42,8 @@ class Mirror {
   Client& client_;
   Collections& collections_;
   BulkWriter& writer_;
+  Trackers trackers_;
+  cdc::TopicTracker tracker_;
   ChangeEventReader reader_{"mongodb.record"};
   const Collection* collection_ = nullptr;
   DatePaths dates_;

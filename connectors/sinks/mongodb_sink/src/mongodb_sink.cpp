@@ -3,19 +3,17 @@
 
 #include <bit>
 
-#include "mirror.hpp"
-
 namespace sluice::mongodb_sink {
 
 void MongodbSink::open() {
   check_connectivity(context_, settings_.connect.policy(), [this] { collections_.check(client_.emplace(settings_, context_)); });
 }
 
-void MongodbSink::write(const Batch& batch, WriteResult& result) {
+void MongodbSink::with_client(const std::function<void(Client&)>& work) {
   context_.throw_if_cancelled();
   if (!client_) client_.emplace(settings_, context_);
   try {
-    write_records(batch, result);
+    work(*client_);
   } catch (const ConnectorError&) {
     client_.reset();  // the driver would ignore a failed server for five seconds
     collections_.clear();
@@ -23,18 +21,44 @@ void MongodbSink::write(const Batch& batch, WriteResult& result) {
   }
 }
 
-void MongodbSink::write_records(const Batch& batch, WriteResult& result) {
-  BulkWriter writer(*client_, result, collections_.depends_on_record());
+// An idle table must show its conditions too.
+void MongodbSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {
+  if (settings_.mode != Mode::kCdc) return;
+  with_client([&](Client& client) {
+    Trackers trackers(settings_, context_, client);
+    for (const Assignment& part : parts) {
+      cdc::TopicTracker tracker = trackers.load(cdc::TrackedLog::of(context_, part.abi()));
+      tracker.show_problems(settings_.acknowledge_gaps_before);
+      trackers.save(tracker);
+    }
+  });
+}
+
+void MongodbSink::write(const Batch& batch, WriteResult& result) {
+  with_client([&](Client& client) {
+    BulkWriter writer(client, result, collections_.depends_on_record());
+    if (settings_.mode != Mode::kCdc) return write_records(batch, writer, nullptr);
+    Mirror mirror(settings_, context_, batch, client, collections_, writer);
+    try {
+      write_records(batch, writer, &mirror);
+    } catch (const OutcomeError& error) {
+      if (error.outcome().scope == OutcomeScope::kRecord && writer.current_record() < batch.size()) {
+        mirror.note_failure(batch[writer.current_record()], error.outcome());
+      }
+      throw;
+    }
+  });
+}
+
+void MongodbSink::write_records(const Batch& batch, BulkWriter& writer, Mirror* mirror) {
   // The collection may have been created again as another kind.
   if (after_rejection_) collections_.clear();
   // The records after a rejected one are encoded again. Chunks that double keep that work linear if many are bad.
   constexpr std::uint32_t kFirstChunk = 128;
   const bool start_small = std::exchange(after_rejection_, true);
-  std::optional<Mirror> mirror;
-  if (settings_.mode == Mode::kCdc) mirror.emplace(settings_, context_, batch, *client_, collections_, writer);
   try {
     for (std::uint32_t i = 0; i < batch.size(); ++i) {
-      if (mirror) {
+      if (mirror != nullptr) {
         mirror->apply(batch[i]);
       } else {
         add_record(batch, batch[i], writer);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <vector>
 
 #include <sluice/plugin.hpp>
 
-#include "bulk_writer.hpp"
+#include "mirror.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -23,10 +24,13 @@ class MongodbSink final : public Sink {
   MongodbSink(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
 
   void open() override;
+  void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
   void write(const Batch& batch, WriteResult& result) override;
 
  private:
-  void write_records(const Batch& batch, WriteResult& result);
+  void with_client(const std::function<void(Client&)>& work);
+  // `mirror` is null unless the mode is cdc.
+  void write_records(const Batch& batch, BulkWriter& writer, Mirror* mirror);
   void add_record(const Batch& batch, const Record& record, BulkWriter& writer);
   [[nodiscard]] Document document_id(const Batch& batch, const Record& record, JsonValue own_id);
 

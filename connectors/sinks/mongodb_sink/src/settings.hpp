@@ -37,6 +37,7 @@ struct Settings {
   Duration timeout{};
   bool apply_truncates = true;
   std::string checkpoint_collection;
+  std::string acknowledge_gaps_before;
   Tls tls;
   RetryKeys connect;
 
