@@ -67,6 +67,29 @@ TEST_F(Clickhouse, IsolatesABadRowOfARetriedBlock) {
   EXPECT_THAT(server_.seen().back().target, HasSubstr("insert_deduplicate=0"));
 }
 
+TEST_F(Clickhouse, DoesNotRepeatABlockWithARecordThatWasGivenUp) {
+  open(R"("table": "{key}", "text_field": "text")");
+  EXPECT_EQ(send_records({{"rows", "a"}}).durable, 1U);
+  server_.intercept([](const HttpSeen&) { return HttpReply{500, "Code: 252. DB::Exception: Too many parts"}; });
+  expect_record_retried(send_records({{"rows", "given up"}, {"rows", "b"}}, 1), "Too many parts", 1);
+  EXPECT_THAT(rejected(send_records({{"rows", "b"}}, 2)), IsEmpty());
+  EXPECT_THAT(server_.sql("SELECT text FROM rows"), ElementsAre("a", "b"));
+}
+
+TEST_F(Clickhouse, RejectsEmptyNumbersAndWarnsOfTruncatedTimes) {
+  server_.create("(n Int32, f Float64, l Array(Int8), s String, t DateTime) ENGINE = Log");
+  open(R"("table": "rows")");
+  EXPECT_THAT(rejected(send({R"({"n":""})", R"({"n":"-"})", R"({"f":""})", R"({"l":[""]})", R"({"n":"0","s":""})"})),
+              ElementsAre(0, 1, 2, 3));
+  EXPECT_THAT(sink_->host().conditions(), IsEmpty());
+  const Texts precise{R"({"t":"2024-01-02T03:04:05.678Z"})"};
+  EXPECT_THAT(rejected(send(precise, 5)), IsEmpty());
+  EXPECT_THAT(sink_->host().conditions(), ElementsAre(::testing::Field(&Condition::code, "clickhouse.time_truncated")));
+  open(R"("table": "rows", "truncate_times": true)");
+  EXPECT_THAT(rejected(send(precise)), IsEmpty());
+  EXPECT_THAT(sink_->host().conditions(), IsEmpty());
+}
+
 TEST_F(Clickhouse, KeepsValuesExactAndRejectsEachBadRowAlone) {
   server_.create("(n UInt64, d Decimal(38, 2), t DateTime, e Enum8('a' = 1), l Array(Int8), s Nullable(String), u UUID) ENGINE = Log");
   open(R"("table": "rows")");
@@ -129,6 +152,19 @@ TEST(ColumnTypeTest, CountsDecimalPlacesInEveryNotation) {
   for (const char* cut : {"1.231", "-0.001", "1200e-5", "1.2345E+1", "1e-3", R"(".251")", R"("1e-99999999999")"}) {
     EXPECT_EQ(type.loss_of(document.parse(cut)), clickhouse_sink::Loss::kDecimalDigits) << cut;
   }
+}
+
+TEST(ColumnTypeTest, FindsTheSurplusDigitsOfATime) {
+  JsonDocument document;
+  const auto check = [&](const char* text, const char* exact, const char* cut) {
+    const clickhouse_sink::ColumnType type(text, {.numbers_are_seconds = true});
+    EXPECT_EQ(type.loss_of(document.parse(exact)), clickhouse_sink::Loss::kNone) << exact;
+    EXPECT_EQ(type.loss_of(document.parse(cut)), clickhouse_sink::Loss::kTimeDigits) << cut;
+  };
+  check("DateTime('UTC')", R"("2024-01-02T03:04:05.000+01:30")", R"("2024-01-02 03:04:00.5")");
+  check("Nullable(DateTime64(3, 'UTC'))", R"("2024-01-02T03:04:05.678000Z")", R"("2024-01-02T03:04:05.6789Z")");
+  check("Array(DateTime64(3))", "[1700000000.125]", R"(["1700000000.1255"])");
+  check("Date32", R"("2024-01-02T00:00:00Z")", R"("2024-01-02T10:00:00Z")");
 }
 
 TEST(ColumnTypeTest, AMalformedTypeRejectsNoValueThatFits) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "block_writer.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace sluice::clickhouse_sink {
@@ -55,7 +56,7 @@ BlockWriter::RowsByTable BlockWriter::gather(std::span<const QueuedBatch> batche
 const Outcome* BlockWriter::write_table(const std::string& table, std::span<const std::size_t> rows) {
   body_.clear();
   std::optional<Outcome> failure = failure_of([&] {
-    repeat_failed_block(table);
+    repeat_failed_block(table, rows);
     for (const std::size_t number : rows) {
       const Row& row = rows_[number];
       body_.add([&](std::string& out) {
@@ -71,10 +72,21 @@ const Outcome* BlockWriter::write_table(const std::string& table, std::span<cons
   return kept;
 }
 
-void BlockWriter::repeat_failed_block(const std::string& table) {
+void BlockWriter::note_blame(const Row& row) {
+  if (failed_.empty() || row.failure->scope != OutcomeScope::kRecord) return;
+  const std::string key = row.key();
+  for (auto& [table, block] : failed_) block.blamed = block.blamed || block.records.contains(key);
+}
+
+void BlockWriter::repeat_failed_block(const std::string& table, std::span<const std::size_t> rows) {
   const auto found = failed_.find(table);
   if (found == failed_.end()) return;
   FailedBlock& block = found->second;
+  const auto in_block = [&](std::size_t row) { return block.records.contains(rows_[row].key()); };
+  if (block.blamed && std::cmp_less(std::ranges::count_if(rows, in_block), block.records.size())) {
+    failed_.erase(found);  // it could store a dead letter
+    return;
+  }
   try {
     server_.insert(table, block.rows, block.token);
   } catch (const RecordError&) {
@@ -109,6 +121,7 @@ void BlockWriter::complete(std::size_t partitions, bool ordered) {
       if (row.failure == nullptr) inserted_.insert(row.key());
       ++next;
     } else if (row.failure != nullptr) {
+      note_blame(row);
       row.source->completion.fail(row.index, *row.failure);
       blocked[row.partition] = ordered && is_retried(row.failure);
       ++next;

@@ -39,13 +39,15 @@ class BlockWriter {
     std::string rows;
     std::string token;
     std::unordered_set<std::string> records{};  // deduplication keys
+    bool blamed = false;                        // one of them has failed alone, so the daemon may have given up on it
   };
   using RowsByTable = std::map<std::string_view, std::vector<std::size_t>>;
 
   [[nodiscard]] RowsByTable gather(std::span<const QueuedBatch> batches, bool ordered);
   // Returns the failure of the rows that are not settled, or null.
   [[nodiscard]] const Outcome* write_table(const std::string& table, std::span<const std::size_t> rows);
-  void repeat_failed_block(const std::string& table);
+  void repeat_failed_block(const std::string& table, std::span<const std::size_t> rows);
+  void note_blame(const Row& row);
   void insert(const std::string& table, std::span<const std::size_t> rows, std::uint32_t first, std::uint32_t end);
   void complete(std::size_t partitions, bool ordered);
 

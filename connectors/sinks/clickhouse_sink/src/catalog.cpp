@@ -26,8 +26,14 @@ bool is_table_name(std::string_view name) {
 Loss Table::check_loss(JsonValue member) const {
   const auto column = columns.find(member.key());
   const Loss loss = column == columns.end() ? Loss::kNone : column->second.parsed.loss_of(member);
+  if (loss == Loss::kTimeDigits) on_truncated_time(*this, column->first);
   if (loss <= Loss::kNull) return loss;
   const std::string place = fmt::format("its {} column in {}", column->second.type, name);
+  if (loss == Loss::kEmptyNumber) {
+    throw RecordError("clickhouse.rejected",
+                      fmt::format("the field {} has text without digits, which would be 0 in {}", column->first, place),
+                      {.hint = "send a number or null, or omit the field"});
+  }
   if (loss == Loss::kDecimalDigits) {
     throw RecordError("clickhouse.rejected", fmt::format("the field {} has more decimal places than {}", column->first, place),
                       {.hint = "use a larger scale, round the value, or set truncate_decimals = true"});
@@ -35,6 +41,16 @@ Loss Table::check_loss(JsonValue member) const {
   throw RecordError(
       "clickhouse.rejected", fmt::format("the field {} is out of range for {}", column->first, place),
       {.hint = loss == Loss::kTimeRange ? "convert the time to RFC 3339 with a timestamp transform" : "use a wider column type"});
+}
+
+void Catalog::report_truncated_time(const Table& table, const std::string& column) {
+  constexpr std::size_t kReportedTimesMax = 100;
+  if (reported_times_.size() >= kReportedTimesMax || !reported_times_.insert(table.name).second) return;
+  context_.set_condition(
+      {.code = "clickhouse.time_truncated",
+       .subject = table.name,
+       .text = fmt::format("the {} column {} of {} drops the last digits of a time", table.columns.at(column).type, column, table.name),
+       .hint = "use a DateTime64 column with enough digits and restart the connector, or set truncate_times = true to accept the loss"});
 }
 
 void Catalog::check_target() {
@@ -96,7 +112,9 @@ void Catalog::throw_unsuitable(const char* code, const std::string& text, const 
 Table Catalog::describe(const std::string& name) {
   Table table{.name = name, .read_at = std::chrono::steady_clock::now()};
   const ColumnType::Options options{.numbers_are_seconds = server_.dialect().reads_numbers_as_seconds,
-                                    .truncate_decimals = settings_.truncate_decimals};
+                                    .truncate_decimals = settings_.truncate_decimals,
+                                    .truncate_times = settings_.truncate_times};
+  table.on_truncated_time = std::bind_front(&Catalog::report_truncated_time, this);
   for (const JsonValue row : server_.select("DESCRIBE TABLE " + server_.qualify(name))) {
     const std::string_view type = row["type"].text();
     table.columns.emplace(row["name"].text(), Column{std::string(type), ColumnType(type, options)});

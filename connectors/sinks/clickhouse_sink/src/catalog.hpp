@@ -4,6 +4,7 @@
 #include <chrono>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -22,8 +23,10 @@ struct Table {
   std::map<std::string, Column, std::less<>> columns{};
   std::vector<std::string> key{};  // the sorting key, in cdc mode
   std::chrono::steady_clock::time_point read_at{};
+  std::function<void(const Table&, const std::string& column)> on_truncated_time{};
 
   // Throws RecordError for a number that the server would wrap, clamp or truncate. No server setting prevents that.
+  // Reports a time that is more precise than its column.
   void check_value(JsonValue member) const { (void)check_loss(member); }
   // The same, and returns Loss::kNull for a null that its column cannot hold.
   [[nodiscard]] Loss check_loss(JsonValue member) const;
@@ -32,7 +35,8 @@ struct Table {
 // Chooses each record's table, and caches the tables' definitions. One thread at a time.
 class Catalog {
  public:
-  Catalog(const Settings& settings, Server& server) : settings_(settings), server_(server), template_(settings.table_template()) {}
+  Catalog(const Settings& settings, const Context& context, Server& server)
+      : settings_(settings), context_(context), server_(server), template_(settings.table_template()) {}
 
   // Checks what does not depend on a record: the table, or the database if `table` is a template.
   void check_target();
@@ -47,13 +51,16 @@ class Catalog {
   [[nodiscard]] const Table& find(const std::string& name);
   [[nodiscard]] Table describe(const std::string& name);
   void read_key(Table& table);
+  void report_truncated_time(const Table& table, const std::string& column);
   [[noreturn]] void throw_unsuitable(const char* code, const std::string& text, const std::string& hint) const;
 
   const Settings& settings_;
+  const Context& context_;
   Server& server_;
   NameTemplate template_;
   std::string name_;
   std::map<std::string, Table> tables_;
+  std::set<std::string> reported_times_;     // tables
   std::map<std::string, Outcome> failures_;  // in this batch
   std::chrono::steady_clock::time_point batch_began_;
 };

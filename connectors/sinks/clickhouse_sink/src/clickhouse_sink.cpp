@@ -15,7 +15,7 @@ ClickhouseSink::ClickhouseSink(Config config, Context& context)
       on_cancel_(context.stop(), [this] { stop_.request_stop(); }),
       payload_(settings_.text_field, "payload_column"),
       server_(settings_, context, stop_.get_token()),
-      catalog_(settings_, server_),
+      catalog_(settings_, context, server_),
       writer_server_(settings_, context, stop_.get_token()),
       writer_(writer_server_, settings_.max_request_size),
       mirror_(settings_, context, writer_server_) {}

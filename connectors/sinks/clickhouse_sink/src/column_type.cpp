@@ -140,25 +140,36 @@ ColumnType::ColumnType(std::string_view text, Options options, std::size_t depth
   } else if (name == "Date" || name == "DateTime") {
     kind_ = Kind::kTime;
     highest_ = name == "Date" ? "65535" : "4294967295";
-  } else if (name == "DateTime64" && options.numbers_are_seconds) {
-    // The years 0 to 9999.
+    scale_ = name == "Date" ? -1 : 0;
+  } else if (name == "Date32") {
     kind_ = Kind::kTime;
-    lowest_ = "62167219200";
-    highest_ = "253402300799";
+    scale_ = -1;
+  } else if (name == "DateTime64" && !arguments.empty()) {
+    kind_ = Kind::kTime;
+    std::from_chars(arguments.front().data(), arguments.front().data() + arguments.front().size(), scale_);
+    if (options.numbers_are_seconds) {
+      // The years 0 to 9999.
+      lowest_ = "62167219200";
+      highest_ = "253402300799";
+    }
   } else if (family == "Decimal" && !arguments.empty() && !options.truncate_decimals) {
     kind_ = Kind::kDecimal;
     std::from_chars(arguments.back().data(), arguments.back().data() + arguments.back().size(), scale_);
   } else if (name == "Float32") {
     kind_ = Kind::kFloat32;
+  } else if (name == "Float64" || family == "Decimal") {
+    kind_ = Kind::kOtherNumber;
   }
+  truncate_times_ = options.truncate_times;
   if (name == "Variant" || name == "Dynamic") nullable_ = true;
 }
 
 Loss ColumnType::loss_of(JsonValue value) const {
   const JsonKind kind = value.kind();
   if (kind == JsonKind::kNull) return nullable_ ? Loss::kNone : Loss::kNull;
-  // Text in a time or an enum is not a number.
-  if (kind == JsonKind::kString && (kind_ == Kind::kTime || kind_ == Kind::kEnum)) return Loss::kNone;
+  if (kind_ == Kind::kTime && (kind == JsonKind::kNumber || kind == JsonKind::kString)) return loss_of_time(value);
+  // Text in an enum is not a number.
+  if (kind == JsonKind::kString && kind_ == Kind::kEnum) return Loss::kNone;
   if (kind == JsonKind::kNumber || kind == JsonKind::kString) return loss_of_text(value.text());
   if (kind_ == Kind::kTuple) return loss_of_tuple(value);
   Loss worst = Loss::kNone;
@@ -168,6 +179,23 @@ Loss ColumnType::loss_of(JsonValue value) const {
     for (const JsonValue item : value) worst = std::max({worst, elements_[0].loss_of_text(item.key()), elements_[1].loss_of(item)});
   }
   return worst;
+}
+
+Loss ColumnType::loss_of_time(JsonValue value) const {
+  std::string_view text = value.text();
+  if (value.kind() == JsonKind::kNumber && loss_of_text(text) != Loss::kNone) return Loss::kTimeRange;
+  if (truncate_times_) return Loss::kNone;
+  bool cut = false;
+  if (const std::size_t colon = text.find(':'); colon != std::string_view::npos) {
+    text.remove_prefix(colon - std::min<std::size_t>(colon, 2));
+    const std::string_view clock = take_all(text, "0123456789:.");
+    const std::string_view seconds = clock.substr(clock.rfind(':') + 1);
+    cut = scale_ < 0 ? clock.find_first_not_of("0:.") != std::string_view::npos : decimal_places(seconds) > scale_;
+  } else if (value.kind() == JsonKind::kNumber || std::ranges::count(text, '.') == 1) {
+    (void)take_all(text, "+-");
+    cut = decimal_places(text) > std::max(scale_, 0);
+  }
+  return cut ? Loss::kTimeDigits : Loss::kNone;
 }
 
 Loss ColumnType::loss_of_tuple(JsonValue value) const {
@@ -185,6 +213,7 @@ Loss ColumnType::loss_of_tuple(JsonValue value) const {
 Loss ColumnType::loss_of_text(std::string_view text) const {
   if (kind_ == Kind::kOther) return Loss::kNone;
   const std::string_view limit = take_all(text, "+-").ends_with('-') ? lowest_ : highest_;
+  if (text.empty() && kind_ != Kind::kEnum && kind_ != Kind::kTime) return Loss::kEmptyNumber;
   if (kind_ == Kind::kDecimal) return decimal_places(text) > scale_ ? Loss::kDecimalDigits : Loss::kNone;
   if (kind_ == Kind::kFloat32) return overflows_float32(text) ? Loss::kRange : Loss::kNone;
   if (highest_.empty()) return Loss::kNone;

@@ -20,7 +20,11 @@ namespace sluice::clickhouse_sink {
 class Mirror {
  public:
   Mirror(const Settings& settings, const Context& context, Server& server)
-      : settings_(settings), context_(context), server_(server), catalog_(settings, server), checkpoints_(settings, context, server) {}
+      : settings_(settings),
+        context_(context),
+        server_(server),
+        catalog_(settings, context, server),
+        checkpoints_(settings, context, server) {}
 
   // `ordered`: a retried record holds back the later records of its partition.
   void write(std::span<const QueuedBatch> batches, bool ordered);

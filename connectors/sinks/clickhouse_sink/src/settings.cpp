@@ -18,6 +18,7 @@ void Settings::bind(Binding<Settings>& b) {
              "Drop fields that have no column, instead of dead-lettering the record.");
   b.optional("truncate_decimals", &Settings::truncate_decimals, false,
              "Drop the digits beyond a decimal column's scale, instead of dead-lettering the record.");
+  b.optional("truncate_times", &Settings::truncate_times, false, "Accept times that are more precise than their column without a warning.");
   b.optional("insert_rows", &Settings::insert_rows, 5000, {1, 1'000'000},
              "Insert at once when this many rows are waiting. Keep it at most half of `batching.max_unacked_records`.");
   b.optional("insert_interval", &Settings::insert_interval, std::chrono::seconds(1), {Duration{0}, std::chrono::minutes(1)},

@@ -37,6 +37,7 @@ struct Settings : BulkSettings {
   std::string id_column{};
   bool ignore_unknown_fields = false;
   bool truncate_decimals = false;
+  bool truncate_times = false;
   std::uint32_t insert_rows = 0;
   Duration insert_interval{};
   std::map<std::string, std::string> settings{};
