@@ -43,6 +43,18 @@ TEST_F(Elasticsearch, ItemErrorsInsideA200RejectOnlyTheirRecords) {
   EXPECT_EQ(server_.seen().size(), 3U);
 }
 
+TEST(SearchIndexTemplate, CannotNameTheCheckpointIndex) {
+  const testing::LoopbackServer server(
+      [](const HttpSeen&) { return HttpReply{.body = R"({"version":{"number":"8.0.0"},"items":[{"index":{"status":201}}]})"}; });
+  testing::SinkOf<ElasticsearchSink> sink;
+  ASSERT_FALSE(sink->open(R"({"index": "{field.to}", "url": )" + json_string(server.url()) + "}"));
+  sink->assign({testing::TestPartition{}});
+  const testing::WriteReport report = sink->write({}, Texts{R"({"to":"Sluice_Checkpoints"})", R"({"to":"docs"})"});
+  ASSERT_EQ(report.failed.size(), 1U);
+  EXPECT_THAT(report.failed[0].outcome.text, HasSubstr("is the checkpoint_index"));
+  EXPECT_THAT(server.seen().back().body, ::testing::AllOf(HasSubstr("docs"), ::testing::Not(HasSubstr("sluice_checkpoints"))));
+}
+
 TEST_F(Elasticsearch, ARetryAfterALostResponseAddsNoDocument) {
   open(R"("index": "docs")");
   server_.lose_response();

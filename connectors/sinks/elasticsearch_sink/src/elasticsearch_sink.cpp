@@ -49,6 +49,10 @@ std::string source_table_of(const Record& record, cdc::TopicTracker& tracker) {
   }
 }
 
+void refuse_checkpoint_index(const Settings& settings, const std::string& index) {
+  if (index == settings.checkpoint_index) throw RecordError("record.invalid_name", index + " is the checkpoint_index");
+}
+
 // Throws if the index already belongs to another table or topic.
 void claim_index(std::map<std::string, std::string>& owners, const std::string& index, const std::string& claimant) {
   if (const std::string& owner = owners.try_emplace(index, claimant).first->second; owner != claimant) {
@@ -167,6 +171,7 @@ void ElasticsearchSink::select_index(const Batch& batch, const Record& record) {
   render_index(index_template_, batch, record, index_);
   if (!is_index_name(index_))
     throw RecordError("record.invalid_name", "invalid index name: " + index_.substr(0, 255), {.hint = kIndexNameRule});
+  if (!index_template_.is_constant()) refuse_checkpoint_index(settings_, index_);
 }
 
 void ElasticsearchSink::begin_item(std::string_view action, std::string& out) const {
@@ -204,7 +209,7 @@ void ElasticsearchSink::encode_change(const Batch& batch, const Record& record, 
   const ChangeEvent* event = changes_.read(record);
   if (!tracker.admit(record, event) || event == nullptr) return;
   select_index(batch, record);
-  if (index_ == settings_.checkpoint_index) throw RecordError("record.invalid_name", index_ + " is the checkpoint_index");
+  refuse_checkpoint_index(settings_, index_);
   claim_index(table_of_index_, index_, std::string("table ").append(event->schema).append(".").append(event->table));
   if (event->operation == ChangeOperation::kTruncate) return truncate(batch, record, tracker.table_of(record, event), tracker);
   if (event->match_whole_row)
