@@ -21,10 +21,10 @@ std::time_t renewal_time(const Credentials& credentials, std::time_t now) {
 
 }  // namespace
 
-CredentialProvider::CredentialProvider(Settings settings, HttpOptions http, std::stop_token stop, Ambient ambient)
+CredentialProvider::CredentialProvider(Settings settings, HttpOptions http, std::stop_token stop, Ambient ambient, TlsFiles files)
     : settings_(std::move(settings)),
       ambient_(std::move(ambient)),
-      services_(settings_, ambient_.environment, std::move(http), std::move(stop)) {}
+      services_(settings_, ambient_.environment, std::move(http), std::move(stop), files) {}
 
 Credentials CredentialProvider::get() {
   const std::scoped_lock lock(mutex_);

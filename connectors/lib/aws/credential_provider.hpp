@@ -20,7 +20,7 @@ struct Ambient {
 class CredentialProvider {
  public:
   // Does no I/O. `http` has the timeouts, TLS files and proxy for STS. `stop` cancels a request.
-  CredentialProvider(Settings settings, HttpOptions http, std::stop_token stop, Ambient ambient = {});
+  CredentialProvider(Settings settings, HttpOptions http, std::stop_token stop, Ambient ambient = {}, TlsFiles files = TlsFiles::kForSts);
 
   // Call it for each request; it blocks only to renew. Renewal starts 15 minutes before the expiry, or halfway there if that is later.
   // If it fails, the old credentials are used until they expire. Throws CredentialError or CancelledError.

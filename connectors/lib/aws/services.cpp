@@ -13,8 +13,20 @@
 
 namespace sluice::aws {
 
-CredentialServices::CredentialServices(const Settings& settings, const Environment& environment, HttpOptions http, std::stop_token stop)
-    : settings_(settings), environment_(environment), http_(std::move(http)), stop_(std::move(stop)) {
+HttpOptions sts_options(HttpOptions http, TlsFiles files, std::string_view origin) {
+  std::string host(origin.substr(0, origin.find(':', origin.find(':') + 1)));
+  std::ranges::transform(host, host.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; });
+  if (files == TlsFiles::kForOtherServer &&
+      (host.ends_with(".amazonaws.com") || host.ends_with(".amazonaws.com.cn") || host.ends_with(".api.aws"))) {
+    http.ca_file = http.cert_file = http.key_file = "";
+    http.key_password = {};
+  }
+  return http;
+}
+
+CredentialServices::CredentialServices(const Settings& settings, const Environment& environment, HttpOptions http, std::stop_token stop,
+                                       TlsFiles files)
+    : settings_(settings), environment_(environment), http_(std::move(http)), stop_(std::move(stop)), files_(files) {
   http_.max_body = kMiB;
   local_http_.connect_timeout = std::min(http_.connect_timeout, Duration{2'000});
   local_http_.total_timeout = std::min(http_.total_timeout, Duration{10'000});
@@ -64,7 +76,8 @@ Credentials CredentialServices::call_sts(Fields form, const Credentials* caller)
                   .headers = request.headers,
                   .body = body};
   const std::string_view token = caller != nullptr ? caller->session_token.reveal() : std::string_view(form["WebIdentityToken"]);
-  return parse_sts_credentials(perform(call, http_, {token, settings_.external_id.reveal()}), call.service);
+  return parse_sts_credentials(perform(call, sts_options(http_, files_, url.origin), {token, settings_.external_id.reveal()}),
+                               call.service);
 }
 
 Credentials CredentialServices::assume_role(const Credentials& caller) const {

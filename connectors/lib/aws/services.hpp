@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <initializer_list>
 #include <stop_token>
 #include <string>
@@ -12,11 +13,17 @@
 
 namespace sluice::aws {
 
+// Whether the TLS files were set for STS, or for another server such as a private S3.
+enum class TlsFiles : std::uint8_t { kForSts, kForOtherServer };
+
+// The files of another server apply to a private STS, but not to one of AWS.
+[[nodiscard]] HttpOptions sts_options(HttpOptions http, TlsFiles files, std::string_view origin);
+
 // Requests temporary credentials. Each function makes one attempt and throws CredentialError or CancelledError.
 class CredentialServices {
  public:
   // `settings` and `environment` must outlive this object. `http` applies to STS; the local services never use a proxy.
-  CredentialServices(const Settings& settings, const Environment& environment, HttpOptions http, std::stop_token stop);
+  CredentialServices(const Settings& settings, const Environment& environment, HttpOptions http, std::stop_token stop, TlsFiles files);
 
   [[nodiscard]] Credentials assume_role(const Credentials& caller) const;
   [[nodiscard]] Credentials web_identity(const std::string& role_arn, const std::string& token_file) const;
@@ -43,6 +50,7 @@ class CredentialServices {
   HttpOptions http_;
   HttpOptions local_http_;
   std::stop_token stop_;
+  TlsFiles files_;
 };
 
 }  // namespace sluice::aws

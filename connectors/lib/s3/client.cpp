@@ -43,7 +43,7 @@ Client::Client(const ClientSettings& settings, Context& context)
     : settings_(settings),
       context_(context),
       address_(settings.address()),
-      credentials_(settings.aws, settings.http_options(), context.stop()),
+      credentials_(settings.aws, settings.http_options(), context.stop(), {}, aws::TlsFiles::kForOtherServer),
       http_(client_options(settings), context.stop()) {}
 
 aws::Credentials Client::credentials() {

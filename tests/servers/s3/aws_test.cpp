@@ -83,6 +83,18 @@ struct AwsProvider : ::testing::Test {
   std::optional<CredentialProvider> made;
 };
 
+// Sends nothing.
+TEST(AwsSts, UsesTheCaOfAnotherServerOnlyIfItIsPrivate) {
+  const HttpOptions http{.ca_file = "private.pem"};
+  for (const char* origin : {"https://sts.eu-west-1.amazonaws.com", "https://vpce-1.sts.cn-north-1.vpce.Amazonaws.com.cn:443"}) {
+    EXPECT_EQ(sts_options(http, TlsFiles::kForOtherServer, origin).ca_file, "");
+    EXPECT_EQ(sts_options(http, TlsFiles::kForSts, origin).ca_file, "private.pem");
+  }
+  for (const char* origin : {"https://minio.example:9000", "https://sts.amazonaws.com.example", "https://[::1]:9000"}) {
+    EXPECT_EQ(sts_options(http, TlsFiles::kForOtherServer, origin).ca_file, "private.pem");
+  }
+}
+
 TEST_F(AwsProvider, NeverFallsBackToTheInstance) {
   EXPECT_THAT([&] { (void)provider().get(); }, ThrowsMessage<CredentialError>(HasSubstr(".aws/credentials")));
   EXPECT_TRUE(server.seen().empty());
