@@ -197,6 +197,10 @@ TEST_F(DiscoveryOffline, ReadsMultipartUploadsThatEndWhileItIsStoppedAndOldObjec
   restart();
   EXPECT_EQ(scan().size(), 30U);
   EXPECT_THAT(conditions(), ::testing::StartsWith("s3.unverified"));
+  restart();
+  EXPECT_THAT(conditions(), ::testing::StartsWith("s3.unverified"));
+  restart(R"(,"acknowledge_gaps_before":"2030-01-01T00:00:00Z")");
+  EXPECT_EQ(conditions(), "");
 }
 
 TEST_F(DiscoveryOffline, ReportsMoreLateObjectsThanItCanIdentify) {
@@ -248,6 +252,28 @@ TEST_F(DiscoveryOffline, AscendingReportsALateKeyEvenAsOldOnesExpire) {
   restart();
   EXPECT_THAT(scan(), IsEmpty());
   EXPECT_THAT(conditions(), HasSubstr("probably late"));
+}
+
+TEST_F(DiscoveryOffline, AscendingReportsALateKeyAsRecentOnesAreDeleted) {
+  discovery = "ascending";
+  // The first case needs the digest, and the second the time.
+  for (const auto& [deleted, time] : {std::pair("b000000", kNoon - 1), std::pair("b", kNoon + 1)}) {
+    state.reset();
+    bucket.remove("");
+    fill("a", 2);
+    fill("b", 3);
+    bucket.put("m");
+    restart();
+    ASSERT_EQ(scan().size(), 6U);
+    bucket.remove("a");
+    EXPECT_THAT(scan(), IsEmpty());
+    EXPECT_EQ(conditions(), "");
+    bucket.remove(deleted);
+    bucket.put("late", time);
+    restart();
+    EXPECT_THAT(scan(), IsEmpty());
+    EXPECT_THAT(conditions(), HasSubstr("s3.gap")) << deleted;
+  }
 }
 
 struct AnyDiscoveryOffline : DiscoveryOffline, ::testing::WithParamInterface<const char*> {

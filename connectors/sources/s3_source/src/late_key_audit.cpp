@@ -19,8 +19,9 @@ bool LateKeyAudit::step(Client& client, const SourceSettings& settings) {
   for (const ObjectInfo& object : page.objects) {
     if (object.key > last_key_) return true;
     if (!settings.selects(object) || skipped_.contains(object.key)) continue;
-    found_.add(object.modified_us);
-    renewed_.add(object.modified_us);
+    found_.add(object.key, object.modified_us);
+    renewed_.add(object.key, object.modified_us);
+    if (object.modified_us > expected_.newest_us) ++newer_;
     if (object.modified_us > newest_.modified_us) newest_ = object;
     if (newest_.modified_us - object.modified_us > suspect_lead_us_) {
       suspect_lead_us_ = newest_.modified_us - object.modified_us;
@@ -33,7 +34,9 @@ bool LateKeyAudit::step(Client& client, const SourceSettings& settings) {
 
 std::string LateKeyAudit::finish(SourceState& state) const {
   state.counts = renewed_;
-  const std::int64_t late = std::max(found_.total - expected_.total, found_.recent - expected_.recent);
+  const bool exchanged = (found_.total == expected_.total && found_.total_digest != expected_.total_digest) ||
+                         (found_.recent == expected_.recent && found_.recent_digest != expected_.recent_digest);
+  const auto late = std::max<std::int64_t>({found_.total - expected_.total, found_.recent - expected_.recent, newer_, exchanged ? 1 : 0});
   if (!expected_.known || late <= 0) return "";
   return fmt::format("at least {} object(s) were added or replaced before the key {} after it was read{}", late, last_key_,
                      suspect_.empty() ? "" : ", probably " + suspect_);

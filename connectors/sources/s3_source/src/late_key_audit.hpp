@@ -10,6 +10,7 @@
 namespace sluice::s3 {
 
 // One count of the keys up to the cursor of `ascending` discovery. More keys than were read mean that some arrived late.
+// So do as many keys with another digest, and an object that is newer than all that were read.
 // Recent objects are also counted apart, so that the expiry of old ones does not hide them. Reading goes on between the pages.
 class LateKeyAudit {
  public:
@@ -18,7 +19,7 @@ class LateKeyAudit {
   // Lists one page. Returns true after the last.
   [[nodiscard]] bool step(Client& client, const SourceSettings& settings);
   // Call it for each object that is read meanwhile.
-  void note_read(const ObjectInfo& object) { renewed_.add(object.modified_us); }
+  void note_read(const ObjectInfo& object) { renewed_.add(object.key, object.modified_us); }
   // Stores the new counts, and returns the description of the late keys, or "".
   [[nodiscard]] std::string finish(SourceState& state) const;
 
@@ -28,6 +29,7 @@ class LateKeyAudit {
   KeyCounts expected_;
   KeyCounts found_;
   KeyCounts renewed_;
+  std::int64_t newer_ = 0;  // objects that are newer than all that were read
   std::string token_;
   ObjectInfo newest_;
   std::int64_t suspect_lead_us_ = 0;

@@ -52,8 +52,9 @@ void S3Source::open(std::optional<std::string_view> state) {
     state_.skip_until_us = context_.wall_us();
     state_changed_ = true;
   }
-  if (state_.gaps.count > 0 && state_.gaps.found_us < rfc3339_to_us(settings_.acknowledge_gaps_before).value_or(0)) {
-    state_.gaps = {};
+  for (Gaps* const gaps : {&state_.gaps, &state_.unverified}) {
+    if (gaps->count == 0 || gaps->found_us >= rfc3339_to_us(settings_.acknowledge_gaps_before).value_or(0)) continue;
+    *gaps = {};
     state_changed_ = true;
   }
   show_gaps();
@@ -102,8 +103,10 @@ void S3Source::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
   }
   // The listing could not show some gaps again.
   Gaps gaps = std::move(state_.gaps);
+  Gaps unverified = std::move(state_.unverified);
   state_ = SourceState::decode(stored_state_);
-  state_changed_ = gaps.count != state_.gaps.count;
+  state_changed_ = gaps.count != state_.gaps.count || unverified.count != state_.unverified.count;
+  state_.unverified = std::move(unverified);
   state_.gaps = std::move(gaps);
   ledger_.roll_back();
   audit_.reset();
@@ -254,9 +257,8 @@ void S3Source::rebuild_ledger() {
       report_gap(text);
     } else {
       context_.log(LogLevel::kWarn, text);
-      context_.set_condition({.code = "s3.unverified",
-                              .text = text,
-                              .hint = "this is expected if a lifecycle rule deleted old objects; to read an object, upload it again"});
+      state_.unverified = {.count = state_.unverified.count + 1, .found_us = context_.wall_us(), .text = text};
+      show_gaps();
     }
   }
   state_changed_ = true;
@@ -352,7 +354,7 @@ void S3Source::finish_object() {
   } else {
     state_.after = std::max(state_.after, object.key);
     state_.skipped.erase(object.key);
-    state_.counts.add(object.modified_us);
+    state_.counts.add(object.key, object.modified_us);
     if (audit_) audit_->note_read(object);
   }
   state_.partial.erase(id);
@@ -375,6 +377,13 @@ void S3Source::report_gap(const std::string& text) {
 }
 
 void S3Source::show_gaps() {
+  if (state_.unverified.count > 0) {
+    context_.set_condition({.code = "s3.unverified",
+                            .text = state_.unverified.text,
+                            .hint = fmt::format("this is expected if a lifecycle rule deleted old objects; to read an object, upload it "
+                                                "again; then add acknowledge_gaps_before = \"{}\" to [plugin_config]",
+                                                us_to_rfc3339(state_.unverified.found_us + 1))});
+  }
   const Gaps& gaps = state_.gaps;
   if (gaps.count == 0) return;
   const std::string earlier = gaps.count > 1 ? fmt::format("; the log has {} earlier gap(s)", gaps.count - 1) : "";

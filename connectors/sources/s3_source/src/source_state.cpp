@@ -8,6 +8,8 @@
 #include <sluice/json_document.hpp>
 #include <sluice/outcome.hpp>
 
+#include "connectors/lib/aws/signature.hpp"
+
 namespace sluice::s3 {
 namespace {
 
@@ -45,33 +47,42 @@ std::string json_text(std::string_view text) {
   return out;
 }
 
+void encode_gaps(std::string_view name, const Gaps& gaps, std::string& out) {
+  if (gaps.count == 0) return;
+  out += fmt::format(R"(,"{}":{{"count":{},"found":{},"text":{}}})", name, gaps.count, gaps.found_us, json_text(gaps.text));
+}
+
+Gaps decode_gaps(JsonValue gaps) {
+  return {optional_number(gaps["count"]), optional_number(gaps["found"]), std::string(gaps["text"].text())};
+}
+
 void encode_discovery(const SourceState& state, std::string& out) {
   if (!state.partial.empty()) out += R"(,"partial_key":)" + json_text(state.partial_key);
   for (const std::string& key : state.skipped) out += (key == *state.skipped.begin() ? R"(,"skipped":[)" : ",") + json_text(key);
   if (!state.skipped.empty()) out += ']';
   if (const KeyCounts& counts = state.counts; counts.known) {
-    out += fmt::format(R"(,"counts":{{"since":{},"newest":{},"total":{},"recent":{}}})", counts.since_us, counts.newest_us, counts.total,
-                       counts.recent);
+    out += fmt::format(R"(,"counts":{{"since":{},"newest":{},"total":{},"recent":{},"total_digest":{},"recent_digest":{}}})",
+                       counts.since_us, counts.newest_us, counts.total, counts.recent, counts.total_digest, counts.recent_digest);
   }
   if (const LedgerSummary& ledger = state.ledger; !ledger.cursor_key.empty()) {
     out += fmt::format(R"(,"ledger":{{"time":{},"key":{},"split":{},"older":{},"recent":{},"pending":{}}})", ledger.cursor_us,
                        json_text(ledger.cursor_key), ledger.split_us, ledger.older.count, ledger.recent.count, ledger.pending.size());
   }
   if (state.skip_until_us != 0) out += fmt::format(R"(,"skip_until":{})", state.skip_until_us);
-  if (const Gaps& gaps = state.gaps; gaps.count > 0) {
-    out += fmt::format(R"(,"gaps":{{"count":{},"found":{},"text":{}}})", gaps.count, gaps.found_us, json_text(gaps.text));
-  }
+  encode_gaps("gaps", state.gaps, out);
+  encode_gaps("unverified", state.unverified, out);
 }
 
 void decode_discovery(JsonValue header, std::string_view& bytes, SourceState& state) {
   state.partial_key = header["partial_key"].text();
   for (const JsonValue key : header["skipped"]) state.skipped.emplace(key.text());
   const JsonValue counts = header["counts"];
-  state.counts = {counts.exists(), optional_number(counts["since"]), optional_number(counts["newest"]), optional_number(counts["total"]),
-                  optional_number(counts["recent"])};
+  state.counts = {counts["total_digest"].exists(),         optional_number(counts["since"]),  optional_number(counts["newest"]),
+                  optional_number(counts["total"]),        optional_number(counts["recent"]), optional_number(counts["total_digest"]),
+                  optional_number(counts["recent_digest"])};
   state.skip_until_us = optional_number(header["skip_until"]);
-  const JsonValue gaps = header["gaps"];
-  state.gaps = {optional_number(gaps["count"]), optional_number(gaps["found"]), std::string(gaps["text"].text())};
+  state.gaps = decode_gaps(header["gaps"]);
+  state.unverified = decode_gaps(header["unverified"]);
   const JsonValue stored = header["ledger"];
   if (!stored.exists()) return;
   LedgerSummary& ledger = state.ledger;
@@ -85,6 +96,16 @@ void decode_discovery(JsonValue header, std::string_view& bytes, SourceState& st
 }
 
 }  // namespace
+
+void KeyCounts::add(std::string_view key, std::int64_t modified_us) {
+  const std::int64_t hash = std::stoll(aws::sha256_hex(key).substr(0, 13), nullptr, 16);
+  ++total;
+  total_digest ^= hash;
+  newest_us = std::max(newest_us, modified_us);
+  if (modified_us < since_us) return;
+  ++recent;
+  recent_digest ^= hash;
+}
 
 std::string SourceState::encode() const {
   std::string out = fmt::format(R"({{"done":{},"location":)", done.size());

@@ -49,13 +49,11 @@ struct KeyCounts {
   std::int64_t since_us = 0;
   std::int64_t newest_us = 0;
   std::int64_t total = 0;
-  std::int64_t recent = 0;  // modified at since_us or later
+  std::int64_t recent = 0;        // modified at since_us or later
+  std::int64_t total_digest = 0;  // of the keys, in any order
+  std::int64_t recent_digest = 0;
 
-  void add(std::int64_t modified_us) {
-    ++total;
-    recent += modified_us >= since_us ? 1 : 0;
-    newest_us = std::max(newest_us, modified_us);
-  }
+  void add(std::string_view key, std::int64_t modified_us);
 };
 
 // Unread data that the operator has not acknowledged.
@@ -77,6 +75,7 @@ struct SourceState {
   LedgerSummary ledger{};
   std::int64_t skip_until_us = 0;  // start_from = "latest": until the first scan ends, older objects count as read
   Gaps gaps{};
+  Gaps unverified{};  // periods in which a late object cannot be ruled out
 
   [[nodiscard]] std::string encode() const;
   // Throws FatalError.
