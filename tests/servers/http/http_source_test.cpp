@@ -128,6 +128,20 @@ TEST_F(HttpSourceTest, FollowsTokensAcrossEmptyPagesAndStopsAtACycle) {
   EXPECT_EQ(after(1s).size(), 2U);
 }
 
+TEST_F(HttpSourceTest, ScrollsWithOneTokenUntilTheRecordsEndOrRepeat) {
+  for (const std::string last : {"", "4"}) {
+    std::size_t skip = 0;
+    for (const std::string& items : Texts{"1", "1", "2", "3", "4", last}) {
+      api_.once({.body = R"({"a":{"items":[)" + items + R"(]},"@x.next":"scroll"})"}, skip++);
+    }
+    source_.reset();
+    ASSERT_EQ(open(kTokenPaging), "");
+    EXPECT_THAT(after(0s), ElementsAre("1", "2", "3", "4"));
+    EXPECT_EQ(error_, "");
+    EXPECT_THAT(source_->host().conditions(), IsEmpty());
+  }
+}
+
 TEST_F(HttpSourceTest, SlowsDownOnEndlessEmptyPages) {
   for (std::size_t i = 0; i < 50; ++i) api_.once({.body = R"({"@x.next":)" + std::to_string(i) + "}"}, i);
   ASSERT_EQ(open(std::string(kTokenPaging) + R"(, "records_optional": true)"), "");

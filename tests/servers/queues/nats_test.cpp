@@ -91,6 +91,16 @@ TEST(NatsSource, ReportsRemovedUnreadMessagesUntilTheyAreAcknowledged) {
   EXPECT_TRUE(source.run(acknowledged).starts_with("messages 25 to 25 "));
 }
 
+TEST(NatsSource, ReportsTheDeletionOfTheNewestUnreadMessageWhileIdle) {
+  TestStream stream;
+  stream.fill();
+  Restarted<NatsSource> source;
+  EXPECT_EQ(source.run(stream.source_config()), "");
+  stream.call(stream.name, "unread");
+  stream.call("$JS.API.STREAM.MSG.DELETE." + stream.name, R"({"seq":13})");
+  EXPECT_TRUE(source.run(stream.source_config()).starts_with("messages 13 to 13 "));
+}
+
 TEST(NatsSource, ReportsAReplacedStream) {
   TestStream stream;
   stream.call(stream.name, "old");

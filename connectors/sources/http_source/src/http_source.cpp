@@ -73,7 +73,8 @@ bool HttpSource::fetch() {
 void HttpSource::check_repeated_page() {
   // With tokens, equal pages are valid while the token changes, and `tail` requests its last page again.
   const PagingSettings& paging = settings_.paging;
-  const bool must_differ = paging.is_numbered() || (!paging.tail && page_after(settings_, position_, page_) == position_.page);
+  const bool must_differ =
+      paging.is_numbered() || (!paging.tail && position_.emitted == 0 && page_after(settings_, position_, page_) == position_.page);
   if (!must_differ || page_.size() == 0 || digest_of(0, page_.size()) != previous_page_digest_) {
     return context_.clear_condition("http.check_paging", "paging.parameter");
   }
@@ -179,7 +180,11 @@ void HttpSource::advance() {
   pass_cursors_.append(page_.cursors());
   if (!page_.cursor().empty()) position_.last_cursor = page_.cursor();
   if (page_.size() > 0 || !settings_.paging.is_numbered()) last_value_ = overlap_from(page_.cursor_start());
-  if (page_.size() > 0 && !settings_.paging.parameter.empty()) previous_page_digest_ = digest_of(0, page_.size());
+  if (page_.size() > 0 && !settings_.paging.parameter.empty()) {
+    const bool is_new = std::exchange(previous_page_digest_, position_.digest) != position_.digest;
+    // A scroll API returns the next records for the same token.
+    if (is_new && !settings_.paging.tail && !next_page_.empty() && next_page_ == position_.page) return;
+  }
   if (next_page_.empty() || was_visited({.page = next_page_, .cursor = position_.cursor})) return finish_pass();
   if (settings_.paging.is_numbered() && restart_at_cursor()) return;
   position_.page = next_page_;

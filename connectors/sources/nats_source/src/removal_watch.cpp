@@ -53,7 +53,7 @@ std::string RemovalWatch::pulled(const StreamState& state, std::span<const std::
   const bool detectable = !filtered_ || state.keeps_acknowledged;
   const bool idle = sequences.empty() && nothing_in_flight;
   if (idle && filtered_ && state.first <= position_ + 1) position_ = std::max(position_, known_last_);
-  known_last_ = state.last;
+  const std::uint64_t last_before_pull = std::exchange(known_last_, state.last);
   std::string loss;
   for (const std::uint64_t sequence : sequences) {
     const bool removed = state.first > position_ + 1 || (!filtered_ && state.has_holes && state.keeps_acknowledged);
@@ -63,6 +63,9 @@ std::string RemovalWatch::pulled(const StreamState& state, std::span<const std::
   if (idle && state.first > position_ + 1) {
     if (detectable) loss = describe(position_ + 1, state.first - 1);
     position_ = state.first - 1;
+  } else if (idle && !filtered_ && state.has_holes && state.keeps_acknowledged && last_before_pull > position_) {
+    loss = describe(position_ + 1, last_before_pull);
+    position_ = last_before_pull;
   }
   return loss;
 }
