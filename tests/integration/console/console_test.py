@@ -304,7 +304,9 @@ class Standalone(BrowserTest):
             for offered in plugin["connectors"]:
                 page.go(f"new/{plugin['id']}/{offered['id']}")
                 page.find("form")
-                self.assertCountEqual(page.texts(".required:not(details *) > :first-child"), (offered["config_schema"] or {}).get("required", []))
+                schema = offered["config_schema"] or {}
+                renamed = [key for key, rules in schema.get("properties", {}).items() if rules.get("x-sluice-required")]
+                self.assertCountEqual(page.texts(".required:not(details *) > :first-child"), schema.get("required", []) + renamed)
         page.go("new/null_sink")
         page.click("filter")
         page.click("mask")
