@@ -3,7 +3,7 @@
 
 #include <sluice/testing/conformance.hpp>
 
-#include "kafka_source.hpp"
+#include "connectors/sources/kafka_source/src/kafka_source.hpp"
 #include "tests/servers/kafka/test_topic.hpp"
 
 namespace sluice::kafka {
