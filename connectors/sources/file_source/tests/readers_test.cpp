@@ -48,11 +48,15 @@ TEST(Readers, IndentedJsonIsDetectedInEveryLayout) {
   const std::string first = "{\n  \"id\": 12345678901234567890.10,\n  \"s\": \"a ]}\\\" \\\\\"\n}";
   const std::string second = "{\r\n\t\"id\" : [ 1e400, {} ]\r\n}";
   const std::string array = "[\n" + first + ",\n" + second + "\n]";
-  for (const std::string& content :
-       Texts{array, "\uFEFF\n " + array + "\n\n", as_utf16(array, false), as_utf16(array, true), first + second,
-             first + "\n" + second + "\n", "[" + wanted[0] + ",\n" + wanted[1] + "]", "[" + first + "]\n[]\n[" + second + ",]"}) {
-    expect_read(content, {}, wanted);
-  }
+  const Texts contents{array,
+                       "\uFEFF\n " + array + "\n\n",
+                       as_utf16(array, false),
+                       as_utf16(array, true),
+                       first + second,
+                       first + "\n" + second + "\n",
+                       "[" + wanted[0] + ",\n" + wanted[1] + "]",
+                       "[" + first + "]\n[]\n[" + second + ",]"};
+  for (const std::string& content : contents) expect_read(content, {}, wanted);
 }
 
 TEST(Readers, JsonValuesReadsWhatIsOnOneLine) {
