@@ -119,8 +119,8 @@ TEST(Syslog, RandomHeadersKeepTheirParts) {
     const std::string app = pick({"app", "systemd-logind", "/usr/sbin/cron", "%ASA-4-1"});
     const std::string process = pick({"", "7"});
     const std::string message = pick({"", "x", "a: b", "b[1]: c", R"({"a": 1})", "2025 UTC", " padded "});
-    const std::string line =
-        pick({"", "<0>", "<191>"}) + time + " " + (host.empty() ? "" : host + " ") + app + (process.empty() ? "" : "[7]") + ": " + message;
+    const std::string line = fmt::format("{}{} {}{}{}: {}", pick({"", "<0>", "<191>"}), time, host.empty() ? "" : host + " ", app,
+                                         process.empty() ? "" : "[7]", message);
     ASSERT_EQ(syslog_parts(line), fmt::format("{}|{}|{}|{}|{}", time, host, app, process, message)) << line;
     ASSERT_TRUE(TimeFormat("syslog").read(time)) << time;
   }

@@ -5,17 +5,19 @@
 namespace sluice::transform::test {
 namespace {
 
-const std::string kToasted = "`__debezium_unavailable_value`";
+std::string toasted() {
+  return "`__debezium_unavailable_value`";
+}
 
 std::vector<std::string> placeholder_forms() {
   std::string numbers;
-  for (const char c : kToasted.substr(1, kToasted.size() - 2)) numbers += (numbers.empty() ? "[" : ",") + std::to_string(c);
-  return {kToasted,
+  for (const char c : toasted().substr(1, toasted().size() - 2)) numbers += (numbers.empty() ? "[" : ",") + std::to_string(c);
+  return {toasted(),
           "`X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==`",
           "`5f5f646562657a69756d5f756e617661696c61626c655f76616c7565`",
-          "[" + kToasted + "]",
+          "[" + toasted() + "]",
           "[`b68a35a7-17ad-35b3-af2a-ae46edb4545a`]",
-          "{" + kToasted + ":" + kToasted + "}",
+          "{" + toasted() + ":" + toasted() + "}",
           R"(`{\`__debezium_unavailable_value\`:\`__debezium_unavailable_value\`}`)",
           numbers + "]"};
 }
@@ -44,25 +46,25 @@ TEST(UnchangedColumns, EveryFormSurvivesEveryValueStep) {
 
 TEST(UnchangedColumns, SimilarValuesAreOrdinary) {
   check("{`type`:`mask`,`fields`:`t`}",
-        {{"{`t`:[95,95]}", "{`t`:`***`}"}, {"{`t`:[" + kToasted + ",`x`]}", "{`t`:`***`}"}, {"{`t`:[]}", "{`t`:`***`}"}});
+        {{"{`t`:[95,95]}", "{`t`:`***`}"}, {"{`t`:[" + toasted() + ",`x`]}", "{`t`:`***`}"}, {"{`t`:[]}", "{`t`:`***`}"}});
 }
 
 TEST(UnchangedColumns, TheListFollowsTheColumns) {
-  const std::string event = update_of("`t`:" + kToasted, "`t`");
-  const std::string renamed = update_of("`n`:" + kToasted, "`n`");
-  const std::string copied = update_of("`t`:" + kToasted + ",`n`:" + kToasted, "`t`,`n`");
+  const std::string event = update_of("`t`:" + toasted(), "`t`");
+  const std::string renamed = update_of("`n`:" + toasted(), "`n`");
+  const std::string copied = update_of("`t`:" + toasted() + ",`n`:" + toasted(), "`t`,`n`");
   check("{`type`:`rename_fields`,`fields`:{`after.t`:`after.n`}}", {{event, renamed}});
   check(jq("{op, after: {id: .after.id, n: .after.t}}"), {{event, renamed}});
   check("{`type`:`add_fields`,`copy`:{`after.n`:`after.t.x`}}", {{event, copied}});
   check("{`type`:`add_fields`,`templates`:{`after.n`:`<{after.t}>`}}", {{event, copied}});
   check("{`type`:`keep_fields`,`fields`:[`op`,`after`]}", {{event, event}});
   check("{`type`:`add_fields`,`fields`:{`after.t`:0}}", {{event, "{`op`:`u`,`after`:{`id`:1,`t`:0},`unchanged`:[]}"}});
-  const std::string lookalike = update_of("`t`:" + kToasted + ",`real`:" + kToasted, "`t`");
+  const std::string lookalike = update_of("`t`:" + toasted() + ",`real`:" + toasted(), "`t`");
   check("{`type`:`delete_fields`,`fields`:`x`}", {{lookalike, lookalike}});
 }
 
 TEST(UnchangedColumns, StepsThatNeedTheValueFail) {
-  const std::string event = update_of("`t`:" + kToasted);
+  const std::string event = update_of("`t`:" + toasted());
   for (const std::string& step : std::vector<std::string>{
            "{`type`:`filter`,`keep`:{`field`:`after.t`,`contains`:`x`}}",
            "{`type`:`mask`,`fields`:`after.id`,`when`:{`field`:`after.t.x`,`equals`:1}}",
@@ -71,7 +73,7 @@ TEST(UnchangedColumns, StepsThatNeedTheValueFail) {
            jq(".after.n = (.after.t | length)"), jq("select(.after.t | length < 20)")})
     check(step, {{event, "!REPLICA IDENTITY FULL"}});
   check("{`type`:`filter`,`drop`:{`any`:[{`field`:`after.t`,`equals`:1},{`field`:`after.id`,`equals`:1}]}}", {{event, ""}});
-  check("{`type`:`filter`,`drop`:{`field`:`after.t`,`equals`:" + kToasted + "}}", {{event, ""}});
+  check("{`type`:`filter`,`drop`:{`field`:`after.t`,`equals`:" + toasted() + "}}", {{event, ""}});
   check(jq(".at = now | .text = (.after | tojson) | keys"), {{event, "[`after`,`at`,`op`,`text`]"}, {"{}", "[`at`,`text`]"}});
   EXPECT_FALSE(run_batch(*chain_of(jq(".at = now | .text = (.after | tojson)")), {event}).front().starts_with("FAILED"));
 }
