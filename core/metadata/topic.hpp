@@ -46,6 +46,16 @@ struct RetentionOptions {
   friend bool operator==(const RetentionOptions&, const RetentionOptions&) = default;
 };
 
+enum class Cleanup : std::uint8_t {
+  kDelete,            // retention deletes the oldest records
+  kCompact,           // compaction keeps the last record of each key, and retention deletes nothing
+  kCompactAndDelete,  // both
+};
+// The timestamp that Kafka clients see.
+enum class TimestampType : std::uint8_t { kCreateTime, kLogAppendTime };
+// The hash that maps a key to a partition. Kafka's Java client uses murmur2.
+enum class Partitioner : std::uint8_t { kXxh3, kMurmur2 };
+
 struct TopicOptions {
   std::uint32_t partitions = 1;                    // 1..kPartitionsMax
   bool enforce_fsync = true;                       // acknowledged after the flush; false: after the bytes are in the page cache
@@ -54,6 +64,13 @@ struct TopicOptions {
   RetentionOptions retention{};
   bool index_sync = false;  // fsync the index concurrently with every fsync of the log
   entry::Codec compression = entry::Codec::kLz4;
+
+  // Other values than these defaults need FeatureLevel::kNegotiated.
+  Cleanup cleanup = Cleanup::kDelete;
+  std::chrono::milliseconds tombstone_age = std::chrono::hours(24);  // how long compaction keeps a record with a null value
+  TimestampType timestamp_type = TimestampType::kCreateTime;
+  Partitioner partitioner = Partitioner::kXxh3;
+  std::optional<std::uint32_t> batch_bytes_max{};  // Kafka's max.message.bytes; absent = the limit of an entry
 
   friend bool operator==(const TopicOptions&, const TopicOptions&) = default;
 };
