@@ -12,8 +12,10 @@
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include "core/base/clock.hpp"
+#include "runtime/base/log_access.hpp"
 #include "runtime/base/recent_log.hpp"
 #include "runtime/base/repeat_filter.hpp"
+#include "runtime/base/secret_masker.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/base/time_format.hpp"
 
@@ -22,7 +24,6 @@ namespace {
 
 constexpr std::chrono::seconds kRepeatWindow{30};
 constexpr std::size_t kMessageBytesMax = 16 * 1024;
-constexpr std::size_t kSecretsMax = 4096;
 constexpr std::array<std::string_view, 5> kLevelNames{"trace", "debug", "info", "warn", "error"};
 
 std::string json_string(std::string_view text) {
@@ -55,10 +56,11 @@ class LogWriter {
   }
   void add_secrets(const std::vector<std::string>& secrets) {
     const std::lock_guard lock(mutex_);
-    for (const std::string& secret : secrets) {
-      if (!secret.empty() && secrets_.size() < kSecretsMax && std::ranges::find(secrets_, secret) == secrets_.end())
-        secrets_.push_back(secret);
-    }
+    for (const std::string& secret : secrets) secrets_.add(secret);
+  }
+  std::string mask(std::string_view text) {
+    const std::lock_guard lock(mutex_);
+    return secrets_.mask_data(text);
   }
   void flush() {
     const std::lock_guard lock(mutex_);
@@ -70,7 +72,8 @@ class LogWriter {
   void write(Level level, std::string_view connector, std::string_view message) {
     const std::lock_guard lock(mutex_);
     const auto now = system_clock().monotonic();
-    std::string text = clean_text(message, kMessageBytesMax, secrets_);
+    const std::string_view head = message.substr(0, 4 * kMessageBytesMax);  // masking shortens it
+    std::string text = clean_text(secrets_.mask_message(head, head.size() < message.size()), kMessageBytesMax);
     const std::string body = line_body(format_, level, connector, text);
     write_held_back(repeats_.expired(now));
     if (level >= Level::kWarn && !repeats_.admit(body, now)) return;
@@ -79,6 +82,12 @@ class LogWriter {
     const std::size_t slash = connector.find('/');  // workers log as "key/index"
     if (slash != std::string_view::npos) text = fmt::format("worker {}: {}", connector.substr(slash + 1), text);
     recent_.add(std::string(connector.substr(0, slash)), system_clock().wall(), level, std::move(text));
+  }
+
+  void write_unmasked(std::string_view message) {
+    const std::lock_guard lock(mutex_);
+    write_held_back(repeats_.expired(system_clock().monotonic()));
+    write_line(line_body(format_, Level::kInfo, {}, clean_text(message, kMessageBytesMax)), 0);
   }
 
   std::vector<RecentLine> recent(const std::string& connector, std::optional<std::uint64_t> after, std::size_t limit) {
@@ -109,7 +118,7 @@ class LogWriter {
   std::mutex mutex_;
   std::atomic<Level> level_{Level::kInfo};
   Format format_ = Format::kText;
-  std::vector<std::string> secrets_;
+  SecretMasker secrets_;
   RecentLog recent_;
   RepeatFilter repeats_{kRepeatWindow};
   spdlog::logger spdlog_ = make_logger();
@@ -148,6 +157,14 @@ bool enabled(Level level) {
 
 std::vector<RecentLine> recent_lines(const std::string& connector, std::optional<std::uint64_t> after, std::size_t limit) {
   return log_writer().recent(connector, after, limit);
+}
+
+void write_at_any_level(std::string_view message) {
+  log_writer().write_unmasked(message);
+}
+
+std::string mask_known_secrets(std::string_view text) {
+  return log_writer().mask(text);
 }
 
 void Logger::write(Level level, std::string_view message) const {

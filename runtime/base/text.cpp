@@ -3,10 +3,11 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <vector>
 
 #include <fmt/format.h>
 #include <sluice/utf8.hpp>
+
+#include "runtime/base/secret_masker.hpp"
 
 namespace sluice {
 
@@ -32,28 +33,6 @@ bool is_control(std::string_view character) {
   const auto lead = static_cast<std::uint8_t>(character[0]);
   if (character.size() == 1) return lead < 0x20 || lead == 0x7F;
   return character.size() == 2 && lead == 0xC2 && static_cast<std::uint8_t>(character[1]) < 0xA0;
-}
-
-std::string masked(std::string_view raw, bool was_cut, std::span<const std::string> secrets) {
-  std::vector<std::string_view> longest_first;
-  for (const std::string& secret : secrets) {
-    if (!secret.empty()) longest_first.emplace_back(secret);
-  }
-  std::ranges::sort(longest_first, [](std::string_view a, std::string_view b) { return a.size() > b.size(); });
-  std::string out;
-  for (std::size_t at = 0; at < raw.size();) {
-    const std::string_view rest = raw.substr(at);
-    const auto hit = std::ranges::find_if(longest_first, [&](std::string_view secret) { return rest.starts_with(secret); });
-    if (hit != longest_first.end()) {
-      out += kSecretMask;
-      at += hit->size();
-      continue;
-    }
-    // A secret that the cut went through: its beginning is a secret too.
-    if (was_cut && std::ranges::any_of(longest_first, [&](std::string_view secret) { return secret.starts_with(rest); })) break;
-    out += raw[at++];
-  }
-  return out;
 }
 
 std::string cleaned(std::string_view raw, std::size_t bytes_max, bool was_cut) {
@@ -87,12 +66,7 @@ std::string cleaned(std::string_view raw, std::size_t bytes_max, bool was_cut) {
 }  // namespace
 
 std::string mask_data(std::string_view raw, std::span<const std::string> secrets) {
-  constexpr std::size_t kCommonWordBytesMax = 8;
-  std::vector<std::string> found;
-  for (const std::string& secret : secrets) {
-    if (secret.size() > kCommonWordBytesMax && raw.contains(secret)) found.push_back(secret);
-  }
-  return found.empty() ? std::string(raw) : masked(raw, /*was_cut=*/false, found);
+  return SecretMasker(secrets).mask_data(raw);
 }
 
 std::string clean_text(std::string_view raw, std::size_t bytes_max) {
@@ -104,8 +78,8 @@ std::string clean_text(std::string_view raw, std::size_t bytes_max, std::span<co
   constexpr std::size_t kLookAhead = 4;
   const std::string_view head = raw.substr(0, bytes_max * kLookAhead);
   const bool was_cut = head.size() < raw.size();
-  if (secrets.empty()) return cleaned(head, bytes_max, was_cut);
-  return cleaned(masked(head, was_cut, secrets), bytes_max, was_cut);
+  if (secrets.empty() || head.empty()) return cleaned(head, bytes_max, was_cut);
+  return cleaned(SecretMasker(secrets).mask_message(head, was_cut), bytes_max, was_cut);
 }
 
 }  // namespace sluice

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "runtime/base/files.hpp"
+#include "runtime/base/secret_masker.hpp"
 #include "runtime/config/bind.hpp"
 #include "runtime/config/client_config.hpp"
 #include "runtime/config/environment.hpp"
@@ -104,6 +105,8 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   if (!for_client) out.config.kafka = read_backend(tree, absolute, out.findings);
   Secrets secrets;
   collect_secrets(tree, daemon_schema(), "", secrets);
+  const SecretMasker masker(secrets.values);
+  for (Finding& finding : out.findings) finding.message = masker.mask_data(finding.message);
   warn_of_literals(absolute.string(), secrets.literals, out.findings);
   return out;
 }

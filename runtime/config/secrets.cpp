@@ -20,7 +20,8 @@ const Schema& any_schema(bool is_secret) {
 }
 
 const Schema& member_schema(const Schema& schema, std::string_view key) {
-  if (schema.kind == Kind::kMap) return schema.members.at(0);
+  // A free-form map declares no keys, so the name decides, as it does when a definition is shown.
+  if (schema.kind == Kind::kMap) return is_secret_name(key) ? any_schema(true) : schema.members.at(0);
   const Schema* member = schema.find(key);
   return member != nullptr ? *member : any_schema(schema.is_secret);
 }
@@ -29,6 +30,28 @@ std::string secret_text(const Tree& tree) {
   if (const auto* text = tree.get<std::string>()) return *text;
   if (const auto* integer = tree.get<std::int64_t>()) return fmt::format("{}", *integer);
   return {};
+}
+
+// The credentials inside a compound secret, which a server may quote alone: "Bearer TOKEN", or "host=db password='a b'".
+void add_secret_parts(std::string_view text, std::vector<std::string>& out) {
+  constexpr std::size_t kPartBytesMin = 4;
+  const auto add = [&](std::string_view part) {
+    if (part.size() >= kPartBytesMin) out.emplace_back(part);
+  };
+  for (const std::string_view scheme : {"Bearer ", "Basic ", "Token ", "ApiKey ", "Splunk "}) {
+    if (text.starts_with(scheme)) add(text.substr(scheme.size()));
+  }
+  for (std::size_t equals = text.find('='); equals != std::string_view::npos; equals = text.find('=', equals + 1)) {
+    constexpr std::size_t kNameBytesMax = 32;
+    const std::size_t name_bytes = std::min(equals, kNameBytesMax);
+    const std::size_t start = text.find_first_not_of(' ', equals + 1);
+    if (start == std::string_view::npos || !is_secret_name(text.substr(equals - name_bytes, name_bytes))) continue;
+    const bool quoted = text[start] == '\'' || text[start] == '"';
+    const std::string_view rest = text.substr(quoted ? start + 1 : start);
+    std::size_t end = 0;
+    while (end < rest.size() && (quoted ? rest[end] != text[start] : rest[end] != ' ')) end += rest[end] == '\\' ? 2U : 1U;
+    add(rest.substr(0, end));
+  }
 }
 
 }  // namespace
@@ -49,6 +72,10 @@ void collect_secrets(const Tree& tree, const Schema& schema, const std::string& 
   std::vector<std::string> found;
   if (tree.get<std::string>() != nullptr) found = url_secrets(text);
   if (schema.is_secret && !text.empty()) found.push_back(text);
+  if (schema.is_secret) add_secret_parts(text, found);
+  // An environment variable that overrides the key has inserted the whole value.
+  for (const std::string& part : tree.is_external&& tree.inserted.empty() ? std::vector{text} : tree.inserted)
+    std::ranges::copy(url_target_secrets(text, part), std::back_inserter(found));
   // Of "Bearer ${env:TOKEN}" the token alone may come up somewhere.
   if (schema.is_secret)
     std::ranges::copy_if(tree.inserted, std::back_inserter(found), [&](const std::string& part) { return !part.empty() && part != text; });

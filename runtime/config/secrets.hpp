@@ -21,7 +21,7 @@ struct Secrets {
   std::vector<LiteralSecret> literals;
 };
 
-// Every value the schema marks secret, with what references inside it stand for, and the userinfo of every URL wherever it stands. `path`
+// Every value the schema marks secret, with what references inside it stand for, and the secrets of every URL wherever it stands. `path`
 // names the tree in messages.
 void collect_secrets(const Tree& tree, const Schema& schema, const std::string& path, Secrets& out);
 

@@ -6,11 +6,11 @@
 #include <fmt/format.h>
 
 #include "runtime/base/text.hpp"
+#include "runtime/base/url_secrets.hpp"
 #include "runtime/config/json_schema.hpp"
 #include "runtime/config/restrictions/restrictions.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/validate.hpp"
-#include "runtime/definitions/url_masking.hpp"
 
 namespace sluice::definitions {
 namespace json = boost::json;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "runtime/base/text.hpp"
+#include "runtime/base/url_secrets.hpp"
 #include "runtime/config/plugin_config.hpp"
 #include "runtime/config/validate.hpp"
 #include "runtime/transform/format/codecs.hpp"
@@ -26,7 +27,7 @@ void collect_chain_secrets(const Tree& tree, const std::string& path, Secrets& s
   } else if (const auto* table = tree.get<Tree::Table>()) {
     for (const TreeMember& member : *table) {
       if (member.key == "fields") continue;  // its keys are the user's field names
-      if (member.key.ends_with("secret") || member.key.ends_with("password") || member.key.ends_with("token")) {
+      if (is_secret_name(member.key)) {
         collect_secrets(member.value, {.kind = Kind::kAny, .is_secret = true}, member_path(path, member.key), secrets);
       } else {
         collect_chain_secrets(member.value, member_path(path, member.key), secrets);
