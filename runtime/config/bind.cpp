@@ -190,6 +190,7 @@ DaemonConfig bind_daemon(const Tree& tree, const std::filesystem::path& file) {
     out.http.socket = out.data_dir / "sluice.sock";
   }
   out.http.allowed_hosts = reader.texts({"http", "allowed_hosts"});
+  out.http.audit_records = reader.flag({"http", "audit_records"});
   out.http.tcp = reader.flag({"http", "tcp"});
   out.http.metrics_address = reader.text({"http", "metrics_address"});
   if (const auto cert_file = reader.maybe<std::string>({"http", "tls", "cert_file"})) {
@@ -198,7 +199,8 @@ DaemonConfig bind_daemon(const Tree& tree, const std::filesystem::path& file) {
   }
   for (const Tree& entry : reader.maybe<Tree::Array>({"http", "api_keys"}).value_or(Tree::Array())) {
     const Reader key(entry);
-    out.http.api_keys.push_back({.name = key.text({"name"}), .is_admin = key.text({"role"}) == "admin", .key = key.text({"key"})});
+    out.http.api_keys.push_back(
+        {.name = key.text({"name"}), .role = key.text({"role"}), .key = key.text({"key"}), .streams = key.texts({"streams"})});
   }
   out.log.level = reader.text({"log", "level"});
   out.log.format = reader.text({"log", "format"});

@@ -16,8 +16,9 @@ struct HttpTlsConfig {
 
 struct ApiKeyConfig {
   std::string name{};
-  bool is_admin = false;
+  std::string role{};  // read_only, read_write or admin
   std::string key{};
+  std::vector<std::string> streams{};  // empty: all streams
 };
 
 struct HttpConfig {
@@ -28,6 +29,7 @@ struct HttpConfig {
   std::vector<std::string> allowed_hosts{};  // Host header values beside localhost, 127.0.0.1 and [::1]
   std::optional<HttpTlsConfig> tls{};
   std::vector<ApiKeyConfig> api_keys{};  // names and keys are unique
+  bool audit_records = false;            // write an audit line for each request that appends records
 };
 
 }  // namespace sluice::config

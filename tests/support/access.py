@@ -12,7 +12,7 @@ import subprocess
 from tests.support.certificates import write_certificate
 from tests.support.cluster import eventually
 
-ADMIN, VIEWER, WRONG = (secrets.token_hex(32) for _ in range(3))
+ADMIN, VIEWER, WRITER, OWNER_OF_S, WRITER_OF_OTHER, WRONG = (secrets.token_hex(32) for _ in range(6))
 TLS = 'tls = { cert_file = "tls.crt", key_file = "tls.key" }\n'
 METRICS = 'metrics_address = "127.0.0.1:0"\n'
 Reply = collections.namedtuple("Reply", "status headers body")
@@ -38,6 +38,14 @@ def make_keys(node):
     node.prefix = ["env", f"VIEWER_KEY={VIEWER}"]
     return (f'api_keys = [{{ name = "ops", role = "admin", key = "${{file:{node.root}/admin.key}}" }},\n'
             '{ name = "viewer", role = "read_only", key = "${env:VIEWER_KEY}" }]\n')
+
+
+def add_limited_keys(node):
+    """Adds a read-write key and two keys that are limited to streams to the node's `api_keys`."""
+    edit_config(node, "api_keys = [", f'api_keys = [{{ name = "writer", role = "read_write", key = "{WRITER}" }},\n'
+                f'{{ name = "owner", role = "admin", streams = ["s"], key = "{OWNER_OF_S}" }},\n'
+                f'{{ name = "other", role = "read_write", streams = ["other", "s2"], key = "{WRITER_OF_OTHER}" }},\n')
+    node.config.chmod(0o600)
 
 
 def secure(node):

@@ -18,11 +18,13 @@ namespace {
 
 constexpr std::uint64_t kAnyBytes = std::numeric_limits<std::int64_t>::max();
 
-Result<Response> list_topics(Api& api) {
+Result<Response> list_topics(Api& api, const Request& request) {
   SLUICE_TRY(const auto topics, api.store.topics.list_topics());
   json::object out;
   json::array rows;
-  for (const client::TopicInfo& topic : topics) rows.push_back(topic_json(topic));
+  for (const client::TopicInfo& topic : topics) {
+    if (request.may_use(topic.name.stream)) rows.push_back(topic_json(topic));
+  }
   out["topics"] = std::move(rows);
   return json_response(out);
 }
@@ -67,6 +69,7 @@ Result<Response> create_topic(Api& api, const Request& request) {
   SLUICE_TRY(const auto name_text, string_field(body, "name"));
   if (!name_text) return fail(Errc::kBadRequest, "'name' is missing: the topic as \"stream/topic\"");
   SLUICE_TRY(const auto name, client::parse_topic_name(*name_text));
+  SLUICE_CHECK(request.check_stream(name.stream));
   SLUICE_TRY(const auto options, topic_options(body));
   SLUICE_TRY(const auto topic, api.store.topics.create_topic(name, options));
   return json_response(topic_json(topic), 201);
@@ -120,7 +123,8 @@ Result<Response> delete_topic(Api& api, const Request& request) {
 void add_topic_routes(Router& router, Api& api) {
   const Handler retention = answer_with([&api](const Request& r) { return set_retention(api, r); });
   router.add({.method = "POST", .pattern = "/api/v1/topics/{stream}/{topic}/retention", .handler = retention});
-  router.add({.method = "GET", .pattern = "/api/v1/topics", .handler = answer_with([&api](const Request&) { return list_topics(api); })});
+  router.add(
+      {.method = "GET", .pattern = "/api/v1/topics", .handler = answer_with([&api](const Request& r) { return list_topics(api, r); })});
   router.add(
       {.method = "POST", .pattern = "/api/v1/topics", .handler = answer_with([&api](const Request& r) { return create_topic(api, r); })});
   router.add({.method = "GET", .pattern = "/api/v1/topics/{stream}/{topic}", .handler = answer_with([&api](const Request& r) {

@@ -6,7 +6,7 @@
 namespace sluice::http {
 
 const ErrorInfo& error_info(Errc code) {
-  static constexpr std::array<ErrorInfo, 21> kTable{{
+  static constexpr std::array<ErrorInfo, 22> kTable{{
       {"http.bad_request", ErrorKind::kInvalidInput, "The request is invalid. The message names the header, field or parameter to fix."},
       {"http.unknown_host", ErrorKind::kInvalidInput,
        "The Host header is not an allowed host name. Use localhost, or add the name to [http] allowed_hosts."},
@@ -36,11 +36,14 @@ const ErrorInfo& error_info(Errc code) {
        "The daemon is temporarily unable to serve the request. The message includes its error code. Try again."},
       {"http.unauthorized", ErrorKind::kInvalidInput,
        "Send a key from [[http.api_keys]] as `Authorization: Bearer KEY`. With the CLI, use --api-key-file or SLUICE_API_KEY."},
-      {"http.forbidden", ErrorKind::kInvalidInput, "A read-only API key cannot make this request. Use a key with the admin role."},
+      {"http.forbidden", ErrorKind::kInvalidInput,
+       "The API key's `role` or `streams` in [[http.api_keys]] do not allow this request. Use another key."},
       {"http.tls", ErrorKind::kInvalidInput,
        "[http.tls] needs PEM files that the daemon can read. The private key must be unencrypted and match the first certificate."},
       {"http.untrusted_server", ErrorKind::kGiveUp,
        "Give --server a host name that the certificate lists. For a private or self-signed certificate, set --ca-file or SLUICE_CA_FILE."},
+      {"http.login_throttled", ErrorKind::kRetry,
+       "Too many requests from this address had an invalid API key. Check the key, and try again after the seconds in Retry-After."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

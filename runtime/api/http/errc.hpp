@@ -28,7 +28,8 @@ enum class Errc : std::uint8_t {
   kUnauthorized,
   kForbidden,
   kTls,
-  kUntrustedServer
+  kUntrustedServer,
+  kLoginThrottled
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 

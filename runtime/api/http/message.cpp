@@ -4,10 +4,12 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <boost/json.hpp>
 #include <boost/url.hpp>
 #include <sluice/utf8.hpp>
 
+#include "runtime/api/http/access/login_throttle.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/base/parse_number.hpp"
 #include "runtime/base/text.hpp"
@@ -60,11 +62,22 @@ Response problem_document(unsigned status, const ErrorInfo& info, const std::str
   Response response{
       .status = status, .content_type = std::string(kProblemJson), .body = boost::json::serialize(document) + "\n", .headers = {}};
   if (status == 401) response.headers.emplace_back("WWW-Authenticate", "Bearer realm=\"sluice\"");
+  if (status == 429) response.headers.emplace_back("Retry-After", std::to_string(LoginThrottle::kInterval.count()));
   if (status == 503) response.headers.emplace_back("Retry-After", "1");
   return response;
 }
 
 }  // namespace
+
+bool Request::may_use(std::string_view stream) const {
+  return streams.empty() || std::ranges::find(streams, stream) != streams.end();
+}
+
+Result<void> Request::check_stream(std::string_view stream) const {
+  if (may_use(stream)) return {};
+  return fail(Errc::kForbidden, fmt::format("API key '{}' may not use stream '{}'; it is limited to: {}", key_name, clean_text(stream, 256),
+                                            fmt::join(streams, ", ")));
+}
 
 std::optional<std::string_view> Response::header(std::string_view name) const {
   for (const auto& [key, value] : headers) {
@@ -102,6 +115,7 @@ unsigned http_status(const Error& error) {
   if (error.is(Errc::kUnknownHost)) return 421;
   if (error.is(Errc::kUnauthorized)) return 401;
   if (error.is(Errc::kHeaderMissing) || error.is(Errc::kForbidden)) return 403;
+  if (error.is(Errc::kLoginThrottled)) return 429;
   if (error.is(Errc::kMethodNotAllowed)) return 405;
   if (error.is(Errc::kUnsupportedMediaType)) return 415;
   if (error.is(Errc::kBodyTooLarge) || error.is(sluice::Errc::kLimit)) return 413;

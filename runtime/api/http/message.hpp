@@ -30,7 +30,12 @@ struct Request {
   std::string peer;      // "127.0.0.1:50412" or "unix uid=1000 pid=4711", for the log
   std::stop_token stop;  // requested when the server stops: long polls end early
   Role role = Role::kAnonymous;
-  std::string key_name{};  // empty unless the caller authenticated with an API key
+  std::string key_name{};              // empty unless the caller authenticated with an API key
+  std::vector<std::string> streams{};  // the streams that the key is limited to; empty: all
+
+  [[nodiscard]] bool may_use(std::string_view stream) const;
+  // Fails with http.forbidden unless may_use().
+  [[nodiscard]] Result<void> check_stream(std::string_view stream) const;
 };
 
 struct Response {

@@ -63,7 +63,18 @@ Result<void> check_role(const Request& request, Role required) {
   if (request.role >= required) return {};
   if (request.role == Role::kAnonymous) return fail(Errc::kUnauthorized, "the API key is missing or invalid");
   return fail(Errc::kForbidden,
-              fmt::format("API key '{}' is read-only; {} {} requires the admin role", request.key_name, request.method, request.path));
+              fmt::format("API key '{}' is {}; {} {} requires the {} role", request.key_name,
+                          request.role == Role::kReadOnly ? "read-only" : "read-write", request.method, request.path, to_string(required)));
+}
+
+Result<void> check_streams(const Request& request, const Route& route) {
+  if (request.streams.empty()) return {};
+  if (!accepts_limited_keys(route.method, route.pattern)) {
+    return fail(Errc::kForbidden, fmt::format("API key '{}' is limited to named streams; {} {} requires a key without `streams`",
+                                              request.key_name, request.method, request.path));
+  }
+  const auto stream = request.parameters.find("stream");
+  return stream == request.parameters.end() ? Result<void>() : request.check_stream(stream->second);
 }
 
 Result<void> check_mutation(const Head& head, const Route& route) {
@@ -109,11 +120,12 @@ Result<const Route*> Router::admit(const Head& head, Request& request) const {
     path_known = true;
     if (entry.route.method != method) continue;
     if (!head.monitoring_only) SLUICE_CHECK(check_role(request, entry.role));
-    if (method != "GET") SLUICE_CHECK(check_mutation(head, entry.route));
     for (std::size_t i = 0; i < entry.pattern.size(); ++i) {
       const std::string& part = entry.pattern[i];
       if (is_parameter(part)) request.parameters[part.substr(1, part.size() - 2)] = request.segments[i];
     }
+    SLUICE_CHECK(check_streams(request, entry.route));
+    if (method != "GET") SLUICE_CHECK(check_mutation(head, entry.route));
     return &entry.route;
   }
   if (path_known) return fail(Errc::kMethodNotAllowed, fmt::format("{} is not allowed on {}", head.method, request.path));

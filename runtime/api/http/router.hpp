@@ -42,6 +42,7 @@ struct Head {
 // Guarantees: a request reaches a handler only if its Host is allowed, and, when its method changes something, only with
 // `X-Sluice-Request` and a JSON content type: both make a browser ask first, and the server never grants what it asks (no CORS).
 // The request's role must be at least required_role() of the route, except on the metrics listener, which has only monitoring routes.
+// A key that is limited to streams reaches only routes that accepts_limited_keys(), and only with one of its streams in the path.
 class Router {
  public:
   void add(Route route);

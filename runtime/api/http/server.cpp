@@ -25,6 +25,7 @@
 #include "runtime/api/http/errc.hpp"
 #include "runtime/api/http/session.hpp"
 #include "runtime/base/host_port.hpp"
+#include "runtime/base/logging.hpp"
 
 namespace sluice::http {
 
@@ -145,12 +146,12 @@ struct Server::Impl {
 
   // Every coroutine lives on `io`, whose run() returns only when the last of them has ended: that is the join.
   void spawn(asio::awaitable<void> coroutine) {
-    asio::co_spawn(io, std::move(coroutine), [this](std::exception_ptr failure) {
-      if (!failure || !options.log_admin) return;
+    asio::co_spawn(io, std::move(coroutine), [](std::exception_ptr failure) {
+      if (!failure) return;
       try {
         std::rethrow_exception(failure);
       } catch (const std::exception& e) {
-        options.log_admin(fmt::format("a connection ended with an exception: {}", e.what()));
+        logging::Logger().warn("an HTTP connection ended with an exception: {}", e.what());
       }
     });
   }
@@ -229,7 +230,7 @@ struct Server::Impl {
                        .credentials = options.credentials,
                        .workers = work,
                        .monitoring_workers = monitoring_work,
-                       .log_admin = options.log_admin,
+                       .audit = RequestAudit(options.audit, options.audit_records),
                        .stop = stop_source.get_token(),
                        .live = {}};
   std::uint16_t port = 0;

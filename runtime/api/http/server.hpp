@@ -10,6 +10,7 @@
 
 #include "core/base/result.hpp"
 #include "runtime/api/http/access/credentials.hpp"
+#include "runtime/api/http/access/request_audit.hpp"
 #include "runtime/api/http/router.hpp"
 
 namespace sluice::http {
@@ -36,11 +37,12 @@ inline constexpr std::chrono::seconds kStopGrace{2};  // for answers that are be
 class Server {
  public:
   struct Options {
-    std::string address;                                     // "host:port"; port 0 = any free one; empty = none
-    std::filesystem::path socket = {};                       // empty = none; a stale socket is replaced, a live one refused
-    std::function<void(const std::string&)> log_admin = {};  // one line per request that may change something
-    std::string metrics_address = {};                        // empty = none
-    Credentials credentials = {};                            // both parts are required unless `address` is loopback
+    std::string address;                // "host:port"; port 0 = any free one; empty = none
+    std::filesystem::path socket = {};  // empty = none; a stale socket is replaced, a live one refused
+    RequestAudit::Write audit = {};     // receives the requests that may change something, and those refused for lack of permission
+    std::string metrics_address = {};   // empty = none
+    Credentials credentials = {};       // both parts are required unless `address` is loopback
+    bool audit_records = false;         // also audit permitted requests that append records
   };
 
   [[nodiscard]] static Result<std::unique_ptr<Server>> start(Options options, Router router);

@@ -21,6 +21,7 @@
 #include <boost/beast/http.hpp>
 #include <sluice/http_request_head.hpp>
 
+#include "runtime/api/http/access/connection_login.hpp"
 #include "runtime/api/http/access/transport.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/api/http/server.hpp"
@@ -144,20 +145,20 @@ class Session {
   }
 
   // Runs for each request, so that a revoked key also stops working on open connections.
-  void authenticate(const bhttp::fields& headers, Request& request) const {
-    if (place_->listener == Listener::kMetrics) return;
+  Result<void> authenticate(const bhttp::fields& headers, Request& request) {
+    if (place_->listener == Listener::kMetrics) return {};
     if (place_->listener == Listener::kSocket || !shared_.credentials.keys) {
       request.role = Role::kAdmin;
-      return;
+      return {};
     }
     const std::size_t count = headers.count(bhttp::field::authorization);
-    if (const auto* key = count == 1 ? shared_.credentials.keys->authenticate(headers[bhttp::field::authorization]) : nullptr) {
-      request.role = key->role;
-      request.key_name = key->name;
-    } else if (count > 0 || !is_read_only(request.method)) {
-      // Without the port and path, the logger can suppress repeats.
-      logging::Logger().warn("{} API key from {}", count > 0 ? "invalid" : "no", peer_.substr(0, peer_.rfind(':')));
+    if (count > 0) {
+      const std::string_view authorization = count == 1 ? std::string_view(headers[bhttp::field::authorization]) : "";
+      return login_.authenticate(*shared_.credentials.keys, authorization, request);
     }
+    // Without the port and path, the logger can suppress repeats.
+    if (!is_read_only(request.method)) logging::Logger().warn("no API key from {}", peer_.substr(0, peer_.rfind(':')));
+    return {};
   }
 
   // The allow-list prevents DNS rebinding, which needs a DNS name that the operator does not control.
@@ -182,17 +183,17 @@ class Session {
     request.method = std::string(message.method_string());
     request.peer = peer_;
     request.stop = shared_.stop;
-    authenticate(message, request);
+    const Result<void> login = authenticate(message, request);
     place_->anonymous = request.role == Role::kAnonymous;
     const bool has_body = parser.content_length().value_or(0) > 0 || message.chunked();
     HttpRequestHead head(message.target(), message.version());
     for (const auto& field : message) head.add_header(field.name_string(), field.value());
-    auto route = admit(*router, parser, head, request);
+    auto route = admit(*router, parser, head, login, request);
     if (!route) {
       const auto invalid = head.rejection();
       Response refusal = problem(invalid ? invalid->status : http_status(route.error()), route.error());
       if (route.error().is(Errc::kMethodNotAllowed)) refusal.headers.emplace_back("Allow", router->allowed_methods(request));
-      if (!is_read_only(request.method)) log_admin(request, refusal.status);
+      shared_.audit.record(request, nullptr, refusal);
       const bool body_may_follow = has_body || invalid || route.error().is(Errc::kLengthRequired);
       const bool keep = message.keep_alive() && !body_may_follow;
       const bool written = co_await write(std::move(refusal), message.version(), keep, request.method == "HEAD");
@@ -210,17 +211,19 @@ class Session {
           Error(Errc::kBusy, fmt::format("the server is busy sending {} bytes of other responses", shared_.answer_bytes_in_flight)));
     }
     const Share answer_share(shared_.answer_bytes_in_flight, response.body.size());
-    if (!is_read_only(request.method)) log_admin(request, response.status);
+    shared_.audit.record(request, *route, response);
     const bool keep = message.keep_alive() && !shared_.stop.stop_requested();
     const bool written = co_await write(std::move(response), message.version(), keep, request.method == "HEAD");
     co_return written&& keep;
   }
 
-  Result<const Route*> admit(const Router& router, const Parser& parser, const HttpRequestHead& received, Request& request) const {
+  Result<const Route*> admit(const Router& router, const Parser& parser, const HttpRequestHead& received, const Result<void>& login,
+                             Request& request) const {
     const auto& message = parser.get();
     const auto parsed = parse_target(received.target(), request);  // first, so that the log can name the path
     if (const auto invalid = received.rejection()) return fail(Errc::kBadRequest, invalid->reason);
     if (!parsed) return fail(parsed.error());
+    SLUICE_CHECK(login);
     const Head head{.method = request.method,
                     .host = received.host(),
                     .content_type = std::string(message[bhttp::field::content_type]),
@@ -324,14 +327,9 @@ class Session {
     }
   }
 
-  void log_admin(const Request& request, unsigned status) const {
-    if (!shared_.log_admin || request.role == Role::kAnonymous) return;
-    const std::string key = request.key_name.empty() ? "" : fmt::format(" with key '{}'", request.key_name);
-    shared_.log_admin(fmt::format("{} {} by {}{}: {}", request.method, request.path, peer_, key, status));
-  }
-
   SessionShared& shared_;
   std::string peer_;
+  ConnectionLogin login_;
   Transport stream_;
   beast::flat_buffer buffer_;
   std::list<SessionShared::Live>::iterator place_;

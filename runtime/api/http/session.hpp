@@ -14,6 +14,7 @@
 #include <boost/asio/io_context.hpp>
 
 #include "runtime/api/http/access/credentials.hpp"
+#include "runtime/api/http/access/request_audit.hpp"
 #include "runtime/api/http/router.hpp"
 
 namespace sluice::http {
@@ -26,7 +27,7 @@ struct SessionShared {
   Credentials credentials;
   boost::asio::io_context& workers;
   boost::asio::io_context& monitoring_workers;
-  const std::function<void(const std::string&)>& log_admin;
+  RequestAudit audit;
   std::stop_token stop;
   std::uint64_t body_bytes_in_flight = 0;
   std::uint64_t answer_bytes_in_flight = 0;

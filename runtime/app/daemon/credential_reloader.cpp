@@ -17,7 +17,7 @@ http::ApiKeys api_keys_of(const config::HttpConfig& settings) {
   http::ApiKeys keys;
   for (const config::ApiKeyConfig& key : settings.api_keys) {
     logging::add_secrets({key.key});
-    keys.add(key.name, key.is_admin ? http::Role::kAdmin : http::Role::kReadOnly, key.key);
+    keys.add(key.name, http::parse_role(key.role), key.key, key.streams);
   }
   return keys;
 }
@@ -29,7 +29,7 @@ std::size_t hash_contents(const config::HttpTlsConfig& tls) {
 auto settings_fixed_at_start(const config::DaemonConfig& daemon) {
   const config::HttpConfig& settings = daemon.http;
   return std::tuple(settings.address, settings.tcp, settings.socket, settings.metrics_address, settings.allowed_hosts,
-                    settings.tls.has_value(), daemon.cluster ? daemon.cluster->secret : std::string());
+                    settings.audit_records, settings.tls.has_value(), daemon.cluster ? daemon.cluster->secret : std::string());
 }
 
 }  // namespace
@@ -69,7 +69,8 @@ CredentialReloader::Report CredentialReloader::reload_locked(bool dry_run) {
   Report report;
   if (settings_fixed_at_start(*next) != settings_fixed_at_start(running_)) {
     report.warnings.emplace_back(
-        "restart the daemon to change its listeners, `http.allowed_hosts` or `cluster.secret`, or to turn TLS on or off");
+        "restart the daemon to change its listeners, `http.allowed_hosts`, `http.audit_records` or `cluster.secret`, or to turn TLS on or "
+        "off");
   }
   if (current_.keys && next->http.api_keys.empty()) {
     report.warnings.emplace_back("no API keys are left, so `http.address` accepts none; after a restart it will not require a key");

@@ -249,14 +249,14 @@ class Daemon {
                         kUnixPathMax);
       socket.clear();
     }
-    const auto log_admin = [](const std::string& line) { logging::Logger().info("admin: {}", line); };
     http::Router router = starting_router();
     SLUICE_TRY(auto credentials, credentials_.emplace(config_).load());
     SLUICE_TRY(server_, http::Server::start({.address = config_.http.tcp ? config_.http.address : "",
                                              .socket = socket,
-                                             .log_admin = log_admin,
+                                             .audit = http::write_audit_line,
                                              .metrics_address = config_.http.metrics_address,
-                                             .credentials = std::move(credentials)},
+                                             .credentials = std::move(credentials),
+                                             .audit_records = config_.http.audit_records},
                                             std::move(router)));
     credentials_->start([this](http::Credentials next) { server_->replace_credentials(std::move(next)); });
     return publish_listeners(socket);

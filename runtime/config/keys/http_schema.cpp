@@ -45,7 +45,17 @@ Schema api_keys_schema() {
       .kind = Kind::kTable,
       .members = {
           {.name = "name", .description = "Identifies the key in the log.", .is_required = true, .maximum = 64, .judge = judge_topic_name},
-          {.name = "role", .description = "`read_only` or `admin`.", .is_required = true, .choices = {"read_only", "admin"}},
+          {.name = "role",
+           .description = "`read_only`, `read_write` or `admin`.",
+           .is_required = true,
+           .choices = {"read_only", "read_write", "admin"}},
+          {.name = "streams",
+           .kind = Kind::kArray,
+           .description = "Limits the key to the topics of these streams.",
+           .default_note = "all streams",
+           .minimum = 1,
+           .maximum = 256,
+           .members = {{.description = "A stream name.", .judge = judge_topic_name}}},
           {.name = "key",
            .description = "The secret, usually as ${file:/path} or ${env:NAME}.",
            .is_required = true,
@@ -56,8 +66,8 @@ Schema api_keys_schema() {
   return {.name = "api_keys",
           .kind = Kind::kArray,
           .description =
-              "API keys, each with a `name`, a `role` (`read_only` or `admin`) and a `key` of 16 to 512 characters. If there are any, "
-              "requests to `address` need one.",
+              "API keys, each with a `name`, a `role` (`read_only`, `read_write` or `admin`), a `key` of 16 to 512 characters and, "
+              "optionally, the `streams` that it is limited to. If there are any, requests to `address` need one.",
           .default_toml = "[]",
           .minimum = 0,
           .maximum = 256,
@@ -94,37 +104,42 @@ void check_exposure(const HttpConfig& http, const Tree& address, std::vector<Fin
 }  // namespace
 
 Schema http_schema() {
-  return {.name = "http",
-          .kind = Kind::kTable,
-          .description = "The HTTP server for health checks, metrics and the API that the CLI uses. See [Security](../guides/security.md).",
-          .members = {
-              {.name = "address",
-               .description = "`host:port` to listen on. A non-loopback address requires `tls` and `api_keys`. Port 0 takes any free port, "
-                              "which is written to `<data_dir>/http.port`.",
-               .default_toml = "\"127.0.0.1:8090\"",
-               .judge = validate_http_address},
-              {.name = "tcp",
-               .kind = Kind::kBool,
-               .description = "Listen on `address`. If false, only `socket` serves the API.",
-               .default_toml = "true"},
-              {.name = "socket",
-               .description = "Path of a Unix socket that serves the same API without a key, created with mode 0660.",
-               .default_note = "`<data_dir>/sluice.sock`",
-               .judge = judge_socket_path},
-              {.name = "metrics_address",
-               .description = "`host:port` of a second listener for `/health`, `/ready` and `/metrics`, without TLS or keys. Its port is "
-                              "written to `<data_dir>/metrics.port`.",
-               .judge = validate_http_address},
-              {.name = "allowed_hosts",
-               .kind = Kind::kArray,
-               .description = "Accepted `Host` header values in addition to `localhost`, `127.0.0.1`, `[::1]` and the certificate's names.",
-               .default_toml = "[]",
-               .minimum = 0,
-               .maximum = 64,
-               .members = {{.description = "A host name.", .judge = judge_host_name}}},
-              http_tls_schema(),
-              api_keys_schema(),
-          }};
+  return {
+      .name = "http",
+      .kind = Kind::kTable,
+      .description = "The HTTP server for health checks, metrics and the API that the CLI uses. See [Security](../guides/security.md).",
+      .members = {
+          {.name = "address",
+           .description = "`host:port` to listen on. A non-loopback address requires `tls` and `api_keys`. Port 0 takes any free port, "
+                          "which is written to `<data_dir>/http.port`.",
+           .default_toml = "\"127.0.0.1:8090\"",
+           .judge = validate_http_address},
+          {.name = "tcp",
+           .kind = Kind::kBool,
+           .description = "Listen on `address`. If false, only `socket` serves the API.",
+           .default_toml = "true"},
+          {.name = "socket",
+           .description = "Path of a Unix socket that serves the same API without a key, created with mode 0660.",
+           .default_note = "`<data_dir>/sluice.sock`",
+           .judge = judge_socket_path},
+          {.name = "metrics_address",
+           .description = "`host:port` of a second listener for `/health`, `/ready` and `/metrics`, without TLS or keys. Its port is "
+                          "written to `<data_dir>/metrics.port`.",
+           .judge = validate_http_address},
+          {.name = "allowed_hosts",
+           .kind = Kind::kArray,
+           .description = "Accepted `Host` header values in addition to `localhost`, `127.0.0.1`, `[::1]` and the certificate's names.",
+           .default_toml = "[]",
+           .minimum = 0,
+           .maximum = 64,
+           .members = {{.description = "A host name.", .judge = judge_host_name}}},
+          {.name = "audit_records",
+           .kind = Kind::kBool,
+           .description = "Write an audit line for every request that appends records. Appends that a key may not make are always logged.",
+           .default_toml = "false"},
+          http_tls_schema(),
+          api_keys_schema(),
+      }};
 }
 
 void check_http(const DaemonConfig& daemon, const Tree& table, std::vector<Finding>& findings) {

@@ -2,6 +2,8 @@
 """Facts from JSON schemas: the settings of plugins, and the operations of an OpenAPI document."""
 from .facts import word
 
+ROLES = ["anonymous", "read_only", "read_write", "admin"]
+
 
 def resolved(node, document):
     while "$ref" in node:
@@ -46,7 +48,7 @@ def content_facts(message, path, document, is_response):
 
 
 def operation_facts(operation, document):
-    yield f"role={operation['x-required-role']}"
+    yield from (f"role={role}" for role in ROLES[ROLES.index(operation["x-required-role"]):])  # every role that may call the route
     for parameter in (resolved(item, document) for item in operation.get("parameters", [])):
         path = f"{parameter['in']}.{parameter['name']}"
         yield from schema_facts(parameter["schema"], path, document)

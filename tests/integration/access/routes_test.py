@@ -2,8 +2,10 @@
 """Every route of a cluster member, with each kind of key and against the OpenAPI files."""
 import collections
 import json
+import re
 
-from tests.support.access import ADMIN, VIEWER, WRONG, https, operations, plain, secure, send
+from tests.support.access import (ADMIN, OWNER_OF_S, VIEWER, WRITER, WRITER_OF_OTHER, WRONG, add_limited_keys, https, operations, plain, secure,
+                                  send)
 from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import SOURCE, main
 from tests.support.connector_files import connector
@@ -11,8 +13,10 @@ from tests.support.connector_files import connector
 PUBLIC = {"GET /", "GET /console/{file}", "GET /console/{folder}/{file}", "GET /health", "GET /api/v1/whoami", "GET /api/v1/openapi.json"}
 MONITORING = {"GET /health", "GET /ready", "GET /ready/{key}", "GET /metrics"}
 RUN_ACTION = "POST /api/v1/connectors/{key}/actions/{name}"  # its handler checks the role that the action needs
-# The status for no key, a wrong key, a read-only key and an admin key. None: the request reaches its handler.
-EXPECTED = {"anonymous": (None, None, None, None), "read_only": (401, 401, None, None), "admin": (401, 401, 403, None)}
+APPEND = "POST /api/v1/topics/{stream}/{topic}/records"
+ROLES = ["anonymous", "read_only", "read_write", "admin"]
+# The only routes without a stream in their path that a limited key may call. limits_test.py checks what they return.
+WITHOUT_STREAM = PUBLIC | {"GET /api/v1/version", "GET /api/v1/topics", "POST /api/v1/topics"}
 PARAMETERS = collections.defaultdict(lambda: "1", key="drain", stream="s", topic="unused")
 
 
@@ -24,6 +28,7 @@ class Routes(ClusterTest):
         for node in self.nodes:
             node.cli("cluster", "init")
             secure(node)
+            add_limited_keys(node)
         self.cluster.start()
         node = self.nodes[0]
         eventually(lambda: node.get("connectors/drain")["state"] == "running", "the sink")
@@ -31,15 +36,18 @@ class Routes(ClusterTest):
         routes = operations(node.get("openapi.json"))  # lists the router's routes, documented or not
         described = [route for file in SOURCE.glob("runtime/api/http/openapi/*.json") for route in operations(json.loads(file.read_text()))]
         self.assertCountEqual(routes, described, "the router (first) and runtime/api/http/openapi/*.json (second) must have the same routes")
+        self.check_reference(routes)
 
         with https(node) as api, plain(node, "metrics") as metrics:
             for route, operation in routes.items():
                 with self.subTest(route):
                     role = "anonymous" if route in PUBLIC else "read_only" if route.startswith("GET") or route == RUN_ACTION else "admin"
+                    role = "read_write" if route == APPEND else role
                     self.assertEqual(operation["x-required-role"], role)
-                    self.check_keys(api, route.format_map(PARAMETERS), EXPECTED[role])
+                    self.check_keys(api, route, role)
                     for key in (None, ADMIN):
                         self.assertEqual(send(metrics, route.format_map(PARAMETERS), key).status, 200 if route in MONITORING else 404)
+            self.assertEqual(send(api, "GET /api/v1/topics", WRONG).status, 401)
             self.assertEqual(node.get("connectors/drain")["state"], "running")
             self.assertEqual(send(api, "POST /api/v1/connectors/drain/pause", ADMIN).body["node"], "n2")
         self.assertRegex(node.log(), r"admin: POST /api/v1/connectors/drain/pause by 127\.0\.0\.1:\d+ with key 'ops': 200")
@@ -47,9 +55,23 @@ class Routes(ClusterTest):
         self.assertIn("invalid API key from 127.0.0.1", node.log())
         self.assertNotRegex(node.log(), f"{ADMIN}|{VIEWER}|{WRONG}")
 
-    def check_keys(self, api, request, statuses):
+    def check_reference(self, routes):
+        page = (SOURCE / "docs/reference/http.md").read_text()
+        self.assertEqual([route for route in routes if f"\n| `{route}` |" not in page], [], "run scripts/update-docs")
+        documented = {route: int(number) << {"K": 10, "M": 20}[unit] for number, unit, cell in re.findall(r"\n\| (\d+) ([KM])iB \| (.*)", page)
+                      for route in re.findall("`(.+?)`", cell)}
+        limits = {route: limit for route, operation in routes.items() if (limit := operation.get("x-body-bytes-max", 64 << 10)) != 64 << 10}
+        self.assertEqual(limits, documented, "the router (first) and 'Body limits' in http.md (second) differ")
+
+    def check_keys(self, api, route, role):
+        request = route.format_map(PARAMETERS)
         reads = request.startswith("GET")
-        for key, status in zip((None, WRONG, VIEWER, ADMIN), statuses):
+        # None: the request reaches its handler.
+        statuses = {key: None if ROLES.index(own) >= ROLES.index(role) else 403 if key else 401
+                    for key, own in zip((None, VIEWER, WRITER, ADMIN), ROLES)}
+        statuses[OWNER_OF_S] = None if route in WITHOUT_STREAM or "{stream}" in route else 403
+        statuses[WRITER_OF_OTHER] = statuses[WRITER] if route in WITHOUT_STREAM else 403
+        for key, status in statuses.items():
             if status is not None:
                 reply = send(api, request, key)
                 self.assertEqual((reply.status, reply.body["code"]), (status, "http.unauthorized" if status == 401 else "http.forbidden"))

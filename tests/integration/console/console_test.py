@@ -17,6 +17,7 @@ from tests.support.command_line import main
 from tests.support.connector_files import connector
 
 KEYS = {"admin": "admin-key-of-the-console-test", "read_only": "reader-key-of-the-console-test"}
+TEAM_KEY = "team-key-of-the-console-test"
 BEYOND_DOUBLE = 2**53 + 1
 page = Page(None)
 
@@ -47,6 +48,7 @@ class Standalone(BrowserTest):
         cls.node = cluster.nodes[0]
         with (cls.node.root / "sluice.toml").open("a") as config:
             config.writelines(f'[[http.api_keys]]\nname = "{role}"\nrole = "{role}"\nkey = "{key}"\n' for role, key in KEYS.items())
+            config.write(f'[[http.api_keys]]\nname = "team"\nrole = "read_write"\nstreams = ["team"]\nkey = "{TEAM_KEY}"\n')
         cls.node.start()
         cls.addClassCleanup(cls.node.stop)
         eventually(lambda: cls.node.request("GET", "/ready"), "the daemon")
@@ -328,6 +330,21 @@ class Standalone(BrowserTest):
         self.assertEqual(page.texts("main button"), [])
         page.click("Cluster")
         page.see("standalone node")
+
+    def test_a_key_that_is_limited_to_a_stream_sees_only_its_topics(self):
+        for name in "team/visible", "web/hidden":
+            self.node.cli("topic", "create", name)
+        self.produce("team/visible", {"payload": "for the team"})
+        self.addCleanup(self.sign_in, KEYS["admin"])
+        self.sign_in(TEAM_KEY)
+        page.see("team (read-write: team)", "header")
+        page.see("team/visible")
+        self.assertEqual(page.texts("header nav a"), ["Topics"])
+        self.assertEqual((page.count("tbody tr"), page.count("[role=alert]")), (1, 0))
+        page.click("team/visible")
+        page.see("for the team")
+        page.go("cluster")
+        page.see("limited to the topics of its streams")
 
 
 class ThreeNodes(BrowserTest):

@@ -19,6 +19,9 @@ import { emptyState, errorNotice } from './ui/widgets.js';
 
 /** @param {string[]} path @param {AbortSignal} signal aborted when the user leaves the page */
 function createPage([section = '', first, second, ...rest], signal) {
+  if (session.isLimited && section !== 'topics') {
+    return section ? emptyState('This key is limited to the topics of its streams', h('a', { href: '#/topics' }, 'Go to the topics')) : topicsPage(signal);
+  }
   if (section === '') return overviewPage(signal);
   if (section === 'connectors' && first) return connectorPage(first, second ?? '', signal);
   if (section === 'topics') return second ? recordsPage(`${first}/${second}`, rest, signal) : topicsPage(signal);

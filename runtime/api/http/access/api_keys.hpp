@@ -18,15 +18,24 @@ class ApiKeys {
     std::string name{};
     Role role = Role::kAnonymous;
     Digest digest{};
+    std::vector<std::string> streams{};  // empty: all streams
+
+    [[nodiscard]] bool may_use(std::string_view stream) const;
   };
 
-  void add(std::string name, Role role, std::string_view secret);
+  [[nodiscard]] static Digest digest_of(std::string_view secret);
+
+  void add(std::string name, Role role, std::string_view secret, std::vector<std::string> streams = {});
 
   // Returns the key in an Authorization header ("Bearer KEY"), or null. Compares SHA-256 digests in constant time, so timing reveals
   // neither the contents nor the length of a key.
   [[nodiscard]] const Key* authenticate(std::string_view authorization) const;
+  // Returns the key with this name and secret, or null. Timing does not reveal whether the name exists.
+  [[nodiscard]] const Key* authenticate(std::string_view name, std::string_view secret) const;
 
  private:
+  [[nodiscard]] const Key* find_by_secret(std::string_view secret) const;
+
   std::vector<Key> keys_;
 };
 

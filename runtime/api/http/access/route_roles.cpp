@@ -49,10 +49,24 @@ bool lists_route(std::span<const std::string_view> patterns, std::string_view me
 
 std::string_view to_string(Role role) {
   if (role == Role::kAdmin) return "admin";
+  if (role == Role::kReadWrite) return "read_write";
   return role == Role::kReadOnly ? "read_only" : "anonymous";
 }
 
+Role parse_role(std::string_view name) {
+  for (const Role role : {Role::kReadOnly, Role::kReadWrite, Role::kAdmin}) {
+    if (name == to_string(role)) return role;
+  }
+  return Role::kAnonymous;
+}
+
+bool accepts_limited_keys(std::string_view method, std::string_view pattern) {
+  if (lists_route(kAnonymousRoutes, method, pattern) || pattern.starts_with("/api/v1/topics/{stream}/")) return true;
+  return pattern == "/api/v1/version" || (pattern == "/api/v1/topics" && (method == "GET" || method == "POST"));
+}
+
 Role required_role(std::string_view method, std::string_view pattern) {
+  if (method == "POST" && pattern == "/api/v1/topics/{stream}/{topic}/records") return Role::kReadWrite;
   if (lists_route(kAnonymousRoutes, method, pattern)) return Role::kAnonymous;
   if (lists_route(kReadOnlyRoutes, method, pattern) || is_monitoring_route(method, pattern)) return Role::kReadOnly;
   return method == "POST" && pattern == kRunActionRoute ? Role::kReadOnly : Role::kAdmin;

@@ -12,6 +12,7 @@ Response describe_caller(const Request& request) {
   out["auth_required"] = anonymous || !request.key_name.empty();
   out["role"] = anonymous ? boost::json::value() : boost::json::value(to_string(request.role));
   out["key_name"] = request.key_name.empty() ? boost::json::value() : boost::json::value(request.key_name);
+  if (!request.streams.empty()) out["streams"] = boost::json::value_from(request.streams);
   return json_response(out);
 }
 

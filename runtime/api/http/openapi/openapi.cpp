@@ -21,6 +21,7 @@ constexpr auto kOpenApiParts = std::to_array<std::string_view>({
 struct OperationName {
   std::string method{};
   std::string pattern{};
+  std::uint64_t body_bytes_max = 0;
 };
 
 json::object& object_member(json::object& parent, std::string_view name) {
@@ -46,16 +47,18 @@ json::object component_reference(const std::string& name) {
 void add_shared_rules(json::object& operation, const OperationName& name) {
   const Role role = required_role(name.method, name.pattern);
   operation["x-required-role"] = to_string(role);
+  operation["x-accepts-limited-keys"] = accepts_limited_keys(name.method, name.pattern);
   json::object& responses = object_member(operation, "responses");
   if (role == Role::kAnonymous) {
     operation["security"] = json::array();
   } else {
     responses["401"] = component_reference("responses/Unauthorized");
   }
-  if (role == Role::kAdmin) responses["403"] = component_reference("responses/Forbidden");
+  if (role != Role::kAnonymous) responses["403"] = component_reference("responses/Forbidden");
   responses["4XX"] = component_reference("responses/ClientError");
   responses["5XX"] = component_reference("responses/ServerError");
   if (name.method == "GET") return;
+  operation["x-body-bytes-max"] = name.body_bytes_max;
   operation.emplace("parameters", json::array()).first->value().as_array().push_back(component_reference("parameters/RequestHeader"));
 }
 
@@ -80,7 +83,7 @@ std::string openapi_document(const std::vector<OperationName>& operations, const
 void add_openapi_route(Router& router, std::string version) {
   const OperationName self{"GET", "/api/v1/openapi.json"};
   std::vector<OperationName> operations;
-  router.for_each_route([&](const Route& route) { operations.push_back({route.method, route.pattern}); });
+  router.for_each_route([&](const Route& route) { operations.push_back({route.method, route.pattern, route.body_bytes_max}); });
   operations.push_back(self);
   // The first request builds the document.
   const auto document = std::async(std::launch::deferred, openapi_document, std::move(operations), std::move(version)).share();

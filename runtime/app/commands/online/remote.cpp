@@ -33,7 +33,7 @@ Error refusal(const http::Response& response) {
     return Error(http::Errc::kProtocol,
                  fmt::format("the server returned status {} without an error document; is it a Sluice daemon?", response.status));
   }
-  const bool may_be_later = response.status == 503 || response.status == 504;
+  const bool may_be_later = response.status == 429 || response.status == 503 || response.status == 504;
   Error error(may_be_later ? http::Errc::kRemoteUnavailable : http::Errc::kRemote, text_of(*document, "detail"));
   error.with("code", text_of(*document, "code")).with("hint", text_of(*document, "hint"));
   if (const json::value* context = document->if_contains("context"); context != nullptr && context->is_object()) {

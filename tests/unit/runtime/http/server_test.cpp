@@ -66,10 +66,10 @@ class ServerTest : public testing::Test {
   void start() {
     auto started = Server::start({.address = "127.0.0.1:0",
                                   .socket = folder_ / "s.sock",
-                                  .log_admin =
-                                      [this](const std::string& line) {
+                                  .audit =
+                                      [this](const AuditEvent& event) {
                                         const std::lock_guard lock(mutex_);
-                                        admin_lines_.push_back(line);
+                                        admin_lines_.push_back(format_audit_line(event));
                                       }},
                                  router());
     ASSERT_TRUE(started) << started.error().to_string();

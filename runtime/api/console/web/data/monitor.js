@@ -3,6 +3,7 @@
 import { api } from './api.js';
 import { RateHistory } from './history.js';
 import { poll } from './poll.js';
+import { session } from './session.js';
 
 /** @typedef {Connector & {history: RateHistory}} LiveConnector */
 /** @typedef {Topic & {history: RateHistory, records: bigint, bytes: bigint, problem: string}} LiveTopic */
@@ -31,8 +32,9 @@ class Monitor extends EventTarget {
   }
 
   async update() {
-    const results = await Promise.allSettled([this.#updateConnectors(), this.#updateTopics()]);
+    const results = await Promise.allSettled([!session.isLimited && this.#updateConnectors(), this.#updateTopics()]);
     this.error = results.find((result) => result.status === 'rejected')?.reason ?? null;
+    if (session.isLimited && !this.error) this.loaded = true;
     if (this.error) [...this.connectors.values(), ...this.topics.values()].forEach(({ history }) => history.interrupt());
     this.dispatchEvent(new Event('update'));
   }

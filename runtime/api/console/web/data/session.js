@@ -11,6 +11,21 @@ export const session = {
     return this.identity.role === 'admin';
   },
 
+  get canProduce() {
+    return this.isAdmin || this.identity.role === 'read_write';
+  },
+
+  /** A key that is limited to named streams can use only their topics. */
+  get isLimited() {
+    return Boolean(this.identity.streams);
+  },
+
+  /** The key's name and what limits it. */
+  get label() {
+    const limits = [!this.isAdmin && this.identity.role?.replace('_', '-'), this.identity.streams?.join(', ')].filter(Boolean);
+    return limits.length ? `${this.identity.key_name} (${limits.join(': ')})` : this.identity.key_name;
+  },
+
   get key() {
     return sessionStorage.getItem(STORAGE_NAME) ?? '';
   },

@@ -6,7 +6,7 @@ type Int64 = number | bigint;
 type Tone = 'good' | 'idle' | 'warn' | 'bad';
 type Child = Node | string | null | undefined | false | Child[];
 
-interface Identity { auth_required: boolean; role: 'admin' | 'read_only' | null; key_name: string | null }
+interface Identity { auth_required: boolean; role: 'admin' | 'read_write' | 'read_only' | null; key_name: string | null; streams?: string[] }
 interface Problem { code: string; text: string; hint: string }
 interface Finding { severity: 'error' | 'warning'; message: string; line: number | null }
 

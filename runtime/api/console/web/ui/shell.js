@@ -32,7 +32,7 @@ export function createShell() {
   const banner = h('div', { class: 'banner' });
   const main = h('main', { tabindex: -1 });
   const account = session.identity.auth_required && [
-    h('span', { class: 'muted' }, session.identity.key_name, !session.isAdmin && ' (read-only)'),
+    h('span', { class: 'muted' }, session.label),
     button('Sign out', () => session.signOut(), 'quiet'),
   ];
   const brand = h('a', { class: 'brand', href: '#/' }, logo(), 'Sluice');
@@ -50,7 +50,7 @@ export function createShell() {
     show(page) {
       const sections = { '#/': 'Overview', '#/topics': 'Topics', '#/cluster': 'Cluster' };
       const section = `#/${currentPath()[0]}`;
-      render(nav, navLinks(sections, section in sections ? section : '#/'));
+      render(nav, session.isLimited ? navLinks({ '#/topics': 'Topics' }, '#/topics') : navLinks(sections, section in sections ? section : '#/'));
       document.querySelectorAll('dialog').forEach((dialog) => dialog.close());
       main.replaceChildren(page);
       document.title = `${page.querySelector('h1, h2')?.textContent} · Sluice`;
