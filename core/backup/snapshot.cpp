@@ -27,7 +27,7 @@ log::LogOptions log_at(const std::string& data_dir, GroupDirectory group) {
 std::set<GroupDirectory> partitions_of(const metadata::Catalog& catalog) {
   std::set<GroupDirectory> out;
   for (const auto& [name, topic] : catalog.topics()) {
-    for (const GroupId group : topic.groups) out.insert({group, topic.incarnation});
+    for (std::size_t i = 0; i < topic.groups.size(); ++i) out.insert({topic.groups[i], topic.origin_of(i).incarnation});
   }
   return out;
 }

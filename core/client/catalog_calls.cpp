@@ -27,9 +27,9 @@ struct Description {
   }
 };
 
-// The purges of the partitions of a topic: the last answer ends the wait, with the first error.
-struct TopicPurge {
-  explicit TopicPurge(Answer<void>::Completer completer) : done(std::move(completer)) {}
+// Operations on the partitions of a topic: the last answer ends the wait, with the first error.
+struct TopicOperations {
+  explicit TopicOperations(Answer<void>::Completer completer) : done(std::move(completer)) {}
 
   std::mutex mutex;
   std::size_t waiting = 1;  // one for the asking itself
@@ -57,6 +57,7 @@ void fill_partition(PartitionInfo& info, Result<node::PartitionView> outcome) {
         .whole = outcome->entries->sealed_segments(), .size_bytes = info.size_bytes, .floor = info.first_offset, .next = info.next_offset};
     for (const auto& [group, offset] : held) info.holds.push_back({group, node::bytes_from(stored, offset)});
   }
+  for (const auto& [group, position] : outcome->state->consumers()) info.consumers.push_back({group, position.committed_next});
   info.scrub.bytes = outcome->scrub->bytes();
   info.scrub.due_segments = outcome->scrub->due();
   for (const auto& [segment, error] : outcome->scrub->damage()) info.scrub.damage.push_back(error);
@@ -67,6 +68,7 @@ TopicInfo to_info(const metadata::Topic& topic) {
   info.partitions.reserve(topic.groups.size());
   for (const GroupId group : topic.groups) {
     info.partitions.push_back({.index = PartitionIndex(narrow<std::uint32_t>(info.partitions.size())), .ref = {group}});
+    info.partitions.back().is_added = !topic.added.empty() && info.partitions.size() > topic.added.front().first;
   }
   return info;
 }
@@ -107,13 +109,65 @@ Result<TopicInfo> Client::set_retention(const TopicName& name, const RetentionOp
   return describe_topic(name);
 }
 
+Result<TopicInfo> Client::add_partitions(const TopicName& name, std::uint32_t total) {
+  const Result<void> added = Answer<void>::wait(
+      kOperationDeadline, [&](auto done) { impl_->node.propose(metadata::AddPartitions{name, total, View(0)}, std::move(done)); });
+  SLUICE_TRY(const TopicInfo topic, describe_topic(name));
+  // Also after an error, so that repeating an interrupted call finishes it.
+  const Result<void> inherited = topic.partitions.size() == total ? impl_->inherit_consumers(topic) : Result<void>();
+  SLUICE_CHECK(added);
+  if (!inherited) {
+    return fail(Error(inherited.error())
+                    .with("note", "the partitions were added, but retention may not wait for stopped sinks there; repeat the request"));
+  }
+  return describe_topic(name);
+}
+
+Result<void> Client::Impl::inherit_consumers(const TopicInfo& topic) {
+  const PartitionInfo& first = topic.partitions.front();
+  if (first.refused) return fail(*first.refused);
+  return Answer<void>::wait(kOperationDeadline, [&](auto done) {
+    const auto operations = std::make_shared<TopicOperations>(std::move(done));
+    std::vector<std::pair<PartitionRef, partition::BeginAssignment>> missing;
+    for (const PartitionInfo& partition : topic.partitions) {
+      if (!partition.is_added) continue;
+      for (const PartitionInfo::Consumer& consumer : first.consumers) {
+        // A second assignment would fence a consumer that has already found the partition.
+        if (std::ranges::count(partition.consumers, consumer.group, &PartitionInfo::Consumer::group) == 0)
+          missing.push_back({partition.ref, {consumer.group, partition.first_offset}});
+      }
+    }
+    operations->waiting += missing.size();
+    for (auto& [ref, begin] : missing) {
+      propose(ref, std::move(begin),
+              [operations](auto outcome) { operations->count_down(outcome ? Result<void>() : fail(std::move(outcome).error())); });
+    }
+    operations->count_down({});
+  });
+}
+
+Result<TopicInfo> Client::configure_topic(const TopicName& name, const TopicOptions& options) {
+  SLUICE_CHECK(metadata::validate(options));
+  SLUICE_TRY(TopicInfo topic, describe_topic(name));
+  SLUICE_CHECK(metadata::check_changeable(topic.options, options));
+  topic.options.retention = options.retention;
+  if (topic.options == options) return set_retention(name, options.retention);  // works at every feature level
+  SLUICE_CHECK(Answer<void>::wait(kOperationDeadline,
+                                  [&](auto done) { impl_->node.propose(metadata::ConfigureTopic{name, options}, std::move(done)); }));
+  return describe_topic(name);
+}
+
+std::optional<KeyLayout> Client::key_layout(PartitionRef partition) const {
+  return impl_->node.key_layout(partition.group);
+}
+
 Result<TopicInfo> Client::purge_topic(const TopicName& name) {
   SLUICE_TRY(const TopicInfo topic, describe_topic(name));
   for (const PartitionInfo& partition : topic.partitions) {
     if (partition.refused) return fail(*partition.refused);
   }
   SLUICE_CHECK(Answer<void>::wait(kOperationDeadline, [&](auto done) {
-    const auto purge = std::make_shared<TopicPurge>(std::move(done));
+    const auto purge = std::make_shared<TopicOperations>(std::move(done));
     purge->waiting += topic.partitions.size();
     for (const PartitionInfo& partition : topic.partitions) {
       impl_->node.purge(partition.ref.group, [purge, index = partition.index](Result<node::PartitionView> outcome) {

@@ -32,11 +32,18 @@ class Client {
   [[nodiscard]] Result<void> delete_topic(const TopicName& name);
   // Replaces all retention settings, durably. Open partitions apply them at once.
   [[nodiscard]] Result<TopicInfo> set_retention(const TopicName& name, const RetentionOptions& retention);
+  // Raises the number of partitions to `total`. Every consumer group of partition 0 gets a position at the start of each new partition.
+  // Errors: metadata.invalid_option unless `total` is higher than now, metadata.feature_level.
+  [[nodiscard]] Result<TopicInfo> add_partitions(const TopicName& name, std::uint32_t total);
+  // Replaces the options, durably. Open partitions apply them at once. Start from those of describe_topic(): see
+  // metadata::check_changeable(). A change of anything but retention needs feature level 2.
+  [[nodiscard]] Result<TopicInfo> configure_topic(const TopicName& name, const TopicOptions& options);
   // Everything appended so far goes from every partition, whatever retention and consumers say; offsets go on. Answers what is there then.
   // Each partition is purged durably or not at all, also by a crash; if it fails for one, others may be purged: call it again. Nothing is
   // purged while a partition is not served: its error.
   [[nodiscard]] Result<TopicInfo> purge_topic(const TopicName& name);
   [[nodiscard]] Result<TopicInfo> describe_topic(const TopicName& name);
+  // Includes the topics of metadata::kInternalStream.
   [[nodiscard]] Result<std::vector<TopicInfo>> list_topics();
   // Paused connectors survive a restart: the set is part of the catalog.
   [[nodiscard]] Result<void> set_paused(const std::string& connector, bool paused);
@@ -95,6 +102,8 @@ class Client {
   void run_off_shard(std::move_only_function<void()> task);
   // The codec of the partition's topic. Does not block.
   [[nodiscard]] Codec compression(PartitionRef partition) const;
+  // The partition count and partitioner of the partition's topic. Nothing if it was deleted. Does not block.
+  [[nodiscard]] std::optional<KeyLayout> key_layout(PartitionRef partition) const;
 
   // Whether the partition is in the catalog, served or not. Does not block.
   [[nodiscard]] bool is_there(PartitionRef partition) const;

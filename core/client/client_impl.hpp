@@ -19,6 +19,9 @@ struct Client::Impl {
   // The topics with what their partitions say of themselves now.
   [[nodiscard]] Result<std::vector<TopicInfo>> describe(const std::vector<metadata::Topic>& topics);
 
+  // Gives the consumer groups of partition 0 a position in each added partition that lacks one.
+  [[nodiscard]] Result<void> inherit_consumers(const TopicInfo& topic);
+
   // `done` gets what came of it, the first time if it had to be sent again.
   void propose(PartitionRef partition, partition::PartitionOp op, OpSessions::Done done) {
     sessions_of(partition)->send(std::move(op), std::move(done));

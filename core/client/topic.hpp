@@ -9,18 +9,25 @@
 
 #include "core/base/ids.hpp"
 #include "core/base/result.hpp"
+#include "core/metadata/key_layout.hpp"
 #include "core/metadata/topic.hpp"
 #include "core/partition/position.hpp"
 
 namespace sluice::client {
 
 using entry::Codec;
+using metadata::Cleanup;
+using metadata::KeyLayout;
+using metadata::kInternalStream;
+using metadata::kKafkaStream;
 using metadata::kPartitionsMax;
 using metadata::kSegmentBytesMax;
 using metadata::kSegmentBytesMin;
 using metadata::parse_compression;
 using metadata::parse_topic_name;
+using metadata::Partitioner;
 using metadata::RetentionOptions;
+using metadata::TimestampType;
 using metadata::to_string;
 using metadata::TopicName;
 using metadata::TopicOptions;
@@ -54,6 +61,13 @@ struct PartitionInfo {
     std::uint64_t bytes = 0;  // an estimate of the space that the group's uncommitted records take
   };
   std::vector<Hold> holds{};
+  // The groups that have a position here, by name. Retention can wait for them. Empty on the Kafka back end.
+  struct Consumer {
+    std::string group{};
+    Offset committed_next{};
+  };
+  std::vector<Consumer> consumers{};
+  bool is_added = false;  // after the topic was created
 
   // Null if the group has no hold.
   [[nodiscard]] const Hold* hold_of(std::string_view group) const {

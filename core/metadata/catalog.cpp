@@ -37,6 +37,21 @@ Result<Topic> decode_snapshot_topic(ByteReader& reader) {
   return topic;
 }
 
+// Release 0.1 had a table of consumer groups that no daemon used. Returns false if it is truncated.
+bool skip_consumer_groups(ByteReader& reader) {
+  const auto groups = reader.get<std::uint32_t>();
+  if (!groups) return false;
+  for (std::uint32_t group = 0; group < *groups; ++group) {
+    if (!decode_topic_name(reader) || !reader.get_sized() || !reader.get<std::uint64_t>()) return false;
+    const auto members = reader.get<std::uint32_t>();
+    if (!members) return false;
+    for (std::uint32_t member = 0; member < *members; ++member) {
+      if (!reader.get_sized() || !reader.get<std::uint64_t>()) return false;
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 const Topic* Catalog::find(const TopicName& name) const {
@@ -45,6 +60,7 @@ const Topic* Catalog::find(const TopicName& name) const {
 }
 
 Result<void> Catalog::check(const Command& command) const {
+  SLUICE_CHECK(check_level(command, feature_level_));
   return std::visit(Overload{
                         [&](const CreateTopic& create) { return check_create(create); },
                         [&](const DeleteTopic& remove) { return check_topic(remove.name); },
@@ -53,11 +69,13 @@ Result<void> Catalog::check(const Command& command) const {
                           return validate(set.retention);
                         },
                         [&](const SetPaused& set) { return check_paused(set); },
-                        [&](const JoinGroup& join) -> Result<void> {
-                          SLUICE_CHECK(check_topic(join.group.topic));
-                          return consumer_groups_.check(join);
+                        [&](const AddPartitions& add) { return check_add(add); },
+                        [&](const ConfigureTopic& configure) -> Result<void> {
+                          SLUICE_CHECK(check_topic(configure.name));
+                          SLUICE_CHECK(validate(configure.options));
+                          return check_changeable(topics_.at(configure.name).options, configure.options);
                         },
-                        [&](const LeaveGroup& leave) { return consumer_groups_.check(leave); },
+                        [](const RetiredCommand&) { return Result<void>(); },
                         [&](const StoreDefinition& store) { return stored_.check(store); },
                         [](const RaiseFeatureLevel& raise) -> Result<void> {
                           SLUICE_CHECK(read_feature_level(std::to_underlying(raise.level), "the command"));
@@ -72,11 +90,25 @@ Result<void> Catalog::check_create(const CreateTopic& create) const {
   SLUICE_CHECK(validate(create.name));
   SLUICE_CHECK(validate(create.options));
   if (topics_.contains(create.name)) return fail(Errc::kTopicExists, fmt::format("topic '{}' exists already", to_string(create.name)));
-  if (group_count_ + create.options.partitions > kGroupsMax) {
-    return fail(Errc::kLimit, fmt::format("{} more partitions would make {}, at most {} are allowed in all", create.options.partitions,
-                                          group_count_ + create.options.partitions, kGroupsMax));
+  return check_capacity(create.options.partitions);
+}
+
+Result<void> Catalog::check_add(const AddPartitions& add) const {
+  SLUICE_CHECK(check_topic(add.name));
+  TopicOptions options = topics_.at(add.name).options;
+  const std::uint32_t current = std::exchange(options.partitions, add.total);
+  if (add.total <= current) {
+    return fail(Errc::kInvalidOption, fmt::format("topic '{}' already has {} partition(s); the new total must be higher, not {}",
+                                                  to_string(add.name), current, add.total));
   }
-  return {};
+  SLUICE_CHECK(validate(options));
+  return check_capacity(add.total - current);
+}
+
+Result<void> Catalog::check_capacity(std::uint32_t more_partitions) const {
+  if (group_count_ + more_partitions <= kGroupsMax) return {};
+  return fail(Errc::kLimit, fmt::format("{} more partitions would make {}, at most {} are allowed in all", more_partitions,
+                                        group_count_ + more_partitions, kGroupsMax));
 }
 
 Result<void> Catalog::check_topic(const TopicName& name) const {
@@ -102,7 +134,7 @@ Result<Change> Catalog::apply(Op op, const Command& command) {
                  [&](const DeleteTopic& remove) { change.deleted = apply_delete(remove); },
                  [&](const SetRetention& set) {
                    topics_.at(set.name).options.retention = set.retention;
-                   change.retention_changed = true;
+                   change.options_changed = true;
                  },
                  [&](const SetPaused& set) {
                    if (set.paused) {
@@ -111,8 +143,12 @@ Result<Change> Catalog::apply(Op op, const Command& command) {
                      paused_.erase(set.connector);
                    }
                  },
-                 [&](const JoinGroup& join) { consumer_groups_.apply(op, join); },
-                 [&](const LeaveGroup& leave) { consumer_groups_.apply(op, leave); },
+                 [&](const AddPartitions& add) { change.extended = apply_add(add); },
+                 [&](const ConfigureTopic& configure) {
+                   topics_.at(configure.name).options = configure.options;
+                   change.options_changed = true;
+                 },
+                 [](const RetiredCommand&) {},
                  [&](const StoreDefinition& store) { stored_.apply(op, store); },
                  [&](const RaiseFeatureLevel& raise) { feature_level_ = std::max(feature_level_, raise.level); },
                  [&](const auto& of_connector) { connectors_.apply(op, of_connector); },
@@ -123,20 +159,29 @@ Result<Change> Catalog::apply(Op op, const Command& command) {
 
 Topic Catalog::apply_create(const CreateTopic& create) {
   Topic topic{create.name, Incarnation(applied_.value()), create.created_view, create.options, {}};
-  topic.groups.reserve(create.options.partitions);
-  for (std::uint32_t i = 0; i < create.options.partitions; ++i) {
+  assign_groups(topic);
+  topics_.emplace(create.name, topic);
+  return topic;
+}
+
+Topic Catalog::apply_add(const AddPartitions& add) {
+  Topic& topic = topics_.at(add.name);
+  topic.added.push_back({topic.options.partitions, {Incarnation(applied_.value()), add.created_view}});
+  topic.options.partitions = add.total;
+  assign_groups(topic);
+  return topic;
+}
+
+void Catalog::assign_groups(Topic& topic) {
+  for (; topic.groups.size() < topic.options.partitions; ++group_count_) {
     topic.groups.push_back(next_group_);
     next_group_ = next_group_.next();
   }
-  group_count_ += topic.groups.size();
-  topics_.emplace(create.name, topic);
-  return topic;
 }
 
 Topic Catalog::apply_delete(const DeleteTopic& remove) {
   auto node = topics_.extract(remove.name);
   group_count_ -= node.mapped().groups.size();
-  consumer_groups_.remove_topic(remove.name);
   return std::move(node.mapped());
 }
 
@@ -148,10 +193,11 @@ ByteVector Catalog::encode_snapshot() const {
   ByteVector out;
   ByteWriter writer(out);
   // Where there is nothing that came with version 3, the release before reads it too.
-  std::uint16_t version = connectors_.all().empty() && consumer_groups_.all().empty() ? 2 : 3;
-  for (const auto& [name, topic] : topics_) version = std::max(version, required_version(topic.options));
+  std::uint16_t version = connectors_.all().empty() ? 2 : 3;
   if (!stored_.all().empty()) version = 5;
   if (feature_level_ > FeatureLevel::kInitial) version = 6;
+  for (const auto& [name, topic] : topics_)
+    version = std::max(version, topic.added.empty() ? required_version(name, topic.options) : std::uint16_t{7});
   writer.put(version);
   writer.put(applied_.value());
   writer.put(next_group_.value());
@@ -167,10 +213,41 @@ ByteVector Catalog::encode_snapshot() const {
   for (const std::string& connector : paused_) writer.put_sized(connector);
   if (version < 3) return out;
   connectors_.encode(writer);
-  consumer_groups_.encode(writer);
+  writer.put(std::uint32_t{0});  // no consumer groups
   if (version >= 5) stored_.encode(writer);
   if (version >= 6) writer.put(std::to_underlying(feature_level_));
+  if (version >= 7) encode_added(writer);
   return out;
+}
+
+void Catalog::encode_added(ByteWriter& writer) const {
+  for (const auto& [name, topic] : topics_) {
+    writer.put(narrow<std::uint32_t>(topic.added.size()));
+    for (const AddedPartitions& step : topic.added) {
+      writer.put(step.first);
+      writer.put(step.origin.incarnation.value());
+      writer.put(step.origin.created_view.value());
+    }
+  }
+}
+
+Result<void> Catalog::decode_added(ByteReader& reader) {
+  for (auto& [name, topic] : topics_) {
+    const auto count = reader.get<std::uint32_t>();
+    if (!count) return malformed_snapshot("the added partitions are truncated");
+    AddedPartitions previous{0, {topic.incarnation, topic.created_view}};
+    for (std::uint32_t i = 0; i < *count; ++i) {
+      const auto first = reader.get<std::uint32_t>();
+      const auto op = reader.get<std::uint64_t>();
+      const auto view = reader.get<std::uint32_t>();
+      if (!view || *first <= previous.first || *first >= topic.groups.size() || *op <= previous.origin.incarnation.value() ||
+          *op > applied_.value()) {
+        return malformed_snapshot("the added partitions are truncated, out of order or out of range");
+      }
+      previous = topic.added.emplace_back(AddedPartitions{*first, {Incarnation(*op), View(*view)}});
+    }
+  }
+  return {};
 }
 
 Result<Catalog> Catalog::decode_snapshot(Bytes bytes) {
@@ -223,6 +300,10 @@ Result<Catalog> Catalog::decode_snapshot(Bytes bytes) {
   if (*version >= 6) {
     SLUICE_TRY(catalog.feature_level_, read_feature_level(reader.get<std::uint16_t>().value_or(0), "the catalog snapshot"));
   }
+  if (*version >= 7) SLUICE_CHECK(catalog.decode_added(reader));
+  for (const auto& [name, topic] : catalog.topics_) {
+    if (required_version(name, topic.options) >= 7 && *version < 7) return malformed_snapshot("a topic needs a newer format version");
+  }
   if (!reader.finished()) return malformed_snapshot("bytes left over at the end");
   return catalog;
 }
@@ -231,12 +312,8 @@ Result<Catalog> Catalog::decode_snapshot(Bytes bytes) {
 Result<void> Catalog::decode_tenures(ByteReader& reader) {
   auto connectors = Connectors::decode(reader, applied_);
   if (!connectors) return malformed_snapshot("the connectors are truncated, out of order or out of range");
-  auto groups = ConsumerGroups::decode(reader, applied_);
-  if (!groups) return malformed_snapshot("the consumer groups are truncated, out of order or out of range");
-  if (!std::ranges::all_of(groups->all(), [&](const auto& group) { return topics_.contains(group.first.topic); }))
-    return malformed_snapshot("a consumer group has no topic");
+  if (!skip_consumer_groups(reader)) return malformed_snapshot("the consumer groups are truncated");
   connectors_ = *std::move(connectors);
-  consumer_groups_ = *std::move(groups);
   return {};
 }
 

@@ -12,7 +12,6 @@
 #include "core/base/result.hpp"
 #include "core/metadata/command.hpp"
 #include "core/metadata/connectors.hpp"
-#include "core/metadata/consumer_groups.hpp"
 #include "core/metadata/stored_definitions.hpp"
 #include "core/metadata/topic.hpp"
 
@@ -25,13 +24,14 @@ inline constexpr std::size_t kPausedMax = 4096;    // paused connectors
 struct Change {
   std::optional<Topic> created;
   std::optional<Topic> deleted;
-  bool retention_changed = false;
+  std::optional<Topic> extended;  // with its added partitions
+  bool options_changed = false;
 
-  [[nodiscard]] bool affects_partitions() const { return created || deleted || retention_changed; }
+  [[nodiscard]] bool affects_partitions() const { return created || deleted || extended || options_changed; }
 };
 
 // The state machine of the metadata group: topics with their incarnations and group ids, connectors with their definitions and places,
-// consumer groups with their members, and the set of paused connectors.
+// and the set of paused connectors.
 // Deterministic: the same commands at the same ops give the same state everywhere. A command that cannot be applied is an error and
 // changes nothing but `applied()`. Owned by the shard of the metadata group; not thread-safe.
 class Catalog {
@@ -39,7 +39,7 @@ class Catalog {
   // What apply() would say now.
   [[nodiscard]] Result<void> check(const Command& command) const;
   // `op` is greater than applied(). It becomes the incarnation of a topic that is created, the epoch of a placement, the
-  // revision of a definition, the generation of a consumer group that changes.
+  // revision of a definition.
   Result<Change> apply(Op op, const Command& command);
 
   [[nodiscard]] Op applied() const { return applied_; }
@@ -50,7 +50,6 @@ class Catalog {
 
   [[nodiscard]] const Connectors::Map& connectors() const { return connectors_.all(); }
   [[nodiscard]] const StoredDefinitions::Map& stored_definitions() const { return stored_.all(); }
-  [[nodiscard]] const ConsumerGroups::Map& consumer_groups() const { return consumer_groups_.all(); }
 
   // Of the snapshot: equal catalogs have equal ones, whatever built them.
   [[nodiscard]] std::uint64_t hash() const;
@@ -61,10 +60,16 @@ class Catalog {
 
  private:
   [[nodiscard]] Result<void> check_create(const CreateTopic& create) const;
+  [[nodiscard]] Result<void> check_add(const AddPartitions& add) const;
+  [[nodiscard]] Result<void> check_capacity(std::uint32_t more_partitions) const;
   [[nodiscard]] Result<void> check_topic(const TopicName& name) const;
   [[nodiscard]] Result<void> check_paused(const SetPaused& set) const;
   Topic apply_create(const CreateTopic& create);
   Topic apply_delete(const DeleteTopic& remove);
+  Topic apply_add(const AddPartitions& add);
+  void assign_groups(Topic& topic);
+  void encode_added(ByteWriter& writer) const;
+  Result<void> decode_added(ByteReader& reader);
   Result<void> decode_tenures(ByteReader& reader);
 
   Op applied_;
@@ -75,7 +80,6 @@ class Catalog {
   std::set<std::string, std::less<>> paused_;
   Connectors connectors_;
   StoredDefinitions stored_;
-  ConsumerGroups consumer_groups_;
 };
 
 }  // namespace sluice::metadata

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/metadata/command.hpp"
 
+#include <limits>
 #include <map>
 #include <utility>
 
@@ -23,7 +24,9 @@ enum class CommandKind : std::uint16_t {
   kLeaveGroup = 8,
   kSetRetention = 9,
   kStoreDefinition = 10,
-  kRaiseFeatureLevel = 11
+  kRaiseFeatureLevel = 11,
+  kAddPartitions = 12,
+  kConfigureTopic = 13
 };
 
 CommandKind kind_of(const Command& command) {
@@ -36,8 +39,9 @@ CommandKind kind_of(const Command& command) {
                         [](const StoreDefinition&) { return CommandKind::kStoreDefinition; },
                         [](const RemoveConnector&) { return CommandKind::kRemoveConnector; },
                         [](const PlaceConnector&) { return CommandKind::kPlaceConnector; },
-                        [](const JoinGroup&) { return CommandKind::kJoinGroup; },
-                        [](const LeaveGroup&) { return CommandKind::kLeaveGroup; },
+                        [](const RetiredCommand& retired) { return retired.leaves ? CommandKind::kLeaveGroup : CommandKind::kJoinGroup; },
+                        [](const AddPartitions&) { return CommandKind::kAddPartitions; },
+                        [](const ConfigureTopic&) { return CommandKind::kConfigureTopic; },
                         [](const RaiseFeatureLevel&) { return CommandKind::kRaiseFeatureLevel; },
                     },
                     command);
@@ -48,6 +52,7 @@ std::uint16_t version_for(CommandKind kind) {
   if (kind == CommandKind::kSetRetention) return 4;
   if (kind == CommandKind::kStoreDefinition) return 5;
   if (kind == CommandKind::kRaiseFeatureLevel) return 6;
+  if (kind >= CommandKind::kAddPartitions) return 7;
   return kind <= CommandKind::kSetPaused ? 2 : 3;
 }
 
@@ -93,13 +98,56 @@ Result<RetentionOptions> decode_retention(ByteReader& fields) {
 }
 
 // Options added since version 4 follow the fixed fields as {tag u8, value u64}, by ascending tag. An option that is off is not written.
-enum class OptionTag : std::uint8_t { kIndexSync = 1, kCompression = 2 };
+// From kCleanup on, an option that has its default is not written.
+enum class OptionTag : std::uint8_t {
+  kIndexSync = 1,
+  kCompression = 2,
+  kCleanup = 3,
+  kTombstoneAge = 4,
+  kTimestampType = 5,
+  kPartitioner = 6,
+  kBatchBytesMax = 7
+};
 
 std::map<OptionTag, std::uint64_t> tagged_options(const TopicOptions& options) {
   std::map<OptionTag, std::uint64_t> out;
   if (options.index_sync) out[OptionTag::kIndexSync] = 1;
   if (options.compression != entry::Codec::kNone) out[OptionTag::kCompression] = std::to_underlying(options.compression);
+  const TopicOptions defaults;
+  if (options.cleanup != defaults.cleanup) out[OptionTag::kCleanup] = std::to_underlying(options.cleanup);
+  if (options.tombstone_age != defaults.tombstone_age)
+    out[OptionTag::kTombstoneAge] = static_cast<std::uint64_t>(options.tombstone_age.count());
+  if (options.timestamp_type != defaults.timestamp_type) out[OptionTag::kTimestampType] = std::to_underlying(options.timestamp_type);
+  if (options.partitioner != defaults.partitioner) out[OptionTag::kPartitioner] = std::to_underlying(options.partitioner);
+  if (options.batch_bytes_max) out[OptionTag::kBatchBytesMax] = *options.batch_bytes_max;
   return out;
+}
+
+// Returns false if the tag or the value is unknown.
+bool set_tagged_option(OptionTag tag, std::uint64_t value, TopicOptions& options) {
+  const auto set = [value]<typename T>(T& field, T first, T last) {
+    if (value < static_cast<std::uint64_t>(first) || value > static_cast<std::uint64_t>(last)) return false;
+    field = static_cast<T>(value);
+    return true;
+  };
+  switch (tag) {
+    case OptionTag::kIndexSync:
+      return set(options.index_sync, true, true);
+    case OptionTag::kCompression:
+      return set(options.compression, entry::Codec::kLz4, entry::Codec::kZstd);
+    case OptionTag::kCleanup:
+      return set(options.cleanup, Cleanup::kCompact, Cleanup::kCompactAndDelete);
+    case OptionTag::kTombstoneAge:
+      options.tombstone_age = std::chrono::milliseconds(value);
+      return std::cmp_less_equal(value, kTombstoneAgeMax.count());
+    case OptionTag::kTimestampType:
+      return set(options.timestamp_type, TimestampType::kLogAppendTime, TimestampType::kLogAppendTime);
+    case OptionTag::kPartitioner:
+      return set(options.partitioner, Partitioner::kMurmur2, Partitioner::kMurmur2);
+    case OptionTag::kBatchBytesMax:
+      return set(options.batch_bytes_max.emplace(), std::uint32_t{0}, std::numeric_limits<std::uint32_t>::max());
+  }
+  return false;
 }
 
 Result<void> decode_tagged_options(ByteReader& fields, TopicOptions& options) {
@@ -108,14 +156,8 @@ Result<void> decode_tagged_options(ByteReader& fields, TopicOptions& options) {
     const auto value = fields.get<std::uint64_t>();
     if (!tag || !value || *tag <= previous) return malformed_command("a topic option is truncated or out of order");
     previous = *tag;
-    const bool is_codec = *value == std::to_underlying(entry::Codec::kLz4) || *value == std::to_underlying(entry::Codec::kZstd);
-    if (OptionTag{*tag} == OptionTag::kIndexSync && *value == 1) {
-      options.index_sync = true;
-    } else if (OptionTag{*tag} == OptionTag::kCompression && is_codec) {
-      options.compression = static_cast<entry::Codec>(*value);
-    } else {
+    if (!set_tagged_option(OptionTag{*tag}, *value, options))
       return malformed_command(fmt::format("unknown topic option {} = {}", *tag, *value));
-    }
   }
   return {};
 }
@@ -130,7 +172,16 @@ Result<Command> decode_topic_command(CommandKind kind, ByteReader& reader) {
     if (!fields.finished()) return malformed_command("set_retention has trailing bytes");
     return SetRetention{std::move(name), retention};
   }
+  if (kind == CommandKind::kConfigureTopic) {
+    SLUICE_TRY(const TopicOptions changed, decode_topic_options(reader));
+    return ConfigureTopic{std::move(name), changed};
+  }
   const auto view = reader.get<std::uint32_t>();
+  if (kind == CommandKind::kAddPartitions) {
+    const auto total = reader.get<std::uint32_t>();
+    if (!total) return malformed_command("add_partitions is truncated");
+    return AddPartitions{std::move(name), *total, View(*view)};
+  }
   SLUICE_TRY(TopicOptions options, decode_topic_options(reader));
   return CreateTopic{std::move(name), options, View(*view)};
 }
@@ -157,15 +208,31 @@ Result<Command> decode_connector_command(CommandKind kind, ByteReader& reader) {
   return DefineConnector{std::move(connector), Op(*replaces), {definition->begin(), definition->end()}};
 }
 
-Result<Command> decode_group_command(CommandKind kind, ByteReader& reader) {
-  SLUICE_TRY(ConsumerGroupName group, decode_consumer_group_name(reader));
-  const auto name = reader.get_sized();
-  if (!name) return malformed_command("a member's name runs past the end");
-  std::string member(as_text(*name));
-  if (kind == CommandKind::kJoinGroup) return JoinGroup{std::move(group), std::move(member)};
+// Stream, topic, group and member; to leave, also the op of the join.
+Result<Command> decode_retired_command(CommandKind kind, ByteReader& reader) {
+  RetiredCommand retired{.leaves = kind == CommandKind::kLeaveGroup, .fields = {}};
+  ByteWriter fields(retired.fields);
+  for (int i = 0; i < 4; ++i) {
+    const auto name = reader.get_sized();
+    if (!name) return malformed_command("a consumer group's name runs past the end");
+    fields.put_sized(*name);
+  }
+  if (!retired.leaves) return retired;
   const auto joined = reader.get<std::uint64_t>();
   if (!joined) return malformed_command("leave_group is truncated");
-  return LeaveGroup{std::move(group), std::move(member), Epoch(*joined)};
+  fields.put(*joined);
+  return retired;
+}
+
+// Describes what the command needs FeatureLevel::kNegotiated for. Empty if it does not.
+std::string extended_feature(const Command& command) {
+  if (std::holds_alternative<AddPartitions>(command)) return "adding partitions";
+  if (std::holds_alternative<ConfigureTopic>(command)) return "changing topic options other than retention";
+  const auto* create = std::get_if<CreateTopic>(&command);
+  if (create == nullptr) return {};
+  if (is_extended(create->name) && validate(create->name)) return fmt::format("the topic name '{}'", to_string(create->name));
+  const std::string_view option = first_extended_option(create->options);
+  return option.empty() ? std::string() : fmt::format("the topic option {}", option);
 }
 
 Result<Command> decode_body(std::uint16_t kind, std::uint16_t version, ByteReader& reader) {
@@ -173,6 +240,8 @@ Result<Command> decode_body(std::uint16_t kind, std::uint16_t version, ByteReade
     case CommandKind::kCreateTopic:
     case CommandKind::kDeleteTopic:
     case CommandKind::kSetRetention:
+    case CommandKind::kAddPartitions:
+    case CommandKind::kConfigureTopic:
       return decode_topic_command(known, reader);
     case CommandKind::kSetPaused:
     case CommandKind::kDefineConnector:
@@ -182,7 +251,7 @@ Result<Command> decode_body(std::uint16_t kind, std::uint16_t version, ByteReade
       return decode_connector_command(known, reader);
     case CommandKind::kJoinGroup:
     case CommandKind::kLeaveGroup:
-      return decode_group_command(known, reader);
+      return decode_retired_command(known, reader);
     case CommandKind::kRaiseFeatureLevel: {
       SLUICE_TRY(const FeatureLevel level, read_feature_level(reader.get<std::uint16_t>().value_or(0), "a catalog command"));
       return RaiseFeatureLevel{level};
@@ -196,11 +265,6 @@ Result<Command> decode_body(std::uint16_t kind, std::uint16_t version, ByteReade
 void encode(ByteWriter& writer, const TopicName& name) {
   writer.put_sized(name.stream);
   writer.put_sized(name.topic);
-}
-
-void encode(ByteWriter& writer, const ConsumerGroupName& name) {
-  encode(writer, name.topic);
-  writer.put_sized(name.group);
 }
 
 void encode(ByteWriter& writer, const TopicOptions& options) {
@@ -218,7 +282,8 @@ void encode(ByteWriter& writer, const TopicOptions& options) {
   writer.put_sized(block);
 }
 
-std::uint16_t required_version(const TopicOptions& options) {
+std::uint16_t required_version(const TopicName& name, const TopicOptions& options) {
+  if (is_extended(name) || !first_extended_option(options).empty()) return 7;
   return tagged_options(options).empty() ? 2 : 4;
 }
 
@@ -227,13 +292,6 @@ Result<TopicName> decode_topic_name(ByteReader& reader) {
   const auto topic = reader.get_sized();
   if (!topic) return malformed_command("a topic name runs past the end");
   return TopicName{std::string(as_text(*stream)), std::string(as_text(*topic))};
-}
-
-Result<ConsumerGroupName> decode_consumer_group_name(ByteReader& reader) {
-  SLUICE_TRY(TopicName topic, decode_topic_name(reader));
-  const auto group = reader.get_sized();
-  if (!group) return malformed_command("a consumer group's name runs past the end");
-  return ConsumerGroupName{std::move(topic), std::string(as_text(*group))};
 }
 
 Result<TopicOptions> decode_topic_options(ByteReader& reader) {
@@ -257,12 +315,20 @@ Result<TopicOptions> decode_topic_options(ByteReader& reader) {
   return options;
 }
 
+Result<void> check_level(const Command& command, FeatureLevel level) {
+  if (level >= FeatureLevel::kNegotiated) return {};
+  const std::string feature = extended_feature(command);
+  if (feature.empty()) return {};
+  return fail(Errc::kFeatureLevel, fmt::format("{} needs feature level {}, and the level is {}. Run `sluice cluster upgrade --yes` first",
+                                               feature, FeatureLevel::kNegotiated, level));
+}
+
 ByteVector encode(const Command& command) {
   ByteVector out;
   ByteWriter writer(out);
   const CommandKind kind = kind_of(command);
   const auto* created = std::get_if<CreateTopic>(&command);
-  writer.put(created != nullptr ? required_version(created->options) : version_for(kind));
+  writer.put(created != nullptr ? required_version(created->name, created->options) : version_for(kind));
   writer.put(static_cast<std::uint16_t>(kind));
   std::visit(Overload{
                  [&](const CreateTopic& create) {
@@ -297,14 +363,15 @@ ByteVector encode(const Command& command) {
                    writer.put_sized(place.connector);
                    writer.put(place.node);
                  },
-                 [&](const JoinGroup& join) {
-                   encode(writer, join.group);
-                   writer.put_sized(join.member);
+                 [&](const RetiredCommand& retired) { out.insert(out.end(), retired.fields.begin(), retired.fields.end()); },
+                 [&](const AddPartitions& add) {
+                   encode(writer, add.name);
+                   writer.put(add.created_view.value());
+                   writer.put(add.total);
                  },
-                 [&](const LeaveGroup& leave) {
-                   encode(writer, leave.group);
-                   writer.put_sized(leave.member);
-                   writer.put(leave.joined.value());
+                 [&](const ConfigureTopic& configure) {
+                   encode(writer, configure.name);
+                   encode(writer, configure.options);
                  },
                  [&](const RaiseFeatureLevel& raise) { writer.put(std::to_underlying(raise.level)); },
              },

@@ -15,8 +15,8 @@ namespace sluice::metadata {
 
 // Version of commands and snapshots. A reader takes every version up to this one and refuses a newer one with both numbers.
 // Version 3 is written for connectors and consumer groups alone, version 4 for topics with tagged options,
-// version 5 for stored definitions, and version 6 for a feature level.
-inline constexpr std::uint16_t kFormatVersion = 6;
+// version 5 for stored definitions, version 6 for a feature level, and version 7 for the topic features of level 2.
+inline constexpr std::uint16_t kFormatVersion = 7;
 
 struct CreateTopic {
   TopicName name;
@@ -32,6 +32,18 @@ struct SetRetention {
   TopicName name;
   RetentionOptions retention;
   friend bool operator==(const SetRetention&, const SetRetention&) = default;
+};
+struct AddPartitions {
+  TopicName name;
+  std::uint32_t total = 0;  // more than the topic has
+  View created_view;
+  friend bool operator==(const AddPartitions&, const AddPartitions&) = default;
+};
+// Replaces the topic's options. See check_changeable().
+struct ConfigureTopic {
+  TopicName name;
+  TopicOptions options;
+  friend bool operator==(const ConfigureTopic&, const ConfigureTopic&) = default;
 };
 struct SetPaused {
   std::string connector;
@@ -62,25 +74,22 @@ struct PlaceConnector {
   U128 node;  // its own number, not its place in the cluster
   friend bool operator==(const PlaceConnector&, const PlaceConnector&) = default;
 };
-// Consumer groups begin with their first member and end with the last. Who joins as a member that is there takes its place.
-struct JoinGroup {
-  ConsumerGroupName group;
-  std::string member;
-  friend bool operator==(const JoinGroup&, const JoinGroup&) = default;
-};
-struct LeaveGroup {
-  ConsumerGroupName group;
-  std::string member;
-  Epoch joined;  // what its join made the generation
-  friend bool operator==(const LeaveGroup&, const LeaveGroup&) = default;
+// join_group or leave_group in a log of release 0.1. It has no effect.
+struct RetiredCommand {
+  bool leaves = false;
+  ByteVector fields;
+  friend bool operator==(const RetiredCommand&, const RetiredCommand&) = default;
 };
 // Allows the operations and formats of `level`. A level at or below the current one changes nothing.
 struct RaiseFeatureLevel {
   FeatureLevel level = kNewestFeatureLevel;
   friend bool operator==(const RaiseFeatureLevel&, const RaiseFeatureLevel&) = default;
 };
-using Command = std::variant<CreateTopic, DeleteTopic, SetPaused, DefineConnector, RemoveConnector, PlaceConnector, JoinGroup, LeaveGroup,
-                             SetRetention, StoreDefinition, RaiseFeatureLevel>;
+using Command = std::variant<CreateTopic, DeleteTopic, SetPaused, DefineConnector, RemoveConnector, PlaceConnector, RetiredCommand,
+                             SetRetention, StoreDefinition, RaiseFeatureLevel, AddPartitions, ConfigureTopic>;
+
+// Fails with metadata.feature_level, and names the feature, unless `level` allows the command.
+[[nodiscard]] Result<void> check_level(const Command& command, FeatureLevel level);
 
 [[nodiscard]] ByteVector encode(const Command& command);
 // Checks shape and version, not meaning: apply does that.
@@ -89,12 +98,10 @@ using Command = std::variant<CreateTopic, DeleteTopic, SetPaused, DefineConnecto
 // The parts that commands and snapshots share. Options are a sized block: a shorter one, from an older version, leaves the fields that it
 // does not have at their defaults; bytes left over are malformed.
 void encode(ByteWriter& writer, const TopicName& name);
-void encode(ByteWriter& writer, const ConsumerGroupName& name);
 void encode(ByteWriter& writer, const TopicOptions& options);
-// The oldest format version that can hold these options.
-[[nodiscard]] std::uint16_t required_version(const TopicOptions& options);
+// The oldest format version that can hold this topic.
+[[nodiscard]] std::uint16_t required_version(const TopicName& name, const TopicOptions& options);
 [[nodiscard]] Result<TopicName> decode_topic_name(ByteReader& reader);
-[[nodiscard]] Result<ConsumerGroupName> decode_consumer_group_name(ByteReader& reader);
 [[nodiscard]] Result<TopicOptions> decode_topic_options(ByteReader& reader);
 
 }  // namespace sluice::metadata

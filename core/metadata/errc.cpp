@@ -6,17 +6,15 @@
 namespace sluice::metadata {
 
 const ErrorInfo& error_info(Errc code) {
-  static constexpr std::array<ErrorInfo, 11> kTable{{
+  static constexpr std::array<ErrorInfo, 12> kTable{{
       {"metadata.topic_exists", ErrorKind::kConflict,
        "A topic of this name exists already. Use it, choose another name, or delete it first."},
       {"metadata.topic_not_found", ErrorKind::kNotFound, "No topic of this name exists. `sluice topic list` shows all of them."},
       {"metadata.invalid_name", ErrorKind::kInvalidInput,
-       "The name of a stream, topic, connector, consumer group or member has a character or length that is not allowed; the message "
-       "names the rule."},
+       "The name of a stream, topic or connector has a character or length that is not allowed; the message names the rule."},
       {"metadata.invalid_option", ErrorKind::kInvalidInput,
-       "A topic option is out of its range; the message names the option and the range."},
-      {"metadata.limit", ErrorKind::kConflict,
-       "The limit on topics, partitions, connectors or consumer group members is reached. Delete unused ones."},
+       "A topic option is out of its range or cannot be changed; the message names the option."},
+      {"metadata.limit", ErrorKind::kConflict, "The limit on topics, partitions or connectors is reached. Delete unused ones."},
       {"metadata.malformed", ErrorKind::kCorrupt,
        "The stored catalog is corrupt. Restore a backup, or run `sluice cluster replace` on a cluster node."},
       {"metadata.too_new", ErrorKind::kGiveUp,
@@ -28,6 +26,8 @@ const ErrorInfo& error_info(Errc code) {
        "The connector's definition exceeds the catalog's size limit. Split it into several connectors."},
       {"metadata.member_not_found", ErrorKind::kNotFound,
        "The member is not in this consumer group, or its generation is stale. No action is needed."},
+      {"metadata.feature_level", ErrorKind::kConflict,
+       "The operation needs a higher feature level. Upgrade every node, then run `sluice cluster upgrade --yes`."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

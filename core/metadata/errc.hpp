@@ -18,7 +18,8 @@ enum class Errc : std::uint8_t {
   kConnectorNotFound,
   kRevisionChanged,
   kDefinitionTooLarge,
-  kMemberNotFound
+  kMemberNotFound,  // no longer returned
+  kFeatureLevel
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 

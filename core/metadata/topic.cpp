@@ -2,9 +2,13 @@
 #include "core/metadata/topic.hpp"
 
 #include <algorithm>
+#include <array>
+#include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include "core/entry/limits.hpp"
 #include "core/metadata/errc.hpp"
 
 namespace sluice::metadata {
@@ -39,7 +43,84 @@ Result<void> validate_name_part(std::string_view what, std::string_view part, st
   return {};
 }
 
+Result<void> validate_kafka_topic(std::string_view topic) {
+  if (topic.empty() || topic.size() > kKafkaNameMax) return validate_name_part("topic", topic, kKafkaNameMax);
+  if (topic != "." && topic != ".." && std::ranges::all_of(topic, is_name_char)) return {};
+  return fail(Errc::kInvalidName,
+              fmt::format("the topic name '{}' must be letters, digits, '.', '_' and '-', and not '.' or '..'", shown_name(topic)));
+}
+
+// Indexed by the enumerators.
+constexpr std::array<std::string_view, 3> kCleanupNames{"delete", "compact", "compact,delete"};
+constexpr std::array<std::string_view, 2> kTimestampTypeNames{"create_time", "log_append_time"};
+constexpr std::array<std::string_view, 2> kPartitionerNames{"xxh3", "murmur2"};
+
+template <typename Enum, std::size_t N>
+Result<Enum> parse_choice(std::string_view option, const std::array<std::string_view, N>& names, std::string_view name) {
+  const auto found = std::ranges::find(names, name);
+  if (found != names.end()) return static_cast<Enum>(found - names.begin());
+  return fail(Errc::kInvalidOption, fmt::format("unknown {} '{}': use '{}'", option, shown_name(name), fmt::join(names, "' or '")));
+}
+
 }  // namespace
+
+PartitionOrigin Topic::origin_of(std::size_t partition) const {
+  const auto later = std::ranges::upper_bound(added, partition, {}, [](const AddedPartitions& step) { return std::size_t{step.first}; });
+  return later == added.begin() ? PartitionOrigin{incarnation, created_view} : std::prev(later)->origin;
+}
+
+Result<Cleanup> parse_cleanup(std::string_view name) {
+  if (name == "delete,compact") return Cleanup::kCompactAndDelete;
+  return parse_choice<Cleanup>("cleanup", kCleanupNames, name);
+}
+
+Result<TimestampType> parse_timestamp_type(std::string_view name) {
+  return parse_choice<TimestampType>("timestamp_type", kTimestampTypeNames, name);
+}
+
+Result<Partitioner> parse_partitioner(std::string_view name) {
+  return parse_choice<Partitioner>("partitioner", kPartitionerNames, name);
+}
+
+std::string_view to_string(Cleanup cleanup) {
+  return kCleanupNames.at(std::to_underlying(cleanup));
+}
+
+std::string_view to_string(TimestampType type) {
+  return kTimestampTypeNames.at(std::to_underlying(type));
+}
+
+std::string_view to_string(Partitioner partitioner) {
+  return kPartitionerNames.at(std::to_underlying(partitioner));
+}
+
+Result<void> check_changeable(const TopicOptions& current, const TopicOptions& wanted) {
+  std::vector<std::string_view> fixed;
+  if (wanted.partitions != current.partitions) fixed.emplace_back("partitions (use `sluice topic add-partitions`)");
+  if (wanted.enforce_fsync != current.enforce_fsync) fixed.emplace_back("enforce_fsync");
+  if (wanted.segment_bytes != current.segment_bytes) fixed.emplace_back("segment_bytes");
+  if (wanted.index_sync != current.index_sync) fixed.emplace_back("index_sync");
+  if (fixed.empty()) return {};
+  return fail(Errc::kInvalidOption, fmt::format("cannot change {} of an existing topic", fmt::join(fixed, ", ")));
+}
+
+bool is_extended(const TopicName& name) {
+  return name.stream == kInternalStream || (name.stream == kKafkaStream && !validate_name_part("topic", name.topic));
+}
+
+std::string_view first_extended_option(const TopicOptions& options) {
+  const TopicOptions defaults;
+  if (options.cleanup != defaults.cleanup) return "cleanup";
+  if (options.tombstone_age != defaults.tombstone_age) return "tombstone_age";
+  if (options.timestamp_type != defaults.timestamp_type) return "timestamp_type";
+  if (options.partitioner != defaults.partitioner) return "partitioner";
+  return options.batch_bytes_max ? "batch_bytes_max" : "";
+}
+
+Result<void> check_not_internal(const TopicName& name) {
+  if (name.stream != kInternalStream) return {};
+  return fail(Errc::kInvalidName, fmt::format("the stream '{}' is reserved for internal topics", kInternalStream));
+}
 
 std::string to_string(const TopicName& name) {
   return name.stream + "/" + name.topic;
@@ -51,12 +132,14 @@ Result<TopicName> parse_topic_name(std::string_view text) {
     return fail(Errc::kInvalidName, fmt::format("'{}' is not a topic name: write stream/topic", shown_name(text)));
   }
   TopicName name{std::string(text.substr(0, slash)), std::string(text.substr(slash + 1))};
+  SLUICE_CHECK(check_not_internal(name));
   SLUICE_CHECK(validate(name));
   return name;
 }
 
 Result<void> validate(const TopicName& name) {
-  SLUICE_CHECK(validate_name_part("stream", name.stream));
+  if (name.stream == kKafkaStream) return validate_kafka_topic(name.topic);
+  if (name.stream != kInternalStream) SLUICE_CHECK(validate_name_part("stream", name.stream));
   return validate_name_part("topic", name.topic);
 }
 
@@ -72,6 +155,14 @@ Result<void> validate(const TopicOptions& options) {
   if (options.segment_bytes < kSegmentBytesMin || options.segment_bytes > kSegmentBytesMax) {
     return fail(Errc::kInvalidOption, fmt::format("segment_bytes = {} is out of range, {} to {} are allowed", options.segment_bytes,
                                                   kSegmentBytesMin, kSegmentBytesMax));
+  }
+  if (options.tombstone_age.count() < 0 || options.tombstone_age > kTombstoneAgeMax) {
+    return fail(Errc::kInvalidOption, fmt::format("tombstone_age = {} ms is out of range, 0 ms to {} ms are allowed",
+                                                  options.tombstone_age.count(), kTombstoneAgeMax.count()));
+  }
+  if (options.batch_bytes_max && (*options.batch_bytes_max == 0 || *options.batch_bytes_max > entry::kEntryBytesMax)) {
+    return fail(Errc::kInvalidOption,
+                fmt::format("batch_bytes_max = {} is out of range, 1 to {} are allowed", *options.batch_bytes_max, entry::kEntryBytesMax));
   }
   return validate(options.retention);
 }
@@ -96,10 +187,6 @@ Result<void> validate(const RetentionOptions& retention) {
                                                   retention.age->count(), kRetentionAgeMin.count(), kRetentionAgeMax.count()));
   }
   return {};
-}
-
-Result<void> validate_consumer_name(std::string_view name) {
-  return validate_name_part("consumer group or member", name, kConsumerNameMax);
 }
 
 Result<void> validate_connector_key(std::string_view key) {

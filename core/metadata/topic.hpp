@@ -23,17 +23,17 @@ struct TopicName {
 
   friend auto operator<=>(const TopicName&, const TopicName&) = default;
 };
-// Those who read the topic together. Partitions know them by the second name alone.
-struct ConsumerGroupName {
-  TopicName topic;
-  std::string group;
-
-  friend auto operator<=>(const ConsumerGroupName&, const ConsumerGroupName&) = default;
-};
 inline constexpr std::size_t kNamePartMax = 128;
-inline constexpr std::size_t kConsumerNameMax = 64;
+// Topic names in this stream follow Kafka: up to kKafkaNameMax bytes of [a-zA-Z0-9._-], except "." and "..".
+inline constexpr std::string_view kKafkaStream = "kafka";
+inline constexpr std::size_t kKafkaNameMax = 249;
+// Holds the daemon's own topics. Only client::Client reaches them: parse_topic_name() and the runtime's store refuse the stream.
+inline constexpr std::string_view kInternalStream = "_sluice";
 inline constexpr std::size_t kConnectorKeyMax = 64;
 [[nodiscard]] std::string to_string(const TopicName& name);
+// Fails with metadata.invalid_name for a topic of kInternalStream.
+[[nodiscard]] Result<void> check_not_internal(const TopicName& name);
+// Parses a name that a user gave.
 [[nodiscard]] Result<TopicName> parse_topic_name(std::string_view text);
 
 // What keeps old segments. Whole leading segments go; the active one only by age, if nothing was appended for so long.
@@ -81,6 +81,22 @@ inline constexpr std::chrono::milliseconds kFlushIntervalMin{10};
 inline constexpr std::chrono::milliseconds kFlushIntervalMax{60'000};
 inline constexpr std::chrono::milliseconds kRetentionAgeMin = std::chrono::seconds(1);
 inline constexpr std::chrono::milliseconds kRetentionAgeMax = std::chrono::hours(24) * 36'500;
+inline constexpr std::chrono::milliseconds kTombstoneAgeMax = kRetentionAgeMax;
+
+// The catalog command that created a partition.
+struct PartitionOrigin {
+  Incarnation incarnation;  // op of the command; with the group id, it identifies the partition's log
+  View created_view;        // view the command was first prepared in
+
+  friend bool operator==(const PartitionOrigin&, const PartitionOrigin&) = default;
+};
+// Partitions that were added together. They end where the next addition begins.
+struct AddedPartitions {
+  std::uint32_t first = 0;
+  PartitionOrigin origin;
+
+  friend bool operator==(const AddedPartitions&, const AddedPartitions&) = default;
+};
 
 // A topic as the catalog knows it.
 struct Topic {
@@ -88,7 +104,11 @@ struct Topic {
   Incarnation incarnation;  // op of its create command, never reused
   View created_view;        // view the create was first prepared in
   TopicOptions options;
-  std::vector<GroupId> groups;  // one per partition, by partition index; never reused
+  std::vector<GroupId> groups;           // one per partition, by partition index; never reused
+  std::vector<AddedPartitions> added{};  // ascending
+
+  // A partition's directory and replicas use this, not the topic's own incarnation and view.
+  [[nodiscard]] PartitionOrigin origin_of(std::size_t partition) const;
 
   friend bool operator==(const Topic&, const Topic&) = default;
 };
@@ -98,8 +118,21 @@ struct Topic {
 [[nodiscard]] Result<void> validate(const RetentionOptions& retention);
 // Accepts "lz4", "zstd" and "none".
 [[nodiscard]] Result<entry::Codec> parse_compression(std::string_view name);
-// Names of consumer groups and of their members: as a part of a topic's name, but 1..kConsumerNameMax bytes.
-[[nodiscard]] Result<void> validate_consumer_name(std::string_view name);
+// The names are "delete", "compact" and "compact,delete"; "create_time" and "log_append_time"; "xxh3" and
+// "murmur2".
+[[nodiscard]] Result<Cleanup> parse_cleanup(std::string_view name);
+[[nodiscard]] Result<TimestampType> parse_timestamp_type(std::string_view name);
+[[nodiscard]] Result<Partitioner> parse_partitioner(std::string_view name);
+[[nodiscard]] std::string_view to_string(Cleanup cleanup);
+[[nodiscard]] std::string_view to_string(TimestampType type);
+[[nodiscard]] std::string_view to_string(Partitioner partitioner);
+// Fails with metadata.invalid_option, and names them, if `wanted` differs in options that cannot change on an existing topic:
+// partitions, enforce_fsync, segment_bytes and index_sync.
+[[nodiscard]] Result<void> check_changeable(const TopicOptions& current, const TopicOptions& wanted);
+// Whether release 0.1 refuses this name.
+[[nodiscard]] bool is_extended(const TopicName& name);
+// The name of the first option that release 0.1 lacks and that does not have its default, or an empty string.
+[[nodiscard]] std::string_view first_extended_option(const TopicOptions& options);
 // Connector keys: 1..kConnectorKeyMax bytes of [a-z0-9_], first a letter.
 [[nodiscard]] Result<void> validate_connector_key(std::string_view key);
 

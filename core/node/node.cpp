@@ -223,7 +223,14 @@ bool Node::has_partition(GroupId group) const {
 entry::Codec Node::compression(GroupId group) const {
   const std::shared_lock lock(impl_->groups_mutex);
   const auto found = impl_->groups.find(group);
-  return found == impl_->groups.end() ? entry::Codec::kNone : found->second->compression;
+  return found == impl_->groups.end() ? entry::Codec::kNone : found->second->compression.load();
+}
+
+std::optional<metadata::KeyLayout> Node::key_layout(GroupId group) const {
+  const std::shared_lock lock(impl_->groups_mutex);
+  const auto found = impl_->groups.find(group);
+  if (found == impl_->groups.end()) return std::nullopt;
+  return metadata::KeyLayout{found->second->topic_partitions.load(), found->second->partitioner.load()};
 }
 
 void Node::run_off_shard(Shard::Task task) {
@@ -255,7 +262,8 @@ void Node::propose(const metadata::Command& command, Completion<void> done) {
           if (outcome && !outcome->affects_partitions()) return done({});
           impl->partitions.when_in_step([impl, outcome = std::move(outcome), done = std::move(done)]() mutable {
             if (!outcome) return done(fail(std::move(outcome).error()));
-            done(outcome->created ? impl->check_partitions(*outcome->created) : Result<void>());
+            const auto& topic = outcome->created ? outcome->created : outcome->extended;
+            done(topic ? impl->check_partitions(*topic) : Result<void>());
           });
         });
       });

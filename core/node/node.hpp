@@ -15,6 +15,7 @@
 #include "core/base/result.hpp"
 #include "core/log/recovery/recovery_report.hpp"
 #include "core/metadata/catalog.hpp"
+#include "core/metadata/key_layout.hpp"
 #include "core/node/disk/disk_room.hpp"
 #include "core/node/disk/scrub_pace.hpp"
 #include "core/node/partition/partition_host.hpp"
@@ -59,6 +60,8 @@ struct NodeOptions {
   const Clock* clock = &system_clock();
   Random* random = &system_random();
   std::shared_ptr<const ClusterOptions> cluster{};  // null: a standalone node
+  // The level of a standalone data directory that this start formats. A new cluster has the level that its `member` files require.
+  metadata::FeatureLevel initial_level = metadata::kNewestFeatureLevel;
 };
 
 // What the start found, for the log and for /ready.
@@ -116,6 +119,8 @@ class Node {
   [[nodiscard]] bool has_partition(GroupId group) const;
   // The codec of the partition's topic; kNone if there is no such partition.
   [[nodiscard]] entry::Codec compression(GroupId group) const;
+  // Of the partition's topic, as this node has applied the catalog. Nothing if there is no such partition.
+  [[nodiscard]] std::optional<metadata::KeyLayout> key_layout(GroupId group) const;
   // Runs the task on an I/O thread.
   void run_off_shard(Shard::Task task);
   // Runs the task on the group's shard after the delay, or never if the node stops.

@@ -38,7 +38,8 @@ Result<OpenedReplica> Node::Impl::open_replica_of(log::LogOptions log, View crea
 Result<OpenedPartition> Node::Impl::open_partition_replica(Opening& opening, log::LogOptions log) {
   GroupSlot& slot = *opening.slot;
   if (slot.origin == Origin::kReopened) log.witness.reset();  // it describes the previous run
-  SLUICE_TRY(OpenedReplica opened, open_replica_of(std::move(log), opening.topic.created_view, opening.topic.options.enforce_fsync));
+  SLUICE_TRY(OpenedReplica opened,
+             open_replica_of(std::move(log), opening.topic.origin_of(opening.index).created_view, opening.topic.options.enforce_fsync));
   SLUICE_TRY(partition::PartitionState state, replay_partition(*opened.log, opened.checkpoint, opened.found.applied()));
   slot.agent = std::make_shared<ReplicaAgent>(slot.directory, slot.name, cluster->replicas_of(slot.directory.group).peers());
   return OpenedPartition{std::move(opened.log), std::move(state), std::move(opened.report),
@@ -91,9 +92,11 @@ void Node::Impl::forward_command(const metadata::Command& command, Completion<vo
   if (const auto* raise = std::get_if<metadata::RaiseFeatureLevel>(&command)) {
     if (auto agreed = check_all_require(cluster->status(), raise->level); !agreed) return done(std::move(agreed));
   }
+  if (auto allowed = check_forwardable(command); !allowed) return done(std::move(allowed));
   auto in_step = [this, command](Completion<void> answer) {
     const auto* create = std::get_if<metadata::CreateTopic>(&command);
     const metadata::Topic* topic = create != nullptr ? catalog->catalog().find(create->name) : nullptr;
+    if (const auto* add = std::get_if<metadata::AddPartitions>(&command)) topic = catalog->catalog().find(add->name);
     answer(topic != nullptr ? check_partitions(*topic) : Result<void>());
   };
   catalog_agent->submit({.kind = RequestKind::kCommand, .body = share(encode(command))}, true,

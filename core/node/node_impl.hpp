@@ -48,15 +48,24 @@ struct GroupSlot {
   GroupDirectory directory;
   std::string name;  // "stream/topic/index"
   Shard* shard = nullptr;
-  entry::Codec compression = entry::Codec::kNone;
-  metadata::RetentionOptions retention{};  // as last sent to the host; used on the catalog's shard
-  Origin origin = Origin::kFresh;          // constant once published, like
-  std::optional<Error> refused{};          // what every call gets
+  std::atomic<entry::Codec> compression{entry::Codec::kNone};
+  std::atomic<std::uint32_t> topic_partitions{1};
+  std::atomic<metadata::Partitioner> partitioner{metadata::Partitioner::kXxh3};
+  metadata::TopicOptions topic{};  // as last sent to the host; used on the catalog's shard
+  Origin origin = Origin::kFresh;  // constant once published, like
+  std::optional<Error> refused{};  // what every call gets
   PendingWork pending_bytes{kPendingBytesMax, "bytes"};
   PendingWork pending_ops{kPendingOpsMax, "operations"};
   std::atomic<bool> must_reopen{false};
   std::shared_ptr<ReplicaAgent> agent{};  // null on a standalone node
   std::unique_ptr<PartitionHost> host{};  // of the shard's thread
+
+  void set_topic(const metadata::TopicOptions& options) {
+    topic = options;
+    compression = options.compression;
+    topic_partitions = options.partitions;
+    partitioner = options.partitioner;
+  }
 };
 using SlotPtr = std::shared_ptr<GroupSlot>;
 
@@ -77,6 +86,12 @@ class Node::Impl {
 
   // node_cluster.cpp
   void forward_command(const metadata::Command& command, Completion<void> done);
+
+  // node_level.cpp
+  // Starts raising an empty catalog to its initial level. A standalone node waits for it.
+  void begin_initial_level();
+  // Refuses a command that an older primary could not decode. [catalog shard]
+  [[nodiscard]] Result<void> check_forwardable(const metadata::Command& command) const;
 
   // node.cpp
   [[nodiscard]] Result<void> close(std::chrono::nanoseconds deadline);
@@ -102,18 +117,18 @@ class Node::Impl {
   [[nodiscard]] Shard& shard_of(GroupId group) { return *shards[group.value() % shards.size()]; }
   // What callers of a partition that could not be opened get: it names the partition, the directory and the cause.
   [[nodiscard]] Error refusal(const GroupSlot& slot, const Error& cause) const;
-  [[nodiscard]] log::LogOptions log_options(const metadata::Topic& topic, GroupId group) const;
+  [[nodiscard]] log::LogOptions log_options(const metadata::Topic& topic, GroupDirectory place) const;
   [[nodiscard]] OpeningPtr make_opening(const metadata::Topic& topic, std::size_t index, Origin origin);
   // What every log of this node has from it: time, an ear for its full disk, its part of what is bounded, the witness of the run before.
   void connect(log::LogOptions& log, GroupDirectory place, Shard& shard, std::string name);
   // [blocking]
   [[nodiscard]] Result<OpenedPartition> open(Opening& opening);
   // Hands an opened partition to its shard. Later posts to that shard find it there.
-  void adopt(const SlotPtr& slot, const metadata::Topic& topic, OpenedPartition opened);
+  void adopt(const Opening& opening, OpenedPartition opened);
 
   // node_retention.cpp
-  // Sends the topic's retention to the partition's host if it has changed. [catalog shard]
-  static void update_retention(const SlotPtr& slot, const metadata::Topic& topic);
+  // Sends the topic's options to the partition's host if they have changed. [catalog shard]
+  static void update_options(const SlotPtr& slot, const metadata::Topic& topic);
   // Implements PartitionHost::Options::confirm_retention. [any thread]
   void confirm_retention(const std::weak_ptr<GroupSlot>& partition, const metadata::TopicName& name);
 
@@ -197,7 +212,9 @@ class Node::Impl {
   void finish_reconciliation(Difference& difference);
   [[nodiscard]] bool has_slot(GroupId group);
   void empty_trash();
+  void raise_when_primary();
 
+  metadata::FeatureLevel initial_level_ = metadata::FeatureLevel::kInitial;  // constant after boot
   Op catalog_checkpoint_op_;
   bool catalog_must_reopen_ = false;
   std::optional<U128> generation_before_;

@@ -59,11 +59,11 @@ Result<std::unique_ptr<Node>> Node::open(NodeOptions options) {
   return std::unique_ptr<Node>(new Node(std::move(impl)));
 }
 
-log::LogOptions Node::Impl::log_options(const metadata::Topic& topic, GroupId group) const {
+log::LogOptions Node::Impl::log_options(const metadata::Topic& topic, GroupDirectory place) const {
   log::LogOptions out;
-  out.directory = directory.group_path({group, topic.incarnation});
-  out.group = group;
-  out.incarnation = topic.incarnation;
+  out.directory = directory.group_path(place);
+  out.group = place.group;
+  out.incarnation = place.incarnation;
   out.segment_bytes = topic.options.segment_bytes;
   out.index_sync = topic.options.index_sync;
   out.compressed = topic.options.compression != entry::Codec::kNone;
@@ -73,11 +73,10 @@ log::LogOptions Node::Impl::log_options(const metadata::Topic& topic, GroupId gr
 
 OpeningPtr Node::Impl::make_opening(const metadata::Topic& topic, std::size_t index, Origin origin) {
   auto slot = std::make_shared<GroupSlot>();
-  slot->directory = {topic.groups[index], topic.incarnation};
+  slot->directory = {topic.groups[index], topic.origin_of(index).incarnation};
   slot->name = fmt::format("{}/{}", to_string(topic.name), index);
   slot->shard = &shard_of(topic.groups[index]);
-  slot->compression = topic.options.compression;
-  slot->retention = topic.options.retention;
+  slot->set_topic(topic.options);
   // A replica may have a directory before its catalog has the topic, or the reverse. Its state record decides what it may claim.
   slot->origin = cluster && origin != Origin::kReopened ? Origin::kBegun : origin;
   return std::make_shared<Opening>(Opening{topic, index, std::move(slot)});
@@ -112,7 +111,7 @@ Result<OpenedPartition> Node::Impl::open(Opening& opening) {
     }
     origin = Origin::kBegun;
   }
-  log::LogOptions log = log_options(opening.topic, place.group);
+  log::LogOptions log = log_options(opening.topic, place);
   log.must_exist = origin == Origin::kWitnessed;
   log.may_retry = [this] { return room.level() != RoomLevel::kFull; };
   connect(log, place, *opening.slot->shard, opening.slot->name);
@@ -129,9 +128,11 @@ Error Node::Impl::refusal(const GroupSlot& slot, const Error& cause) const {
   return error;
 }
 
-void Node::Impl::adopt(const SlotPtr& slot, const metadata::Topic& topic, OpenedPartition opened) {
+void Node::Impl::adopt(const Opening& opening, OpenedPartition opened) {
+  const SlotPtr& slot = opening.slot;
+  const metadata::Topic& topic = opening.topic;
   const GroupStart start{.states = *states[slot->shard->index()],
-                         .created_view = topic.created_view,
+                         .created_view = topic.origin_of(opening.index).created_view,
                          .had_log = !opened.report.created,
                          .witness = claim_witness(slot->directory, *opened.log, opened.report)};
   slot->shard->post([this, slot, name = topic.name, topic = topic.options, start, opened = std::move(opened)]() mutable {
@@ -152,6 +153,7 @@ void Node::Impl::adopt(const SlotPtr& slot, const metadata::Topic& topic, Opened
 }
 
 Result<void> Node::Impl::boot(std::unique_ptr<Membership> membership) {
+  if (membership || directory.is_new()) initial_level_ = membership ? membership->required_level() : options.initial_level;
   SLUICE_CHECK(begin_witness());
   begin_room();  // the start writes too: on a full disk it has the reserve for that
   SLUICE_CHECK(open_states());
@@ -165,6 +167,7 @@ Result<void> Node::Impl::boot(std::unique_ptr<Membership> membership) {
   if (cluster) cluster->start();
   shard_of(kMetadataGroup).post([this] { partitions.start(); });
   io_threads->run([this] { empty_trash(); });
+  begin_initial_level();
   return {};
 }
 
@@ -219,6 +222,7 @@ void Node::Impl::adopt_catalog(OpenedCatalog opened) {
                                       if (catalog) partitions.notice();
                                     }};
   host_options.feature_level = &feature_level;
+  host_options.initial_level = initial_level_;
   host_options.on_begins_anew = [this] {
     shard_of(kMetadataGroup).post([this] {
       catalog_must_reopen_ = true;
@@ -258,10 +262,11 @@ Result<void> Node::Impl::boot_partitions(Op witnessed) {
   std::vector<BootItem> items;
   std::set<GroupDirectory> known{kCatalogDirectory};
   for (const auto& [name, topic] : catalog->catalog().topics()) {
-    const Origin origin = topic.incarnation.value() <= witnessed.value() ? Origin::kWitnessed : Origin::kBegun;
     for (std::size_t i = 0; i < topic.groups.size(); ++i) {
-      leftovers.erase({topic.groups[i], topic.incarnation});
-      known.insert({topic.groups[i], topic.incarnation});
+      const GroupDirectory place{topic.groups[i], topic.origin_of(i).incarnation};
+      const Origin origin = place.incarnation.value() <= witnessed.value() ? Origin::kWitnessed : Origin::kBegun;
+      leftovers.erase(place);
+      known.insert(place);
       items.push_back({make_opening(topic, i, origin)});
     }
   }
@@ -275,7 +280,7 @@ Result<void> Node::Impl::boot_partitions(Op witnessed) {
   state_log->keep_only(known, cluster ? catalog->catalog().applied() : vsr::kEverything);
   if (options.progress) {
     for_each_item(items, [this](BootItem& item) {
-      log::LogOptions log = log_options(item.opening->topic, item.opening->slot->directory.group);
+      log::LogOptions log = log_options(item.opening->topic, item.opening->slot->directory);
       log.verify_sealed = options.verify_sealed;
       options.progress->bytes += log::bytes_to_judge(*options.storage, log);
     });
@@ -295,7 +300,7 @@ Result<void> Node::Impl::boot_partitions(Op witnessed) {
     groups.emplace(opening.slot->directory.group, opening.slot);
     if (Result<OpenedPartition>& opened = *item.opened) {
       found.report = opened->report;
-      adopt(opening.slot, opening.topic, *std::move(opened));
+      adopt(opening, *std::move(opened));
     } else {
       keep_witness(opening.slot->directory);
       opening.slot->refused = refusal(*opening.slot, opened.error());

@@ -57,7 +57,7 @@ std::vector<SlotPtr> Node::Impl::withdraw_for_reopening() {
     slot->directory = old->directory;
     slot->name = old->name;
     slot->shard = old->shard;
-    slot->compression = old->compression;
+    slot->set_topic(old->topic);
     slot->origin = Origin::kReopened;
     slot->refused = installing_checkpoint(old->name);
   }
@@ -83,7 +83,7 @@ Node::Impl::Difference Node::Impl::compare() {
           out.missing.push_back(make_opening(topic, i, slot == nullptr ? Origin::kFresh : slot->origin));
         } else {
           out.whole = out.whole && is_made(*slot);
-          update_retention(found->second, topic);
+          update_options(found->second, topic);
         }
       }
     }
@@ -161,7 +161,7 @@ void Node::Impl::open_next(const std::shared_ptr<Difference>& difference) {
   };
   shard_of(kMetadataGroup).io().submit(std::move(job), [this, difference, opening, opened](Result<void> outcome) {
     if (outcome) {
-      adopt(opening->slot, opening->topic, *std::move(*opened));
+      adopt(*opening, *std::move(*opened));
     } else {
       opening->slot->refused = refusal(*opening->slot, outcome.error());
       // The checkpoint would say that its directory was made.

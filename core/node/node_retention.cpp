@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-// Keeps the retention settings of open partitions equal to those in the catalog.
+// Keeps the options of open partitions equal to those in the catalog.
+#include <algorithm>
 #include <utility>
 
 #include "core/node/node_impl.hpp"
 
 namespace sluice::node {
 
-void Node::Impl::update_retention(const SlotPtr& slot, const metadata::Topic& topic) {
-  if (slot->retention == topic.options.retention) return;
-  slot->retention = topic.options.retention;
-  slot->shard->post([slot, retention = slot->retention] {
-    if (slot->host) slot->host->set_retention(retention);
+void Node::Impl::update_options(const SlotPtr& slot, const metadata::Topic& topic) {
+  if (slot->topic == topic.options) return;
+  slot->set_topic(topic.options);
+  slot->shard->post([slot, options = topic.options] {
+    if (slot->host) slot->host->set_options(options);
   });
 }
 
@@ -19,8 +20,8 @@ void Node::Impl::confirm_retention(const std::weak_ptr<GroupSlot>& partition, co
     const SlotPtr slot = partition.lock();
     if (!slot) return;
     const metadata::Topic* topic = caught_up && catalog ? catalog->catalog().find(name) : nullptr;
-    const bool confirmed = topic != nullptr && topic->incarnation == slot->directory.incarnation;
-    if (confirmed) update_retention(slot, *topic);
+    const bool confirmed = topic != nullptr && std::ranges::binary_search(topic->groups, slot->directory.group);
+    if (confirmed) update_options(slot, *topic);
     slot->shard->post([slot, confirmed] {
       if (slot->host) slot->host->on_retention_confirmed(confirmed);
     });

@@ -23,6 +23,8 @@ bool names_topic(const config::ConnectorConfig& config, const client::TopicName&
 }
 
 bool topic_matches(const client::TopicName& pattern, const client::TopicName& topic) {
+  // Kafka tools keep their own state in topics such as `_schemas`.
+  if (topic.topic.starts_with('_') && !pattern.topic.starts_with('_')) return false;
   return pattern.stream == topic.stream && ::fnmatch(pattern.topic.c_str(), topic.topic.c_str(), 0) == 0;
 }
 

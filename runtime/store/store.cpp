@@ -11,6 +11,14 @@ Result<client::TopicInfo> TopicAdmin::set_retention(const client::TopicName&, co
   return fail(sluice::Errc::kInvalidArgument, "this back end cannot change a topic's retention; use the back end's own tools");
 }
 
+Result<client::TopicInfo> TopicAdmin::add_partitions(const client::TopicName&, std::uint32_t) {
+  return fail(sluice::Errc::kInvalidArgument, "this back end cannot add partitions; use the back end's own tools");
+}
+
+Result<client::TopicInfo> TopicAdmin::configure_topic(const client::TopicName&, const client::TopicOptions&) {
+  return fail(sluice::Errc::kInvalidArgument, "this back end cannot change a topic's options; use the back end's own tools");
+}
+
 void RecordWriter::append_transaction(std::vector<PartitionBatch> batches, Completion<client::AppendResult> done) {
   SLUICE_ASSERT(batches.size() == 1, "this back end has no transactions");
   append_async(batches.front().partition, std::move(batches.front().batch), std::move(done));

@@ -21,6 +21,7 @@ namespace sluice::store {
 using client::Completion;
 using client::PartitionRef;
 
+// The topics of client::kInternalStream are not listed, and every call on one fails with metadata.invalid_name.
 class TopicAdmin {
  public:
   virtual ~TopicAdmin() = default;
@@ -30,11 +31,16 @@ class TopicAdmin {
   [[nodiscard]] virtual Result<void> delete_topic(const client::TopicName& name) = 0;
   // Replaces all retention settings. The default fails with base.invalid_argument.
   [[nodiscard]] virtual Result<client::TopicInfo> set_retention(const client::TopicName& name, const client::RetentionOptions& retention);
+  // As those of client::Client. The defaults fail with base.invalid_argument.
+  [[nodiscard]] virtual Result<client::TopicInfo> add_partitions(const client::TopicName& name, std::uint32_t total);
+  [[nodiscard]] virtual Result<client::TopicInfo> configure_topic(const client::TopicName& name, const client::TopicOptions& options);
   // Removes all records. Offsets are not reused.
   [[nodiscard]] virtual Result<client::TopicInfo> purge_topic(const client::TopicName& name) = 0;
   // Errors: kTopicNotFound.
   [[nodiscard]] virtual Result<client::TopicInfo> describe_topic(const client::TopicName& name) = 0;
   [[nodiscard]] virtual Result<std::vector<client::TopicInfo>> list_topics() = 0;
+  // Returns the current layout of the partition's topic, or nothing if it is unknown. Cheap enough to poll; may lag by some seconds.
+  [[nodiscard]] virtual std::optional<client::KeyLayout> key_layout(PartitionRef /*partition*/) { return std::nullopt; }
   // Whether the back end removes records that a later one with the same key replaces.
   [[nodiscard]] virtual bool is_compacted(const client::TopicName& /*name*/) { return false; }
   // Whether retention honours the holds that partition::hold_name() describes.

@@ -14,12 +14,12 @@ using sluice::Bytes;
 using sluice::metadata::Catalog;
 using sluice::metadata::CreateTopic;
 using sluice::metadata::DefineConnector;
-using sluice::metadata::JoinGroup;
+using sluice::metadata::RaiseFeatureLevel;
 
 // With something for every command to meet: the seeds of the corpus name it.
 Catalog begun() {
   const sluice::metadata::Command history[] = {CreateTopic{{"s", "t"}, {}, sluice::View(0)}, DefineConnector{"orders", sluice::Op(0), {}},
-                                               JoinGroup{{{"s", "t"}, "g"}, "m"}};
+                                               RaiseFeatureLevel{}};
   Catalog catalog;
   for (const auto& command : history) SLUICE_ASSERT(catalog.apply(catalog.applied().next(), command).has_value());
   return catalog;

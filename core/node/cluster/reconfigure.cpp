@@ -67,7 +67,10 @@ Result<LogViews> log_views_of(storage::Storage& storage, const DataDirectory& di
 
 Result<void> init_member(storage::Storage& storage, const std::string& data_dir, const MemberSeat& seat) {
   // The id is part of every deduplication key, so it is random and not derived from the name. The first member chooses it.
-  return prepare_empty(storage, data_dir, {.seat = seat, .cluster_id = seat.self == 0 ? system_random().next_u128() : U128{}});
+  // It also chooses the feature level, which the others store when they enroll.
+  if (seat.self != 0) return prepare_empty(storage, data_dir, {.seat = seat});
+  return prepare_empty(storage, data_dir,
+                       {.seat = seat, .cluster_id = system_random().next_u128(), .required_level = metadata::kNewestFeatureLevel});
 }
 
 Result<void> join_member(storage::Storage& storage, const std::string& data_dir, const MemberSeat& seat) {

@@ -26,16 +26,29 @@ void CatalogHost::publish_level() const {
   if (options_.feature_level != nullptr) *options_.feature_level = catalog_.feature_level();
 }
 
+bool CatalogHost::awaits_initial_level() const {
+  return catalog_.applied() == Op(0) && options_.initial_level > catalog_.feature_level();
+}
+
 void CatalogHost::propose(metadata::Command command, Done done) {
   // What others have committed may be missing in the catalog here, and the view is that of another one.
   if (!group_.leads()) return done(fail(group_.refusal()));
+  if (awaits_initial_level() && !std::holds_alternative<metadata::RaiseFeatureLevel>(command)) {
+    return propose(metadata::RaiseFeatureLevel{options_.initial_level},
+                   [this, command = std::move(command), done = std::move(done)](Result<metadata::Change> raised) mutable {
+                     if (!raised) return done(std::move(raised));
+                     propose(std::move(command), std::move(done));
+                   });
+  }
+  if (auto* add = std::get_if<metadata::AddPartitions>(&command)) add->created_view = group_.view();
   if (auto* create = std::get_if<metadata::CreateTopic>(&command)) create->created_view = group_.view();
   if (auto allowed = catalog_.check(command); !allowed) return done(fail(std::move(allowed).error()));
   if (in_flight_ >= kCatalogCommandsMax) {
     return done(fail(Errc::kBusy, fmt::format("{} catalog commands are in flight, no more are allowed", kCatalogCommandsMax)));
   }
   const bool makes_room =
-      (std::holds_alternative<metadata::DeleteTopic>(command) || std::holds_alternative<metadata::SetRetention>(command)) &&
+      (std::holds_alternative<metadata::DeleteTopic>(command) || std::holds_alternative<metadata::SetRetention>(command) ||
+       std::holds_alternative<metadata::ConfigureTopic>(command)) &&
       !SLUICE_MUTATED(kTrimsOnFullDisk);
   if (options_.room != nullptr && !makes_room) {
     if (auto full = options_.room->refuses_operations()) return done(fail(std::move(*full)));

@@ -29,8 +29,9 @@ class CatalogHost final : public StateMachine {
     const DiskRoom* room = nullptr;  // what may be written; null: everything
     // Topics were created, changed or deleted: the partitions are out of step. Before anybody else hears of it.
     std::function<void()> on_change = {};
-    std::function<void()> on_begins_anew = {};                     // as StateMachine::on_begins_anew
-    std::atomic<metadata::FeatureLevel>* feature_level = nullptr;  // receives the catalog's level, for readers on other threads
+    std::function<void()> on_begins_anew = {};                                // as StateMachine::on_begins_anew
+    std::atomic<metadata::FeatureLevel>* feature_level = nullptr;             // receives the catalog's level, for readers on other threads
+    metadata::FeatureLevel initial_level = metadata::FeatureLevel::kInitial;  // the first command of an empty catalog raises it to this
   };
   CatalogHost(Options options, std::unique_ptr<log::EntryLog> log, metadata::Catalog catalog, const Clock& clock, const GroupStart& start,
               std::unique_ptr<GroupPeers> peers = nullptr);
@@ -45,6 +46,8 @@ class CatalogHost final : public StateMachine {
   // Answers with what changed, once it is durable and applied. A topic is created in the view in which this replica
   // leads the group; one that does not refuses.
   void propose(metadata::Command command, Done done);
+  // Whether the catalog is empty and must first be raised to Options::initial_level.
+  [[nodiscard]] bool awaits_initial_level() const;
   // The partitions are in step with the catalog as it was behind `op`. No checkpoint is written before they are with what changed last.
   void reconciled(Op op);
   void close(std::move_only_function<void(Result<void>)> done) { group_.close(std::move(done)); }

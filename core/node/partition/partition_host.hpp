@@ -119,6 +119,8 @@ class PartitionHost final : public StateMachine {
   void close(std::move_only_function<void(Result<void>)> done);
   // At the start: removes segments that an earlier run has trimmed, and looks what has to go now. Later the host does that by itself.
   void resume_retention();
+  // Applies the options that can change on an existing topic.
+  void set_options(const metadata::TopicOptions& options);
   void set_retention(const metadata::RetentionOptions& retention);
   void on_retention_confirmed(bool confirmed);
 

@@ -18,6 +18,11 @@ void PartitionHost::resume_retention() {
   apply_retention();
 }
 
+void PartitionHost::set_options(const metadata::TopicOptions& options) {
+  options_.topic = options;
+  set_retention(options.retention);
+}
+
 void PartitionHost::set_retention(const metadata::RetentionOptions& retention) {
   options_.topic.retention = retention;
   retention_due_ = true;

@@ -23,15 +23,39 @@ class NativeStore final : public TopicAdmin,
   [[nodiscard]] const Store& roles() const { return roles_; }
 
   Result<client::TopicInfo> create_topic(const client::TopicName& name, const client::TopicOptions& options) override {
+    SLUICE_CHECK(metadata::check_not_internal(name));
     return client_.create_topic(name, options);
   }
-  Result<void> delete_topic(const client::TopicName& name) override { return client_.delete_topic(name); }
+  Result<void> delete_topic(const client::TopicName& name) override {
+    SLUICE_CHECK(metadata::check_not_internal(name));
+    return client_.delete_topic(name);
+  }
   Result<client::TopicInfo> set_retention(const client::TopicName& name, const client::RetentionOptions& retention) override {
+    SLUICE_CHECK(metadata::check_not_internal(name));
     return client_.set_retention(name, retention);
   }
-  Result<client::TopicInfo> purge_topic(const client::TopicName& name) override { return client_.purge_topic(name); }
-  Result<client::TopicInfo> describe_topic(const client::TopicName& name) override { return client_.describe_topic(name); }
-  Result<std::vector<client::TopicInfo>> list_topics() override { return client_.list_topics(); }
+  Result<client::TopicInfo> add_partitions(const client::TopicName& name, std::uint32_t total) override {
+    SLUICE_CHECK(metadata::check_not_internal(name));
+    return client_.add_partitions(name, total);
+  }
+  Result<client::TopicInfo> configure_topic(const client::TopicName& name, const client::TopicOptions& options) override {
+    SLUICE_CHECK(metadata::check_not_internal(name));
+    return client_.configure_topic(name, options);
+  }
+  Result<client::TopicInfo> purge_topic(const client::TopicName& name) override {
+    SLUICE_CHECK(metadata::check_not_internal(name));
+    return client_.purge_topic(name);
+  }
+  Result<client::TopicInfo> describe_topic(const client::TopicName& name) override {
+    SLUICE_CHECK(metadata::check_not_internal(name));
+    return client_.describe_topic(name);
+  }
+  Result<std::vector<client::TopicInfo>> list_topics() override {
+    SLUICE_TRY(auto topics, client_.list_topics());
+    std::erase_if(topics, [](const client::TopicInfo& topic) { return topic.name.stream == client::kInternalStream; });
+    return topics;
+  }
+  std::optional<client::KeyLayout> key_layout(PartitionRef partition) override { return client_.key_layout(partition); }
   [[nodiscard]] bool has_retention_holds() const override { return true; }
 
   void append_async(PartitionRef partition, client::AppendBatch batch, Completion<client::AppendResult> done) override {

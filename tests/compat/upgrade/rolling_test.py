@@ -140,7 +140,7 @@ class RollingUpgrade(ClusterTest):
         n1, n2, n3 = self.nodes
         self.form(NEW)
         n1.produce("s/t", ["kept"])
-        self.raise_level(n1)
+        self.await_level(2)
 
         n3.stop()
         before = stored_bytes(n3)

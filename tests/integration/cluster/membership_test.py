@@ -12,10 +12,30 @@ RELEASED = Path(__file__).resolve().parents[2] / "compat/c36166b"
 
 
 class Membership(ClusterTest):
+    def unpack_released(self, node):
+        """Gives the node a standalone data directory of release 0.1, which has feature level 1."""
+        subprocess.run(["tar", "-x", "--no-same-owner", "-f", RELEASED / "data-killed.tar.xz", "-C", node.root, "data"], check=True)
+
+    def form_at_level_one(self):
+        self.unpack_released(self.nodes[0])
+        self.grow_from(self.nodes[0])
+
+    def test_a_new_cluster_has_the_newest_feature_level_without_its_last_member(self):
+        n1, n2, n3 = self.nodes
+        self.cluster.configure()
+        for node in self.nodes:
+            node.cli("cluster", "init")
+        for node in n1, n2, n3:
+            node.start()
+            if node is not n1:
+                eventually(lambda node=node: node.get("cluster")["feature_level"] == 2, "the feature level")
+                self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 2, 0]))
+
     def test_feature_level_of_a_standalone_node_reaches_the_grown_cluster(self):
         first = self.nodes[0]
+        self.unpack_released(first)
         first.start()
-        first.create_topic("s/t")
+        eventually(lambda: first.get("topics"), "the start")
         self.assertIn("now 2", first.cli("cluster", "upgrade", "--yes"))
         first.stop()
         self.cluster.configure()
@@ -30,7 +50,7 @@ class Membership(ClusterTest):
 
     def test_feature_level_needs_every_member(self):
         n1, _, n3 = self.nodes
-        self.cluster.form()
+        self.form_at_level_one()
         n3.kill()
         eventually(lambda: n1.get("cluster")["members"][2]["supported_feature_level"] is None, "the loss of n3")
         self.assertIn("node 'n3' is unreachable", n1.cli("cluster", "upgrade", "--yes", code=1))
@@ -38,7 +58,7 @@ class Membership(ClusterTest):
 
     def test_unfinished_upgrade_is_reported_until_it_is_repeated(self):
         n1, _, n3 = self.nodes
-        self.cluster.form()
+        self.form_at_level_one()
         obstacle = n3.data / "member.staging"
         obstacle.mkdir()
         refusal = n1.cli("cluster", "upgrade", "--yes", code=1)

@@ -241,7 +241,7 @@ TEST_F(SinkPipeline, APartitionWhoseFilesCannotBeOpenedYetIsWaitedFor) {
   produce(0, 50, 0, 2);
   produce(0, 50, 1, 2);
   close_core();
-  const auto segment = directory_ / "groups" / "2-1" / "00000000000000000001.log";
+  const auto segment = directory_ / "groups" / "2-2" / "00000000000000000001.log";
   const std::filesystem::path aside = directory_.string() + ".aside";
   std::filesystem::rename(segment, aside);
   std::filesystem::create_directory(segment);

@@ -17,23 +17,14 @@ metadata::Command any_tenure(SeededRandom& random, const metadata::Catalog& cata
   const std::string key = fmt::format("c{}", random.below(3));
   const auto connector = catalog.connectors().find(key);
   if (connector == catalog.connectors().end()) return metadata::DefineConnector{key, Op(0), {}};
-  const auto group = catalog.consumer_groups().begin();
   switch (random.below(8)) {
     case 0:
       return metadata::RemoveConnector{key};
     case 1:
       return metadata::DefineConnector{key, connector->second.revision, ByteVector(random.below(100))};
-    case 2:
-    case 3:
-      return metadata::PlaceConnector{key, {random.below(kReplicasMax), 0}};
-    case 4:
-      if (group == catalog.consumer_groups().end()) break;
-      return metadata::LeaveGroup{group->first, group->second.members.begin()->first, group->second.members.begin()->second};
     default:
-      break;
+      return metadata::PlaceConnector{key, {random.below(kReplicasMax), 0}};
   }
-  if (catalog.topics().empty()) return metadata::RemoveConnector{key};
-  return metadata::JoinGroup{{catalog.topics().begin()->first, "g"}, fmt::format("m{}", random.below(3))};
 }
 
 }  // namespace

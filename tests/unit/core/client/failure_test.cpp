@@ -53,7 +53,7 @@ TEST_F(NodeFailureTest, ADamagedPartitionStaysRefusedWhileOthersServe) {
     append(healthy, {"some payload"});
   }
   stop();
-  flip_byte(temporary_ / "data/groups/1-1/00000000000000000001.log", 4096 + 200);
+  flip_byte(temporary_ / "data/groups/1-2/00000000000000000001.log", 4096 + 200);
   for (std::size_t starts = 0; starts < 2; ++starts) {
     start();
     ASSERT_EQ(node_->recovery().partitions.size(), 2U);
@@ -77,13 +77,13 @@ TEST_F(NodeFailureTest, ALostPartitionDirectoryIsNotStartedAnew) {
   const TopicInfo topic = create("a", {.partitions = 2});
   append(topic.partitions[0].ref, {"x"});
   stop();
-  std::filesystem::remove_all(temporary_ / "data/groups/1-1");
+  std::filesystem::remove_all(temporary_ / "data/groups/1-2");
   start();
   const auto& found = node_->recovery().partitions;
   ASSERT_EQ(found.size(), 2U);
   ASSERT_TRUE(found[0].refused.has_value());
   EXPECT_TRUE(found[0].refused->is(node::Errc::kPartitionLost));
-  EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/1-1"));
+  EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/1-2"));
   EXPECT_EQ(append(topic.partitions[1].ref, {"y"}), Offset(1));
 }
 
@@ -127,9 +127,9 @@ TEST_F(NodeFailureTest, AnEmptiedPartitionDirectoryIsNotStartedAnew) {
   append(topic.partitions[0].ref, {"x"});
   append(topic.partitions[1].ref, {"x"});
   stop();
-  for (const auto& file : std::filesystem::directory_iterator(temporary_ / "data/groups/1-1")) std::filesystem::remove(file);
-  std::filesystem::remove(temporary_ / "data/groups/2-1/checkpoint");
-  std::filesystem::resize_file(temporary_ / "data/groups/2-1/00000000000000000001.log", 0);
+  for (const auto& file : std::filesystem::directory_iterator(temporary_ / "data/groups/1-2")) std::filesystem::remove(file);
+  std::filesystem::remove(temporary_ / "data/groups/2-2/checkpoint");
+  std::filesystem::resize_file(temporary_ / "data/groups/2-2/00000000000000000001.log", 0);
   for (int starts = 0; starts < 2; ++starts) {
     start();
     for (const auto& found : node_->recovery().partitions) {
@@ -137,7 +137,7 @@ TEST_F(NodeFailureTest, AnEmptiedPartitionDirectoryIsNotStartedAnew) {
       EXPECT_EQ(found.refused->code(), "log.hole") << found.refused->to_string();
     }
     EXPECT_TRUE(client_->append(topic.partitions[0].ref, batch_of({"y"})).error().is(Errc::kPartitionRefused));
-    EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/1-1/00000000000000000001.log"));
+    EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/1-2/00000000000000000001.log"));
     stop();
   }
 }
@@ -151,16 +151,16 @@ TEST_F(NodeFailureTest, AnEmptiedCatalogStopsTheStart) {
     ASSERT_FALSE(refused.has_value());
     EXPECT_EQ(refused.error().code(), "log.hole") << refused.error().to_string();
   }
-  EXPECT_TRUE(std::filesystem::exists(temporary_ / "data/groups/1-1"));
+  EXPECT_TRUE(std::filesystem::exists(temporary_ / "data/groups/1-2"));
 }
 
 TEST_F(NodeFailureTest, DirectoriesTheCatalogHasForgottenGo) {
   create("a");
   ASSERT_TRUE(client_->delete_topic({"s", "a"}));
   stop();
-  std::filesystem::create_directory(temporary_ / "data/groups/1-1");
+  std::filesystem::create_directory(temporary_ / "data/groups/1-2");
   start();
-  EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/1-1"));
+  EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/1-2"));
 }
 
 // It has lost commands, and what it would hand out next is taken: served by the next topic, or thrown away as forgotten.
@@ -169,17 +169,17 @@ TEST_F(NodeFailureTest, ADirectoryThatIsNewerThanTheCatalogStopsEveryStart) {
   create("b");
   ASSERT_TRUE(client_->delete_topic({"s", "a"}));
   stop();
-  std::filesystem::create_directory(temporary_ / "data/groups/1-1");  // forgotten: it would go
-  std::filesystem::create_directory(temporary_ / "data/groups/3-4");
+  std::filesystem::create_directory(temporary_ / "data/groups/1-2");  // forgotten: it would go
+  std::filesystem::create_directory(temporary_ / "data/groups/3-5");
   for (int starts = 0; starts < 3; ++starts) {
     const auto refused = node::Node::open(node_options());
     ASSERT_FALSE(refused.has_value());
     EXPECT_TRUE(refused.error().is(node::Errc::kDamagedDirectory));
-    EXPECT_NE(refused.error().message().find("groups/3-4"), std::string::npos) << refused.error().message();
-    EXPECT_TRUE(std::filesystem::exists(temporary_ / "data/groups/3-4"));
-    EXPECT_TRUE(std::filesystem::exists(temporary_ / "data/groups/1-1"));
+    EXPECT_NE(refused.error().message().find("groups/3-5"), std::string::npos) << refused.error().message();
+    EXPECT_TRUE(std::filesystem::exists(temporary_ / "data/groups/3-5"));
+    EXPECT_TRUE(std::filesystem::exists(temporary_ / "data/groups/1-2"));
   }
-  std::filesystem::remove(temporary_ / "data/groups/3-4");
+  std::filesystem::remove(temporary_ / "data/groups/3-5");
   start();
   EXPECT_EQ(node_->recovery().partitions.size(), 1U);
 }
@@ -193,11 +193,11 @@ TEST_F(NodeFailureTest, ANewTopicDoesNotServeWhatLiesInItsPlace) {
   append(create("b").partitions.front().ref, {"of another topic"});
   stop();
   start("before");
-  std::filesystem::copy(temporary_ / "data/groups/2-2", temporary_ / "before/groups/2-2");
+  std::filesystem::copy(temporary_ / "data/groups/2-3", temporary_ / "before/groups/2-3");
   const auto made = client_->create_topic({"s", "c"}, {});
   ASSERT_FALSE(made.has_value());
   EXPECT_TRUE(made.error().is(Errc::kPartitionRefused)) << made.error().to_string();
-  EXPECT_NE(made.error().message().find("groups/2-2"), std::string::npos) << made.error().message();
+  EXPECT_NE(made.error().message().find("groups/2-3"), std::string::npos) << made.error().message();
   const auto topic = client_->describe_topic({"s", "c"});
   ASSERT_TRUE(topic.has_value());
   EXPECT_TRUE(client_->read(topic->partitions.front().ref, {}).error().is(Errc::kPartitionRefused));
@@ -205,7 +205,7 @@ TEST_F(NodeFailureTest, ANewTopicDoesNotServeWhatLiesInItsPlace) {
 }
 
 TEST_F(NodeFailureTest, AHalfFailedCreationIsFinishedWhenTheCauseIsGone) {
-  storage_.fail_opens("groups/2-1/");
+  storage_.fail_opens("groups/2-2/");
   const auto made = client_->create_topic({"s", "a"}, {.partitions = 2});
   ASSERT_FALSE(made.has_value());
   EXPECT_TRUE(made.error().is(node::Errc::kPartitionUnavailable)) << made.error().to_string();
@@ -224,7 +224,7 @@ TEST_F(NodeFailureTest, AHalfFailedCreationIsFinishedWhenTheCauseIsGone) {
 }
 
 TEST_F(NodeFailureTest, ATopicThatCouldNotBeMadeCanBeDeleted) {
-  storage_.fail_opens("groups/1-1/");
+  storage_.fail_opens("groups/1-2/");
   ASSERT_FALSE(client_->create_topic({"s", "a"}, {}).has_value());
   ASSERT_TRUE(client_->delete_topic({"s", "a"}).has_value());
   wait_until([&] { return std::filesystem::exists(temporary_ / "data/groups/0-0/checkpoint"); });
@@ -237,7 +237,7 @@ TEST_F(NodeFailureTest, APartitionThatCannotBeOpenedAtTheStartIsTriedAgain) {
   const PartitionRef partition = create("a").partitions.front().ref;
   append(partition, {"x"});
   stop();
-  storage_.fail_opens("groups/1-1/");
+  storage_.fail_opens("groups/1-2/");
   start();
   ASSERT_EQ(node_->recovery().partitions.size(), 1U);
   EXPECT_TRUE(node_->recovery().partitions.front().tried_again);
@@ -252,7 +252,7 @@ TEST_F(NodeFailureTest, FilesThatCannotBeRemovedAreAWarning) {
   storage_.fail_removals("/trash/");
   ASSERT_TRUE(client_->delete_topic({"s", "a"}).has_value());
   wait_until([&] { return node_->warnings() > 0; });
-  EXPECT_NE(warnings().front().to_string().find("trash/1-1"), std::string::npos) << warnings().front().to_string();
+  EXPECT_NE(warnings().front().to_string().find("trash/1-2"), std::string::npos) << warnings().front().to_string();
   storage_.fail_renames("/trash/");
   create("b");
   ASSERT_TRUE(client_->delete_topic({"s", "b"}).has_value()) << "the topic is gone, whatever becomes of its files";
@@ -261,7 +261,7 @@ TEST_F(NodeFailureTest, FilesThatCannotBeRemovedAreAWarning) {
   storage_.fail_removals("");
   storage_.fail_renames("");
   restart();
-  EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/2-3"));
+  EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/2-4"));
 }
 
 // Both ways round: the partition is closed once, and nobody waits for ever.
@@ -285,7 +285,7 @@ TEST_F(NodeFailureTest, ACloseDuringADeletionIsClean) {
   EXPECT_EQ(answers.load(), 1);
   restart();
   EXPECT_FALSE(client_->describe_topic({"s", "a"}).has_value());
-  EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/1-1"));
+  EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/1-2"));
 }
 
 TEST_F(NodeFailureTest, ACloseDuringACreationIsClean) {
@@ -371,7 +371,7 @@ TEST_F(NodeFailureTest, ATopicWithAnAppendThatWaitsOnAFullDiskIsDeleted) {
   ASSERT_TRUE(client_->delete_topic({"s", "a"}));
   const Error told = waiting.get_future().get();
   EXPECT_TRUE(told.is(log::Errc::kStorageFull)) << told.to_string();
-  EXPECT_FALSE(std::filesystem::exists(temporary_ / fmt::format("data/groups/{}-1", partition.group)));
+  EXPECT_FALSE(std::filesystem::exists(temporary_ / fmt::format("data/groups/{}-2", partition.group)));
   EXPECT_EQ(fatal_calls_, 0);
 }
 

@@ -26,7 +26,7 @@ TEST_F(PurgeTest, HoldsAfterAKillAlsoWithoutFsync) {
   append(partition, {"x"});
   ASSERT_TRUE(client_->purge_topic({"s", "a"}).has_value());
   // The files that it leaves behind go beside the work; a copy is of a directory in which nothing moves.
-  wait_until([&] { return !std::filesystem::exists(temporary_ / "data/groups/1-1/00000000000000000001.index"); });
+  wait_until([&] { return !std::filesystem::exists(temporary_ / "data/groups/1-2/00000000000000000001.index"); });
   continue_on_a_copy();
   EXPECT_EQ(client_->describe_topic({"s", "a"})->partitions.front().first_offset, Offset(1));
   EXPECT_TRUE(client_->read(partition, {.from = Offset(0)}).error().is(Errc::kOutOfRange));
@@ -40,7 +40,7 @@ TEST_F(PurgeTest, TakesNothingWhileAPartitionIsNotServed) {
   const TopicInfo topic = create("a", {.partitions = 2});
   append(topic.partitions[0].ref, {"x"});
   stop();
-  std::filesystem::remove_all(temporary_ / "data/groups/2-1");
+  std::filesystem::remove_all(temporary_ / "data/groups/2-2");
   start();
   const auto refused = client_->purge_topic({"s", "a"});
   ASSERT_FALSE(refused.has_value());

@@ -42,7 +42,7 @@ class NodeScrub : public ClientTest {
     });
   }
   [[nodiscard]] std::string segment(std::uint64_t group) {
-    return temporary_ / ("data/groups/" + std::to_string(group) + "-1/00000000000000000001.log");
+    return temporary_ / ("data/groups/" + std::to_string(group) + "-2/00000000000000000001.log");
   }
 
   TopicInfo topic_;

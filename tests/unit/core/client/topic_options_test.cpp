@@ -63,5 +63,55 @@ TEST_F(RetentionChange, RejectsInvalidLimitsAndUnknownTopics) {
   EXPECT_TRUE(client_->set_retention({"s", "other"}, {}).error().is(Errc::kTopicNotFound));
 }
 
+using TopicChange = ClientTest;
+
+TEST_F(TopicChange, AddedPartitionsInheritConsumersAndSurviveAKill) {
+  const TopicInfo before = create("a");
+  append(before.partitions[0].ref, {"old"});
+  ASSERT_TRUE(client_->begin_assignment(before.partitions[0].ref, "sink", Offset(1)));
+  const TopicInfo after = client_->add_partitions(before.name, 3).value();
+  EXPECT_EQ(after.incarnation, before.incarnation);
+  EXPECT_EQ(client_->key_layout(before.partitions[0].ref), KeyLayout{.partitions = 3});
+  EXPECT_FALSE(after.partitions[0].is_added);
+  EXPECT_TRUE(after.partitions[1].is_added);
+  const PartitionRef added = after.partitions.at(2).ref;
+  append(added, {"new"});
+  const Epoch epoch = client_->begin_assignment(added, "sink", Offset(1)).value().epoch;
+  EXPECT_FALSE(client_->add_partitions(before.name, 3));
+  continue_on_a_copy();
+  EXPECT_EQ(client_->position(added, "sink").value(), (GroupPosition{epoch, Offset(0), Offset(0)}));
+  EXPECT_EQ(read_all(added), std::vector<std::string>{"new"});
+  EXPECT_EQ(read_all(before.partitions[0].ref), std::vector<std::string>{"old"});
+}
+
+TEST_F(TopicChange, CompressionAppliesAtOnceAndOldRecordsStayReadable) {
+  TopicInfo topic = create("a", {.compression = Codec::kNone});
+  const PartitionRef partition = topic.partitions[0].ref;
+  const std::string line(100'000, 'x');
+  append(partition, {line});
+  topic.options.compression = Codec::kZstd;
+  topic.options.partitioner = Partitioner::kMurmur2;
+  ASSERT_TRUE(client_->configure_topic(topic.name, topic.options));
+  append(partition, {line});
+  restart();
+  const TopicInfo after = client_->describe_topic(topic.name).value();
+  EXPECT_EQ(after.options, topic.options);
+  EXPECT_LT(after.partitions[0].size_bytes, 120'000U);
+  EXPECT_EQ(read_all(partition), std::vector(2, line));
+}
+
+TEST_F(TopicChange, AnExistingDirectoryKeepsItsFeatureLevel) {
+  EXPECT_EQ(node_->feature_level(), metadata::kNewestFeatureLevel);
+  stop();
+  node::NodeOptions old = node_options("old");
+  old.initial_level = metadata::FeatureLevel::kInitial;
+  ASSERT_TRUE(node::Node::open(std::move(old)));
+  start("old");
+  const TopicInfo topic = create("a");
+  EXPECT_EQ(node_->feature_level(), metadata::FeatureLevel::kInitial);
+  EXPECT_EQ(client_->add_partitions(topic.name, 2).error().code(), "metadata.feature_level");
+  EXPECT_TRUE(client_->configure_topic(topic.name, {.retention = {.age = std::chrono::hours(1)}}));
+}
+
 }  // namespace
 }  // namespace sluice::client

@@ -49,7 +49,7 @@ TEST_F(ClientTopicsTest, ADeletedTopicIsGoneAndANewOneOfItsNameStartsEmpty) {
   append(old.partitions.front().ref, {"x"});
   ASSERT_TRUE(client_->delete_topic({"s", "a"}));
   EXPECT_TRUE(client_->read(old.partitions.front().ref, {}).error().is(Errc::kPartitionNotFound));
-  EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/1-1"));
+  EXPECT_FALSE(std::filesystem::exists(temporary_ / "data/groups/1-2"));
   const TopicInfo renewed = create("a");
   EXPECT_NE(renewed.incarnation, old.incarnation);
   EXPECT_NE(renewed.partitions.front().ref, old.partitions.front().ref);
@@ -118,7 +118,7 @@ TEST_F(RetentionTest, KeepsAPartitionAtItsSizeAndSaysWhatIsGone) {
   // The files below the floor went at this start, at the latest.
   stop();
   std::uint64_t bytes = 0;
-  for (const auto& file : std::filesystem::directory_iterator(temporary_ / "data/groups/1-1")) bytes += file.file_size();
+  for (const auto& file : std::filesystem::directory_iterator(temporary_ / "data/groups/1-2")) bytes += file.file_size();
   EXPECT_LE(bytes, 5 * kMiB);
 }
 

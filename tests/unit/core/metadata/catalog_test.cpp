@@ -86,7 +86,7 @@ TEST(Catalog, RefusesANewerSnapshotNamingBothVersions) {
   ASSERT_FALSE(refused.has_value());
   EXPECT_TRUE(refused.error().is(Errc::kTooNew));
   EXPECT_NE(refused.error().message().find("version 9"), std::string::npos);
-  EXPECT_NE(refused.error().message().find("up to 6"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("up to 7"), std::string::npos);
 }
 
 TEST(Catalog, EveryTruncationOfASnapshotIsRefused) {
@@ -95,7 +95,8 @@ TEST(Catalog, EveryTruncationOfASnapshotIsRefused) {
   ASSERT_TRUE(catalog.apply(Op(2), SetPaused{"k", true}).has_value());
   ASSERT_TRUE(catalog.apply(Op(3), DefineConnector{"k", Op(0), ByteVector(2)}).has_value());
   ASSERT_TRUE(catalog.apply(Op(4), PlaceConnector{"k", {1, 2}}).has_value());
-  ASSERT_TRUE(catalog.apply(Op(5), JoinGroup{{{"s", "a"}, "g"}, "m"}).has_value());
+  ASSERT_TRUE(catalog.apply(Op(5), RaiseFeatureLevel{}).has_value());
+  ASSERT_TRUE(catalog.apply(Op(6), AddPartitions{{"s", "a"}, 3, View(1)}).has_value());
   const ByteVector whole = catalog.encode_snapshot();
   for (std::size_t size = 0; size < whole.size(); ++size) {
     EXPECT_FALSE(Catalog::decode_snapshot(Bytes(whole).first(size)).has_value()) << size;
@@ -137,18 +138,13 @@ TEST(Catalog, RefusesASnapshotOfTenuresThatCannotBe) {
   ASSERT_TRUE(catalog.apply(Op(1), create("a")).has_value());
   const ByteVector before = catalog.encode_snapshot();
   ASSERT_TRUE(catalog.apply(Op(2), DefineConnector{"k", Op(0), {}}).has_value());
-  ASSERT_TRUE(catalog.apply(Op(3), JoinGroup{{{"s", "a"}, "g"}, "m"}).has_value());
+  ASSERT_TRUE(catalog.apply(Op(3), RetiredCommand{}).has_value());
   const ByteVector whole = catalog.encode_snapshot();
-  // Behind what there was before: count, key and revision of the connector, its definition, no place; count and topic of the group.
+  // Behind what there was before: count, key and revision of the connector.
   const std::size_t revision_at = before.size() + 4 + 5;
-  const std::size_t topic_at = revision_at + 8 + 4 + 1 + 4 + 5 + 4;
-  const std::size_t generation_at = topic_at + 1 + 5;
-  ASSERT_EQ(whole[topic_at], std::byte{'a'});
   const std::tuple<std::size_t, std::byte, const char*> changes[] = {{revision_at, std::byte{0}, "connectors"},
                                                                      {revision_at, std::byte{4}, "connectors"},
-                                                                     {topic_at, std::byte{'b'}, "no topic"},
-                                                                     {generation_at, std::byte{4}, "consumer groups"},
-                                                                     {generation_at, std::byte{2}, "consumer groups"}};
+                                                                     {whole.size() - 4, std::byte{1}, "consumer groups"}};
   for (const auto& [at, value, word] : changes) {
     ByteVector changed = whole;
     changed[at] = value;
@@ -177,12 +173,11 @@ Command any_command(SeededRandom& random, const Catalog& catalog) {
   const auto any = [&](const char* name, std::uint64_t count) { return fmt::format("{}{}", name, random.below(count)); };
   const std::string key = any("c", 5);
   const auto connector = catalog.connectors().find(key);
-  const ConsumerGroupName group{{"s", any("t", 8)}, any("g", 2)};
-  const std::string member = any("m", 3);
+  const TopicName topic{"s", any("t", 8)};
   switch (random.below(12)) {
     case 0:
     case 1:
-      return DeleteTopic{group.topic};
+      return DeleteTopic{topic};
     case 2:
       return SetPaused{key, random.below(2) == 0};
     case 3:
@@ -193,15 +188,16 @@ Command any_command(SeededRandom& random, const Catalog& catalog) {
     case 5:
       return PlaceConnector{key, {random.below(3), 0}};
     case 6:
+      return RaiseFeatureLevel{};
     case 7:
-      return JoinGroup{group, member};
+      return AddPartitions{topic, static_cast<std::uint32_t>(random.below(9)), View(2)};
     case 8: {
-      const auto found = catalog.consumer_groups().find(group);
-      const bool is_there = found != catalog.consumer_groups().end() && found->second.members.contains(member);
-      return LeaveGroup{group, member, is_there ? found->second.members.at(member) : Epoch(1)};
+      TopicOptions options = catalog.find(topic) == nullptr ? TopicOptions{} : catalog.find(topic)->options;
+      options.cleanup = static_cast<Cleanup>(random.below(3));
+      return ConfigureTopic{topic, options};
     }
     default:
-      return create(group.topic.topic, static_cast<std::uint32_t>(1 + random.below(4)));
+      return create(topic.topic, static_cast<std::uint32_t>(1 + random.below(4)));
   }
 }
 
@@ -209,7 +205,6 @@ void expect_same_content(const Catalog& now, const Catalog& before) {
   EXPECT_EQ(now.topics(), before.topics());
   EXPECT_EQ(now.paused(), before.paused());
   EXPECT_EQ(now.connectors(), before.connectors());
-  EXPECT_EQ(now.consumer_groups(), before.consumer_groups());
 }
 
 // A snapshot taken anywhere, and the commands after it, give the state that all commands give.

@@ -37,29 +37,23 @@ TEST(Command, ThoseOfConnectorsHaveTheDocumentedBytes) {
   EXPECT_EQ(hex(encode(PlaceConnector{"c", {0xa1, 0}})), "03 00 06 00 01 00 00 00 63 a1 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00");
 }
 
-TEST(Command, LeaveGroupHasTheDocumentedBytes) {
-  EXPECT_EQ(hex(encode(LeaveGroup{{{"s", "t"}, "g"}, "m", Epoch(7)})),
-            "03 00 08 00 01 00 00 00 73 01 00 00 00 74 01 00 00 00 67 01 00 00 00 6d 07 00 00 00 00 00 00 00");
-}
-
 // One of each kind.
 std::vector<Command> commands() {
-  const ConsumerGroupName group{{"a", "b"}, "g"};
   return {CreateTopic{{"s", "t"}, {.compression = entry::Codec::kNone}, View(0)},
           DeleteTopic{{"a", "b"}},
           SetPaused{"key", true},
           DefineConnector{"key", Op(3), ByteVector(5, std::byte{1})},
           RemoveConnector{"key"},
           PlaceConnector{"key", {4, 5}},
-          JoinGroup{group, "m"},
-          LeaveGroup{group, "m", Epoch(6)}};
+          AddPartitions{{"a", "b"}, 3, View(2)},
+          ConfigureTopic{{"a", "b"}, {.cleanup = Cleanup::kCompact}}};
 }
 
 // A release before connectors and consumer groups knows the first three.
 TEST(Command, IsWrittenInTheOldestVersionThatHasIt) {
   std::vector<std::uint16_t> versions;
   for (const Command& command : commands()) versions.push_back(load_le<std::uint16_t>(encode(command).data()));
-  EXPECT_EQ(versions, (std::vector<std::uint16_t>{2, 2, 2, 3, 3, 3, 3, 3}));
+  EXPECT_EQ(versions, (std::vector<std::uint16_t>{2, 2, 2, 3, 3, 3, 7, 7}));
 }
 
 TEST(Command, RoundTripsEveryField) {
@@ -131,8 +125,8 @@ TEST(Command, RefusesANewerVersionNamingBoth) {
   const auto refused = decode_command(bytes);
   ASSERT_FALSE(refused.has_value());
   EXPECT_TRUE(refused.error().is(Errc::kTooNew));
-  EXPECT_NE(refused.error().message().find("version 7"), std::string::npos);
-  EXPECT_NE(refused.error().message().find("up to 6"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("version 8"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("up to 7"), std::string::npos);
 }
 
 TEST(Command, RefusesEveryTruncationAndAnExtraByte) {

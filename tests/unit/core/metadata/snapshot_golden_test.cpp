@@ -3,11 +3,13 @@
 // one.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <fstream>
 #include <ios>
 #include <string>
 #include <vector>
 
+#include "core/base/checksum.hpp"
 #include "core/metadata/catalog.hpp"
 
 namespace sluice::metadata {
@@ -39,16 +41,32 @@ Catalog expected(std::uint16_t version) {
                                DeleteTopic{{"s", "c"}}};
   if (version >= 3) {
     const ByteVector definition(3, std::byte{0x7e});
-    history.insert(history.end(), {DefineConnector{"orders", Op(0), definition}, DefineConnector{"audit", Op(0), {}},
-                                   PlaceConnector{"orders", {0x0102030405060708, 0x090a}}, JoinGroup{{{"s", "a"}, "g"}, "m2"},
-                                   JoinGroup{{{"s", "a"}, "g"}, "m1"}, JoinGroup{{{"s", "b"}, "g"}, "m1"}});
+    history.insert(history.end(),
+                   {DefineConnector{"orders", Op(0), definition}, DefineConnector{"audit", Op(0), {}},
+                    PlaceConnector{"orders", {0x0102030405060708, 0x090a}}, RetiredCommand{}, RetiredCommand{}, RetiredCommand{}});
   }
   if (version >= 5) history.emplace_back(StoreDefinition{"c", Op(0), "{}"});
   if (version >= 6) history.emplace_back(RaiseFeatureLevel{FeatureLevel::kNegotiated});
+  if (version >= 7) history.emplace_back(AddPartitions{{"s", "b"}, 2, View(4)});
   Catalog catalog;
   std::uint64_t op = 0;
   for (const Command& command : history) EXPECT_TRUE(catalog.apply(Op(++op), command).has_value());
   return catalog;
+}
+
+// Versions 3 to 6 of the files hold two consumer groups, which are read and dropped.
+ByteVector without_consumer_groups(ByteVector snapshot) {
+  ByteVector groups;
+  ByteWriter writer(groups);
+  writer.put(std::uint32_t{2});
+  encode(writer, TopicName{"s", "a"});
+  writer.put_sized(std::string_view("g"));
+  constexpr std::ptrdiff_t kGroupsBytes = 2 * (3 * 5 + 8 + 4) + 3 * (6 + 8);
+  const auto count = std::ranges::search(snapshot, groups).begin();
+  if (count == snapshot.end()) return snapshot;
+  *count = std::byte{0};
+  snapshot.erase(count + 4, count + 4 + kGroupsBytes);
+  return snapshot;
 }
 
 TEST(SnapshotGolden, OfEveryVersionIsRead) {
@@ -62,12 +80,13 @@ TEST(SnapshotGolden, OfEveryVersionIsRead) {
 // Without connectors and consumer groups a catalog is written as the release before reads it.
 TEST(SnapshotGolden, OfTheOldestVersionThatHasRoomForItIsWhatIsWritten) {
   for (std::uint16_t version = 2; version <= kFormatVersion; ++version)
-    EXPECT_EQ(expected(version).encode_snapshot(), golden(version)) << version;
+    EXPECT_EQ(expected(version).encode_snapshot(), without_consumer_groups(golden(version))) << version;
 }
 
 // The same with every compiler: nodes compare their catalogs by it.
 TEST(SnapshotGolden, HasAKnownHash) {
-  EXPECT_EQ(expected(3).hash(), 0x86cb08f1c1df60a8U);
+  EXPECT_EQ(expected(3).hash(), xxh3_64(without_consumer_groups(golden(3))));
+  EXPECT_EQ(xxh3_64(golden(3)), 0x86cb08f1c1df60a8U);
 }
 
 }  // namespace

@@ -129,6 +129,29 @@ TEST(ClusterCatalog, ABackupForwardsCompressedBatchesAndRetentionChanges) {
   }));
 }
 
+TEST(ClusterCatalog, ANewClusterAddsPartitionsThatAnAbsentNodeOpensLater) {
+  ThreeNodes cluster;
+  const client::TopicName name{"s", "t"};
+  const client::TopicName internal{"_sluice", "t"};
+  ASSERT_TRUE(cluster.store().topics.create_topic(name, {.partitioner = client::Partitioner::kMurmur2}));
+  ASSERT_TRUE(cluster.store().topics.add_partitions(name, 2));
+  ASSERT_TRUE(client::Client(cluster.first()).create_topic(internal, {}));
+  EXPECT_EQ(cluster.store().topics.list_topics().value().size(), 1U);
+  EXPECT_FALSE(cluster.store().topics.delete_topic(internal));
+  cluster.stop_third();
+  ASSERT_TRUE(eventually([&] {
+    const auto topic = client::Client(cluster.first()).describe_topic(name);
+    return topic && (topic->partitions.size() == 4 || client::Client(cluster.first()).add_partitions(name, 4));
+  }));
+  cluster.restart();
+  ASSERT_TRUE(eventually([&] {
+    const auto topic = cluster.store().topics.describe_topic(name);
+    return topic && topic->partitions.size() == 4 && std::ranges::all_of(topic->partitions, [&](const client::PartitionInfo& partition) {
+             return cluster.store().offsets.begin_assignment(partition.ref, {"sink"}).has_value();
+           });
+  }));
+}
+
 }  // namespace
 
 INSTANTIATE_TEST_SUITE_P(Cluster, StoreContract, testing::Values(&make_three_nodes));

@@ -78,8 +78,8 @@ TEST(LevelAgreement, ChangesTheMemberFileVersionOnlyWithALevel) {
 // A member of the previous release must never receive a newer version. To raise one, see "Feature levels" in docs/internals/cluster.md.
 TEST(LevelAgreement, CoversEveryFormatVersion) {
   EXPECT_EQ(metadata::kNewestFeatureLevel, FeatureLevel::kNegotiated);
-  EXPECT_EQ(metadata::kFormatVersion, 6);
-  EXPECT_EQ(std::variant_size_v<metadata::Command>, 11U);
+  EXPECT_EQ(metadata::kFormatVersion, 7);
+  EXPECT_EQ(std::variant_size_v<metadata::Command>, 12U);
   EXPECT_EQ(partition::kOpVersion, 5);
   EXPECT_EQ(std::variant_size_v<partition::PartitionOp>, 8U);
   EXPECT_EQ(partition::kEnvelopeVersion, 2);
