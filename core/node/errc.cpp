@@ -38,7 +38,7 @@ const ErrorInfo& error_info(Errc code) {
        "The outcome of the write is unknown, because the primary or the quorum was lost before it was acknowledged. Retrying may store it "
        "twice, unless it carries the same producer id and request number."},
       {"node.stands_still", ErrorKind::kGiveUp,
-       "Too many replicas have lost data that may have been committed, so the partition accepts no writes. Keep the disks of all nodes and "
+       "Too many replicas have lost data that may have been committed, so reads and writes fail. Keep the disks of all nodes and "
        "see `sluice cluster recover --help`."},
       {"node.no_quorum", ErrorKind::kRetry,
        "This node cannot reach a primary and a majority of the cluster. Nothing was stored. Run `sluice cluster status`, then start or "

@@ -26,9 +26,8 @@ void Node::Impl::confirm_retention(const std::weak_ptr<GroupSlot>& partition, co
       if (slot->host) slot->host->on_retention_confirmed(confirmed);
     });
   };
-  // An empty request is a barrier. ReplicaAgent::barrier() would accept a stale catalog while there is no quorum.
   shard_of(kMetadataGroup).post([this, reply] {
-    catalog_agent->submit({}, true, [reply](const Result<Committed>& result) { reply(result.has_value()); });
+    catalog_agent->barrier([reply](const Result<void>& current) { reply(current.has_value()); });
   });
 }
 

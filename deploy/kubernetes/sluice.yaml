@@ -56,8 +56,9 @@ metadata:
 spec:
   serviceName: sluice
   replicas: 3
+  # A node is ready only with a quorum, so the pods must start together.
   podManagementPolicy: Parallel
-  # Time for a restarted node to catch up before a rolling update stops the next one.
+  # Time for primaries to move back before a rolling update stops the next one.
   minReadySeconds: 30
   selector:
     matchLabels: {app.kubernetes.io/name: sluice}

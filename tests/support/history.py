@@ -2,6 +2,7 @@
 # mypy: allow-untyped-defs, no-check-untyped-defs
 """Load for a cluster on the topic s/t, and the check of what the nodes stored. The job `gen` → `drain` runs beside it on s/gen."""
 import itertools
+import json
 import threading
 
 from tests.support.cluster import eventually
@@ -30,9 +31,74 @@ class Writer(threading.Thread):
                     self.refused.update(payloads)
 
 
+def is_final_refusal(error):
+    return isinstance(error, ApiError) and 400 <= error.status < 500
+
+
+def append_numbered(node, topic, partition, number):
+    """Sends request `number` of one idempotent producer, whose payload is that number. Returns its offset."""
+    query = f"partition={partition}&producer={'1' * 32}&request={number}&origin_timestamp_us=1"
+    response = node.request("POST", f"topics/{topic}/records?{query}", json.dumps({"payload": str(number)}))
+    return json.loads(response)["partitions"][0]["base_offset"]
+
+
+class Producer(threading.Thread):
+    """A correct idempotent producer on one partition of s/numbered. Each attempt goes to the next node, and none may be refused."""
+
+    def __init__(self, nodes, partition, done):
+        super().__init__(daemon=True)
+        self.nodes, self.partition, self.done = nodes, partition, done
+        self.count, self.violations = 0, []
+
+    def run(self):
+        for node in itertools.cycle(self.nodes):
+            # The pause lets the other nodes elect a primary before a cut-off one gets a write, which would make it step down.
+            if self.done.wait(0.1):
+                return
+            number = self.count + 1
+            try:
+                if (offset := append_numbered(node, "s/numbered", self.partition, number)) != self.count:
+                    self.violations.append(f"{node.name} stored request {number} at offset {offset}")
+                self.count = number
+            except UNAVAILABLE as error:
+                if is_final_refusal(error):
+                    self.violations.append(f"{node.name} refused the correct request {number}: {error}")
+
+
+class Reader(threading.Thread):
+    """Reads the newest acknowledged record of each producer through one node. The node must return it or be unavailable."""
+
+    def __init__(self, node, producers, done):
+        super().__init__(daemon=True)
+        self.node, self.producers, self.done = node, producers, done
+        self.partitions_read, self.violations = [], []
+
+    def run(self):
+        for producer in itertools.cycle(self.producers):
+            if self.done.wait(0.04):
+                return
+            if count := producer.count:
+                self.check(producer.partition, count)
+
+    def check(self, partition, count):
+        what = f"the acknowledged offset {count - 1} of partition {partition}"
+        try:
+            text = self.node.request("GET", f"topics/s/numbered/records?partition={partition}&offset={count - 1}&limit=1")
+        except UNAVAILABLE as error:
+            if is_final_refusal(error):
+                self.violations.append(f"{self.node.name} refused a read of {what}: {error}")
+            return
+        if [json.loads(line)["payload"] for line in text.splitlines()] != [str(count)]:
+            self.violations.append(f"{self.node.name} returned {text!r} for {what}")
+        self.partitions_read.append(partition)
+
+
 def await_progress(writers, with_job):
-    counts = [len(writer.acknowledged) + PARTITIONS for writer in writers]
-    eventually(lambda: all(len(writer.acknowledged) > count for writer, count in zip(writers, counts, strict=True)), "acknowledged writes")
+    """Waits until each writer has a new write acknowledged in every partition."""
+    begun = [len(writer.acknowledged) + 1 for writer in writers]  # one write may be in flight
+    for writer, count in zip(writers, begun, strict=True):
+        eventually(lambda writer=writer, count=count: len({row[0] for row in writer.acknowledged[count:]}) == PARTITIONS,
+                   f"acknowledged writes through {writer.node.name}")
     if with_job:
         node = writers[0].node
         end = eventually(lambda: node.get("topics/s/gen")["partitions"][0].get("next_offset"), "the source")

@@ -11,6 +11,7 @@ namespace sluice::node {
 namespace {
 
 constexpr std::chrono::seconds kLevelWriteInterval{3};
+constexpr std::chrono::seconds kCutLinkReportDelay{3};  // a starting node connects to its peers one by one
 
 }  // namespace
 
@@ -179,6 +180,7 @@ void Cluster::require_or_warn(metadata::FeatureLevel level) {
 void Cluster::publish(const ClusterHealth& health) {
   std::unique_lock lock(mutex_);
   const ClusterHealth before = std::exchange(health_, health);
+  if (std::ranges::none_of(health.members, &PeerHealth::has_cut_link)) links_whole_at_ = host_.clock.monotonic();
   lock.unlock();
   published_.notify_all();
   if (before == health) return;
@@ -202,8 +204,21 @@ ClusterStatus Cluster::status() const {
     const PeerHealth& peer = health_.members[i];
     out.members.push_back(
         {member.name, member.address, peer.reachable, peer.has_space, peer.draining, peer.caught_up, links[i], peer.levels});
+    out.members.back().has_cut_link = peer.has_cut_link && host_.clock.monotonic() - links_whole_at_ > kCutLinkReportDelay;
   }
   return out;
+}
+
+Result<void> Cluster::check_ready() const {
+  if (const std::lock_guard lock(mutex_); !health_.has_quorum) {
+    return fail(Errc::kNoQuorum, fmt::format("this node reaches fewer than {} of {} nodes", quorums_.replication(), quorums_.count()));
+  }
+  for (const auto& shard : shards_) {
+    const ShardReplicas::Summary summary = shard->summary();
+    if (summary.catalog_problem) return fail(*summary.catalog_problem);
+    if (!summary.joined) return fail(Errc::kReplicaBehind, "the replicas on this node are catching up");
+  }
+  return {};
 }
 
 std::vector<ReplicaStatus> Cluster::replicas() const {

@@ -42,6 +42,9 @@ class Cluster {
   [[nodiscard]] ReplicaSeat seat_for(GroupId group, View created_view, bool always_synced) const;
 
   [[nodiscard]] ClusterStatus status() const;
+  // Succeeds while this node reaches a quorum, and all of its replicas have joined their groups and caught up since they were opened.
+  // Errors: node.no_quorum, node.replica_behind, node.stands_still.
+  [[nodiscard]] Result<void> check_ready() const;
   // At most half a second old.
   [[nodiscard]] std::vector<ReplicaStatus> replicas() const;
   [[nodiscard]] PeerCalls& calls() { return *calls_; }
@@ -78,6 +81,7 @@ class Cluster {
   mutable std::mutex mutex_;
   std::condition_variable_any published_;
   ClusterHealth health_;
+  Clock::Monotonic links_whole_at_{};  // when this node last knew of no cut link
 
   std::unique_ptr<bus::Bus> bus_;
   std::jthread level_writer_;  // started by the heartbeat thread

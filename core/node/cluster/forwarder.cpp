@@ -40,6 +40,7 @@ void Forwarder::on_reply(PrimaryReply reply) {
   call->in_flight = false;
   if (reply.result) {
     if (call->uses_session) session_.number = session_.number.next();
+    for (Call& other : calls_) other.overtook = other.overtook || other.follows(*call);
     call->result = std::move(reply.result);
     return;
   }
@@ -56,6 +57,11 @@ void Forwarder::on_reply(PrimaryReply reply) {
   }
 }
 
+const PrimaryRequest* Forwarder::request_of(std::uint64_t attempt) const {
+  const auto call = std::ranges::find_if(calls_, [&](const Call& it) { return it.in_flight && it.request.attempt == attempt; });
+  return call == calls_.end() ? nullptr : &call->request;
+}
+
 void Forwarder::advance(View view, Op applied) {
   const Clock::Monotonic now = peers_.clock.monotonic();
   bool session_busy = false;
@@ -63,7 +69,7 @@ void Forwarder::advance(View view, Op applied) {
     Call& call = *it;
     const auto is_complete = [&] { return call.result && (!*call.result || !call.await_local || (*call.result)->entry.op <= applied); };
     if (call.in_flight && is_lost(call, view)) lose_attempt(call);
-    const bool hopeless = !call.is_write() && !peers_.health.has_quorum;
+    const bool hopeless = !call.is_write() && !peers_.health.has_quorum && now - peers_.quorum_lost_at >= kQuorumGrace;
     if (!is_complete() && (now >= call.deadline || hopeless)) fail_call(call, timeout_cause(call));
     if (is_complete()) {
       Call finished = std::move(call);
@@ -94,14 +100,11 @@ bool Forwarder::is_lost(const Call& call, View view) const {
   return target.link != call.link || (view != call.request.view && (call.is_repeatable() || !target.reachable));
 }
 
-// During a failover the primary can refuse one request and become ready before the client's next request arrives.
+// During a failover the primary can refuse one request and become ready before the client's next request arrives. The refusal of that
+// one waits for its confirmation, so it can even arrive after the success of the first.
 bool Forwarder::overtook_predecessor(const Call& call, const Error& error) const {
-  const auto& id = call.request.number;
-  if (!id || !(error.is(partition::Errc::kOutOfSequence) || error.is(partition::Errc::kProducerUnknown))) return false;
-  return std::ranges::any_of(calls_, [&](const Call& other) {
-    const auto& earlier = other.request.number;
-    return !other.result && earlier && earlier->client == id->client && earlier->number.next() == id->number;
-  });
+  if (!error.is(partition::Errc::kOutOfSequence) && !error.is(partition::Errc::kProducerUnknown)) return false;
+  return call.overtook || std::ranges::any_of(calls_, [&](const Call& other) { return !other.result && call.follows(other); });
 }
 
 void Forwarder::lose_attempt(Call& call) {
@@ -118,6 +121,7 @@ void Forwarder::send(Call& call, View view) {
   call.request.view = view;
   call.request.attempt = next_attempt_++;
   call.link = target.link;
+  call.overtook = false;
   call.in_flight = send_(primary, call.request);
 }
 

@@ -13,6 +13,7 @@ namespace sluice::node {
 
 inline constexpr std::chrono::seconds kWriteDeadline{10};
 inline constexpr std::chrono::seconds kBarrierDeadline{4};
+inline constexpr std::chrono::seconds kQuorumGrace{2};  // once the node has had no quorum for this long, a barrier fails at once
 
 // Carries the requests of local clients to the primary of one group, which may be this node, and repeats them across a failover.
 //
@@ -32,6 +33,8 @@ class Forwarder {
   // With `await_local`, a success is reported only after the local replica has applied the request.
   void submit(PrimaryRequest request, bool await_local, Done done);
   void on_reply(PrimaryReply reply);
+  // The request whose current attempt this is, or null.
+  [[nodiscard]] const PrimaryRequest* request_of(std::uint64_t attempt) const;
   // Sends, repeats and completes requests. `view` and `applied` are the local replica's.
   void advance(View view, Op applied);
   void fail_all(const Error& cause);
@@ -46,11 +49,16 @@ class Forwarder {
     bool uses_session = false;
     bool in_flight = false;
     bool maybe_applied = false;  // an earlier attempt has an unknown outcome
+    bool overtook = false;       // its predecessor succeeded after the current attempt was sent
     std::uint64_t link = 0;      // see PeerHealth
     std::optional<Result<Committed>> result{};
 
     [[nodiscard]] bool is_write() const { return request.kind != RequestKind::kBarrier; }
     [[nodiscard]] bool is_repeatable() const { return !is_write() || request.number; }
+    [[nodiscard]] bool follows(const Call& other) const {
+      const auto& earlier = other.request.number;
+      return request.number && earlier && earlier->client == request.number->client && earlier->number.next() == request.number->number;
+    }
   };
 
   [[nodiscard]] bus::PeerIndex primary_of(View view) const;

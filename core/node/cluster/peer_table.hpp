@@ -24,6 +24,7 @@ struct PeerHealth {
   bool caught_up = false;
   std::uint64_t link = 0;  // changes whenever frames to or from the peer may have been lost
   MemberLevels levels{};
+  bool has_cut_link = false;  // it is reachable, but it lacks a link to another running member
 
   [[nodiscard]] bool can_lead() const { return reachable && has_space && !draining; }
   friend bool operator==(const PeerHealth&, const PeerHealth&) = default;
@@ -55,6 +56,8 @@ class PeerTable {
     std::uint64_t link = 0;
   };
 
+  void find_cut_links(ClusterHealth& health) const;
+
   const bus::PeerIndex self_;
   const vsr::Quorums quorums_;
   const Clock& clock_;
@@ -71,7 +74,11 @@ struct ShardPeers {
   std::vector<std::string> names;
   std::function<bool(bus::PeerIndex, bus::Lane, FrameType, ByteVector, bus::SharedBytes)> transport;
   ClusterHealth health{};
+  Clock::Monotonic quorum_lost_at = clock.monotonic();
+  Clock::Monotonic cut_links_changed_at{};
 
+  // Returns the previous health.
+  ClusterHealth set_health(const ClusterHealth& now);
   void send(bus::PeerIndex peer, FrameType type, ByteVector frame) const {
     transport(peer, bus::Lane::kControl, type, std::move(frame), {});
   }

@@ -5,6 +5,7 @@
 
 #include "core/log/errc.hpp"
 #include "core/node/errc.hpp"
+#include "core/node/replication/view_confirmation.hpp"
 
 namespace sluice::node {
 namespace {
@@ -12,6 +13,9 @@ namespace {
 constexpr std::chrono::milliseconds kForwardPoll{10};
 constexpr std::chrono::seconds kRebalanceDelay{3};  // the cluster is unchanged for this long before leadership moves back
 constexpr std::chrono::seconds kRebalanceRetry{15};
+// Links also differ for a moment whenever a node starts or stops.
+constexpr std::chrono::milliseconds kCutLinkDelay{400};
+constexpr std::chrono::seconds kCutLinkRetry{1};
 constexpr std::uint64_t kCaughtUpLagMax = 2 * vsr::kPipelineMax;
 constexpr std::uint64_t kTakeoverLagMax = 16;
 
@@ -71,24 +75,16 @@ void ReplicaAgent::detach(const Error& cause) {
 
 void ReplicaAgent::submit(PrimaryRequest request, bool await_local, Completion<Committed> done) {
   if (detached_) return done(fail(*detached_));
-  if (request.kind != RequestKind::kBarrier) {
-    if (auto stuck = host_->standstill()) return done(fail(*std::move(stuck)));
-    wake();  // so that a primary that does not respond is replaced
-  }
+  if (auto stuck = host_->standstill()) return done(fail(*std::move(stuck)));
+  if (request.kind != RequestKind::kBarrier) wake();  // so that a primary that does not respond is replaced
   request.group = group_.group;
   forwarder_.submit(std::move(request), await_local, std::move(done));
   on_progress();
 }
 
 void ReplicaAgent::barrier(Completion<void> done) {
-  if (host_ != nullptr && host_->leads()) return done({});
-  submit({}, true, [this, done = std::move(done)](Result<Committed> result) mutable {
-    if (result) return done({});
-    if (host_ == nullptr || result.error().is(Errc::kReplicaBehind)) return done(fail(std::move(result).error()));
-    if (peers_.health.has_quorum && !host_->standstill()) return done(fail(std::move(result).error()));
-    if (replica().status() != vsr::Status::kAmnesiac) return done({});
-    done(fail(Errc::kReplicaBehind, fmt::format("{}: the replica on this node is being rebuilt from the other nodes", name_)));
-  });
+  submit({}, true,
+         [done = std::move(done)](Result<Committed> result) mutable { done(result ? Result<void>() : fail(std::move(result).error())); });
 }
 
 bool ReplicaAgent::send_request(bus::PeerIndex primary, const PrimaryRequest& request) {
@@ -105,11 +101,16 @@ bool ReplicaAgent::send_request(bus::PeerIndex primary, const PrimaryRequest& re
 void ReplicaAgent::on_request(bus::PeerIndex from, const PrimaryRequest& request) {
   auto reply = [this, from, attempt = request.attempt](Result<Committed> result) {
     PrimaryReply out{group_.group, attempt, std::move(result)};
-    if (from == peers_.self) return on_reply(std::move(out));
+    if (from == peers_.self) return deliver(std::move(out));
     peers_.send(from, FrameType::kReply, encode_frame(out));
   };
   if (!host_->leads()) return reply(fail(host_->refusal()));
-  if (request.kind == RequestKind::kBarrier) return reply(Committed{.entry = {host_->commit(), {}, {}}});
+  if (request.kind == RequestKind::kBarrier) {
+    return host_->confirm_view([host = host_, reply](Result<void> confirmed) {
+      if (!confirmed) return reply(fail(std::move(confirmed).error()));
+      reply(Committed{.entry = {host->commit(), {}, {}}});
+    });
+  }
   if (request.view != host_->view()) return reply(fail(Errc::kNotPrimary, "the request is for another view"));
   if (request.kind == RequestKind::kAppend && !peers_.health.quorum_has_space) {
     return reply(fail(log::Errc::kStorageFull, "too few nodes have free disk space to store new records. See `sluice cluster status`"));
@@ -118,7 +119,21 @@ void ReplicaAgent::on_request(bus::PeerIndex from, const PrimaryRequest& request
   execute_(request, reply);
 }
 
+// A primary of release 0.1 responds without confirming its view, so this replica confirms it instead.
 void ReplicaAgent::on_reply(PrimaryReply reply) {
+  const PrimaryRequest* request = forwarder_.request_of(reply.attempt);
+  if (request == nullptr) return;
+  const PeerHealth& primary = peers_.health.members.at(request->view.value() % peers_.names.size());
+  const bool from_state = reply.result ? request->kind == RequestKind::kBarrier : needs_confirmation(reply.result.error());
+  if (!from_state || primary.levels.supported > metadata::FeatureLevel::kInitial) return deliver(std::move(reply));
+  const bool same_view = request->view == host_->view();
+  host_->confirm_view([this, same_view, reply = std::move(reply)](const Result<void>& confirmed) mutable {
+    if (!confirmed || !same_view) reply.result = fail(Errc::kNotPrimary, "the primary is not confirmed");
+    deliver(std::move(reply));
+  });
+}
+
+void ReplicaAgent::deliver(PrimaryReply reply) {
   forwarder_.on_reply(std::move(reply));
   on_progress();
 }
@@ -137,9 +152,10 @@ void ReplicaAgent::on_progress() {
 void ReplicaAgent::advance() {
   if (host_ == nullptr) return;
   announce_commit();
+  if (const auto stuck = host_->standstill()) return forwarder_.fail_all(*stuck);
   forwarder_.advance(host_->view(), host_->commit());
   if (forwarder_.empty() || std::exchange(timer_set_, true)) return;
-  peers_.shard.after(kForwardPoll, [self = shared_from_this()] {
+  host_->log().options().after(kForwardPoll, [self = shared_from_this()] {
     self->timer_set_ = false;
     self->advance();
   });
@@ -165,7 +181,7 @@ void ReplicaAgent::send(vsr::ReplicaIndex to, const vsr::Message& message, const
 
 void ReplicaAgent::on_message(const bus::VsrEnvelope& envelope) {
   if (envelope.incarnation != group_.incarnation) return;
-  wake();
+  if (envelope.message.view != host_->view() || !is_probe_traffic(envelope.message)) wake();
   heard_commit_ = std::max(heard_commit_, stated_commit(envelope.message).value_or(Op(0)));
   host_->receive(envelope.message, {envelope.payload.bytes, envelope.payload.owner});
 }
@@ -221,12 +237,32 @@ bool ReplicaAgent::rebalance() {
     }
     return false;
   }
+  if (health.members.at(peers_.self).has_cut_link) return false;
+  if (health.members.at(replica().primary().value()).has_cut_link) return bridge_cut_link();
   if (group_.group.value() % count != peers_.self || peers_.clock.monotonic() < rebalance_at_) return false;
   const bool connected = health.members.at(replica().primary().value()).reachable;
   if (!connected || !health.members.at(peers_.self).can_lead() || !health.should_lead || lag() > kTakeoverLagMax) return false;
   rebalance_at_ = peers_.clock.monotonic() + kRebalanceRetry;
   begin_view_led_by(peers_.self);
   return true;
+}
+
+// Some node cannot reach the primary. The first member from the preferred one on that has all its links takes over.
+bool ReplicaAgent::bridge_cut_link() {
+  const Clock::Monotonic now = peers_.clock.monotonic();
+  if (now < std::max(bridge_at_, peers_.cut_links_changed_at + kCutLinkDelay)) return false;
+  if (!peers_.health.should_lead || lag() > kCaughtUpLagMax) return false;
+  const std::size_t count = peers_.names.size();
+  for (std::size_t i = 0; i < count; ++i) {
+    const std::size_t candidate = (group_.group.value() + i) % count;
+    const PeerHealth& member = peers_.health.members.at(candidate);
+    if (!member.can_lead() || member.has_cut_link) continue;
+    if (candidate != peers_.self) return false;
+    bridge_at_ = now + kCutLinkRetry;
+    begin_view_led_by(candidate);
+    return true;
+  }
+  return false;
 }
 
 // A replica that receives a request for view v + 1 follows its sender into view v. An ordinary view change then decides the log.
@@ -240,6 +276,11 @@ void ReplicaAgent::begin_view_led_by(std::size_t member) {
 
 std::uint64_t ReplicaAgent::lag() const {
   return std::max(heard_commit_, host_->commit()) - host_->commit();
+}
+
+bool ReplicaAgent::note_joined() {
+  joined_ = joined_ || (replica().status() == vsr::Status::kNormal && lag() <= kCaughtUpLagMax);
+  return joined_;
 }
 
 ReplicaStatus ReplicaAgent::status() const {

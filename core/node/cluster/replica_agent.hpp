@@ -31,8 +31,8 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
 
   // See Forwarder::submit.
   void submit(PrimaryRequest request, bool await_local, Completion<Committed> done);
-  // Completes when the local replica has applied all that was committed before the call. If the node has no quorum, it completes with
-  // the committed prefix that is here. Errors: node.replica_behind, node.no_quorum.
+  // Completes when the local replica has applied all that was committed before the call, according to a confirmed primary.
+  // Errors: node.replica_behind, node.no_quorum, node.stands_still.
   void barrier(Completion<void> done);
 
   // The remaining calls require an attached host.
@@ -46,6 +46,8 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
   // Called regularly. The first returns whether it began a view change.
   bool rebalance();
   void sleep_if_idle();
+  // Returns whether this or an earlier call found the replica normal and caught up.
+  bool note_joined();
   [[nodiscard]] ReplicaStatus status() const;
   [[nodiscard]] const vsr::Replica& replica() const { return host_->replica(); }
 
@@ -54,8 +56,10 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
   void on_progress() override;
 
   bool send_request(bus::PeerIndex primary, const PrimaryRequest& request);
+  void deliver(PrimaryReply reply);
   void advance();
   void announce_commit();
+  bool bridge_cut_link();
   void begin_view_led_by(std::size_t member);
   [[nodiscard]] std::uint64_t lag() const;
 
@@ -73,7 +77,9 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
   Op announced_commit_;
   Op heard_commit_;
   bool active_ = true;  // since the last sleep_if_idle()
+  bool joined_ = false;
   Clock::Monotonic rebalance_at_{};
+  Clock::Monotonic bridge_at_{};
 };
 
 }  // namespace sluice::node

@@ -15,6 +15,10 @@ void ShardReplicas::start() {
 }
 
 void ShardReplicas::add(GroupId group, std::shared_ptr<ReplicaAgent> agent) {
+  if (!agent->note_joined()) {
+    const std::lock_guard lock(mutex_);
+    summary_.joined = false;
+  }
   agents_.insert_or_assign(group, std::move(agent));
 }
 
@@ -32,13 +36,13 @@ ReplicaAgent* ShardReplicas::find(GroupId group) const {
 }
 
 void ShardReplicas::set_health(const ClusterHealth& health) {
-  const ClusterHealth before = std::exchange(peers_.health, health);
+  const ClusterHealth before = peers_.set_health(health);
   for (const auto& [group, agent] : agents_) agent->on_health_change(before);
   if (health.members.at(peers_.self).draining) sweep();
 }
 
 void ShardReplicas::sweep() {
-  Summary summary{.caught_up = true};
+  Summary summary{.caught_up = true, .joined = true};
   std::vector<ReplicaStatus> replicas;
   replicas.reserve(agents_.size());
   std::size_t handovers = 0;
@@ -47,6 +51,8 @@ void ShardReplicas::sweep() {
     const bool normal = agent->replica().status() == vsr::Status::kNormal;
     // A group that needs an operator does not make the node unusable for the others.
     summary.caught_up = summary.caught_up && (status.caught_up || status.problem);
+    summary.joined = summary.joined && (agent->note_joined() || status.problem);
+    if (group == kMetadataGroup) summary.catalog_problem = status.problem;
     summary.primaries += agent->replica().is_primary() ? 1 : 0;
     if (group == kMetadataGroup && normal) summary.catalog_head = agent->replica().head().op;
     if (handovers < kHandoversPerSweep && agent->rebalance()) ++handovers;

@@ -17,6 +17,8 @@ class ShardReplicas {
   struct Summary {
     std::size_t primaries = 0;
     bool caught_up = false;
+    bool joined = false;  // see ReplicaAgent::note_joined
+    std::optional<Error> catalog_problem{};
     std::optional<Op> catalog_head{};  // set while the catalog replica is on this shard and takes part in a view
   };
 

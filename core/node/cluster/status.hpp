@@ -42,7 +42,8 @@ struct MemberStatus {
   bool draining = false;
   bool caught_up = false;
   bus::PeerStats link{};
-  MemberLevels levels{};  // current only while the member is reachable
+  MemberLevels levels{};      // current only while the member is reachable
+  bool has_cut_link = false;  // for some seconds; see PeerHealth
 };
 
 struct ClusterStatus {

@@ -41,6 +41,7 @@ void CatalogHost::propose(metadata::Command command, Done done) {
                    });
   }
   if (auto* add = std::get_if<metadata::AddPartitions>(&command)) add->created_view = group_.view();
+  done = group_.confirming_refusals(std::move(done));
   if (auto* create = std::get_if<metadata::CreateTopic>(&command)) create->created_view = group_.view();
   if (auto allowed = catalog_.check(command); !allowed) return done(fail(std::move(allowed).error()));
   if (in_flight_ >= kCatalogCommandsMax) {

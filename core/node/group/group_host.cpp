@@ -53,6 +53,13 @@ bool is_op_outcome(const Error& error) {
   return error.kind() != ErrorKind::kCorrupt && error.kind() != ErrorKind::kGiveUp;
 }
 
+bool needs_confirmation(const Error& error) {
+  const ErrorKind kind = error.kind();
+  if (kind != ErrorKind::kConflict && kind != ErrorKind::kNotFound && kind != ErrorKind::kInvalidInput) return false;
+  // A refusal that is in the log was confirmed by its commit.
+  return std::ranges::none_of(error.context(), [](const auto& item) { return item.first == kRefusedAsOp; });
+}
+
 GroupHost::GroupHost(std::unique_ptr<log::EntryLog> log, StateMachine& machine, const Clock& clock, const GroupStart& start,
                      std::unique_ptr<GroupPeers> peers)
     : machine_(machine),
@@ -84,6 +91,7 @@ GroupHost::~GroupHost() {
   closing_ = true;
   auto close_done = std::exchange(close_done_, {});
   states_.forget(key());
+  if (peers_) peers_->fail_confirmations(stopped_error().error());
   checkpointer_.abandon();
   log_.reset();
   proposals_.fail_all(stopped_error().error());
@@ -110,6 +118,12 @@ void GroupHost::set_fitness(bool fit) {
 
 bool GroupHost::leads() const {
   return !peers_ || peers_->leads();
+}
+
+void GroupHost::confirm_view(Op op, std::move_only_function<void(Result<void>)> done) {
+  if (is_silent()) return done(fail(refusal()));
+  if (!peers_) return done({});
+  peers_->confirm_view(op, std::move(done));
 }
 
 std::uint64_t GroupHost::reign() const {
@@ -377,6 +391,7 @@ void GroupHost::become_fenced(const Error& error) {
   // The process first: whoever hears of the failure may look for its cause there.
   if (!SLUICE_MUTATED(kFatalToldLast)) machine_.on_fenced(*fenced_);
   proposals_.fail_all(*fenced_);
+  if (peers_) peers_->fail_confirmations(*fenced_);
   if (SLUICE_MUTATED(kFatalToldLast)) machine_.on_fenced(*fenced_);
 }
 
@@ -385,6 +400,7 @@ void GroupHost::close(std::move_only_function<void(Result<void>)> done) {
   closing_ = true;
   close_done_ = std::move(done);
   if (peers_) proposals_.fail_all(outcome_unknown_error(log_->options().group));
+  if (peers_) peers_->fail_confirmations(stopped_error().error());
   log_->stop_waiting();
   states_.stop_waiting_for_room(key());
   maybe_finish_close();

@@ -35,6 +35,8 @@ inline constexpr std::uint32_t kLostViewsMax = 1U << 20;  // that a group may ha
 
 // Whether an error of apply is the op's own outcome, and the same each time the op is applied. Any other ends the group.
 [[nodiscard]] bool is_op_outcome(const Error& error);
+// Whether the error is a final refusal that a replica with outdated state could have reached wrongly.
+[[nodiscard]] bool needs_confirmation(const Error& error);
 
 // What a group begins with on this node, beside its log. All of it outlives the group.
 struct GroupStart {
@@ -80,7 +82,24 @@ class GroupHost final : private ReplicaLogWriter::Driver {
   // Whether it is for this replica to judge what is proposed: it leads the group, and has applied all that is older than its reign. One
   // that is alone always does.
   [[nodiscard]] bool leads() const;
-  // What propose() answers if it does not, or takes nothing any more.
+  // leads() can be true long after the others have elected a successor. This completes once a quorum has confirmed the view, and the
+  // replica has applied the commit that it knew at the call. If it led at the call, its state then includes every write that was
+  // acknowledged before. Takes one round trip and writes nothing; a replica that is alone completes inside the call.
+  // Errors: node.not_primary, node.stopped, node.fatal.
+  void confirm_view(std::move_only_function<void(Result<void>)> done) { confirm_view(replica_.commit(), std::move(done)); }
+  // Wraps the completion of a request that is about to be validated. A refusal reaches `done` only after the view is confirmed, and the
+  // entries in flight, on which it may depend, are committed. Otherwise `done` gets the error of confirm_view().
+  template <typename T>
+  [[nodiscard]] std::move_only_function<void(Result<T>)> confirming_refusals(std::move_only_function<void(Result<T>)> done) {
+    if (!peers_) return done;
+    return [this, done = std::move(done)](Result<T> outcome) mutable {
+      if (outcome || !needs_confirmation(outcome.error())) return done(std::move(outcome));
+      confirm_view(replica_.head().op, [verdict = std::move(outcome).error(), done = std::move(done)](const Result<void>& view) mutable {
+        done(fail(view ? verdict : view.error()));
+      });
+    };
+  }
+  // What propose() answers if the replica does not lead, or takes nothing any more.
   [[nodiscard]] Error refusal() const;
   // How often this replica began to lead: what was known of proposals under way in an earlier reign says nothing in this one.
   [[nodiscard]] std::uint64_t reign() const;
@@ -141,6 +160,7 @@ class GroupHost final : private ReplicaLogWriter::Driver {
   void on_durable(const Result<void>& outcome) override;
 
   void propose(entry::EntryDraft draft, bool must_sync, bool begins_segment, ProposeDone done);
+  void confirm_view(Op op, std::move_only_function<void(Result<void>)> done);
   [[nodiscard]] GroupDirectory key() const { return {log_->options().group, log_->options().incarnation}; }
   // No time passes for a replica that is alone: it waits for nobody.
   [[nodiscard]] vsr::Instant now() const { return peers_ ? clock_.monotonic() : vsr::Instant{}; }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <string_view>
 
 #include "core/base/ids.hpp"
 #include "core/base/result.hpp"
@@ -15,5 +16,9 @@ struct Proposed {
   Offset next_offset;
 };
 using ProposeDone = std::move_only_function<void(Result<Proposed>)>;
+
+// In the context of an error: the entry as which a numbered op was refused. Without it the op has used no number, unless the error is
+// node.undecided, or node.fatal, after which the partition takes nothing more.
+inline constexpr std::string_view kRefusedAsOp = "op";
 
 }  // namespace sluice::node

@@ -72,6 +72,7 @@ Result<void> PartitionHost::check_leads() {
 
 void PartitionHost::append(AppendRequest request, ProposeDone done) {
   if (auto leads = check_leads(); !leads) return done(fail(std::move(leads).error()));
+  done = group_.confirming_refusals(std::move(done));
   const bool numbered = request.draft.header().has(entry::flag::kHasClient);
   if (numbered && !requests_.is_next(state_.clients(), request.draft.header(), done)) return;
   // Before admission, which counts what it admits as begun: a refused one is to be tried again as it was.
@@ -180,6 +181,7 @@ void PartitionHost::propose(const partition::PartitionOp& op, Completion<Partiti
   if (auto leads = check_leads(); !leads) return done(fail(std::move(leads).error()));
   auto draft = entry::EntryDraft::operation(entry::EntryKind::kPartitionOp, encode(op));
   if (!draft) return done(fail(std::move(draft).error()));
+  done = group_.confirming_refusals(std::move(done));
   if (request) draft->set_request(request->client, request->number);
   ProposeDone answer = [this, request, done = std::move(done)](Result<Proposed> outcome) mutable {
     if (!outcome) {

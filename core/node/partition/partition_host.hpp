@@ -66,10 +66,6 @@ struct PartitionView {
   Epoch begun{};  // after a numbered op that begins a tenure: of that one, which may be over if the op was sent again
 };
 
-// In the context of an error: the entry as which a numbered op was refused. Without it the op has used no number, unless the error is
-// node.undecided, or node.fatal, after which the partition takes nothing more.
-inline constexpr std::string_view kRefusedAsOp = "op";
-
 template <typename T>
 using Completion = std::move_only_function<void(Result<T>)>;
 
@@ -96,6 +92,7 @@ class PartitionHost final : public StateMachine {
 
   // Of a replica that has others: as GroupHost. Every one of them can be read, up to what it knows to be committed. What changes the
   // partition only the primary takes, retention included: the others get node.not_primary, and its trims.
+  // A refusal that depends on the state, and an offset beyond the end, are reported only after GroupHost::confirm_view.
   void receive(const vsr::Message& message, const Cargo& cargo) { group_.receive(message, cargo); }
   [[nodiscard]] GroupHost& group() { return group_; }
   void set_fitness(bool fit) { group_.set_fitness(fit); }

@@ -27,10 +27,17 @@ void PartitionHost::read(const ReadRequest& request, Completion<ReadOutcome> don
   if (auto open = check_open(); !open) return done(fail(std::move(open).error()));
   const PartitionView now = view();
   const Offset next = state_.next_offset();
-  // Others may have more than this replica has heard of.
-  const bool is_beyond = request.from > next && (group_.leads() || SLUICE_MUTATED(kBackupsKnowTheEnd));
-  if ((request.from < now.first_offset && !SLUICE_MUTATED(kReadBelowFloor)) || is_beyond) {
+  if (request.from < now.first_offset && !SLUICE_MUTATED(kReadBelowFloor)) {
     return done(fail(out_of_range_error(options_.name, request.from, now.first_offset, next)));
+  }
+  // Only a confirmed primary knows the end. A backup or a deposed primary may lack committed records.
+  if (request.from > next && (group_.leads() || SLUICE_MUTATED(kBackupsKnowTheEnd))) {
+    return group_.confirm_view([this, request, done = std::move(done)](Result<void> confirmed) mutable {
+      if (!confirmed && (request.wait_max.count() <= 0 || !check_open())) return done(fail(std::move(confirmed).error()));
+      if (request.from <= state_.next_offset()) return read(request, std::move(done));
+      if (!confirmed) return wait_for_records(request, std::move(done));
+      done(fail(out_of_range_error(options_.name, request.from, view().first_offset, state_.next_offset())));
+    });
   }
   if (request.from < next) return read_now(request, std::move(done));
   if (request.wait_max.count() <= 0) return done(ReadOutcome{{}, next});

@@ -20,7 +20,7 @@ namespace sluice::node {
 struct ReplicaSeat {
   vsr::ReplicaIndex self;
   vsr::Quorums quorums;
-  std::uint64_t nonce = 1;  // of this start, as in vsr::ReplicaConfig
+  std::uint64_t nonce = 1;  // of this start, as in vsr::ReplicaConfig; odd, because even nonces are those of probes
   std::uint64_t jitter_seed = 0;
   View created_view{};  // that the committed create names
   Op member_since{};    // as in vsr::Evidence

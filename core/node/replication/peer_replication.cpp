@@ -35,7 +35,10 @@ PeerReplication::PeerReplication(GroupPeers peers, log::EntryLog& log, StateMach
       server_(log, driver, proposals, outbox_, [this](const Error& error) { on_read_error(error); }),
       transfer_(log, machine, driver, calls, outbox_, std::move(peers.transfers), peers.found),
       repair_(log, machine, driver, proposals, calls, clock, peers.found.config,
-              [this](vsr::ReplicaIndex peer, const vsr::RequestEntries& request) { request_entries(peer, request); }) {
+              [this](vsr::ReplicaIndex peer, const vsr::RequestEntries& request) { request_entries(peer, request); }),
+      confirmation_(log.options().group, peers.found.config, replica, clock,
+                    [this](const vsr::RequestStartView& probe) { broadcast_probe(probe); }),
+      replicas_(peers.found.config.quorums.count()) {
   for (entry::SharedEntry& entry : peers.found.rest) proposals_.push(std::move(entry));
   if (const auto& record = peers.found.record) outbox_.on_recorded(record->view, record->log_view);
   for (const Op segment : peers.found.damaged) repair_.add(segment);
@@ -52,7 +55,10 @@ void PeerReplication::receive(const vsr::Message& message, const Cargo& cargo) {
     if (std::holds_alternative<vsr::RepairEntry>(message.body)) repair_.on_copy(*received_entry_);
   }
   received_payload_ = cargo.bytes;
+  const bool stays_paused = paused_ && message.view == replica_.view() && is_probe_traffic(message);
+  confirmation_.on_message(message);
   driver_.step(message);
+  if (stays_paused) paused_ = true;
   received_entry_.reset();
   received_payload_ = {};
   driver_.drain();
@@ -68,6 +74,37 @@ void PeerReplication::tick() {
 void PeerReplication::mend(const Error& damage) {
   if (const auto segment = log::segment_of_damage(damage)) repair_.add(*segment);
   if (std::exchange(paused_, false)) set_timer();
+}
+
+void PeerReplication::report_progress() {
+  confirmation_.advance(proposals_.applied());
+  links_.on_progress();
+}
+
+void PeerReplication::confirm_view(Op op, ViewConfirmation::Done done) {
+  confirmation_.add(op, std::move(done));
+  set_confirmation_timer();
+}
+
+// The replica's own timer does not run while it is paused.
+void PeerReplication::set_confirmation_timer() {
+  if (confirmation_.empty() || !log_.options().after || std::exchange(confirmation_timer_set_, true)) return;
+  log_.options().after(kConfirmationResend, lifetime_.guard([this] {
+    confirmation_timer_set_ = false;
+    confirmation_.advance(proposals_.applied());
+    set_confirmation_timer();
+  }));
+}
+
+void PeerReplication::broadcast_probe(const vsr::RequestStartView& probe) {
+  if (driver_.is_silent()) return;
+  const View view = replica_.view();
+  for (std::size_t i = 0; i < replicas_; ++i) {
+    const vsr::ReplicaIndex peer(narrow<std::uint8_t>(i));
+    if (peer == outbox_.self()) continue;
+    outbox_.hold({.to = peer, .gate = {.view = view, .log_view = view}, .message = {.from = outbox_.self(), .view = view, .body = probe}});
+  }
+  outbox_.release(writer_.durable(), replica_.epoch());
 }
 
 bool PeerReplication::pause_if_idle() {

@@ -11,6 +11,7 @@
 #include "core/node/replication/replica_log_writer.hpp"
 #include "core/node/replication/segment_repair.hpp"
 #include "core/node/replication/state_transfer.hpp"
+#include "core/node/replication/view_confirmation.hpp"
 
 namespace sluice::node {
 
@@ -29,7 +30,10 @@ class PeerReplication {
   [[nodiscard]] bool leads() const;
   bool pause_if_idle();
   [[nodiscard]] bool is_paused() const { return paused_; }
-  void report_progress() { links_.on_progress(); }
+  void report_progress();
+  // See ViewConfirmation::add.
+  void confirm_view(Op op, ViewConfirmation::Done done);
+  void fail_confirmations(const Error& cause) { confirmation_.fail_all(cause); }
 
   // Carries out everything but `effects.persist`. Calls no proposer, and does not step the replica.
   void carry_out(const vsr::Effects& effects);
@@ -51,6 +55,8 @@ class PeerReplication {
  private:
   void track_leadership();
   void set_timer();
+  void set_confirmation_timer();
+  void broadcast_probe(const vsr::RequestStartView& probe);
   void request_entries(vsr::ReplicaIndex peer, const vsr::RequestEntries& request);
   void on_read_error(const Error& error);
 
@@ -67,6 +73,8 @@ class PeerReplication {
   EntryServer server_;
   StateTransfer transfer_;
   SegmentRepair repair_;
+  ViewConfirmation confirmation_;
+  const std::size_t replicas_;
 
   std::optional<entry::SharedEntry> received_entry_;  // these two are set during receive()
   Bytes received_payload_;
@@ -76,6 +84,7 @@ class PeerReplication {
   bool must_reopen_ = false;
   bool fenced_ = false;
   bool paused_ = false;
+  bool confirmation_timer_set_ = false;
   bool read_error_reported_ = false;
   vsr::Instant timer_at_ = vsr::Instant::max();
   Lifetime lifetime_;

@@ -15,10 +15,12 @@ namespace {
 std::pair<const char*, std::string> explain_standstill(const vsr::Standstill& why, GroupId group) {
   switch (why.cause) {
     case vsr::StandstillCause::kDisksLost:
-      return {"disks_lost",
-              fmt::format("too many replicas lost their disks to determine what was committed from op {} on. {}", why.first,
-                          group == kMetadataGroup ? "Topics cannot be created or deleted; existing topics keep working"
-                                                  : "The remaining records are readable; to write again, delete and recreate the topic")};
+      return {
+          "disks_lost",
+          fmt::format("too many replicas lost their disks to determine what was committed from op {} on. {}. Stop all nodes, and run "
+                      "`sluice cluster recover` on those that still have their data",
+                      why.first,
+                      group == kMetadataGroup ? "All topics are down" : "The partition is down, unless you delete and recreate its topic")};
     case vsr::StandstillCause::kEntriesLost:
       return {"entries_lost", fmt::format("ops {} to {} may be committed, but no replica has them. Stop a replica that had them, "
                                           "restore its log from a backup, and start it",

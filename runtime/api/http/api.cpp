@@ -43,10 +43,12 @@ Result<Response> ready_of_one(Api& api, const Request& request) {
 }
 
 Result<Response> metrics_text(Api& api) {
-  SLUICE_TRY(auto topics, api.store.topics.list_topics());
+  auto topics = api.store.topics.list_topics();
+  // A cluster member that cannot read the catalog still reports its connectors and its disk.
+  if (!topics && !topics.error().code().starts_with("node.")) return fail(std::move(topics).error());
   metrics::Snapshot snapshot{.version = api.version,
                              .connectors = api.supervisor.list(),
-                             .topics = std::move(topics),
+                             .topics = std::move(topics).value_or(std::vector<client::TopicInfo>{}),
                              .log_warnings = api.store.monitor.log_warnings(),
                              .storage = api.store.monitor.storage_room()};
   return Response{.content_type = std::string(metrics::kContentType), .body = metrics::expose(snapshot)};

@@ -22,12 +22,26 @@ std::string why_unavailable(const Assignment& assignment, const node::ClusterSta
                      owner.reachable ? "has not started it" : "is unreachable");
 }
 
+// Adds the state of the cluster to the response of GET /ready.
+http::Response with_cluster_readiness(http::Response response, const node::Cluster& cluster) {
+  const auto ready = cluster.check_ready();
+  if (ready) return response;
+  boost::json::object body = body_of(response);
+  body["ready"] = false;
+  body["reason"] = ready.error().message();
+  return http::json_response(body, 503);
+}
+
 }  // namespace
 
 ClusterApi::ClusterApi(node::Cluster& cluster, const Coordinator& coordinator, http::Router& router)
     : ApiForwarder(coordinator.name(), Sinks::kOnOwner, router), cluster_(cluster), coordinator_(coordinator), workers_(kPeerWorkers) {
   add_peer_route(kReplicasRoute, [this](const http::Request&) { return http::json_response(replicas_json(cluster_)); });
   router.add({.method = "GET", .pattern = "/api/v1/cluster", .handler = [this](const http::Request& r) { return show_cluster(r); }});
+  router.for_each_route([this](http::Route& route) {
+    if (route.pattern != "/ready") return;
+    route.handler = [this, local = route.handler](const http::Request& r) { return with_cluster_readiness(local(r), cluster_); };
+  });
   cluster_.calls().set_handler([this](ByteVector call, node::PeerCalls::Respond respond) { receive(std::move(call), std::move(respond)); });
 }
 

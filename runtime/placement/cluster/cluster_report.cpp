@@ -74,6 +74,10 @@ json::object cluster_json(const node::ClusterStatus& status, std::map<std::strin
   json::array members;
   json::array connectors;
   for (const node::MemberStatus& member : status.members) members.push_back(member_json(member, replicas[member.name], groups, problems));
+  for (const node::MemberStatus& member : status.members) {
+    if (!member.has_cut_link) continue;
+    problems.emplace_back(fmt::format("node '{}' has no link to another running node. Check the network between the nodes", member.name));
+  }
   for (const auto& [key, assignment] : overview.assignments) connectors.push_back(connector_json(overview, key, problems));
   if (const node::MemberStatus& self = status.members[status.self]; self.caught_up && self.levels.required > status.feature_level) {
     problems.emplace_back(

@@ -57,7 +57,7 @@ Coordinator::Coordinator(node::Node& node, pipeline::Supervisor& supervisor, std
     // Elections and competing claims are expected. The next round starts from the catalog again.
     const auto round = run_round(stop);
     const bool expected = round || round.error().kind() == ErrorKind::kRetry || round.error().kind() == ErrorKind::kConflict ||
-                          round.error().kind() == ErrorKind::kNotFound;
+                          round.error().kind() == ErrorKind::kNotFound || round.error().is(client::Errc::kStandsStill);
     if (!expected && !stop.stop_requested()) logging::Logger().warn("cannot place connectors: {}", round.error().to_string());
   });
 }
@@ -111,7 +111,8 @@ Result<void> Coordinator::run_round(const std::stop_token& stop) {
   if (!own) return {};
   const node::ClusterStatus status = node_.cluster()->status();
   const std::vector<NodeState> nodes = survey_.take(status, own->inventory);
-  SLUICE_TRY(const Assignments assignments, read_assignments(nodes.size()));
+  // Without a quorum the catalog cannot be read, but the node must still stop the connectors that others may take.
+  SLUICE_TRY(const Assignments assignments, status.has_quorum ? read_assignments(nodes.size()) : last_assignments());
   {
     const std::lock_guard lock(mutex_);
     overview_ = {.nodes = nodes, .assignments = assignments};
@@ -130,6 +131,11 @@ Result<void> Coordinator::run_round(const std::stop_token& stop) {
     SLUICE_CHECK(client::Answer<void>::wait(kCatalogTimeout, [&](auto done) { node_.propose(command, std::move(done)); }));
   }
   return {};
+}
+
+Assignments Coordinator::last_assignments() const {
+  const std::lock_guard lock(mutex_);
+  return overview_.assignments;
 }
 
 Result<Assignments> Coordinator::read_assignments(std::size_t members) {

@@ -30,6 +30,7 @@ class Coordinator final : public SharedPlacer {
   void publish(const Inventory& inventory) override;
   [[nodiscard]] Result<void> run_round(const std::stop_token& stop);
   [[nodiscard]] Result<Assignments> read_assignments(std::size_t members);
+  [[nodiscard]] Assignments last_assignments() const;
   [[nodiscard]] bool is_spreading(const std::string& key, const std::vector<NodeState>& nodes) const;
   void run_owned(const Assignments& assignments, const node::ClusterStatus& status);
 

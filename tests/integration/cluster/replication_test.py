@@ -36,7 +36,7 @@ class Replication(ClusterTest):
         eventually(lambda: not n1.get("cluster")["quorum"], "the loss of quorum")
         self.assertIn("cannot reach n2, n3", n1.cli("produce", "s/t", "--lines", stdin="refused\n", code=1))
         self.assertIn("no quorum", n1.cli("cluster", "status", code=1))
-        self.assertEqual(n1.payloads("s/t"), ["kept"])
+        self.assertIn("no quorum", n1.cli("consume", "s/t", code=1))
         self.cluster.start()
         n1.produce("s/t", ["later"])
         self.assert_everywhere("s/t", ["kept", "later"])

@@ -79,6 +79,28 @@ TEST_F(ForwarderTest, RepeatsARequestThatOvertookItsPredecessor) {
   }
 }
 
+TEST_F(ForwarderTest, RepeatsARequestWhoseRefusalArrivesAfterItsPredecessorSucceeded) {
+  submit_numbered(7, 4);
+  submit_numbered(7, 5);
+  reply(0, fail(Errc::kNotPrimary, ""));
+  reply(2);
+  reply(1, fail(partition::Errc::kOutOfSequence, ""));
+  reply(3);
+  EXPECT_EQ(results, (Results{"ok", "ok"}));
+}
+
+TEST_F(ForwarderTest, ABarrierOutlastsOnlyAShortLossOfQuorum) {
+  ClusterHealth lost = peers.health;
+  lost.has_quorum = false;
+  clock.advance(std::chrono::minutes(1));
+  peers.set_health(lost);
+  submit(RequestKind::kBarrier, true);
+  EXPECT_EQ(results, Results{});
+  pass(kQuorumGrace);
+  submit(RequestKind::kBarrier, true);
+  EXPECT_EQ(results, Results(2, "node.no_quorum"));
+}
+
 TEST_F(ForwarderTest, ReportsAGapInAClientsOwnNumbers) {
   submit_numbered(7, 1);
   submit_numbered(8, 2);
