@@ -5,14 +5,17 @@
 
 #include <fmt/format.h>
 
+#include "core/backup/catalog_reader.hpp"
+#include "core/backup/manifest.hpp"
+#include "core/backup/member_snapshot.hpp"
 #include "core/backup/snapshot.hpp"
+#include "core/log/recovery/verify.hpp"
+#include "core/node/group/start_view.hpp"
 #include "core/storage/errc.hpp"
 
 namespace sluice::backup {
 namespace {
 
-// A backup keeps its `format` file in this subdirectory. It is written last and marks the backup as complete.
-constexpr const char* kOrigin = "origin";
 // Keeps a daemon from taking a half-written target for a new data directory. Ignored once `format` exists.
 constexpr const char* kIncomplete = "incomplete";
 
@@ -20,8 +23,8 @@ bool has_name(const std::vector<std::string>& names, std::string_view name) {
   return std::ranges::find(names, name) != names.end();
 }
 
-Result<void> write_format(storage::Storage& storage, const std::string& directory, U128 cluster_id) {
-  const std::string text = fmt::format("format = 1\ncluster = {}\n", to_hex(cluster_id));
+Result<void> write_format(storage::Storage& storage, const std::string& directory, U128 cluster_id, std::string_view more = {}) {
+  const std::string text = fmt::format("format = 1\ncluster = {}\n{}", to_hex(cluster_id), more);
   SLUICE_CHECK(storage.make_directories(directory));
   return storage::replace_file(storage, directory, "format", as_bytes(text));
 }
@@ -36,19 +39,21 @@ struct Source {
   std::string path{};
   SourceKind kind = SourceKind::kStopped;
   U128 cluster_id{};
+  bool is_member = false;
   storage::LockPtr lock{};  // keeps a stopped daemon from starting during the copy
 };
 
 // `if_read_only` is assumed when the lock cannot be tested, as on a read-only mount.
 Result<Source> open_source(storage::Storage& storage, const std::string& path, SourceKind if_read_only = SourceKind::kRunning) {
   SLUICE_TRY(const auto names, storage.list(path));
-  if (has_name(names, "member"))
-    return fail(Errc::kInvalidArgument, path + " belongs to a cluster member; backup and restore support a single node only");
-  Source source{.path = path};
+  Source source{.path = path, .is_member = has_name(names, node::kMemberFileName)};
+  if (source.is_member && !has_name(names, "format"))
+    return fail(Errc::kInvalidArgument, path + " belongs to a cluster member that has not joined its cluster yet");
   if (!has_name(names, "format")) {
     if (!has_name(names, kOrigin)) return fail(Errc::kInvalidArgument, path + " is neither a data directory nor a complete backup");
     source.kind = SourceKind::kBackup;
     SLUICE_TRY(source.cluster_id, node::read_cluster_id(storage, path + "/" + kOrigin));
+    SLUICE_CHECK(check_manifest(storage, path));
     return source;
   }
   if (auto lock = storage.lock(path + "/LOCK")) {
@@ -58,6 +63,14 @@ Result<Source> open_source(storage::Storage& storage, const std::string& path, S
   }
   SLUICE_TRY(source.cluster_id, node::read_cluster_id(storage, path));
   return source;
+}
+
+Result<Source> open_for_restore(storage::Storage& storage, const std::string& path, SourceKind if_read_only) {
+  SLUICE_TRY(Source source, open_source(storage, path, if_read_only));
+  if (!source.is_member) return source;
+  return fail(Errc::kInvalidArgument, path +
+                                          " is the data directory of a cluster member, not a backup. Rebuild one member with "
+                                          "`sluice cluster replace`, or a whole cluster with `sluice cluster recover`");
 }
 
 Result<void> require_empty(const std::vector<std::string>& names, const std::string& path) {
@@ -85,16 +98,23 @@ Result<void> remove_partial_copy(storage::Storage& storage, const std::string& t
   return storage.remove(target + "/" + kIncomplete);
 }
 
-Result<Summary> copy_directory(storage::Storage& storage, const Clock& clock, const Source& source, const std::string& target,
-                               const std::string& format_directory, U128 cluster_id) {
+enum class TargetKind : std::uint8_t { kBackup, kDataDirectory };
+
+Result<Summary> fill_target(storage::Storage& storage, const std::string& target, TargetKind kind, U128 cluster_id,
+                            const std::function<Result<Summary>()>& copy_groups) {
   SLUICE_TRY(const storage::LockPtr lock, claim_target(storage, target));
-  auto summary = Snapshot(storage, clock, source.path, source.kind, target).copy();
+  auto summary = copy_groups();
   if (!summary) {
     if (!remove_partial_copy(storage, target)) summary.error().with("partial copy left in", target);
     return summary;
   }
   summary->cluster_id = cluster_id;
-  SLUICE_CHECK(write_format(storage, format_directory, cluster_id));
+  if (kind == TargetKind::kBackup) {
+    SLUICE_TRY(const std::string manifest, write_manifest(storage, target));
+    SLUICE_CHECK(write_format(storage, target + "/" + kOrigin, cluster_id, manifest));
+  } else {
+    SLUICE_CHECK(write_format(storage, target, cluster_id));
+  }
   SLUICE_CHECK(storage.remove(target + "/" + kIncomplete));
   SLUICE_CHECK(storage.sync_directory(target));
   return summary;
@@ -102,19 +122,49 @@ Result<Summary> copy_directory(storage::Storage& storage, const Clock& clock, co
 
 }  // namespace
 
-Result<Summary> create(storage::Storage& storage, const Clock& clock, const std::string& data_dir, const std::string& target) {
+Result<Summary> create(storage::Storage& storage, const Clock& clock, const std::string& data_dir, const std::string& target,
+                       const Member& member) {
   SLUICE_TRY(const Source source, open_source(storage, data_dir));
-  return copy_directory(storage, clock, source, target, target + "/" + kOrigin, source.cluster_id);
+  if (source.is_member && (source.kind != SourceKind::kRunning || !member.take_cut)) {
+    return fail(Errc::kInvalidArgument, data_dir +
+                                            " belongs to a cluster member that is not running, so its logs may be stale or end in "
+                                            "uncommitted entries. Start the node, or back up another member");
+  }
+  return fill_target(storage, target, TargetKind::kBackup, source.cluster_id, [&] {
+    if (source.is_member) return MemberSnapshot(storage, clock, data_dir, target, member).copy();
+    return Snapshot(storage, clock, data_dir, source.kind, target).copy();
+  });
+}
+
+Result<Summary> verify(storage::Storage& storage, const std::string& path) {
+  SLUICE_TRY(const auto names, storage.list(path));
+  if (has_name(names, "format"))
+    return fail(Errc::kInvalidArgument, path + " is a data directory, not a backup; check it with `sluice log verify`");
+  SLUICE_TRY(const Source source, open_source(storage, path));
+  SLUICE_TRY(const metadata::Catalog catalog, read_catalog(storage, path));
+  std::set<node::GroupDirectory> groups = partitions_of(catalog);
+  Summary summary{.cluster_id = source.cluster_id, .topics = catalog.topics().size(), .partitions = groups.size()};
+  groups.insert(node::kCatalogDirectory);
+  for (const node::GroupDirectory group : groups) {
+    log::LogOptions options = log_at(path, group);
+    options.must_exist = true;
+    options.verify_sealed = true;
+    SLUICE_TRY(const log::Verdict log, log::verify(storage, options));
+    if (log.is_refused()) return fail(Error(log.refusal ? *log.refusal : *log.standing).with("directory", options.directory));
+    summary.bytes += log.bytes_verified;
+  }
+  return summary;
 }
 
 Result<Summary> restore(storage::Storage& storage, const Clock& clock, Random& random, const std::string& source,
                         const std::string& data_dir) {
-  SLUICE_TRY(const Source opened, open_source(storage, source, SourceKind::kStopped));
-  return copy_directory(storage, clock, opened, data_dir, data_dir, restored_id(opened.cluster_id, random));
+  SLUICE_TRY(const Source opened, open_for_restore(storage, source, SourceKind::kStopped));
+  return fill_target(storage, data_dir, TargetKind::kDataDirectory, restored_id(opened.cluster_id, random),
+                     [&] { return Snapshot(storage, clock, source, opened.kind, data_dir).copy(); });
 }
 
 Result<U128> restore_in_place(storage::Storage& storage, Random& random, const std::string& data_dir) {
-  SLUICE_TRY(const Source source, open_source(storage, data_dir));
+  SLUICE_TRY(const Source source, open_for_restore(storage, data_dir, SourceKind::kRunning));
   storage::LockPtr lock;
   if (source.kind != SourceKind::kStopped) {
     SLUICE_TRY(lock, storage.lock(data_dir + "/LOCK"));

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "core/backup/catalog_reader.hpp"
 #include "core/log/recovery/recovery.hpp"
 #include "core/log/recovery/verify.hpp"
 #include "core/node/group/start_view.hpp"
@@ -14,23 +15,6 @@ using node::GroupDirectory;
 using node::kCatalogDirectory;
 
 constexpr int kRoundsMax = 20;
-
-log::LogOptions log_at(const std::string& data_dir, GroupDirectory group) {
-  log::LogOptions out;
-  out.directory = node::group_path(data_dir, group);
-  out.group = group.group;
-  out.incarnation = group.incarnation;
-  out.verify_sealed = false;  // the copier verifies every entry
-  return out;
-}
-
-std::set<GroupDirectory> partitions_of(const metadata::Catalog& catalog) {
-  std::set<GroupDirectory> out;
-  for (const auto& [name, topic] : catalog.topics()) {
-    for (std::size_t i = 0; i < topic.groups.size(); ++i) out.insert({topic.groups[i], topic.origin_of(i).incarnation});
-  }
-  return out;
-}
 
 // Detects a backward step of the wall clock. The order of the readings keeps a preemption from looking like one.
 class ClockWatch {
@@ -70,22 +54,8 @@ Result<void> Snapshot::start(GroupDirectory group) {
   SLUICE_CHECK(copier.start());
   copiers_.emplace(group, std::move(copier));
   if (group != kCatalogDirectory) return {};
-  catalog_ = {};
-  const auto bytes = storage::read_file(*storage_, directory + "/" + log::kCheckpointName, log::kCheckpointFileBytesMax);
-  if (!bytes && storage::is_absent(bytes.error())) return {};
-  if (!bytes) return fail(bytes.error());
-  SLUICE_TRY(const log::Checkpoint checkpoint, log::decode_checkpoint(*bytes));
-  SLUICE_TRY(catalog_, metadata::Catalog::decode_snapshot(checkpoint.body));
-  catalog_checkpoint_ = checkpoint.op;
-  return {};
-}
-
-Result<void> Snapshot::apply_to_catalog(const entry::EntryView& view) {
-  if (view.header().op <= catalog_.applied()) return {};
-  SLUICE_TRY(const metadata::Command command, metadata::decode_command(view.body()));
-  // The daemon rejected the same commands; they leave the catalog unchanged.
-  const auto applied = catalog_.apply(view.header().op, command);
-  if (!applied && applied.error().kind() == ErrorKind::kCorrupt) return fail(applied.error());
+  SLUICE_TRY(catalog_, read_catalog_checkpoint(*storage_, target_));
+  catalog_checkpoint_ = catalog_.applied();
   return {};
 }
 
@@ -97,7 +67,7 @@ Result<void> Snapshot::advance(GroupDirectory group, LogCopier::Bound bound) {
     bound.op = verdict.head.op;
   }
   LogCopier::Visitor visit;
-  if (group == kCatalogDirectory) visit = [this](const entry::EntryView& view) { return apply_to_catalog(view); };
+  if (group == kCatalogDirectory) visit = [this](const entry::EntryView& view) { return apply_catalog_entry(catalog_, view); };
   auto advanced = copiers_.at(group).advance(bound, visit);
   if (!advanced) SLUICE_CHECK(discard(group));
   return advanced;

@@ -36,7 +36,6 @@ class Snapshot {
   [[nodiscard]] Result<void> start(node::GroupDirectory group);
   [[nodiscard]] Result<void> advance(node::GroupDirectory group, LogCopier::Bound bound);
   [[nodiscard]] Result<void> discard(node::GroupDirectory group);
-  [[nodiscard]] Result<void> apply_to_catalog(const entry::EntryView& view);
 
   storage::Storage* storage_;
   const Clock* clock_;

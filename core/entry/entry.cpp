@@ -8,6 +8,7 @@
 
 #include "core/base/checksum.hpp"
 #include "core/base/mutation.hpp"
+#include "core/entry/state_section.hpp"
 
 namespace sluice::entry {
 namespace {
@@ -263,6 +264,18 @@ EntryDraft EntryDraft::copy_of(const EntryView& entry) {
   EntryHeader header = entry.header();
   header.flags &= static_cast<std::uint16_t>(~(flag::kMustSync | flag::kFirstOfSegment));
   return {header, ByteVector(entry.bytes().begin(), entry.bytes().end())};
+}
+
+Result<EntryDraft> copy_without_state(const EntryView& batch) {
+  EntryHeader header = batch.header();
+  header.size = narrow<std::uint32_t>(kEntryHeaderBytes + header.messages_bytes);
+  header.body_checksum = xxh3_128(batch.body().first(header.messages_bytes));
+  const Bytes kept = batch.bytes().first(header.size);
+  ByteVector bytes(kept.begin(), kept.end());
+  bytes.resize(header.stored_bytes());
+  encode_header(bytes.data(), header);
+  SLUICE_TRY(const EntryView shortened, EntryView::verify(bytes));
+  return EntryDraft::copy_of(shortened);
 }
 
 void EntryDraft::set_request(ClientId client, RequestNumber request) {

@@ -18,6 +18,8 @@ class ReleasedBackups(sample.SampleTest):
         sample.extract(archive, self.node.root)
 
     def restore(self, source):
+        if source == "backup":
+            self.assertIn("8 topic(s), 9 partition(s)", self.node.cli("backup", "--verify", source))
         summary = json.loads(self.node.cli("restore", source, "--json"))
         self.assertEqual((summary["topics"], summary["partitions"]), (8, 9))
         self.node.cli("log", "verify", "data", "--runtime-dir", self.cluster.runtime_dir)

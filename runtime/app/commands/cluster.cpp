@@ -2,8 +2,10 @@
 #include "runtime/app/commands/cluster.hpp"
 
 #include <boost/json.hpp>
+#include <map>
 #include <set>
 
+#include "core/backup/catalog_reader.hpp"
 #include "core/log/recovery/verify.hpp"
 #include "core/node/cluster/reconfigure.hpp"
 #include "core/storage/posix_storage.hpp"
@@ -22,16 +24,23 @@ namespace {
 Result<std::string> recover_member(const std::string& data_dir, const std::string& runtime_dir, bool confirmed) {
   SLUICE_TRY(node::LogViews views, node::read_log_views(storage::posix_storage(), data_dir));
   SLUICE_TRY(const LogsAt place, logs_at(data_dir, runtime_dir));
-  Table table({"LOG", "VIEW", "LAST OP", "NEXT OFFSET", "NOTE"});
+  // If the catalog is unreadable, its own row says why.
+  const auto names = backup::partition_names(backup::read_catalog(storage::posix_storage(), data_dir).value_or(metadata::Catalog()));
+  std::multimap<std::string, std::vector<std::string>> rows;
   for (log::LogOptions options : place.logs) {
     options.verify_sealed = false;
     SLUICE_TRY(const log::Verdict log, log::verify(storage::posix_storage(), options));
     const std::optional<View> view = views[options.directory];
     std::string note = view ? "" : "incomplete copy";
     if (log.refusal) note = printable(log.refusal->message());
-    table.add({std::filesystem::path(options.directory).filename(), view ? fmt::to_string(*view) : "-", fmt::to_string(log.head.op),
-               fmt::to_string(log.head.next_offset), note});
+    const auto name = names.find({options.group, options.incarnation});
+    const std::string label = name != names.end() ? printable(name->second) : options.group == kMetadataGroup ? "catalog" : "-";
+    rows.insert({label,
+                 {label, std::filesystem::path(options.directory).filename(), view ? fmt::to_string(*view) : "-",
+                  fmt::to_string(log.head.op), fmt::to_string(log.head.next_offset), note}});
   }
+  Table table({"PARTITION", "LOG", "VIEW", "LAST OP", "NEXT OFFSET", "NOTE"});
+  for (const auto& [label, row] : rows) table.add(row);
   if (!confirmed) {
     return table.text() +
            "\nRecovery keeps these logs. Acknowledged records that only other nodes hold are lost.\n"
@@ -40,7 +49,7 @@ Result<std::string> recover_member(const std::string& data_dir, const std::strin
   SLUICE_CHECK(node::leave_cluster(storage::posix_storage(), data_dir));
   return table.text() +
          "\nThis is now a standalone node with a new cluster id.\nRemove [cluster] and start it, or run `sluice cluster grow` to form a "
-         "new cluster.";
+         "new cluster.\nEmpty the data directories of the other nodes before you start them again.";
 }
 
 std::string steps_after(node::Growth growth, const std::string& data_dir) {

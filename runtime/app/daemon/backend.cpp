@@ -2,6 +2,7 @@
 #include "runtime/app/daemon/backend.hpp"
 
 #include "core/client/client.hpp"
+#include "runtime/app/daemon/backup_cut.hpp"
 #include "runtime/app/daemon/progress_lines.hpp"
 #include "runtime/app/daemon/recovery_log.hpp"
 #include "runtime/app/daemon/runtime_dir.hpp"
@@ -43,7 +44,10 @@ class EmbeddedBackend final : public Backend {
     return std::make_unique<placement::cluster::Coordinator>(*node_, supervisor, config_.shutdown_deadline / 20);
   }
 
-  void add_routes(http::Router& router) override { placement::cluster::add_upgrade_route(router, *node_); }
+  void add_routes(http::Router& router) override {
+    placement::cluster::add_upgrade_route(router, *node_);
+    add_backup_cut_route(router, *node_);
+  }
   void beat(Heartbeat::Answer answer) override { node_->beat(std::move(answer)); }
   Result<void> close(std::chrono::nanoseconds timeout) override { return node_ ? node_->close(timeout) : Result<void>(); }
   [[nodiscard]] std::optional<Error> fatal() const override { return node_ ? node_->fatal() : std::nullopt; }

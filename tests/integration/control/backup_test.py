@@ -3,6 +3,7 @@
 import json
 import shutil
 import signal
+import subprocess
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -226,6 +227,26 @@ class Copies(BackupCase):
             file.write(b"X")
         self.refused(f"{segment} is corrupt", "backup", self.backup)
 
+    def test_a_backup_that_lost_any_one_file_is_refused(self):
+        self.daemon.run_json("topic", "create", "s/long", "--segment-bytes", str(1 << 20), "--compression", "none")
+        for letter in "abcde":
+            self.produce(letter * 600_000, topic="s/long")
+        self.daemon.stop()
+        self.daemon.run_json("backup", str(self.backup))
+        shutil.rmtree(self.daemon.data)
+        self.assertGreater(len(list(self.backup.glob("groups/2-*/*.log"))), 2)
+        for path in list(self.backup.glob("groups/2-*/*")):
+            aside = path.rename(self.root / "aside")
+            self.refused(f"{path} is missing", "restore", self.backup)
+            aside.rename(path)
+
+    def test_a_backup_to_a_full_disk_fails_and_can_be_repeated(self):
+        self.produce("".join(map(str, range(100_000))))
+        limited = ["sh", "-c", 'trap "" XFSZ; ulimit -f 64; exec "$@"', "sh", *self.daemon.command_line("backup", self.backup)]
+        self.assertEqual(subprocess.run(limited, capture_output=True, check=False).returncode, 1)
+        self.refused("nor a complete backup", "backup", "--verify", self.backup)
+        self.daemon.run_json("backup", str(self.backup))
+
     def test_a_damaged_backup_is_refused_and_leaves_the_target_usable(self):
         self.produce("precious")
         self.daemon.run_json("backup", str(self.backup))
@@ -236,6 +257,8 @@ class Copies(BackupCase):
             "truncated": lambda log: log.write_bytes(log.read_bytes()[:4096]),
             "no-segment": Path.unlink,
             "no-partition": lambda log: shutil.rmtree(log.parent),
+            "no-manifest": lambda log: (log.parents[2] / "origin/manifest").unlink(),
+            "short-manifest": lambda log: (log.parents[2] / "origin/manifest").write_text(""),
             "unfinished": lambda log: shutil.rmtree(log.parents[2] / "origin"),
         }
         for name, damage in damages.items():
@@ -243,6 +266,8 @@ class Copies(BackupCase):
                 copy = shutil.copytree(self.backup, self.root / name)
                 damage(next(copy.glob("groups/1-*/*.log")))
                 self.refused(str(copy), "restore", copy)
+                self.refused(str(copy), "backup", "--verify", copy)
+        self.assertEqual(self.daemon.run_json("backup", "--verify", str(self.backup))["topics"], 1)
         self.daemon.run_json("restore", str(self.backup))
         self.daemon.start()
         self.assertEqual(self.consume(), ["precious"])

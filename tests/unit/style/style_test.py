@@ -15,7 +15,7 @@ ROOT = os.path.abspath(sys.argv[1] if len(sys.argv) > 1 else os.path.join(os.pat
 # Who may include whom inside the tree: folder -> prefixes of what its files may include (its own folder is always allowed).
 CORE = {
     "core/base": [],
-    "core/backup": ["core/base", "core/entry", "core/storage", "core/log", "core/metadata", "core/node"],
+    "core/backup": ["core/base", "core/entry", "core/storage", "core/log", "core/partition", "core/metadata", "core/node", "core/client"],
     "core/entry": ["core/base", "sluice/utf8.hpp"],
     "core/storage": ["core/base"],
     "core/log": ["core/base", "core/entry", "core/storage"],

@@ -21,6 +21,7 @@ constexpr auto kMonitoringRoutes = std::to_array<std::string_view>({"/health", "
 
 constexpr auto kReadOnlyRoutes = std::to_array<std::string_view>({
     "/api/v1/cluster",
+    "/api/v1/cluster/backup-cut",
     "/api/v1/connectors",
     "/api/v1/connectors/{key}",
     "/api/v1/connectors/{key}/actions",

@@ -3,17 +3,29 @@
 
 #include <sys/stat.h>
 
+#include <condition_variable>
+#include <mutex>
+
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
 #include "core/backup/backup.hpp"
+#include "core/node/cluster/reconfigure.hpp"
 #include "core/storage/posix_storage.hpp"
+#include "runtime/api/http/errc.hpp"
+#include "runtime/app/commands/online/remote.hpp"
 #include "runtime/app/commands/table.hpp"
+#include "runtime/app/daemon/backup_cut.hpp"
+#include "runtime/app/daemon/runtime_dir.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/loader.hpp"
+#include "runtime/placement/cluster/options.hpp"
 
 namespace sluice::app {
 namespace {
+
+constexpr std::chrono::milliseconds kMemberPollInterval{100};
+constexpr std::chrono::seconds kCutTimeout{120};
 
 Result<std::string> resolved_directory(const std::filesystem::path& path) {
   std::error_code error;
@@ -28,7 +40,8 @@ Result<void> require_outside(const std::string& target, const std::string& sourc
   return fail(Errc::kInvalidArgument, fmt::format("{} is inside {}; choose a directory outside it", target, source));
 }
 
-void print_backup_summary(const Console& console, std::string_view verb, const std::string& path, const backup::Summary& summary) {
+void print_backup_summary(const Console& console, std::string_view verb, const std::string& path, const backup::Summary& summary,
+                          std::string_view preposition = "to") {
   if (console.json()) {
     console.print_json(boost::json::object{{"path", path},
                                            {"cluster_id", to_hex(summary.cluster_id)},
@@ -38,23 +51,75 @@ void print_backup_summary(const Console& console, std::string_view verb, const s
                                            {"online", summary.online}});
     return;
   }
-  console.print(fmt::format("{} {} topic(s), {} partition(s), {} to {}\n", verb, summary.topics, summary.partitions,
-                            format_bytes(summary.bytes), printable(path)));
+  console.print(fmt::format("{} {} topic(s), {} partition(s), {} {} {}\n", verb, summary.topics, summary.partitions,
+                            format_bytes(summary.bytes), preposition, printable(path)));
+}
+
+// The member is another process and announces no progress, so it is polled on a timer.
+void await_member_poll() {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable().wait_for(lock, kMemberPollInterval, [] { return false; });
+}
+
+// Waits while the member is starting, electing, catching up or without a quorum.
+Result<backup::ClusterCut> request_cut(const BackupOptions& options) {
+  SLUICE_TRY(const Remote remote,
+             Remote::find({.server = {}, .config = options.config, .ca_file = options.ca_file, .api_key_file = options.api_key_file}));
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(options.wait_seconds);
+  while (true) {
+    auto response = remote.get(kBackupCutRoute, kCutTimeout);
+    if (response) return decode_backup_cut(*response);
+    if (response.error().to_string().contains("http.no_such_route"))
+      return fail(Errc::kInvalidArgument, "this member runs release 0.1, which cannot be backed up; back up an upgraded member");
+    if (!response.error().is(http::Errc::kRemoteUnavailable)) return fail(std::move(response).error());
+    if (std::chrono::steady_clock::now() >= deadline) {
+      return fail(std::move(response).error().with(
+          "backup", fmt::format("none was written after waiting {} s; raise --wait or back up another member", options.wait_seconds)));
+    }
+    await_member_poll();
+  }
+}
+
+Result<ExitCode> verify_backup(const Console& console, const BackupOptions& options) {
+  SLUICE_TRY(const std::string path, resolved_directory(options.directory));
+  SLUICE_TRY(const backup::Summary summary, backup::verify(storage::posix_storage(), path));
+  print_backup_summary(console, "verified", path, summary, "in");
+  return ExitCode::kOk;
+}
+
+// Returns nothing for the configuration of a standalone node.
+Result<std::optional<node::MemberSeat>> seat_to_restore(const config::DaemonConfig& daemon, bool in_place) {
+  const auto cluster = placement::cluster::options_of(daemon);
+  if (!cluster) return std::nullopt;
+  if (in_place) {
+    return fail(Errc::kInvalidArgument,
+                "a cluster member cannot be restored in place. Rebuild one member with `sluice cluster replace`, "
+                "or a whole cluster with `sluice cluster recover`");
+  }
+  SLUICE_CHECK(bus::validate(cluster->bus));
+  return cluster->seat();
+}
+
+Result<void> make_first_member(const config::DaemonConfig& daemon, const std::string& data_dir, const node::MemberSeat& seat) {
+  const std::string runtime_dir = daemon.runtime_dir.empty() ? default_runtime_dir() : daemon.runtime_dir.string();
+  auto grown = node::grow_member(storage::posix_storage(), data_dir, runtime_dir, seat);
+  if (grown) return {};
+  return fail(std::move(grown).error().with("note", "the data is restored; fix the error, then run `sluice cluster grow`"));
 }
 
 }  // namespace
 
 Result<ExitCode> create_backup(const Console& console, const BackupOptions& options) {
+  if (options.verify) return verify_backup(console, options);
   SLUICE_TRY(const auto daemon, config::load_daemon_config(options.config, config::process_environment()));
   if (daemon.kafka) return fail(Errc::kInvalidArgument, "`sluice backup` cannot be used on the Kafka back end; the data is in Kafka");
-  // One member's replicas lag by different amounts and are stamped by different clocks, so they have no common instant.
-  if (daemon.cluster)
-    return fail(Errc::kInvalidArgument, "`sluice backup` supports a single node only; this configuration is a cluster member's");
   SLUICE_TRY(const std::string data_dir, resolved_directory(daemon.data_dir));
   SLUICE_TRY(const std::string target, resolved_directory(options.directory));
   SLUICE_CHECK(require_outside(target, data_dir));
   ::umask(::umask(0) | S_IRWXO);  // a backup holds every record
-  SLUICE_TRY(const backup::Summary summary, backup::create(storage::posix_storage(), system_clock(), data_dir, target));
+  const backup::Member member{[&options] { return request_cut(options); }, std::chrono::seconds(options.wait_seconds), await_member_poll};
+  SLUICE_TRY(const backup::Summary summary, backup::create(storage::posix_storage(), system_clock(), data_dir, target, member));
   print_backup_summary(console, "backed up", target, summary);
   return ExitCode::kOk;
 }
@@ -65,7 +130,7 @@ Result<ExitCode> restore_backup(const Console& console, const BackupOptions& opt
     return ExitCode::kUsage;
   }
   SLUICE_TRY(const auto daemon, config::load_daemon_config(options.config, config::process_environment()));
-  if (daemon.cluster) return fail(Errc::kInvalidArgument, "`sluice restore` creates a single node; use a configuration without [cluster]");
+  SLUICE_TRY(const std::optional<node::MemberSeat> seat, seat_to_restore(daemon, options.in_place));
   SLUICE_TRY(const std::string data_dir, resolved_directory(daemon.data_dir));
   U128 cluster_id;
   if (options.in_place) {
@@ -75,14 +140,21 @@ Result<ExitCode> restore_backup(const Console& console, const BackupOptions& opt
     SLUICE_TRY(const std::string source, resolved_directory(options.directory));
     SLUICE_CHECK(require_outside(data_dir, source));
     SLUICE_TRY(const backup::Summary summary, backup::restore(storage::posix_storage(), system_clock(), system_random(), source, data_dir));
+    if (seat) SLUICE_CHECK(make_first_member(daemon, data_dir, *seat));
     print_backup_summary(console, "restored", data_dir, summary);
     cluster_id = summary.cluster_id;
   }
   if (!console.json()) {
+    const std::string next = seat ? fmt::format(
+                                        "Do not start this node yet, and do not run `sluice restore` on the others. On each other "
+                                        "node, empty the data directory,\ncopy {} into it and run `sluice cluster grow`. "
+                                        "Then start all nodes.\n",
+                                        printable(data_dir))
+                                  : "Start the daemon. ";
     console.print(
-        fmt::format("The new cluster id is {}, so all dedup keys are new.\nStart the daemon. Connectors resume from the restored offsets "
+        fmt::format("The new cluster id is {}, so all dedup keys are new.\n{}Connectors resume from the restored offsets "
                     "and may deliver some records again.\n",
-                    to_hex(cluster_id)));
+                    to_hex(cluster_id), next));
   }
   return ExitCode::kOk;
 }

@@ -86,6 +86,10 @@ void add_backup_commands(CLI::App& app, CommandLine& line) {
   CLI::App* create = add_command(app, line, "backup", "Write a consistent copy of the data directory; the daemon may be running",
                                  [&options](const Console& console) { return create_backup(console, options); });
   create->add_option("DIR", options.directory, "New or empty directory for the backup")->required();
+  create->add_flag("--verify", options.verify, "Check the existing backup in DIR instead of writing one");
+  create->add_option("--wait", options.wait_seconds, "Seconds that a cluster member may take to catch up")->capture_default_str();
+  create->add_option("--ca-file", options.ca_file, "PEM certificates to trust instead of the system's [env: SLUICE_CA_FILE]");
+  create->add_option("--api-key-file", options.api_key_file, "File with the API key [env: SLUICE_API_KEY_FILE or SLUICE_API_KEY]");
   CLI::App* restore = add_command(app, line, "restore", "Restore a backup into an empty data directory, with new dedup keys",
                                   [&options](const Console& console) { return restore_backup(console, options); });
   CLI::Option* from = restore->add_option("DIR", options.directory, "A backup, or a copy of a data directory");

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "core/backup/record_tail.hpp"
+
+#include "core/entry/state_section.hpp"
+#include "core/partition/op.hpp"
+
+namespace sluice::backup {
+
+Result<std::optional<entry::EntryDraft>> RecordTail::keep(const entry::EntryView& view) {
+  const entry::EntryHeader& header = view.header();
+  if (header.kind == entry::EntryKind::kPartitionOp) {
+    SLUICE_TRY(const partition::PartitionOp op, partition::decode_op(view.body()));
+    // Later states of this source belong to an epoch that the backup does not have.
+    if (const auto* begin = std::get_if<partition::BeginSource>(&op))
+      settled_sources_.erase(std::string(partition::key_of(begin->connector)));
+    return std::nullopt;
+  }
+  const Bytes state = view.body().subspan(header.messages_bytes);
+  if (header.kind != entry::EntryKind::kMessages || state.empty()) return entry::EntryDraft::copy_of(view);
+  SLUICE_TRY(const partition::StateEnvelope envelope, partition::decode_envelope(state));
+  if (settled_sources_.contains(partition::key_of(envelope.state.connector))) return entry::EntryDraft::copy_of(view);
+  SLUICE_TRY(entry::EntryDraft records, entry::copy_without_state(view));
+  return records;
+}
+
+}  // namespace sluice::backup
