@@ -98,15 +98,34 @@ Result<void> Snapshot::catch_up() {
   return outcome;
 }
 
-Result<void> Snapshot::cut() {
-  const LogCopier::Bound bound{.time = clock_->wall()};
+// A log that is dated in the future cannot be cut by time. Its end is a valid cut for a moment across which the log did not grow.
+Result<TimestampUs> Snapshot::choose_cut_time() {
+  constexpr int kAttemptsMax = 500;
+  std::vector<GroupDirectory> future;
+  const TimestampUs began = clock_->wall();
   for (const auto& [group, copier] : copiers_) {
-    if (copier.head().last_timestamp <= bound.time) continue;
-    return fail(Errc::kInvalidArgument,
-                fmt::format("the system clock is behind the newest entry of {}; correct the clock or stop the daemon for the backup",
-                            node::group_path(source_, group)));
+    if (copier.head().last_timestamp > began) future.push_back(group);
   }
+  for (int attempt = 1;; ++attempt) {
+    const TimestampUs time = clock_->wall();
+    std::optional<GroupDirectory> growing;
+    for (const GroupDirectory group : future) {
+      const Op before = copiers_.at(group).head().op;
+      SLUICE_CHECK(advance(group, {}));
+      if (copiers_.at(group).head().op != before) growing = group;
+    }
+    if (!growing) return time;
+    if (attempt < kAttemptsMax) continue;
+    return fail(Errc::kLimit, fmt::format("{} is dated in the future and is written without a pause; pause its writers or stop the daemon "
+                                          "for the backup",
+                                          node::group_path(source_, *growing)));
+  }
+}
+
+Result<void> Snapshot::cut() {
   const std::set<GroupDirectory> partitions = partitions_of(catalog_);
+  SLUICE_TRY(const TimestampUs time, choose_cut_time());
+  const LogCopier::Bound bound{.time = time};
   SLUICE_CHECK(advance(kCatalogDirectory, bound));
   if (partitions_of(catalog_) != partitions) return fail(Errc::kNotFound, "topics were created or deleted during the backup");
   for (const GroupDirectory group : partitions) SLUICE_CHECK(advance(group, bound));

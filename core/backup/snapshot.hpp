@@ -32,6 +32,7 @@ class Snapshot {
  private:
   // Both fail with base.not_found when the daemon created or deleted files meanwhile; another round then continues the copy.
   [[nodiscard]] Result<void> catch_up();
+  [[nodiscard]] Result<TimestampUs> choose_cut_time();
   [[nodiscard]] Result<void> cut();
   [[nodiscard]] Result<void> start(node::GroupDirectory group);
   [[nodiscard]] Result<void> advance(node::GroupDirectory group, LogCopier::Bound bound);

@@ -58,6 +58,12 @@ void fill_partition(PartitionInfo& info, Result<node::PartitionView> outcome) {
     for (const auto& [group, offset] : held) info.holds.push_back({group, node::bytes_from(stored, offset)});
   }
   for (const auto& [group, position] : outcome->state->consumers()) info.consumers.push_back({group, position.committed_next});
+  info.undelivered_deleted = outcome->undelivered_deleted;
+  info.clock_behind = outcome->dates->ahead();
+  for (const node::ArrivalTimes::Mark& mark : outcome->dates->arrivals().marks()) {
+    info.arrivals.push_back(
+        {mark.next, std::chrono::duration_cast<std::chrono::microseconds>(outcome->dates->clock().monotonic() - mark.until)});
+  }
   info.scrub.bytes = outcome->scrub->bytes();
   info.scrub.due_segments = outcome->scrub->due();
   for (const auto& [segment, error] : outcome->scrub->damage()) info.scrub.damage.push_back(error);

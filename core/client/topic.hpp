@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -67,7 +68,15 @@ struct PartitionInfo {
     Offset committed_next{};
   };
   std::vector<Consumer> consumers{};
-  bool is_added = false;  // after the topic was created
+  bool is_added = false;                      // after the topic was created
+  std::uint64_t undelivered_deleted = 0;      // records that retention or a purge deleted before delivery, in this run
+  std::chrono::microseconds clock_behind{0};  // how far the newest entry is dated in the future
+  // For records that are dated in the future: those below `next` are at least this old. Ascending by offset.
+  struct Arrival {
+    Offset next{};
+    std::chrono::microseconds age{0};
+  };
+  std::vector<Arrival> arrivals{};
 
   // Null if the group has no hold.
   [[nodiscard]] const Hold* hold_of(std::string_view group) const {

@@ -176,7 +176,7 @@ Result<entry::Codec> parse_compression(std::string_view name) {
 
 Result<void> validate(const RetentionOptions& retention) {
   if (retention.bytes == 0U || retention.hard_bytes == 0U) {
-    return fail(Errc::kInvalidOption, "a retention of 0 bytes keeps nothing: leave it out to keep everything");
+    return fail(Errc::kInvalidOption, "a retention of 0 bytes keeps nothing: leave it out for no such limit");
   }
   if (retention.bytes && retention.hard_bytes && *retention.hard_bytes < *retention.bytes) {
     return fail(Errc::kInvalidOption,

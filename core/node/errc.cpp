@@ -6,7 +6,7 @@
 namespace sluice::node {
 
 const ErrorInfo& error_info(Errc code) {
-  static constexpr std::array<ErrorInfo, 19> kTable{{
+  static constexpr std::array<ErrorInfo, 21> kTable{{
       {"node.foreign_directory", ErrorKind::kInvalidInput,
        "The data directory contains files that Sluice did not create. Set data_dir to an empty directory or to an existing Sluice data "
        "directory."},
@@ -53,6 +53,11 @@ const ErrorInfo& error_info(Errc code) {
       {"node.feature_level", ErrorKind::kConflict,
        "The feature level can be raised only while every member is running a release that supports it. Upgrade or start the nodes that "
        "the message names, then run `sluice cluster upgrade`."},
+      {"node.records_deleted", ErrorKind::kConflict,
+       "Retention or a purge deleted records that a consumer had not committed, or the partition reached retention.hard_bytes. The records "
+       "cannot be read again. Fix the slow consumer, or change the limits with `sluice topic retention`."},
+      {"node.wrong_clock", ErrorKind::kInvalidInput,
+       "The system clock jumped, or it differs from the cluster's time by more than 10 seconds. Synchronize it, for example with NTP."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

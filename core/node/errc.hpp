@@ -27,6 +27,8 @@ enum class Errc : std::uint8_t {
   kMembership,
   kStaleDirectory,
   kFeatureLevel,
+  kRecordsDeleted,
+  kWrongClock,
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 

@@ -52,6 +52,8 @@ struct NodeOptions {
   std::function<void(Error)> on_warning{};
   // A scrub has found damage in a complete segment: records that were acknowledged cannot be read. Called as on_warning, once for each.
   std::function<void(Error)> on_damage{};
+  // Undelivered records were deleted, or a partition is dated in the future. Called as on_warning.
+  std::function<void(Error)> on_notice{};
   std::uint64_t scrub_bytes_per_second = kScrubRateDefault;         // over all shards; at most kScrubRateMax, 0 = nothing is scrubbed
   std::chrono::nanoseconds scrub_interval = kScrubIntervalDefault;  // until a segment that was verified is verified again
   // How often the partitions are compared with the catalog although nobody said that it changed, and opened whose files could not be.

@@ -15,7 +15,8 @@ Result<void> Node::Impl::open_cluster(std::unique_ptr<Membership> membership) {
                      room,
                      feature_level,
                      [this](Error error) { warn(std::move(error)); },
-                     [this](Error error) { fatal(std::move(error)); }};
+                     [this](Error error) { fatal(std::move(error)); },
+                     clock};
   for (const auto& shard : shards) host.shards.push_back(shard.get());
   SLUICE_TRY(cluster, Cluster::open(*options.cluster, std::move(membership), std::move(host)));
   return {};
@@ -42,8 +43,9 @@ Result<OpenedPartition> Node::Impl::open_partition_replica(Opening& opening, log
              open_replica_of(std::move(log), opening.topic.origin_of(opening.index).created_view, opening.topic.options.enforce_fsync));
   SLUICE_TRY(partition::PartitionState state, replay_partition(*opened.log, opened.checkpoint, opened.found.applied()));
   slot.agent = std::make_shared<ReplicaAgent>(slot.directory, slot.name, cluster->replicas_of(slot.directory.group).peers());
-  return OpenedPartition{std::move(opened.log), std::move(state), std::move(opened.report),
-                         std::make_unique<GroupPeers>(*slot.agent, std::move(opened.found), std::move(opened.transfers))};
+  auto peers = std::make_unique<GroupPeers>(*slot.agent, std::move(opened.found), std::move(opened.transfers));
+  peers->room = &room;
+  return OpenedPartition{std::move(opened.log), std::move(state), std::move(opened.report), std::move(peers)};
 }
 
 Result<OpenedCatalog> Node::Impl::open_catalog_replica(log::LogOptions log, ReplicaAgent& agent) {

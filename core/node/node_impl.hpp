@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/log/read/read_ahead.hpp"
+#include "core/node/clock/node_clock.hpp"
 #include "core/node/cluster/cluster.hpp"
 #include "core/node/cluster/execute.hpp"
 #include "core/node/disk/data_directory.hpp"
@@ -57,6 +58,7 @@ struct GroupSlot {
   PendingWork pending_bytes{kPendingBytesMax, "bytes"};
   PendingWork pending_ops{kPendingOpsMax, "operations"};
   std::atomic<bool> must_reopen{false};
+  bool may_use_reserve = false;           // see PartitionHost::Options; used on the partition's shard
   std::shared_ptr<ReplicaAgent> agent{};  // null on a standalone node
   std::unique_ptr<PartitionHost> host{};  // of the shard's thread
 
@@ -133,6 +135,8 @@ class Node::Impl {
   void confirm_retention(const std::weak_ptr<GroupSlot>& partition, const metadata::TopicName& name);
 
   // node_room.cpp
+  // Gives a start the reserve for its own writes. [blocking]
+  static void release_reserve_if_full(storage::Storage& storage, const std::string& data_dir);
   void begin_room();
   void watch_room();
 
@@ -146,6 +150,7 @@ class Node::Impl {
   std::unique_ptr<storage::FileCache> files;  // options.storage; outlives everything that has files
   NodeOptions options;
   DataDirectory directory;
+  NodeClock clock{*options.clock};                     // outlives the cluster and the hosts
   LeftWitnesses left_witnesses;                        // of the run before; constant once partitions are opened
   std::unique_ptr<storage::WitnessFile> witness_file;  // outlives the hosts
   std::unique_ptr<StateLog> state_log;                 // outlives the jobs that write to it

@@ -52,6 +52,7 @@ Result<std::unique_ptr<Node>> Node::open(NodeOptions options) {
   auto files = std::make_unique<storage::FileCache>(*options.storage, files_max);
   options.storage = files.get();
   SLUICE_TRY(DataDirectory directory, DataDirectory::open(*options.storage, options.data_dir, *options.random));
+  if (!directory.is_new()) Impl::release_reserve_if_full(*options.storage, directory.path());
   if (options.on_locked) SLUICE_CHECK(options.on_locked());
   SLUICE_TRY(auto membership, Membership::open(*options.storage, directory, options.cluster.get(), options.on_warning));
   auto impl = std::make_unique<Impl>(std::move(files), std::move(options), std::move(directory));
@@ -113,7 +114,9 @@ Result<OpenedPartition> Node::Impl::open(Opening& opening) {
   }
   log::LogOptions log = log_options(opening.topic, place);
   log.must_exist = origin == Origin::kWitnessed;
-  log.may_retry = [this] { return room.level() != RoomLevel::kFull; };
+  log.may_retry = [this, slot = opening.slot.get()] {
+    return std::exchange(slot->may_use_reserve, false) || room.level() != RoomLevel::kFull;
+  };
   connect(log, place, *opening.slot->shard, opening.slot->name);
   if (cluster) return open_partition_replica(opening, std::move(log));
   return open_partition(*options.storage, opening.slot->shard->io(), std::move(log));
@@ -144,8 +147,11 @@ void Node::Impl::adopt(const Opening& opening, OpenedPartition opened) {
       shard_of(kMetadataGroup).post([this] { partitions.notice(); });
     };
     if (cluster) host_options.confirm_retention = [this, weak = std::weak_ptr(slot), name] { confirm_retention(weak, name); };
+    host_options.on_notice = options.on_notice;
+    host_options.retention_time = [this] { return clock.retention_time(); };
+    host_options.use_reserve = [&allowed = slot->may_use_reserve] { allowed = true; };
     slot->host = std::make_unique<PartitionHost>(std::move(host_options), std::move(opened.log), std::move(opened.state), *slot->shard,
-                                                 *options.clock, start, std::move(opened.peers));
+                                                 clock, start, std::move(opened.peers));
     connect_replica(slot->directory.group, slot->agent, *slot->host);
     slot->host->resume_retention();
     if (!scrubs.empty()) scrubs[slot->shard->index()]->add(slot);
@@ -232,7 +238,7 @@ void Node::Impl::adopt_catalog(OpenedCatalog opened) {
   const GroupStart start{.states = *states[shard_of(kMetadataGroup).index()],
                          .had_log = !opened.report.created,
                          .witness = claim_witness(kCatalogDirectory, *opened.log, opened.report)};
-  catalog = std::make_unique<CatalogHost>(std::move(host_options), std::move(opened.log), std::move(opened.catalog), *options.clock, start,
+  catalog = std::make_unique<CatalogHost>(std::move(host_options), std::move(opened.log), std::move(opened.catalog), clock, start,
                                           std::move(opened.peers));
   connect_replica(kMetadataGroup, catalog_agent, *catalog);
 }

@@ -15,6 +15,14 @@ constexpr const char* kReserveName = "reserve";
 
 }  // namespace
 
+void Node::Impl::release_reserve_if_full(storage::Storage& storage, const std::string& data_dir) {
+  DiskRoom room;
+  room.on_reserve(true);
+  const auto space = storage.space(data_dir);
+  // begin_room() tries again and reports a failure.
+  if (space && room.observe(*space) == DiskRoom::Advice::kGiveUpReserve) (void)storage.remove(fmt::format("{}/{}", data_dir, kReserveName));
+}
+
 // [blocking]
 Result<void> Node::Impl::look_at_room() {
   SLUICE_TRY(const storage::Space space, options.storage->space(directory.path()));
@@ -58,6 +66,7 @@ void Node::Impl::watch_room() {
     shard.io().submit([this] { return look_at_room(); },
                       [this](const Result<void>& looked) {
                         judge_room(looked);
+                        if (auto jump = clock.poll()) warn(*std::move(jump));
                         watch_room();
                       });
   });

@@ -60,6 +60,12 @@ groups:
         annotations:
           summary: "Retention deleted records before sink {{ $labels.connector }} read them."
 
+      - alert: SluiceUndeliveredRecordsDeleted
+        expr: increase(sluice_partition_undelivered_deleted_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Retention or a purge deleted undelivered records of {{ $labels.topic }}. The daemon log names the sinks and the limit."
+
       - alert: SluiceDiskFull
         expr: sluice_storage_low > 0
         for: 1m
@@ -88,6 +94,13 @@ groups:
         annotations:
           summary: "Partition {{ $labels.topic }}/{{ $labels.partition }} has a corrupt segment. The daemon log names it."
 
+      - alert: SluiceFutureTimestamps
+        expr: sluice_partition_clock_behind_seconds > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.topic }} are dated in the future. Run `sluice doctor`."
+
       - alert: SluiceNoQuorum
         expr: sluice_cluster_quorum == 0
         for: 1m
@@ -101,6 +114,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot reach node {{ $labels.peer }}."
+
+      - alert: SluiceMemberDiskFull
+        expr: sluice_cluster_member_disk_full > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of node {{ $labels.member }} is full. Run `sluice cluster status`."
+
+      - alert: SluiceMemberClockWrong
+        expr: abs(sluice_cluster_member_clock_offset_seconds) > 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of node {{ $labels.member }} is wrong. Synchronize it."
 
       - alert: SluiceReplicaLagging
         expr: max without (group) (sluice_replica_lag_entries) > 1000

@@ -95,6 +95,50 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'sluice_partition_undelivered_deleted_total{instance="good",topic="s/t",partition="0"}', values: '0x40'}
+      - {series: 'sluice_partition_undelivered_deleted_total{instance="bad",topic="s/t",partition="0"}', values: '0x10 5x30'}
+    alert_rule_test:
+      - alertname: SluiceUndeliveredRecordsDeleted
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {topic: "s/t", partition: "0", instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "Retention or a purge deleted undelivered records of s/t. The daemon log names the sinks and the limit."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_partition_clock_behind_seconds{instance="good",topic="s/t",partition="0"}', values: '0x40'}
+      - {series: 'sluice_partition_clock_behind_seconds{instance="bad",topic="s/t",partition="0"}', values: '3600x40'}
+    alert_rule_test:
+      - alertname: SluiceFutureTimestamps
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {topic: "s/t", partition: "0", instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "Records of s/t are dated in the future. Run `sluice doctor`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_cluster_member_disk_full{instance="good",member="b"}', values: '0x40'}
+      - {series: 'sluice_cluster_member_disk_full{instance="bad",member="b"}', values: '1x40'}
+    alert_rule_test:
+      - alertname: SluiceMemberDiskFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {member: "b", instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "The disk of node b is full. Run `sluice cluster status`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_cluster_member_clock_offset_seconds{instance="good",member="b"}', values: '2x40'}
+      - {series: 'sluice_cluster_member_clock_offset_seconds{instance="bad",member="b"}', values: '-60x40'}
+    alert_rule_test:
+      - alertname: SluiceMemberClockWrong
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {member: "b", instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "The clock of node b is wrong. Synchronize it."}
+
+  - interval: 1m
+    input_series:
       - {series: 'sluice_storage_free_bytes{instance="good"}', values: '1000-1x40'}
       - {series: 'sluice_storage_free_bytes{instance="bad"}', values: '1000-10x40'}
     alert_rule_test:

@@ -121,6 +121,7 @@ Result<void> Cluster::dispatch(bus::PeerIndex peer, FrameType type, ByteVector f
     });
   } else if (type == FrameType::kHeartbeat) {
     SLUICE_TRY(const Heartbeat beat, decode_heartbeat(frame));
+    watch_.hear(peer, {beat.wall, beat.has_space, beat.free_bytes}, host_.clock.monotonic());
     peers_.on_heartbeat(peer, beat);
   } else if (type == FrameType::kCall) {
     calls_->on_call(peer, frame);
@@ -144,7 +145,9 @@ void Cluster::heartbeat() {
                 .draining = draining_,
                 .caught_up = !joining_ && std::ranges::all_of(shards_, [](const auto& shard) { return shard->summary().caught_up; }),
                 .levels = {metadata::kNewestFeatureLevel, membership_->required_level()}};
+  if (const storage::Space space = host_.room.space(); space.total != 0) own.free_bytes = space.free;
   const ClusterHealth health = peers_.evaluate(own);
+  watch_members(own);
   publish(health);
   for (bus::PeerIndex peer = 0; peer < quorums_.count(); ++peer) {
     if (peer != options_.bus.self && bus_->is_up(peer)) send(peer, FrameType::kHeartbeat, encode_frame(own));
@@ -155,6 +158,13 @@ void Cluster::heartbeat() {
     joining_ = false;
     if (auto stored = membership_->complete_join(*head); !stored) host_.on_warning(std::move(stored).error());
   }
+}
+
+void Cluster::watch_members(const Heartbeat& own) {
+  watch_.hear(options_.bus.self, {own.wall, own.has_space, own.free_bytes}, host_.clock.monotonic());
+  MemberWatch::Review review = watch_.review(host_.clock.monotonic());
+  if (review.cluster_time) host_.node_clock.follow(*review.cluster_time);
+  for (Error& warning : review.warnings) host_.on_warning(std::move(warning));
 }
 
 void Cluster::follow_levels(const ClusterHealth& health) {
@@ -205,6 +215,7 @@ ClusterStatus Cluster::status() const {
     out.members.push_back(
         {member.name, member.address, peer.reachable, peer.has_space, peer.draining, peer.caught_up, links[i], peer.levels});
     out.members.back().has_cut_link = peer.has_cut_link && host_.clock.monotonic() - links_whole_at_ > kCutLinkReportDelay;
+    out.members.back().readings = watch_.readings(i);
   }
   return out;
 }

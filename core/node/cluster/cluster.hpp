@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include "core/node/cluster/member_watch.hpp"
 #include "core/node/cluster/membership.hpp"
 #include "core/node/cluster/peer_calls.hpp"
 #include "core/node/cluster/shard_replicas.hpp"
@@ -27,6 +28,7 @@ class Cluster {
     const std::atomic<metadata::FeatureLevel>& feature_level;  // of the local catalog replica
     std::function<void(Error)> on_warning;
     std::function<void(Error)> on_fatal;
+    NodeClock& node_clock;  // follows the cluster's time
   };
 
   // Records the start and binds the bus address.
@@ -62,6 +64,7 @@ class Cluster {
   void post_to(GroupId group, std::move_only_function<void(ReplicaAgent*)> task);
   void send(bus::PeerIndex peer, FrameType type, ByteVector frame);
   void heartbeat();
+  void watch_members(const Heartbeat& own);
   void follow_levels(const ClusterHealth& health);
   void require_or_warn(metadata::FeatureLevel level);
   void publish(const ClusterHealth& health);
@@ -71,6 +74,7 @@ class Cluster {
   const Host host_;
   const vsr::Quorums quorums_;
   PeerTable peers_;
+  MemberWatch watch_{options_.seat().members};
   std::vector<std::unique_ptr<ShardReplicas>> shards_;
   std::unique_ptr<PeerCalls> calls_;
   std::atomic<bool> draining_{false};

@@ -96,7 +96,15 @@ Result<std::optional<MemberState>> read_member_file(storage::Storage& storage, c
 }
 
 Result<void> write_member_file(storage::Storage& storage, const std::string& data_dir, const MemberState& state) {
-  return storage::replace_file(storage, data_dir, kMemberFileName, encode_member(state));
+  const ByteVector bytes = encode_member(state);
+  auto replaced = storage::replace_file(storage, data_dir, kMemberFileName, bytes);
+  if (replaced || !replaced.error().is(sluice::Errc::kNoSpace)) return replaced;
+  // A member must start on a full disk to receive a purge. Overwriting needs no space, and is atomic within one sector.
+  constexpr std::size_t kSectorBytes = 512;
+  const auto file = storage.open(fmt::format("{}/{}", data_dir, kMemberFileName), storage::OpenMode::kReadWrite);
+  if (!file || bytes.size() > kSectorBytes || (*file)->size() != bytes.size()) return replaced;
+  SLUICE_CHECK((*file)->write(0, bytes));
+  return storage::final_outcome((*file)->sync());
 }
 
 std::string to_string(const MemberSeat& seat) {

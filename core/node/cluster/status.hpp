@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -34,6 +35,13 @@ struct MemberLevels {
   friend bool operator==(const MemberLevels&, const MemberLevels&) = default;
 };
 
+// From the member's recent heartbeats. Empty without any.
+struct MemberReadings {
+  std::optional<std::uint64_t> free_bytes{};                // release 0.1 does not report it
+  std::optional<std::chrono::microseconds> clock_offset{};  // from the cluster's time; positive if the member is ahead
+  bool wrong_clock = false;
+};
+
 struct MemberStatus {
   std::string name{};
   std::string address{};
@@ -44,6 +52,7 @@ struct MemberStatus {
   bus::PeerStats link{};
   MemberLevels levels{};      // current only while the member is reachable
   bool has_cut_link = false;  // for some seconds; see PeerHealth
+  MemberReadings readings{};
 };
 
 struct ClusterStatus {

@@ -15,6 +15,8 @@
 namespace sluice::node {
 namespace {
 
+constexpr std::uint64_t kFreeBytesUnknown = ~std::uint64_t{0};
+
 // Yields zeros past the end of the frame. finish() reports that.
 class FieldReader : public ByteReader {
  public:
@@ -66,6 +68,7 @@ ByteVector encode_frame(const Heartbeat& heartbeat) {
   writer.put(heartbeat.hears);
   writer.put(std::to_underlying(heartbeat.levels.supported));
   writer.put(std::to_underlying(heartbeat.levels.required));
+  writer.put(heartbeat.free_bytes.value_or(kFreeBytesUnknown));
   return out;
 }
 
@@ -73,6 +76,8 @@ Result<Heartbeat> decode_heartbeat(Bytes frame) {
   FieldReader in(frame);
   Heartbeat out{TimestampUs(static_cast<std::int64_t>(in.u64())), in.flag(), in.flag(), in.flag(), in.u8()};
   if (!in.finished()) out.levels = {in.level(), in.level()};
+  if (!in.finished()) out.free_bytes = in.u64();
+  if (out.free_bytes == kFreeBytesUnknown) out.free_bytes.reset();
   return in.finish(out);
 }
 

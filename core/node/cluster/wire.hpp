@@ -22,6 +22,7 @@ struct Heartbeat {
   bool caught_up = false;  // all of its replicas are current
   std::uint8_t hears = 0;  // bit i: it receives the heartbeats of member i
   MemberLevels levels{};
+  std::optional<std::uint64_t> free_bytes{};  // on the file system of the data directory
 };
 
 // The body of kSleep and kWake.

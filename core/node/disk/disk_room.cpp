@@ -9,11 +9,14 @@
 namespace sluice::node {
 namespace {
 
+constexpr std::string_view kFullDiskAdvice = "Free disk space, or delete records with `sluice topic retention` or `sluice topic purge`";
+
 // The reported threshold includes the space that the reserve will take back.
 std::optional<Error> refusal_of(const DiskRoom& room, std::string_view what, std::uint64_t from) {
   if (!room.holds_reserve()) from += room.reserve_bytes();
-  return Error(log::Errc::kStorageFull, fmt::format("the file system of the data directory has {} bytes left; no {} are accepted below {}",
-                                                    room.space().free, what, from));
+  return Error(log::Errc::kStorageFull,
+               fmt::format("the file system of the data directory has {} bytes left; no {} are accepted below {}. {}", room.space().free,
+                           what, from, kFullDiskAdvice));
 }
 
 }  // namespace
@@ -21,6 +24,7 @@ std::optional<Error> refusal_of(const DiskRoom& room, std::string_view what, std
 DiskRoom::Advice DiskRoom::observe(const storage::Space& space) {
   free_.store(space.free, std::memory_order_relaxed);
   total_.store(space.total, std::memory_order_relaxed);
+  claimed_.store(0, std::memory_order_relaxed);
   if (space.total == 0) {
     level_.store(RoomLevel::kEnough, std::memory_order_relaxed);
     return Advice::kNone;
@@ -41,6 +45,23 @@ storage::Space DiskRoom::space() const {
 
 std::uint64_t DiskRoom::low_bytes() const {
   return std::min(kRoomLowBytesMax, total_.load(std::memory_order_relaxed) / kRoomLowFraction);
+}
+
+bool DiskRoom::fits(std::uint64_t bytes) const {
+  const storage::Space now = space();
+  const std::uint64_t kept = 2 * full_bytes() + (holds_reserve() ? 0 : reserve_bytes());
+  return now.total == 0 || now.free >= kept + claimed_.load(std::memory_order_relaxed) + bytes;
+}
+
+bool DiskRoom::claim(std::uint64_t bytes) const {
+  if (!fits(bytes)) return false;
+  claimed_.fetch_add(bytes, std::memory_order_relaxed);
+  return true;
+}
+
+Error DiskRoom::too_large(std::uint64_t bytes) const {
+  return {log::Errc::kStorageFull,
+          fmt::format("the file system of the data directory has too little space left for {} more bytes. {}", bytes, kFullDiskAdvice)};
 }
 
 std::optional<Error> DiskRoom::refuses_messages() const {

@@ -43,6 +43,14 @@ class DiskRoom {
   [[nodiscard]] std::uint64_t full_bytes() const { return low_bytes() / 4; }
   [[nodiscard]] std::uint64_t reserve_bytes() const { return low_bytes() / 4; }
 
+  // Whether records of this size leave twice full_bytes() free. Counts the claims since the last observe(), because a fast writer can
+  // cross every threshold between two samples.
+  [[nodiscard]] bool fits(std::uint64_t bytes) const;
+  // The same, and counts the bytes if they fit.
+  [[nodiscard]] bool claim(std::uint64_t bytes) const;
+  // The error for records that claim() has rejected: log.storage_full.
+  [[nodiscard]] Error too_large(std::uint64_t bytes) const;
+
   // Why messages, or other operations, are not taken now: log.storage_full.
   [[nodiscard]] std::optional<Error> refuses_messages() const;
   [[nodiscard]] std::optional<Error> refuses_operations() const;
@@ -50,6 +58,7 @@ class DiskRoom {
  private:
   std::atomic<std::uint64_t> free_{0};
   std::atomic<std::uint64_t> total_{0};
+  mutable std::atomic<std::uint64_t> claimed_{0};
   std::atomic<RoomLevel> level_{RoomLevel::kEnough};
   std::atomic<bool> held_{false};
 };

@@ -179,6 +179,10 @@ std::optional<Error> GroupHost::storage_full() {
   return log_->storage_full();
 }
 
+bool GroupHost::lacks_space() const {
+  return peers_ && peers_->lacks_space();
+}
+
 Offset GroupHost::next_offset() const {
   // What others have sent may wait for a record before it goes into the log.
   const bool ahead_of_log = peers_ && proposals_.has_in_flight();

@@ -141,6 +141,8 @@ class GroupHost final : private ReplicaLogWriter::Driver {
   [[nodiscard]] bool closing() const { return closing_; }
   // What propose() would answer now because of a full disk.
   [[nodiscard]] std::optional<Error> storage_full();
+  // True while this backup falls behind because its disk is full.
+  [[nodiscard]] bool lacks_space() const;
   [[nodiscard]] log::EntryLog& log() { return *log_; }
   [[nodiscard]] const log::EntryLog& log() const { return *log_; }
 

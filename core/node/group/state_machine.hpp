@@ -24,6 +24,8 @@ class StateMachine {
   virtual void on_commit() {}
   // After a checkpoint became durable.
   virtual void on_checkpoint() {}
+  // A peer has deleted the entries up to this op, after a trim that this replica has no space to reach.
+  virtual void on_released(Op /*last*/) {}
   // A checkpoint of another replica is to take the place of the log, which is the work of a start. The host is silent from now on; its
   // owner closes and destroys it, but not inside this call, opens the replica again and makes another host.
   virtual void on_begins_anew() {}

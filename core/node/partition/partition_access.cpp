@@ -21,6 +21,7 @@ Completion<Committed> with_local_view(PartitionHost& host, Completion<PartitionV
 template <typename T, typename Use>
 void PartitionAccess::when_current(Completion<T> done, Use use) {
   if (agent_ == nullptr) return use(host_, std::move(done));
+  if (auto behind = host_.lacks_space()) return done(fail(*std::move(behind)));  // the barrier would only time out
   agent_->barrier([&host = host_, use, done = std::move(done)](Result<void> current) mutable {
     if (!current) return done(fail(std::move(current).error()));
     use(host, std::move(done));

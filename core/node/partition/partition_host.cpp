@@ -49,12 +49,26 @@ PartitionView PartitionHost::view() const {
           .first_offset = std::max(state_.floor_offset(), group_.log().first_offset()),
           .size_bytes = group_.log().size_bytes(),
           .scrub = &scrub_,
-          .entries = &group_.log()};
+          .entries = &group_.log(),
+          .dates = &dates_,
+          .undelivered_deleted = undelivered_deleted_};
 }
 
 Result<PartitionView> PartitionHost::inspect() const {
   if (group_.fenced()) return fail(*group_.fenced());
+  watch_dates();
   return view();
+}
+
+void PartitionHost::watch_dates() const {
+  if (!dates_.observe(state_.last_timestamp(), state_.next_offset()) || !options_.on_notice) return;
+  options_.on_notice(future_dates_error(options_.name, dates_.ahead()));
+}
+
+std::optional<Error> PartitionHost::lacks_space() const {
+  if (!group_.lacks_space()) return std::nullopt;
+  return Error(Errc::kReplicaBehind,
+               fmt::format("{}: the disk of this node is full, so its replica is behind. Send the request to another node", options_.name));
 }
 
 Result<void> PartitionHost::check_open() const {
@@ -79,6 +93,8 @@ void PartitionHost::append(AppendRequest request, ProposeDone done) {
   if (auto full = group_.storage_full()) return done(fail(std::move(*full)));
   if (options_.room != nullptr) {
     if (auto low = options_.room->refuses_messages()) return done(fail(std::move(*low)));
+    if (const std::uint64_t bytes = request.draft.stored_bytes(); !options_.room->claim(bytes))
+      return done(fail(options_.room->too_large(bytes)));
   }
   if (request.source) {
     if (auto admitted = admit_source(*request.source); !admitted) return done(fail(std::move(admitted).error()));
@@ -89,7 +105,9 @@ void PartitionHost::append(AppendRequest request, ProposeDone done) {
 
 void PartitionHost::append_draft(entry::EntryDraft draft, bool must_sync, ProposeDone done) {
   const auto since = group_.segment_since();
-  if (since && roll_is_due(options_.topic.retention, *since, clock_.wall())) {
+  const TimestampUs now = clock_.wall();
+  if (since && roll_is_due(options_.topic.retention, dates_.segment_start(*since, now), now)) {
+    dates_.on_roll();
     group_.propose_with_roll(std::move(draft), must_sync, std::move(done));
   } else {
     group_.propose(std::move(draft), must_sync, std::move(done));
@@ -202,26 +220,14 @@ void PartitionHost::propose(const partition::PartitionOp& op, Completion<Partiti
   append_draft(*std::move(draft), options_.topic.enforce_fsync, std::move(answer));
 }
 
-void PartitionHost::purge(Completion<PartitionView> done) {
-  if (auto leads = check_leads(); !leads) return done(fail(std::move(leads).error()));
-  if (auto full = group_.storage_full()) return done(fail(std::move(*full)));
-  // Records that are on their way were sent before it: they go too.
-  auto draft = entry::EntryDraft::operation(entry::EntryKind::kPartitionOp, encode(partition::Trim{group_.next_offset()}));
-  if (!draft) return done(fail(std::move(draft).error()));
-  // Durable whatever the topic promises: what was purged does not come back.
-  group_.propose_with_roll(*std::move(draft), true, [this, done = std::move(done)](Result<Proposed> outcome) mutable {
-    if (!outcome) return done(fail(std::move(outcome).error()));
-    done(view());
-    group_.request_checkpoint();
-  });
-}
-
 Result<void> PartitionHost::apply(const entry::EntryView& entry) {
   // Only a roll, a consumer's progress or time can make a whole segment superfluous.
   const bool awaits_time = options_.topic.retention.age && !retention_timer_;
   if (awaits_time || entry.header().kind != entry::EntryKind::kMessages || entry.header().has(entry::flag::kFirstOfSegment)) {
     retention_due_ = true;
   }
+  if (entry.header().has(entry::flag::kFirstOfSegment)) dates_.on_roll();
+  report_if_trim(entry);
   const Offset floor = state_.floor_offset();
   auto applied = state_.apply(entry);
   trimmed_ = trimmed_ || state_.floor_offset() > floor;
@@ -229,6 +235,8 @@ Result<void> PartitionHost::apply(const entry::EntryView& entry) {
 }
 
 void PartitionHost::on_commit() {
+  watch_dates();
+  if (trimmed_) dates_.on_trim(state_.floor_offset());
   wake_waiters();
   schedule_flush();
   if (std::exchange(trimmed_, false) && !group_.leads()) group_.request_checkpoint();

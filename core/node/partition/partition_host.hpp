@@ -19,6 +19,7 @@
 #include "core/log/entry_log.hpp"
 #include "core/log/format/scrub_record.hpp"
 #include "core/metadata/topic.hpp"
+#include "core/node/clock/future_dates.hpp"
 #include "core/node/disk/disk_room.hpp"
 #include "core/node/errc.hpp"
 #include "core/node/group/group_host.hpp"
@@ -64,6 +65,8 @@ struct PartitionView {
   const log::ScrubRecord* scrub;
   const log::EntryLog* entries = nullptr;
   Epoch begun{};  // after a numbered op that begins a tenure: of that one, which may be over if the op was sent again
+  const FutureDates* dates = nullptr;
+  std::uint64_t undelivered_deleted = 0;  // see DeletionReport; since the partition was opened
 };
 
 template <typename T>
@@ -84,6 +87,10 @@ class PartitionHost final : public StateMachine {
     // Set in a cluster, where this node may have missed a change of retention. Called before each trim, which then waits for
     // on_retention_confirmed().
     std::function<void()> confirm_retention = {};
+    std::function<void(Error)> on_notice = {};         // as NodeOptions::on_notice
+    std::function<TimestampUs()> retention_time = {};  // as NodeClock::retention_time; empty: the host's clock
+    // Lets the log retry its waiting writes once although only the reserve is left, because a trim has to follow them.
+    std::function<void()> use_reserve = {};
   };
   // `log` was opened and replayed into `state`. `peers`: as for a GroupHost.
   PartitionHost(Options options, std::unique_ptr<log::EntryLog> log, partition::PartitionState state, Shard& shard, const Clock& clock,
@@ -98,6 +105,8 @@ class PartitionHost final : public StateMachine {
   void set_fitness(bool fit) { group_.set_fitness(fit); }
   [[nodiscard]] bool leads() const { return group_.leads(); }
   [[nodiscard]] std::optional<Error> standstill() const { return group_.standstill(); }
+  // node.replica_behind while this backup has no space for committed records.
+  [[nodiscard]] std::optional<Error> lacks_space() const;
 
   // A numbered request that is a repetition is answered with what came of the first one, and not appended.
   void append(AppendRequest request, ProposeDone done);
@@ -105,7 +114,7 @@ class PartitionHost final : public StateMachine {
   void propose(const partition::PartitionOp& op, Completion<PartitionView> done, std::optional<partition::RequestId> request = {});
   // Everything appended so far goes, whatever retention and consumers say; offsets go on. A trim at the head that begins a segment: once
   // `done` is answered no read sees what was there, also after a crash, and its segments go behind the checkpoint that follows.
-  void purge(Completion<PartitionView> done);
+  void purge(Completion<PartitionView> done) { purge(std::move(done), clock_.monotonic()); }
   void read(const ReadRequest& request, Completion<ReadOutcome> done);
   void offset_for_time(TimestampUs at, Completion<Offset> done);
   [[nodiscard]] Result<PartitionView> inspect() const;
@@ -139,6 +148,7 @@ class PartitionHost final : public StateMachine {
   void on_commit() override;
   void on_checkpoint() override { drop_segments(); }
   void on_mended(Op segment) override { scrub_.forget_damage(segment); }
+  void on_released(Op last) override;
   void on_warning(const Error& error) override;
   void on_fenced(const Error& error) override;
   void on_begins_anew() override {
@@ -167,7 +177,12 @@ class PartitionHost final : public StateMachine {
   void append_draft(entry::EntryDraft draft, bool must_sync, ProposeDone done);
   // partition_retention.cpp
   void apply_retention(bool confirmed = false);
-  [[nodiscard]] Retained retained() const;
+  [[nodiscard]] Retained retained(TimestampUs now) const;
+  void purge(Completion<PartitionView> done, Clock::Monotonic asked_at);
+  // Returns true if the log has writes that wait for space, and lets them use the reserve.
+  bool unblock_log();
+  void report_if_trim(const entry::EntryView& entry);
+  void watch_dates() const;
   void trim(const RetentionVerdict& verdict);
   void look_again(std::optional<std::chrono::nanoseconds> in);
   void drop_segments();
@@ -193,7 +208,11 @@ class PartitionHost final : public StateMachine {
   bool retention_due_ = true;
   bool trimming_ = false;
   bool trimmed_ = false;
-  GroupHost group_;  // last: its destructor answers what is in flight
+  std::map<Offset, TrimCause> own_trims_;  // proposed here and not applied yet, by floor
+  std::uint64_t undelivered_deleted_ = 0;
+  Offset released_floor_;              // see on_released()
+  mutable FutureDates dates_{clock_};  // readers update it too: the clock can go back while nothing is written
+  GroupHost group_;                    // last: its destructor answers what is in flight
 };
 
 }  // namespace sluice::node

@@ -3,12 +3,21 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/node/partition/deletion_report.hpp"
 #include "core/node/partition/partition_host.hpp"
 #include "core/partition/errc.hpp"
 
 namespace sluice::node {
+namespace {
+
+constexpr std::size_t kTrimOpBytesMax = 64;  // spares decoding large source states twice
+constexpr std::chrono::milliseconds kPurgePoll{100};
+constexpr auto kPurgePatience = 3 * log::kFullRetryInterval;
+
+}  // namespace
 
 void PartitionHost::resume_retention() {
+  watch_dates();
   drop_segments();
   // What a crash kept from being covered by a checkpoint, in a partition that may have no reason for one by itself.
   const auto whole = group_.log().sealed_segments();
@@ -37,14 +46,16 @@ void PartitionHost::on_retention_confirmed(bool confirmed) {
   apply_retention(/*confirmed=*/true);
 }
 
-Retained PartitionHost::retained() const {
+Retained PartitionHost::retained(TimestampUs now) const {
   Offset unread = state_.next_offset();
   for (const auto& [group, position] : state_.consumers()) unread = std::min(unread, position.committed_next);
   std::optional<Offset> held;
   for (const auto& [group, offset] : held_offsets(state_)) held = std::min(held.value_or(offset), offset);
-  return {.whole = group_.log().sealed_segments(),
+  auto whole = group_.log().sealed_segments();
+  for (auto& segment : whole) segment.last_timestamp = dates_.arrival(segment.next_offset, segment.last_timestamp, now);
+  return {.whole = std::move(whole),
           .size_bytes = group_.log().size_bytes(),
-          .last_timestamp = state_.last_timestamp(),
+          .last_timestamp = dates_.arrival(state_.next_offset(), state_.last_timestamp(), now),
           .floor = state_.floor_offset(),
           .next = state_.next_offset(),
           .unread = unread,
@@ -63,9 +74,12 @@ void PartitionHost::apply_retention(bool confirmed) {
   const std::uint64_t size = group_.log().size_bytes();
   const auto exceeds = [&](const std::optional<std::uint64_t>& limit) { return limit && size > *limit; };
   if (!options.age && !exceeds(options.bytes) && !exceeds(options.hard_bytes)) return;
-  const RetentionVerdict verdict = judge_retention(options, retained(), clock_.wall());
+  watch_dates();
+  const TimestampUs now = options_.retention_time ? options_.retention_time() : clock_.wall();
+  const RetentionVerdict verdict = judge_retention(options, retained(now), now);
   look_again(verdict.look_again);
   if (verdict.floor <= state_.floor_offset()) return;
+  if (unblock_log()) return look_again(kRetentionLookMin);
   if (confirmed || !options_.confirm_retention) return trim(verdict);
   trimming_ = true;
   options_.confirm_retention();
@@ -87,11 +101,61 @@ void PartitionHost::trim(const RetentionVerdict& verdict) {
   };
   trimming_ = true;
   if (!draft) return done(fail(std::move(draft).error()));
+  own_trims_[verdict.floor] = verdict.cause;
   if (verdict.roll) {
     group_.propose_with_roll(*std::move(draft), options_.topic.enforce_fsync, std::move(done));
   } else {
     append_draft(*std::move(draft), options_.topic.enforce_fsync, std::move(done));
   }
+}
+
+void PartitionHost::purge(Completion<PartitionView> done, Clock::Monotonic asked_at) {
+  if (auto leads = check_leads(); !leads) return done(fail(std::move(leads).error()));
+  if (clock_.monotonic() - asked_at < kPurgePatience && unblock_log()) {
+    auto again =
+        group_.tracked<void>([this, asked_at, done = std::move(done)](const Result<void>&) mutable { purge(std::move(done), asked_at); });
+    shard_.after(kPurgePoll, [again = std::move(again)]() mutable { again({}); });
+    return;
+  }
+  if (auto full = group_.storage_full()) return done(fail(std::move(*full)));
+  // Records that are on their way were sent before it: they go too.
+  auto draft = entry::EntryDraft::operation(entry::EntryKind::kPartitionOp, encode(partition::Trim{group_.next_offset()}));
+  if (!draft) return done(fail(std::move(draft).error()));
+  own_trims_.try_emplace(group_.next_offset(), TrimCause::kPurge);
+  // Durable whatever the topic promises: what was purged does not come back.
+  group_.propose_with_roll(*std::move(draft), true, [this, done = std::move(done)](Result<Proposed> outcome) mutable {
+    if (!outcome) return done(fail(std::move(outcome).error()));
+    done(view());
+    group_.request_checkpoint();
+  });
+}
+
+bool PartitionHost::unblock_log() {
+  if (!options_.use_reserve || options_.room->level() != RoomLevel::kFull || !group_.log().storage_full()) return false;
+  options_.use_reserve();
+  return true;
+}
+
+// Runs on every replica, so that a change of primary cannot hide a deletion.
+void PartitionHost::report_if_trim(const entry::EntryView& entry) {
+  if (entry.header().kind != entry::EntryKind::kPartitionOp || entry.body().size() > kTrimOpBytesMax) return;
+  const auto op = partition::decode_op(entry.body());
+  const auto* trim = op ? std::get_if<partition::Trim>(&*op) : nullptr;
+  if (trim == nullptr) return;
+  const auto own = own_trims_.find(trim->floor);
+  auto report = report_deletion(options_.name, state_, trim->floor, own == own_trims_.end() ? TrimCause::kUnknown : own->second);
+  own_trims_.erase(own_trims_.begin(), own_trims_.upper_bound(trim->floor));
+  if (!report) return;
+  undelivered_deleted_ += report->undelivered;
+  if (options_.on_notice) options_.on_notice(std::move(report->warning));
+}
+
+void PartitionHost::on_released(Op last) {
+  for (const log::EntryLog::SegmentInfo& segment : group_.log().sealed_segments()) {
+    if (segment.last_op <= last) released_floor_ = std::max(released_floor_, segment.next_offset);
+  }
+  unblock_log();
+  drop_segments();
 }
 
 void PartitionHost::look_again(std::optional<std::chrono::nanoseconds> in) {
@@ -105,7 +169,7 @@ void PartitionHost::look_again(std::optional<std::chrono::nanoseconds> in) {
 }
 
 void PartitionHost::drop_segments() {
-  if (state_.floor_offset() > Offset(0)) group_.drop_before(state_.floor_offset());
+  if (const Offset floor = std::max(state_.floor_offset(), released_floor_); floor > Offset(0)) group_.drop_before(floor);
 }
 
 }  // namespace sluice::node

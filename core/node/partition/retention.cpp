@@ -42,11 +42,14 @@ RetentionVerdict judge_retention(const metadata::RetentionOptions& options, cons
       active_too = false;
       break;
     }
+    const TrimCause cause = !goes ? TrimCause::kHardBytes : exceeds(options.bytes) ? TrimCause::kBytes : TrimCause::kAge;
+    if (!is_trimmed) verdict.cause = std::max(verdict.cause, cause);
     verdict.floor = std::max(verdict.floor, segment.next_offset);
     remaining -= std::min(remaining, segment.bytes);
   }
   if (active_too && partition.next > verdict.floor && expired(partition.last_timestamp) && is_read(partition.next)) {
     verdict.floor = partition.next;
+    verdict.cause = std::max(verdict.cause, TrimCause::kAge);
     verdict.roll = !SLUICE_MUTATED(kQuietNeverRolled);
   }
   if (options.age && partition.next > verdict.floor) {

@@ -31,10 +31,14 @@ struct Retained {
   std::optional<Offset> held{};  // the first one that a consumer with a hold has not committed
 };
 
+// The op does not carry the cause of a trim, so only the replica that proposed it knows it.
+enum class TrimCause : std::uint8_t { kUnknown, kAge, kBytes, kHardBytes, kPurge };
+
 struct RetentionVerdict {
   Offset floor{};                                         // to trim up to; that of Retained if nothing goes
   bool roll = false;                                      // the trim begins a segment, because the active one goes too
   std::optional<std::chrono::microseconds> look_again{};  // even if nothing happens meanwhile; never, if time takes nothing away
+  TrimCause cause = TrimCause::kUnknown;                  // the last in the enum's order if there are several
 };
 
 // What has to go now: whole leading segments. By size and by age, but not what a consumer has not read, if the topic waits for consumers;

@@ -11,6 +11,7 @@
 #include "core/base/bytes.hpp"
 #include "core/base/ids.hpp"
 #include "core/entry/entry.hpp"
+#include "core/node/disk/disk_room.hpp"
 #include "core/node/replication/transfer_files.hpp"
 #include "core/vsr/outbox.hpp"
 #include "core/vsr/replica.hpp"
@@ -62,6 +63,7 @@ struct GroupPeers {
   ReplicaLinks& links;
   FoundReplica found;
   TransferFiles transfers;
+  const DiskRoom* room = nullptr;  // limits the entries that the replica takes from its peers; null: no limit
 };
 
 }  // namespace sluice::node

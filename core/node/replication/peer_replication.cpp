@@ -38,7 +38,9 @@ PeerReplication::PeerReplication(GroupPeers peers, log::EntryLog& log, StateMach
               [this](vsr::ReplicaIndex peer, const vsr::RequestEntries& request) { request_entries(peer, request); }),
       confirmation_(log.options().group, peers.found.config, replica, clock,
                     [this](const vsr::RequestStartView& probe) { broadcast_probe(probe); }),
-      replicas_(peers.found.config.quorums.count()) {
+      replicas_(peers.found.config.quorums.count()),
+      gate_(peers.room),
+      watches_space_(peers.room != nullptr) {
   for (entry::SharedEntry& entry : peers.found.rest) proposals_.push(std::move(entry));
   if (const auto& record = peers.found.record) outbox_.on_recorded(record->view, record->log_view);
   for (const Op segment : peers.found.damaged) repair_.add(segment);
@@ -51,9 +53,11 @@ void PeerReplication::receive(const vsr::Message& message, const Cargo& cargo) {
     auto view = entry::EntryView::verify(cargo.bytes);
     if (!view || vsr::header_of(view->header()) != *expected) return;
     if (view->header().group != log_.options().group || view->header().incarnation != log_.options().incarnation) return;
+    if (!has_space_for(message, view->header())) return;
     received_entry_ = entry::SharedEntry{*std::move(view), cargo.owner};
     if (std::holds_alternative<vsr::RepairEntry>(message.body)) repair_.on_copy(*received_entry_);
   }
+  if (const auto* offer = std::get_if<vsr::OfferCheckpoint>(&message.body)) follow_trim(offer->checkpoint);
   received_payload_ = cargo.bytes;
   const bool stays_paused = paused_ && message.view == replica_.view() && is_probe_traffic(message);
   confirmation_.on_message(message);
@@ -68,7 +72,35 @@ void PeerReplication::tick() {
   if (driver_.is_silent()) return;
   driver_.step(vsr::Tick{});
   repair_.advance();
+  probe_for_trims();
   driver_.drain();
+}
+
+bool PeerReplication::has_space_for(const vsr::Message& message, const entry::EntryHeader& header) {
+  if (header.op != replica_.held().next()) return true;  // the replica does not append it
+  const auto* repair = std::get_if<vsr::RepairEntry>(&message.body);
+  const Op stated = repair != nullptr ? repair->commit : std::get<vsr::Prepare>(message.body).commit;
+  return gate_.admits(header, std::max(stated, replica_.commit()), clock_.monotonic());
+}
+
+bool PeerReplication::lacks_space() const {
+  if (!watches_space_ || replica_.leads()) return false;
+  return gate_.is_closed(replica_.held()) || (log_.acknowledged_op() < replica_.commit() && log_.storage_full());
+}
+
+// A trim is an entry behind the records that do not fit. A peer that has applied it responds to a request for a trimmed entry with the
+// checkpoint at the end of what it has deleted.
+void PeerReplication::probe_for_trims() {
+  if (!lacks_space() || replica_.is_primary() || !gate_.take_probe(clock_.monotonic())) return;
+  request_entries(replica_.primary(), {.first = log_.first_op(), .last = log_.first_op()});
+}
+
+// The replica installs a checkpoint that lies beyond its log. One within the log releases the segments before it.
+void PeerReplication::follow_trim(const vsr::Checkpoint& offered) {
+  if (!lacks_space() || offered.last.op < log_.first_op()) return;
+  // The active segment can be deleted only after the next entry has started another.
+  if (offered.last.op == replica_.held()) gate_.exempt(offered.last.op.next());
+  machine_.on_released(offered.last.op);
 }
 
 void PeerReplication::mend(const Error& damage) {
@@ -128,6 +160,8 @@ void PeerReplication::carry_out(const vsr::Effects& effects) {
   }
   if (effects.install) must_reopen_ = true;
   for (const vsr::Send& send : effects.sends()) {
+    const auto* request = std::get_if<vsr::RequestEntries>(&send.message.body);
+    if (request != nullptr && request->first > replica_.held() && gate_.is_closed(replica_.held())) continue;
     const auto* prepare = std::get_if<vsr::Prepare>(&send.message.body);
     outbox_.hold(send, prepare != nullptr ? cargo_of(proposals_.at(prepare->header.op)) : Cargo{});
   }

@@ -10,6 +10,7 @@
 #include "core/node/replication/peer_outbox.hpp"
 #include "core/node/replication/replica_log_writer.hpp"
 #include "core/node/replication/segment_repair.hpp"
+#include "core/node/replication/space_gate.hpp"
 #include "core/node/replication/state_transfer.hpp"
 #include "core/node/replication/view_confirmation.hpp"
 
@@ -28,6 +29,7 @@ class PeerReplication {
   void tick();
   void mend(const Error& damage);
   [[nodiscard]] bool leads() const;
+  [[nodiscard]] bool lacks_space() const;
   bool pause_if_idle();
   [[nodiscard]] bool is_paused() const { return paused_; }
   void report_progress();
@@ -54,6 +56,9 @@ class PeerReplication {
 
  private:
   void track_leadership();
+  [[nodiscard]] bool has_space_for(const vsr::Message& message, const entry::EntryHeader& header);
+  void follow_trim(const vsr::Checkpoint& offered);
+  void probe_for_trims();
   void set_timer();
   void set_confirmation_timer();
   void broadcast_probe(const vsr::RequestStartView& probe);
@@ -75,6 +80,8 @@ class PeerReplication {
   SegmentRepair repair_;
   ViewConfirmation confirmation_;
   const std::size_t replicas_;
+  SpaceGate gate_;
+  const bool watches_space_;
 
   std::optional<entry::SharedEntry> received_entry_;  // these two are set during receive()
   Bytes received_payload_;

@@ -136,6 +136,9 @@ void expose_topics(Families& out, const std::vector<client::TopicInfo>& topics) 
       out.counter("sluice_log_scrub_bytes_total", "Bytes of complete segments that the scrub has checked since the start.");
   const auto due = out.gauge("sluice_log_scrub_due_segments", "Complete segments that the scrub has not checked for its interval.");
   const auto damaged = out.gauge("sluice_log_scrub_damaged_segments", "Complete segments in which the scrub has found damage.");
+  const auto deleted =
+      out.counter("sluice_partition_undelivered_deleted_total", "Records that retention or a purge deleted before delivery.");
+  const auto behind = out.gauge("sluice_partition_clock_behind_seconds", "How far the newest entry is dated in the future; 0 up to 10 s.");
   for (const client::TopicInfo& topic : topics) {
     for (const client::PartitionInfo& partition : topic.partitions) {
       const Labels labels{{"topic", client::to_string(topic.name)}, {"partition", std::to_string(partition.index.value())}};
@@ -146,6 +149,8 @@ void expose_topics(Families& out, const std::vector<client::TopicInfo>& topics) 
       out.add(first, labels, partition.first_offset.value());
       out.add(next, labels, partition.next_offset.value());
       out.add(size, labels, partition.size_bytes);
+      out.add(deleted, labels, partition.undelivered_deleted);
+      out.add(behind, labels, std::chrono::duration<double>(partition.clock_behind).count());
       out.add(scrubbed, labels, partition.scrub.bytes);
       out.add(due, labels, partition.scrub.due_segments);
       out.add(damaged, labels, partition.scrub.damage.size());

@@ -32,6 +32,7 @@ class EmbeddedBackend final : public Backend {
                                         .on_fatal = hooks_.on_fatal,
                                         .on_warning = [this](const Error& error) { log_.warn("{}", error.to_string()); },
                                         .on_damage = [this](const Error& error) { log_damage(error, log_); },
+                                        .on_notice = [this](const Error& error) { log_.warn("{}", error.to_string()); },
                                         .scrub_bytes_per_second = config_.recovery.scrub_bytes_per_second,
                                         .scrub_interval = config_.recovery.scrub_interval,
                                         .cluster = placement::cluster::options_of(config_)}));

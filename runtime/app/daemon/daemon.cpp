@@ -267,7 +267,10 @@ class Daemon {
     for (const auto& [name, port] : {std::pair("metrics.port", server_->metrics_port()), std::pair("http.port", server_->port())}) {
       std::error_code ignored;
       fs::remove(config_.data_dir / name, ignored);  // left by a crash
-      if (port != 0) SLUICE_CHECK(published_.publish(config_.data_dir / name, port));
+      auto written = port == 0 ? Result<void>() : published_.publish(config_.data_dir / name, port);
+      if (written) continue;
+      if (!written.error().is(Errc::kNoSpace)) return written;
+      daemon_log().warn("the disk is full, so this run has no file {}: {}", name, written.error().to_string());
     }
     std::vector<std::string> listeners;
     if (config_.http.tcp) listeners.push_back(fmt::format("port {}{}", server_->port(), config_.http.tls ? " (TLS)" : ""));

@@ -19,6 +19,12 @@ std::optional<TimestampUs> taken_at(const store::Store& store, const client::Par
   }
 }
 
+// The measured age of a record whose timestamp lies in the future; otherwise 0.
+double seconds_since_arrival(const client::PartitionInfo& partition, Offset offset) {
+  const auto arrival = std::ranges::upper_bound(partition.arrivals, offset, {}, &client::PartitionInfo::Arrival::next);
+  return arrival == partition.arrivals.end() ? 0.0 : std::chrono::duration<double>(arrival->age).count();
+}
+
 // Of that partition; null if the sink never had it. A worker that has not begun since somebody moved the sink shows where it was before.
 PartitionStatus* find_or_add(const store::Store& store, const std::string& key, const client::TopicName& topic,
                              const client::PartitionInfo& partition, ConnectorStatus& status) {
@@ -73,6 +79,8 @@ void show_lag(const store::Store& store, const config::ConnectorConfig& config, 
         if (const auto exact = taken_at(store, partition, shown->committed_next)) shown->oldest_at = exact;
       }
       shown->lag_seconds = shown->oldest_at ? std::max(0.0, static_cast<double>(now - *shown->oldest_at) / 1e6) : 0.0;
+      if (shown->lag_records != 0)
+        shown->lag_seconds = std::max(shown->lag_seconds, seconds_since_arrival(partition, shown->committed_next));
     }
   }
   std::ranges::sort(status.partitions, {}, place_of);

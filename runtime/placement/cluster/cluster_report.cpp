@@ -4,11 +4,31 @@
 #include <algorithm>
 #include <boost/json.hpp>
 
+#include "core/node/cluster/member_watch.hpp"
 #include "runtime/api/metrics/families.hpp"
 
 namespace sluice::placement::cluster {
 namespace json = boost::json;
 namespace {
+
+void add_member_problems(const node::MemberStatus& member, json::array& problems) {
+  if (!member.reachable) return;
+  if (!member.has_space) problems.emplace_back(node::full_disk_error(member.name, member.readings.free_bytes).message());
+  if (member.readings.wrong_clock) problems.emplace_back(node::wrong_clock_error(member.name, *member.readings.clock_offset).message());
+}
+
+void add_member_metrics(const node::ClusterStatus& status, metrics::Families& out) {
+  const auto full = out.gauge("sluice_cluster_member_disk_full", "1 if the member has too little disk space for new records.");
+  const auto free = out.gauge("sluice_cluster_member_free_bytes", "Free space on the file system of the member's data directory.");
+  const auto offset = out.gauge("sluice_cluster_member_clock_offset_seconds", "How far the member's clock is ahead of the cluster's time.");
+  for (const node::MemberStatus& member : status.members) {
+    if (!member.reachable) continue;
+    const metrics::Labels labels{{"member", member.name}};
+    out.add(full, labels, !member.has_space);
+    if (member.readings.free_bytes) out.add(free, labels, *member.readings.free_bytes);
+    if (member.readings.clock_offset) out.add(offset, labels, std::chrono::duration<double>(*member.readings.clock_offset).count());
+  }
+}
 
 json::object member_json(const node::MemberStatus& member, const json::object& replicas, std::size_t groups, json::array& problems) {
   std::uint64_t primaries = 0;
@@ -24,6 +44,7 @@ json::object member_json(const node::MemberStatus& member, const json::object& r
       problems.emplace_back(fmt::format("{} on node '{}': {}", std::string(item.key()), member.name, std::string(*problem)));
     }
   }
+  add_member_problems(member, problems);
   std::string_view state = in_sync ? "up" : "catching_up";
   if (!member.has_space) state = "disk_full";
   if (member.draining) state = "stopping";
@@ -105,6 +126,7 @@ std::string replication_metrics(const node::Cluster& cluster) {
           std::to_underlying(status.feature_level));
   out.add(out.gauge("sluice_cluster_supported_feature_level", "The newest feature level of this node's release."), {},
           std::to_underlying(metadata::kNewestFeatureLevel));
+  add_member_metrics(status, out);
   const auto per_peer = [&](std::size_t family, auto value) {
     for (std::size_t i = 0; i < status.members.size(); ++i) {
       if (i != status.self) out.add(family, {{"peer", status.members[i].name}}, value(status.members[i]));

@@ -66,7 +66,7 @@ std::string source_file_text(JobConnector source, const JobConnector& sink, cons
   const bool mirrors = is_mirror_job(source, sink);
   for (const auto& member : mirrors ? source.preset.for_mirror : json::object()) source.preset.plugin_config[member.key()] = member.value();
   const char* purpose = source.preset.change_topics.empty() || mirrors
-                            ? "The topic that this source writes. It keeps all records unless you set a retention."
+                            ? "The topic that this source writes. By default it keeps the newest 10 GiB of each partition."
                             : "This topic holds the source's position. Each table gets its own topic in the same stream.";
   return job_connector_text(source, toml_comment(purpose) + "[[streams]]\n" + text_assignment("stream", topic.stream) +
                                         text_assignment("topic", topic.topic) + "#retention.age = \"7d\"\n");

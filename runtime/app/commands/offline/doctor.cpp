@@ -204,6 +204,7 @@ Result<ExitCode> doctor(const Console& console, const fs::path& config) {
       check_space(findings, place);
       check_sync(findings, place);
     }
+    check_clock(findings, daemon->data_dir);
     const bool running = check_lock(findings, daemon->data_dir);
     check_port(findings, *daemon, running);
     const auto plugins = make_plugin_catalog(*daemon, {});

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <vector>
@@ -25,6 +26,9 @@ using Findings = std::vector<Finding>;
 
 // An error in one line, with what to do.
 [[nodiscard]] std::string error_line(const Error& error);
+
+// Warns of partitions whose newest entry is dated in the future.
+void check_clock(Findings& out, const std::filesystem::path& data_dir);
 
 // Opens every enabled connector as the daemon would, each in a process of its own, some side by side, and says what came of it in the words
 // that `sluice connector why` would use. One that is `running` in a daemon already is not opened twice.

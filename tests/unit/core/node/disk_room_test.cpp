@@ -58,13 +58,13 @@ TEST_F(DiskRoomTest, GivesTheRoomOfItsReserveToNobodyElse) {
 }
 
 TEST_F(DiskRoomTest, ErrorsNameTheFreeSpaceAtWhichWritesResume) {
-  const auto below = [](std::uint64_t mebibytes) { return "below " + std::to_string(mebibytes * kMebibyte); };
+  const auto below = [](std::uint64_t mebibytes) { return "below " + std::to_string(mebibytes * kMebibyte) + "."; };
   observe(26);
-  EXPECT_TRUE(room_.refuses_operations().value().message().ends_with(below(32)));
+  EXPECT_TRUE(room_.refuses_operations().value().message().contains(below(32)));
   observe(32);
   EXPECT_FALSE(room_.refuses_operations());
   observe(95);
-  EXPECT_TRUE(room_.refuses_messages().value().message().ends_with(below(96)));
+  EXPECT_TRUE(room_.refuses_messages().value().message().contains(below(96)));
   observe(96);
   EXPECT_FALSE(room_.refuses_messages());
 }

@@ -54,11 +54,13 @@ TEST(LevelAgreement, IsCompleteOnlyWhenEveryMemberHasStoredTheLevel) {
 
 TEST(LevelAgreement, TakesAHeartbeatWithoutLevelsForTheFirstRelease) {
   const MemberLevels levels{kSecond, FeatureLevel::kInitial};
-  ByteVector frame = encode_frame(Heartbeat{.hears = 5, .levels = levels});
+  ByteVector frame = encode_frame(Heartbeat{.hears = 5, .levels = levels, .free_bytes = 7});
+  EXPECT_EQ(decode_heartbeat(frame)->free_bytes, 7U);
   EXPECT_EQ(decode_heartbeat(frame)->levels, levels);
-  frame.resize(frame.size() - 4);
+  frame.resize(12);  // the size in release 0.1
   EXPECT_EQ(decode_heartbeat(frame)->levels, MemberLevels{});
   EXPECT_EQ(decode_heartbeat(frame)->hears, 5);
+  EXPECT_FALSE(decode_heartbeat(frame)->free_bytes);
 }
 
 TEST(LevelAgreement, ChangesTheMemberFileVersionOnlyWithALevel) {
