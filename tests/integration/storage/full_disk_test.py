@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from tests.integration.storage.storage_fixture import MIB, append, first_offset, metric, problems
 from tests.support.cluster import ClusterTest, eventually
@@ -78,6 +79,18 @@ class Standalone(unittest.TestCase):
         eventually(lambda: append(self.daemon, RECORD), "a write")
         eventually((self.daemon.data / "reserve").exists, "the reserve")
 
+    def test_a_purge_gets_past_a_write_that_waits_for_space(self):
+        for _ in range(10):
+            append(self.daemon, RECORD)
+        with ThreadPoolExecutor(1) as pool:
+            occupy(self.daemon)
+            # It waits in the log if it comes before the next sample of the free space, and is rejected otherwise.
+            write = pool.submit(append, self.daemon, RECORD[:100_000])
+            eventually(lambda: metric(self.daemon, "sluice_storage_low") == 2, "the full disk")
+            self.daemon.cli("topic", "purge", "s/t", "--yes")
+            self.assertEqual(first_offset(self.daemon), 10 if write.exception() else 11)
+        eventually(lambda: append(self.daemon, RECORD), "a write")
+
     def test_a_start_without_any_space_keeps_the_records_and_resumes_by_itself(self):
         self.daemon.deploy("out", connector("out", "null_sink", "s/t"))
         self.daemon.cli("reload")
@@ -139,6 +152,20 @@ class Member(ClusterTest):
         first.cli("topic", "retention", "s/t", "--bytes", "10MiB")
         self.cluster.await_health()
         self.assertEqual(small.records("s/t"), first.records("s/t"))
+
+    def test_writes_continue_when_another_program_fills_the_disk_of_the_primary(self):
+        for node in self.nodes:
+            mount_small_disk(self, node)
+        self.cluster.form()
+        self.nodes[0].create_topic("s/t", **TOPIC)
+        full = self.cluster.primary("s/t/0")
+        other = self.cluster.others(full)[0]
+        occupy(full)
+        for _ in range(5):
+            eventually(lambda: append(other, RECORD), "a write")
+        (full.data / "other").unlink()
+        self.cluster.await_health()
+        self.assert_everywhere("s/t", other.payloads("s/t"))
 
     def test_a_cluster_whose_disks_are_all_full_accepts_a_purge(self):
         for number, node in enumerate(self.nodes):
