@@ -418,6 +418,15 @@ TEST(LinkHeader, FindsTheNextRelation) {
   EXPECT_EQ(response.header("Link"), "<a>, <b>; rel=next");
 }
 
+TEST(StoredPosition, HoldsNoCredentialOfTheUrl) {
+  const std::string url = "https://me:pw@host/v1/T0123456/items?auth=abcdefgh&limit=5";
+  const http_source::Position position{1, url + "&page=2", "c", "l", "e", 2, 3};
+  const std::string state = position.encode(url);
+  for (const char* secret : {"pw", "T0123456", "abcdefgh"}) EXPECT_EQ(state.find(secret), std::string::npos) << state;
+  EXPECT_EQ(http_source::Position::decode(state, url), position);
+  EXPECT_TRUE(state.starts_with(R"({"page":"","cursor":"c","last_cursor":"","etag":"","query":1,"emitted":0,"digest":0,)")) << state;
+}
+
 TEST(StoredPosition, KeepsItsFormat) {
   const http_source::Position position{1, "p", "c", "l", "\"e\"", 2, UINT64_MAX};
   EXPECT_EQ(http_source::Position::decode(

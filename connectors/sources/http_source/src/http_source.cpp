@@ -20,7 +20,7 @@ HttpSource::HttpSource(Config config, Context& context)
 void HttpSource::open(std::optional<std::string_view> state) {
   position_.query = query_digest(settings_);
   if (state) {
-    Position stored = Position::decode(*state);
+    Position stored = Position::decode(*state, settings_.url);
     if (stored.query == position_.query) {
       position_ = std::move(stored);
     } else {
@@ -168,7 +168,7 @@ void HttpSource::poll(const PollRequest& request, SourceWriter& writer) {
   }
   if (position_.emitted == page_.size()) advance();
   if (position_ == before && !writer.expects_result()) return;
-  writer.checkpoint(position_.encode());
+  writer.checkpoint(position_.encode(settings_.url));
   in_flight_.push_back(position_);
 }
 

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "position.hpp"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <charconv>
 #include <cstring>
 #include <utility>
+#include <vector>
 
 #include <sluice/json_document.hpp>
 #include <sluice/outcome.hpp>
@@ -31,6 +33,46 @@ std::uint64_t mix(std::uint64_t value) {
                    {.hint = "change the connector's key to read from the first page again"});
 }
 
+// The userinfo, long query values, and path segments that look generated. States refer to them by index, so the rules must not change.
+std::vector<std::string_view> possible_credentials(std::string_view url) {
+  std::vector<std::string_view> parts;
+  if (const std::size_t scheme = url.find("//"); scheme != std::string_view::npos) url.remove_prefix(scheme + 2);
+  const std::string_view authority = url.substr(0, url.find_first_of("/?"));
+  if (const std::size_t at = authority.rfind('@'); at != std::string_view::npos && at > 0) parts.push_back(authority.substr(0, at + 1));
+  bool in_query = false;
+  for (url.remove_prefix(authority.size()); !url.empty();) {
+    in_query = in_query || url.front() == '?';
+    url.remove_prefix(1);
+    std::string_view part = url.substr(0, url.find_first_of(in_query ? "&#" : "/?"));
+    url.remove_prefix(part.size());
+    if (in_query) part.remove_prefix(part.find('=') + 1);
+    const bool has_digit = part.find_first_of("0123456789") != std::string_view::npos;
+    if (part.size() >= (in_query || has_digit ? 8U : 16U)) parts.push_back(part);
+  }
+  std::ranges::sort(parts, std::greater(), [](std::string_view part) { return std::pair(part.size(), part); });  // longest first
+  return parts;
+}
+
+std::string placeholder_of(std::size_t index) {
+  return "<" + std::to_string(index) + ">";
+}
+
+void replace_in_page(std::string& page, std::string_view from, std::string_view to) {
+  for (std::size_t at = page.find(from); at != std::string::npos; at = page.find(from, at + to.size())) page.replace(at, from.size(), to);
+}
+
+std::string with_credentials(std::string page, const std::vector<std::string_view>& parts) {
+  for (std::size_t i = 0; i < parts.size(); ++i) replace_in_page(page, placeholder_of(i), parts[i]);
+  return page;
+}
+
+// Returns `page` itself if the replacement could not be undone.
+std::string without_credentials(const std::string& page, const std::vector<std::string_view>& parts) {
+  std::string out = page;
+  for (std::size_t i = 0; i < parts.size(); ++i) replace_in_page(out, parts[i], placeholder_of(i));
+  return with_credentials(out, parts) == page ? out : page;
+}
+
 }  // namespace
 
 std::uint64_t extend_digest(std::uint64_t digest, std::string_view text) {
@@ -46,7 +88,16 @@ std::uint64_t extend_digest(std::uint64_t digest, std::string_view text) {
   return mix(digest ^ word);
 }
 
-std::string Position::encode() const {
+std::string Position::encode(std::string_view url) const {
+  if (std::string hidden = without_credentials(page, possible_credentials(url)); hidden != page) {
+    Position inner = *this;
+    inner.page = std::move(hidden);
+    // Release 0.1 ignores the extra member and continues at the first page, which repeats records and loses none.
+    std::string outer = Position{.query = query, .cursor = cursor}.encode();
+    outer.back() = ',';
+    append_json_string(inner.encode(), outer.append("\"masked\":"));
+    return outer + '}';
+  }
   std::string out = "{";
   for (const auto& [name, member] : kTextMembers) {
     append_json_string(this->*member, out.append("\"").append(name).append("\":"));
@@ -58,7 +109,7 @@ std::string Position::encode() const {
   return out;
 }
 
-Position Position::decode(std::string_view state) {
+Position Position::decode(std::string_view state, std::string_view url) {
   JsonDocument document;
   JsonValue root;
   try {
@@ -67,6 +118,11 @@ Position Position::decode(std::string_view state) {
     throw_corrupt(error.what());
   }
   Position position;
+  if (root["masked"].kind() == JsonKind::kString) {
+    position = decode(root["masked"].text());
+    position.page = with_credentials(std::move(position.page), possible_credentials(url));
+    return position;
+  }
   for (const auto& [name, member] : kTextMembers) {
     if (root[name].kind() != JsonKind::kString) throw_corrupt(std::string(name) + " is not a string");
     position.*member = root[name].text();

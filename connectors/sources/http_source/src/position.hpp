@@ -20,9 +20,10 @@ struct Position {
   std::uint64_t emitted = 0;  // records at the start of the page
   std::uint64_t digest = 0;   // of those records, to detect that the page has changed
 
-  [[nodiscard]] std::string encode() const;
+  // `url` is the configured URL. The state holds placeholders for those of its parts that may be credentials.
+  [[nodiscard]] std::string encode(std::string_view url = {}) const;
   // Throws FatalError.
-  [[nodiscard]] static Position decode(std::string_view state);
+  [[nodiscard]] static Position decode(std::string_view state, std::string_view url = {});
   friend bool operator==(const Position&, const Position&) = default;
 };
 
