@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(name routes credentials)
+foreach(name routes credentials limits)
   sluice_python_test(Access.${name} ${name}_test.py)
 endforeach()
 sluice_python_test(Access.remote remote_test.py WRAPPER unshare --map-root-user --net)
-set_tests_properties(Access.routes Access.credentials Access.remote PROPERTIES LABELS integration TIMEOUT 300)
+sluice_python_test(Access.secrets secrets_test.py WRAPPER unshare --map-root-user --net)
+set_tests_properties(Access.routes Access.credentials Access.limits Access.secrets Access.remote PROPERTIES LABELS integration TIMEOUT 300)

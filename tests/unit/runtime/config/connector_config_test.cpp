@@ -225,7 +225,7 @@ TEST_F(ConnectorFiles, CollectSecretsAndWarnAboutLiteralOnes) {
 
 TEST_F(ConnectorFiles, MaskWhatStandsInsideASecretByReference) {
   world_.write("connectors.d/out.toml", sink_text("", "headers.authorization = \"Basic ${env:USER}:${env:TOKEN}\"\n"));
-  EXPECT_THAT(only({{"USER", "orders"}, {"TOKEN", "t0k"}}).secrets, ElementsAre("Basic orders:t0k", "orders", "t0k"));
+  EXPECT_THAT(only({{"USER", "orders"}, {"TOKEN", "t0k"}}).secrets, ElementsAre("Basic orders:t0k", "orders:t0k", "orders", "t0k"));
 }
 
 TEST_F(ConnectorFiles, NeverShowASecretInAnError) {
