@@ -31,6 +31,41 @@ groups:
         annotations:
           summary: "Connector {{ $labels.connector }} has not run normally for 10 minutes. Run `sluice why {{ $labels.connector }}`."
 
+      - alert: SluiceConnectorUnavailable
+        expr: min without (instance, pod) (sluice_connector_unavailable) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Connector {{ $labels.connector }} runs on no node. Run `sluice why {{ $labels.connector }}`."
+
+      - alert: SluiceConnectorConflict
+        expr: max without (instance, pod) (sluice_connector_conflicting_nodes) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The nodes have different settings for connector {{ $labels.connector }}. Run `sluice cluster status`."
+
+      - alert: SluiceConfigRejected
+        expr: sluice_config_last_reload_successful == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} rejected a part of its configuration. Run `sluice reload --dry-run`."
+
+      - alert: SluiceConfigNotApplied
+        expr: sluice_config_changed_files + sluice_config_restart_required > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not run the configuration on its disk. Run `sluice reload --dry-run`."
+
+      - alert: SluiceKafkaUnreachable
+        expr: sluice_backend_up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach Kafka. Run `sluice cluster status`."
+
       - alert: SluiceConnectorRestarting
         expr: increase(sluice_connector_restarts_total[15m]) > 3
         labels: {severity: warning}

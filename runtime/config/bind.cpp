@@ -208,6 +208,7 @@ DaemonConfig bind_daemon(const Tree& tree, const std::filesystem::path& file) {
   out.recovery.scrub_bytes_per_second = reader.size({"recovery", "scrub_rate"});
   out.recovery.scrub_interval = reader.duration({"recovery", "scrub_interval"});
   out.reload = {.watch = reader.flag({"reload", "watch"}), .interval = reader.duration({"reload", "interval"})};
+  out.placement = {reader.flag({"placement", "rebalance"}), reader.duration({"placement", "rebalance_delay"})};
   out.cluster = bind_cluster(reader);
   out.message_bus.replica_read_buffer_size = reader.size({"message_bus", "replica_read_buffer_size"});
   return out;

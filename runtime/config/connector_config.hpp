@@ -92,6 +92,23 @@ struct StreamConfig {
   friend bool operator==(const StreamConfig&, const StreamConfig&) = default;
 };
 
+// A file that the connector reads when it starts, such as a certificate.
+struct ReferencedFile {
+  std::string setting{};  // such as "plugin_config.tls.ca_file", or kSecretFileSetting
+  std::string path{};
+  std::string version{};  // see file_version()
+  friend bool operator==(const ReferencedFile&, const ReferencedFile&) = default;
+};
+inline constexpr std::string_view kSecretFileSetting = "${file:}";
+
+// Other forms of a configuration. They take no part in a comparison.
+struct LoadedForms {
+  std::string file_text{};  // not masked; empty for a stored definition
+  std::string settings{};   // see settings_text(); holds secrets
+  std::string settings_without_secrets{};
+  friend bool operator==(const LoadedForms& /*left*/, const LoadedForms& /*right*/) { return true; }
+};
+
 inline constexpr std::string_view kEveryNode = "*";
 
 struct ConnectorConfig {
@@ -121,6 +138,8 @@ struct ConnectorConfig {
   std::string transforms_json{};                        // transforms and formats, secrets resolved; empty if there are none
   bool node_local = false;                              // these two are declared by the plugin; see PluginConnector
   bool parallel = false;
+  std::vector<ReferencedFile> referenced_files{};
+  LoadedForms loaded{};
   friend bool operator==(const ConnectorConfig&, const ConnectorConfig&) = default;
 };
 

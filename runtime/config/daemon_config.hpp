@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,6 +33,11 @@ struct RecoveryConfig {
 struct ReloadConfig {
   bool watch = false;  // reload when the contents of connectors_dir change
   std::chrono::milliseconds interval{2000};
+};
+
+struct PlacementConfig {
+  bool rebalance = true;
+  std::chrono::milliseconds rebalance_delay{30'000};
 };
 
 struct ClusterMember {
@@ -70,6 +76,8 @@ struct DaemonConfig {
   MessageBusConfig message_bus{};
   std::optional<KafkaConfig> kafka{};    // absent with the embedded log
   std::shared_ptr<const Tree> defaults;  // [defaults] as written, validated; laid below every connector file. Null if there is none.
+  PlacementConfig placement{};
+  std::map<std::string, std::string> settings{};  // those that differ from their defaults, by path; holds secrets
 };
 
 }  // namespace sluice::config

@@ -18,6 +18,8 @@
 #include "runtime/config/keys/backend_schema.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/known_plugins.hpp"
+#include "runtime/config/loaded/referenced_files.hpp"
+#include "runtime/config/loaded/resolved_settings.hpp"
 #include "runtime/config/plugin_config.hpp"
 #include "runtime/config/plugin_paths.hpp"
 #include "runtime/config/reading.hpp"
@@ -77,6 +79,7 @@ ConnectorReading open_file(const std::filesystem::path& path) {
     out.findings.push_back(error_at(origin_of_file(out.file), fmt::format("cannot be read: {}", contents.error().message())));
     return out;
   }
+  out.text = *contents;
   auto parsed = parse_toml(*contents, out.file);
   if (!parsed) {
     out.findings.push_back(std::move(parsed).error());
@@ -158,10 +161,12 @@ class ConnectorReader {
   void read(const KnownPlugins& plugins, const std::vector<std::string>& keys, ReadFor purpose = ReadFor::kRunning) {
     Tree& tree = *reading_.tree;
     const std::optional<PluginConnector> plugin = find_plugin(tree, plugins);
+    std::vector<std::string> secret_files = secret_file_paths(tree);
     Tree plugin_tree = take_plugin_config(tree);
     if (purpose == ReadFor::kRunning && is_pinned_elsewhere(daemon_, text_at(tree, "node"))) {
       plugin_config_.json = "{}";  // its secret files need not exist on this host
       std::erase_if(*tree.get<Tree::Table>(), is_chain_key);
+      secret_files.clear();
     } else if (plugin) {
       read_plugin_config(*plugin, plugin_tree);
     } else {
@@ -175,9 +180,11 @@ class ConnectorReader {
     check_written(tree, reading_.findings);
     if (daemon_.defaults != nullptr) apply_defaults(tree, *daemon_.defaults);
     if (daemon_.kafka) check_on_kafka(*daemon_.kafka, tree, reading_.findings);
+    settings_.merge(resolve_settings(tree, connector_schema()));
     fill_defaults(tree, connector_schema());
     check_relations(tree, reading_.findings);
     finish(read_chain());
+    if (reading_.config) describe(*reading_.config, secret_files);
     if (!reading_.config || !plugin) return;
     reading_.config->node_local = plugin->node_local;
     reading_.config->parallel = plugin->parallel;
@@ -197,6 +204,13 @@ class ConnectorReader {
 
  private:
   static bool is_chain_key(const TreeMember& member) { return std::ranges::count(kChainSettings, member.key) > 0; }
+
+  void describe(ConnectorConfig& config, const std::vector<std::string>& secret_files) {
+    // A relative path has been made absolute, and nodes may keep their files in different directories.
+    settings_["plugin"].value = std::filesystem::path(config.plugin).filename().string();
+    config.loaded = {reading_.text, settings_text(settings_), settings_text_without(settings_, secrets_.values)};
+    config.referenced_files = referenced_files(config, secret_files, allowed_);
+  }
 
   // Compiling the chain reads its files, so they are checked first.
   std::string read_chain() {
@@ -338,6 +352,7 @@ class ConnectorReader {
     resolve_references(document, environment_, findings, allowed_);
     collect_secrets(document, wrapper, "", secrets_);
     validate(document, wrapper, "", findings);
+    settings_.merge(resolve_settings(document, wrapper));
     const Tree empty(Tree::Table{}, document.origin);
     const Tree* valid = document.find(kPluginConfigKey);
     plugin_config_ = to_plugin_config(valid == nullptr ? empty : *valid, findings);
@@ -355,6 +370,7 @@ class ConnectorReader {
   std::vector<EnvironmentVariable> for_plugin_;
   Secrets secrets_;
   PluginConfig plugin_config_;
+  ResolvedSettings settings_;
 };
 
 ConnectorReading reading_of_stray_variable(const EnvironmentVariable& variable, const std::vector<std::string>& keys) {

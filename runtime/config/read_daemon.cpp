@@ -13,6 +13,7 @@
 #include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/keys/definitions_schema.hpp"
 #include "runtime/config/keys/http_schema.hpp"
+#include "runtime/config/loaded/resolved_settings.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/references.hpp"
 #include "runtime/config/schemas.hpp"
@@ -95,9 +96,11 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   validate(tree, daemon_schema(), "", out.findings);
   const Tree* written_defaults = tree.find("defaults");
   auto defaults = written_defaults == nullptr ? nullptr : std::make_shared<const Tree>(*written_defaults);
+  const ResolvedSettings settings = resolve_settings(tree, daemon_schema());
   fill_defaults(tree, daemon_schema());
   out.config = bind_daemon(tree, absolute);
   out.config.defaults = std::move(defaults);
+  for (const auto& [path, setting] : settings) out.config.settings[path] = setting.value;
   if (!for_client) check_http(out.config, *tree.find("http"), out.findings);
   check_socket(out.config, tree, out.findings);
   if (out.config.cluster) check_cluster(*out.config.cluster, *tree.find("cluster"), out.findings);

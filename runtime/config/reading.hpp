@@ -24,6 +24,7 @@ struct ConnectorReading {
   std::optional<Tree> tree;               // absent if the file could not be read or is not TOML
   std::optional<ConnectorConfig> config;  // present if there are no errors among the findings
   std::vector<Finding> findings;
+  std::string text{};  // of the file
 };
 // By file; then one for each connector that only environment variables name.
 [[nodiscard]] std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const Environment& environment,

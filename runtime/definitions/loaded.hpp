@@ -19,13 +19,28 @@ struct Entry {
   TimestampUs stored_at{};
   std::string running_key{};  // differs from the definition's key with node = "*"
   std::vector<config::StreamConfig> streams{};
+  std::string file_text{};  // of the version in use, not masked; empty if there is none
+  std::string rejected{};   // why the latest version is not in use
 };
+
+using FileVersions = std::map<std::string, std::string>;  // path → config::file_version()
 
 // The configuration that this node last loaded. It includes invalid definitions.
 struct Loaded {
   config::DaemonConfig daemon{};
   std::map<std::string, Entry> entries{};
+  FileVersions files{};  // configuration_files() at the last reload
+  std::vector<config::ReferencedFile> referenced{};
+  bool is_valid = true;  // neither sluice.toml nor a connector was rejected
+  std::size_t settings_needing_restart = 0;
 };
+
+// These read from the disk.
+// sluice.toml and the connector files.
+[[nodiscard]] FileVersions configuration_files(const config::DaemonConfig& daemon);
+[[nodiscard]] FileVersions changed_referenced_files(const Loaded& loaded);
+// The files of either kind that were added, changed or removed since the last reload.
+[[nodiscard]] std::size_t count_changed_files(const Loaded& loaded);
 
 // The daemon's side of a change. Thread-safe.
 class Loader {

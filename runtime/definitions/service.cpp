@@ -63,14 +63,17 @@ Result<Shown> Service::show(const std::string& key, std::optional<std::uint64_t>
   if (history.versions.empty()) {
     SLUICE_TRY(const Entry entry, file_entry(key));
     if (version) return fail(Errc::kNotFound, fmt::format("connector '{}' is managed by a file and has no versions", key));
-    SLUICE_TRY(const std::string text, files::read(entry.file));
+    const Result<std::string> on_disk = files::read(entry.file);
+    SLUICE_TRY(const std::string text, entry.file_text.empty() ? on_disk : Result<std::string>(entry.file_text));
     SLUICE_TRY(const Document document, require_document(boost::json::value(text), entry.file));
-    return Shown{entry, mask_secrets(document, options_.schemas)};
+    return Shown{entry, mask_secrets(document, options_.schemas), !on_disk || *on_disk != text};
   }
   SLUICE_TRY(const Version found, find_version(key, history, version.value_or(history.active_number())));
   SLUICE_TRY(const Document document, document_of(found));
-  return Shown{{.managed_by = history.managed_by, .version = found.number, .stored_at = found.stored_at},
-               mask_secrets(document, options_.schemas)};
+  Entry entry{.managed_by = history.managed_by, .version = found.number, .stored_at = found.stored_at};
+  if (const auto current = loaded(); current->entries.contains(key) && current->entries.at(key).version == found.number)
+    entry.rejected = current->entries.at(key).rejected;
+  return Shown{std::move(entry), mask_secrets(document, options_.schemas)};
 }
 
 Result<std::vector<Version>> Service::versions(const std::string& key) const {

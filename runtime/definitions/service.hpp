@@ -30,6 +30,7 @@ struct Applied {
 struct Shown {
   Entry entry{};
   boost::json::object definition = {};  // masked
+  bool file_changed = false;            // the file on disk is not the one that is shown
 };
 
 // Validates and stores connector definitions. A write is durable and applied on this node when it returns. Thread-safe.
@@ -48,6 +49,7 @@ class Service {
 
   [[nodiscard]] std::shared_ptr<const Loaded> loaded() const { return options_.loader.loaded(); }
   void load_stored() { options_.loader.apply_stored(); }
+  // Shows a connector file as it was loaded, not as it is on disk.
   [[nodiscard]] Result<Shown> show(const std::string& key, std::optional<std::uint64_t> version) const;
   // Newest first, without their text. A connector file has none.
   [[nodiscard]] Result<std::vector<Version>> versions(const std::string& key) const;

@@ -76,15 +76,19 @@ pipeline::DesiredState StoredConnectors::merge(const pipeline::DesiredState& fil
 
 Loaded StoredConnectors::describe(const pipeline::DesiredState& merged, const config::DaemonConfig& daemon) const {
   Loaded out{.daemon = daemon};
-  for (const auto& [key, connector] : connectors_) out.entries[key] = connector.entry;
+  for (const auto& [key, connector] : connectors_) (out.entries[key] = connector.entry).rejected = connector.error;
+  out.is_valid = merged.rejected.empty();
   for (const pipeline::DesiredConnector& connector : merged.connectors) {
     const config::ConnectorConfig& settings = connector.config;
     Entry& entry = out.entries.try_emplace(settings.key, Entry{.file = settings.origin.file}).first->second;
     entry.streams = settings.streams;
+    entry.file_text = settings.loaded.file_text;
+    entry.rejected = connector.config_rejected;
+    out.is_valid = out.is_valid && entry.rejected.empty();
     if (daemon.cluster && settings.node == config::kEveryNode) entry.running_key = config::key_on_node(settings.key, daemon.cluster->node);
   }
   for (const config::RejectedConnector& rejected : merged.rejected) {
-    if (rejected.file.ends_with(".toml")) out.entries.try_emplace(rejected.key, Entry{.file = rejected.file});
+    if (rejected.file.ends_with(".toml")) out.entries.try_emplace(rejected.key, Entry{.file = rejected.file, .rejected = rejected.message});
   }
   for (auto& [key, entry] : out.entries) {
     if (entry.running_key.empty()) entry.running_key = key;

@@ -32,8 +32,10 @@ const ErrorInfo& error_info(Errc code) {
                 "Only a removed or disabled connector can be purged. Delete its file or set enabled = false, then run `sluice reload`."},
       ErrorInfo{"pipeline.no_such_action", ErrorKind::kNotFound,
                 "The connector's plugin does not have this action. The message lists the actions that it has."},
+      ErrorInfo{"pipeline.not_movable", ErrorKind::kConflict,
+                "The connector cannot move to this node; the message gives the reason. `sluice cluster status` lists its standby nodes."},
   };
-  static_assert(kTable.size() == static_cast<std::size_t>(Errc::kNoSuchAction) + 1);
+  static_assert(kTable.size() == static_cast<std::size_t>(Errc::kNotMovable) + 1);
   const auto index = static_cast<std::size_t>(code);
   SLUICE_ASSERT(index < kTable.size(), "code {}", index);
   return kTable[index];

@@ -10,6 +10,7 @@
 #include "runtime/api/http/status_json.hpp"
 #include "runtime/api/metrics/exposition.hpp"
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/placement/connector_health.hpp"
 
 namespace sluice::placement {
 namespace json = boost::json;
@@ -103,9 +104,10 @@ json::object assignment_json(const Overview& overview, const std::string& key, c
           {"standby", std::move(standby)}};
 }
 
-ApiForwarder::ApiForwarder(std::string self, Sinks sinks, http::Router& router)
-    : self_(std::move(self)), shared_sinks_(sinks == Sinks::kShared) {
+ApiForwarder::ApiForwarder(std::string self, Sinks sinks, http::Router& router, const store::Store* store)
+    : self_(std::move(self)), shared_sinks_(sinks == Sinks::kShared), store_(store) {
   router.for_each_route([this](http::Route& route) { wrap(route); });
+  add_move_routes(router);
 }
 
 // The names are part of the protocol between nodes.
@@ -116,6 +118,8 @@ void ApiForwarder::wrap(http::Route& route) {
   if (is_status || route.pattern.starts_with("/api/v1/connectors/{key}")) handle = &ApiForwarder::act_on_connector;
   if (is_status && shared_sinks_) handle = &ApiForwarder::merge_status;
   if (name == "GET /api/v1/connectors") handle = &ApiForwarder::list_connectors;
+  if (name == "GET /api/v1/definitions/{key}") handle = &ApiForwarder::show_definition;
+  if (name == "POST /api/v1/reload") handle = &ApiForwarder::reload_nodes;
   if (name == "GET /metrics") handle = &ApiForwarder::add_metrics;
   if (name.starts_with("DELETE /api/v1/topics/")) handle = &ApiForwarder::delete_topic;
   if (handle == nullptr) return;
@@ -170,13 +174,22 @@ std::vector<std::string> ApiForwarder::candidates(const Overview& overview, cons
   return nodes;
 }
 
+http::Response ApiForwarder::unavailable_response(const Overview& overview, const std::string& key) const {
+  const Error error = unavailable(overview, key).error;
+  if (!error.is(http::Errc::kNotReady)) return http::problem(error);
+  const std::string hint = unavailable_hint(overview, key, is_connected());
+  ErrorInfo info = error_info(http::Errc::kNotReady);
+  info.explanation = hint;
+  return http::problem(info, error.message());
+}
+
 Result<http::Response> ApiForwarder::act_on_connector(const std::string& route, const http::Request& request) {
   const std::string& key = request.parameters.at("key");
   const Overview current = overview();
   if (!current.assignments.contains(key)) return serve(route, request);
   std::vector<std::string> nodes = candidates(current, key);
   if (route.ends_with("/logs")) std::ranges::partition(nodes, [this](const std::string& node) { return node == self_; });
-  Result<http::Response> last = fail(unavailable(current, key).error);
+  Result<http::Response> last = unavailable_response(current, key);
   for (const std::string& node : nodes) {
     SLUICE_TRY(http::Response response, call(node, route, request, kActionTimeout));
     if (failed_with(response, pipeline::Errc::kConnectorNotFound)) continue;
@@ -196,7 +209,7 @@ Result<http::Response> ApiForwarder::merge_status(const std::string& route, cons
   for (const auto& [node, response] : ask_all(candidates(current, key), route, request)) {
     if (json::object row = body_of(response); row.contains("state") && merge_row(merged, std::move(row), node)) status = response.status;
   }
-  if (merged.empty()) return fail(unavailable(current, key).error);
+  if (merged.empty()) return unavailable_response(current, key);
   return http::json_response(merged, status);
 }
 
@@ -227,7 +240,10 @@ Result<http::Response> ApiForwarder::list_connectors(const std::string& route, c
     status.key = key;
     status.type = assignment.definition.is_sink ? config::ConnectorType::kSink : config::ConnectorType::kSource;
     status.plugin = assignment.definition.plugin;
+    status.enabled = assignment.definition.enabled;
     status.state = pipeline::State::kStopped;
+    status.since = system_clock().wall();
+    const bool lag_known = store_ != nullptr && is_connected() && read_sink_lag(*store_, assignment.definition, status);
     if (!why.error.is(http::Errc::kNotReady))
       status.last_error = pipeline::to_problem(pipeline::to_outcome(why.error), system_clock().wall());
     json::object& row = rows[key] = http::connector_summary_json(status);
@@ -235,6 +251,7 @@ Result<http::Response> ApiForwarder::list_connectors(const std::string& route, c
     row["topics"] = json::value_from(why.topics);
     row["managed_by"] = assignment.definition.is_stored() ? json::value() : json::value("file");
     row["unavailable"] = why.reason;
+    row["lag_known"] = lag_known;
   }
   json::object out;
   json::array& list = out["connectors"].emplace_array();
@@ -256,8 +273,22 @@ Result<http::Response> ApiForwarder::add_metrics(const std::string& route, const
   // A node cannot describe its topics during a rebuild or an outage, when the back end's metrics matter most.
   const bool store_up = response.status == 200;
   if (!store_up) response = {.content_type = std::string(metrics::kContentType)};
-  response.body += backend_metrics(store_up);
+  response.body += placement_metrics(overview(), is_connected()) + backend_metrics(store_up);
   return response;
+}
+
+// Each node shows its own file, which need not be the one that runs.
+Result<http::Response> ApiForwarder::show_definition(const std::string& route, const http::Request& request) {
+  http::Response response = serve(route, request);
+  const std::string& key = request.parameters.at("key");
+  const Overview current = overview();
+  if (response.status != 200 || !current.assignments.contains(key) || !current.assignments.at(key).owner) return response;
+  const std::vector<std::size_t> differing = current.conflicts_with_owner(key);
+  if (std::ranges::none_of(differing, [&](std::size_t i) { return current.names[i] == self_; })) return response;
+  json::object body = body_of(response);
+  body["conflict"] = fmt::format("'{}' runs the connector with other settings than these of '{}'",
+                                 current.names[*current.assignments.at(key).owner], self_);
+  return http::json_response(body);
 }
 
 }  // namespace sluice::placement

@@ -10,6 +10,10 @@ namespace boost::json {
 class object;  // NOLINT(readability-identifier-naming): Boost's name
 }
 
+namespace sluice::store {
+struct Store;
+}
+
 namespace sluice::placement {
 
 // Makes the HTTP API of one node serve all nodes. A request about a connector goes to the nodes that run it. A subclass supplies the
@@ -19,8 +23,9 @@ class ApiForwarder {
   // With kShared, a sink that is not pinned runs on every node that has its file, and the statuses of its instances are merged.
   enum class Sinks : std::uint8_t { kOnOwner, kShared };
 
-  // Wraps the routes of `router`. Its handlers must not run after this object is destroyed.
-  ApiForwarder(std::string self, Sinks sinks, http::Router& router);
+  // Wraps the routes of `router`. Its handlers must not run after this object is destroyed. Without a `store`, the lag
+  // of a sink that runs nowhere is unknown.
+  ApiForwarder(std::string self, Sinks sinks, http::Router& router, const store::Store* store = nullptr);
   virtual ~ApiForwarder() = default;
   ApiForwarder(const ApiForwarder&) = delete;
   ApiForwarder& operator=(const ApiForwarder&) = delete;
@@ -41,6 +46,12 @@ class ApiForwarder {
                                                          std::chrono::seconds timeout) = 0;
   // The text to append to /metrics. `store_up` is false if the other metrics could not be read.
   [[nodiscard]] virtual std::string backend_metrics(bool store_up) const = 0;
+  // Fails if the peers must not be sent requests that release 0.1 lacks. `feature` starts the message.
+  [[nodiscard]] virtual Result<void> check_peers_support(std::string_view feature) const = 0;
+  // Whether this node has a quorum, or reaches Kafka.
+  [[nodiscard]] virtual bool is_connected() const = 0;
+  // See SharedPlacer::move().
+  [[nodiscard]] virtual Result<void> move_from_here(const std::string& key, const std::string& node) = 0;
   // Executes a request on this node.
   [[nodiscard]] virtual http::Response serve(const std::string& route, const http::Request& request);
 
@@ -64,9 +75,16 @@ class ApiForwarder {
   [[nodiscard]] Result<http::Response> list_connectors(const std::string& route, const http::Request& request);
   [[nodiscard]] Result<http::Response> delete_topic(const std::string& route, const http::Request& request);
   [[nodiscard]] Result<http::Response> add_metrics(const std::string& route, const http::Request& request);
+  [[nodiscard]] Result<http::Response> show_definition(const std::string& route, const http::Request& request);
+  [[nodiscard]] Result<http::Response> reload_nodes(const std::string& route, const http::Request& request);
+  void add_move_routes(http::Router& router);
+  [[nodiscard]] Result<http::Response> move_connector(const http::Request& request);
+  // The response to a request about a connector that no reachable node runs.
+  [[nodiscard]] http::Response unavailable_response(const Overview& overview, const std::string& key) const;
 
   const std::string self_;
   const bool shared_sinks_;
+  const store::Store* const store_;
   std::map<std::string, http::Handler> local_;  // by method and pattern; constant after construction
 };
 

@@ -38,6 +38,9 @@ json::object definition_json(const Definition& definition) {
                    {"plugin", definition.plugin},
                    {"topics", json::value_from(definition.topics)}};
   if (!definition.enabled) out["disabled"] = true;
+  if (!definition.settings.empty()) out["settings"] = definition.settings;
+  if (definition.shared) out["shared"] = true;
+  if (!definition.moved_to.empty()) out["moved_to"] = definition.moved_to;
   return out;
 }
 
@@ -48,6 +51,10 @@ void read_definition(const json::value& from, Definition& into) {
   read_field(from, "plugin", into.plugin);
   read_field(from, "topics", into.topics);
   into.enabled = !from.as_object().contains("disabled");
+  into.shared = from.as_object().contains("shared");
+  if (from.as_object().contains("settings")) read_field(from, "settings", into.settings);
+  if (from.as_object().contains("keyed")) read_field(from, "keyed", into.keyed_digests);
+  if (from.as_object().contains("moved_to")) read_field(from, "moved_to", into.moved_to);
 }
 
 }  // namespace
@@ -58,7 +65,11 @@ ByteVector encode(const Definition& definition) {
 
 ByteVector encode(const NodeReport& report) {
   json::object inventory;
-  for (const auto& [key, definition] : report.inventory) inventory[key] = definition_json(definition);
+  for (const auto& [key, definition] : report.inventory) {
+    json::object fields = definition_json(definition);
+    if (!definition.keyed_digests.empty()) fields["keyed"] = json::value_from(definition.keyed_digests);
+    inventory[key] = std::move(fields);
+  }
   return to_bytes({{"inventory", std::move(inventory)}, {"reaches", report.reaches}});
 }
 

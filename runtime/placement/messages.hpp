@@ -22,6 +22,7 @@ struct ForwardedRequest {
   http::Request request{};
 };
 
+// For the catalog. Leaves out the keyed digests.
 [[nodiscard]] ByteVector encode(const Definition& definition);
 [[nodiscard]] ByteVector encode(const NodeReport& report);
 [[nodiscard]] ByteVector encode(const ForwardedRequest& forwarded);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/placement/placement.hpp"
 
+#include <algorithm>
 #include <set>
 #include <tuple>
 
@@ -15,6 +16,34 @@ bool stays(const std::string& key, const Assignment& assignment, const std::vect
 }
 
 }  // namespace
+
+bool same_settings(const Definition& left, const Definition& right) {
+  if (left.settings.empty() || right.settings.empty()) return left.digest == right.digest;
+  if ((left.is_stored() || right.is_stored()) && left.digest != right.digest) return false;
+  if (left.settings != right.settings) return false;
+  // While the cluster secret is rotated, two nodes share only one of their keys.
+  return left.keyed_digests.empty() || right.keyed_digests.empty() ||
+         std::ranges::find_first_of(left.keyed_digests, right.keyed_digests) != left.keyed_digests.end();
+}
+
+std::vector<std::size_t> Overview::conflicts_with_owner(const std::string& key) const {
+  const Assignment& assignment = assignments.at(key);
+  const bool is_live = assignment.owner && can_run(*assignment.owner, key);
+  const Definition& running = is_live ? nodes[*assignment.owner].inventory->at(key) : assignment.definition;
+  std::vector<std::size_t> others = others_with(key);
+  std::erase_if(others, [&](std::size_t i) { return same_settings(nodes[i].inventory->at(key), running); });
+  return others;
+}
+
+bool Overview::has_live_owner(const std::string& key) const {
+  const std::optional<std::size_t> owner = assignments.at(key).owner;
+  return owner && nodes[*owner].reachable && can_run(*owner, key);
+}
+
+std::optional<std::size_t> Overview::find_node(const std::string& name) const {
+  const auto found = std::ranges::find(names, name);
+  return found == names.end() ? std::nullopt : std::optional(static_cast<std::size_t>(found - names.begin()));
+}
 
 bool Overview::is_owner(const std::string& name, const std::string& key) const {
   const std::optional<std::size_t> owner = assignments.at(key).owner;

@@ -15,15 +15,25 @@ namespace sluice::placement {
 
 // What the cluster knows about a connector file. The file itself, with its secrets, stays on the nodes.
 struct Definition {
-  std::string digest{};  // of the file's contents, or the name and version of a stored definition
+  // The name and version of a stored definition. For a file it equals `settings`, unless a peer may run release 0.1, which compares
+  // the digests of the files' bytes.
+  std::string digest{};
   bool pinned = false;
   bool is_sink = false;
   std::string plugin{};
   std::vector<std::string> topics{};
   bool enabled = true;
+  std::string settings{};  // a digest of the resolved settings without their secrets; empty from release 0.1
+  // HMACs of the settings with their secrets, one for each cluster secret. They are sent to peers and never stored.
+  std::vector<std::string> keyed_digests{};
+  bool shared = false;     // a sink that runs on every worker
+  std::string moved_to{};  // only in an Assignment: the node that an operator chose
   [[nodiscard]] bool is_stored() const { return digest.starts_with(config::kStoredOrigin); }
   friend bool operator==(const Definition&, const Definition&) = default;
 };
+
+// Whether two nodes would run the connector in the same way.
+[[nodiscard]] bool same_settings(const Definition& left, const Definition& right);
 
 // The connectors that one node is able to run, by key.
 using Inventory = std::map<std::string, Definition>;
@@ -56,6 +66,11 @@ struct Overview {
   [[nodiscard]] bool is_owner(const std::string& name, const std::string& key) const;
   // The nodes besides the owner that can run the connector.
   [[nodiscard]] std::vector<std::size_t> others_with(const std::string& key) const;
+  // Those of others_with() whose settings differ from the owner's.
+  [[nodiscard]] std::vector<std::size_t> conflicts_with_owner(const std::string& key) const;
+  // Whether the owner is reachable and has the connector.
+  [[nodiscard]] bool has_live_owner(const std::string& key) const;
+  [[nodiscard]] std::optional<std::size_t> find_node(const std::string& name) const;
   // The name of a node that has the connector as a file, not as a stored definition.
   [[nodiscard]] std::optional<std::string> node_with_file(const std::string& key, const std::string& except = {}) const;
 };

@@ -27,7 +27,9 @@ class Placer {
   // Adds what an idle connector cannot see, such as an outage. Must not block.
   virtual void amend(pipeline::ConnectorStatus& /*status*/) const {}
   // Makes `router` serve all nodes, and adds GET /api/v1/cluster. The result may be null, and must not outlive this object.
-  [[nodiscard]] virtual std::unique_ptr<ApiForwarder> forward_api(http::Router& /*router*/) { return nullptr; }
+  [[nodiscard]] virtual std::unique_ptr<ApiForwarder> forward_api(http::Router& /*router*/, const store::Store& /*store*/) {
+    return nullptr;
+  }
 
   // Shutdown calls these in order. request_stop() ends claiming and reconciling, before the supervisor stops. leave() hands the
   // connectors over, after it has stopped. join() waits for a round in progress, after the log has closed.

@@ -3,10 +3,14 @@
 
 #include <pthread.h>
 #include <algorithm>
+#include <array>
 #include <condition_variable>
+#include <span>
 
+#include <openssl/hmac.h>
+
+#include "core/base/assert.hpp"
 #include "core/base/checksum.hpp"
-#include "core/storage/posix_storage.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/config/cluster_rules.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
@@ -16,20 +20,13 @@ namespace {
 
 using pipeline::Change;
 
-constexpr std::uint64_t kDigestedBytesMax = 16U << 20;
-
-Definition definition_of(const config::ConnectorConfig& config) {
-  const bool pinned = !config.node.empty() || config.node_local;
-  Definition out{
-      .pinned = pinned, .is_sink = config.type == config::ConnectorType::kSink, .plugin = config.plugin, .enabled = config.enabled};
-  if (config.origin.file.starts_with(config::kStoredOrigin)) {
-    out.digest = config.origin.file;
-  } else if (const auto text = storage::read_file(storage::posix_storage(), config.origin.file, kDigestedBytesMax)) {
-    out.digest = to_hex(xxh3_128(*text));
-  }
-  for (const config::StreamConfig& stream : config.streams) out.topics.push_back(client::to_string(stream.name));
-  out.topics.push_back(client::to_string(pipeline::dead_letter_topic(config.key)));
-  return out;
+std::string keyed_digest(const std::string& key, const std::string& text) {
+  const std::string message = "sluice connector settings\n" + text;
+  std::array<unsigned char, EVP_MAX_MD_SIZE> mac{};
+  const bool computed = HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), reinterpret_cast<const unsigned char*>(message.data()),
+                             message.size(), mac.data(), nullptr) != nullptr;
+  SLUICE_ASSERT(computed, "OpenSSL cannot compute HMAC-SHA-256");
+  return fmt::format("{:02x}", fmt::join(std::span(mac).first(16), ""));
 }
 
 // What a reload changes in the files, by connector key.
@@ -52,6 +49,53 @@ std::map<std::string, Change> diff_files(const pipeline::DesiredState& before, c
 
 }  // namespace
 
+SharedPlacer::SharedPlacer(pipeline::Supervisor& supervisor, Options options)
+    : Placer(supervisor), name_(options.name), options_(std::move(options)), rebalancer_(options_.placement.rebalance_delay) {}
+
+Definition SharedPlacer::definition_of(const config::ConnectorConfig& config) const {
+  const config::LoadedForms& forms = config.loaded;
+  const bool pinned = !config.node.empty() || config.node_local;
+  const bool is_sink = config.type == config::ConnectorType::kSink;
+  const bool is_stored = config.origin.file.starts_with(config::kStoredOrigin);
+  Definition out{.digest = is_stored ? config.origin.file : to_hex(xxh3_128(as_bytes(forms.file_text))),
+                 .pinned = pinned,
+                 .is_sink = is_sink,
+                 .plugin = config.plugin,
+                 .enabled = config.enabled,
+                 .settings = to_hex(xxh3_128(as_bytes(forms.settings_without_secrets))),
+                 .shared = options_.shares_sinks && is_sink && config.parallel && !pinned};
+  if (forms.settings != forms.settings_without_secrets) {
+    for (const std::string& key : options_.digest_keys) out.keyed_digests.push_back(keyed_digest(key, forms.settings));
+  }
+  for (const config::StreamConfig& stream : config.streams) out.topics.push_back(client::to_string(stream.name));
+  out.topics.push_back(client::to_string(pipeline::dead_letter_topic(config.key)));
+  return out;
+}
+
+// The digest of a file's bytes would let its reader test guesses of a password in the file, so it is published only if it is needed.
+void SharedPlacer::publish_inventory() {
+  published_file_digests_ = needs_file_digests();
+  Inventory inventory = local_->inventory;
+  for (auto& [key, definition] : inventory) {
+    if (!definition.is_stored() && !*published_file_digests_) definition.digest = definition.settings;
+  }
+  publish(inventory);
+}
+
+Overview SharedPlacer::with_absent_pins(Overview overview) const {
+  const std::lock_guard lock(pins_mutex_);
+  for (const auto& [key, pin] : pins_) {
+    const std::size_t node = overview.find_node(pin.first).value_or(overview.names.size());
+    if (overview.assignments.contains(key) || (node < overview.nodes.size() && overview.nodes[node].reachable)) continue;
+    if (node == overview.names.size()) {
+      overview.names.push_back(pin.first);
+      overview.nodes.push_back({.evicted = true});
+    }
+    overview.assignments[key] = {.definition = pin.second, .owner = node};
+  }
+  return overview;
+}
+
 LocalConnectors SharedPlacer::localize(pipeline::DesiredState loaded, const Inventory& previous) const {
   LocalConnectors out{.files = {.rejected = std::move(loaded.rejected)}};
   for (pipeline::DesiredConnector& connector : loaded.connectors) {
@@ -59,6 +103,7 @@ LocalConnectors SharedPlacer::localize(pipeline::DesiredState loaded, const Inve
     if (config.node == config::kEveryNode) {
       config.key = config::key_on_node(config.key, name_);
     } else if (!config.node.empty() && config.node != name_) {
+      out.pinned_elsewhere[config.key] = {config.node, definition_of(config)};
       continue;
     }
     if (out.inventory.contains(config.key)) {
@@ -84,7 +129,9 @@ std::vector<Change> SharedPlacer::apply(const pipeline::DesiredState& loaded, bo
       if (change.action == Change::Action::kFailed) changes[change.key] = change;
     }
     // Published last, so that a removed connector has drained before another node takes it.
-    publish(local_->inventory);
+    publish_inventory();
+    const std::lock_guard pins_lock(pins_mutex_);
+    pins_ = local_->pinned_elsewhere;
   }
   std::vector<Change> out(changes.size());
   std::ranges::transform(changes, out.begin(), [](const auto& item) { return item.second; });
@@ -106,12 +153,15 @@ std::vector<pipeline::KnownSink> SharedPlacer::sinks_of(const Overview& overview
 }
 
 void SharedPlacer::start_rounds(std::chrono::milliseconds pause, std::function<void(const std::stop_token&)> round) {
-  thread_ = std::jthread([pause, round = std::move(round)](const std::stop_token& stop) {
+  thread_ = std::jthread([this, pause, round = std::move(round)](const std::stop_token& stop) {
     pthread_setname_np(pthread_self(), "sluice-placer");
     std::mutex mutex;
     std::unique_lock lock(mutex);
     std::condition_variable_any timer;
-    while (!timer.wait_for(lock, stop, pause, [&] { return stop.stop_requested(); })) round(stop);
+    while (!timer.wait_for(lock, stop, pause, [&] { return stop.stop_requested(); })) {
+      const std::lock_guard round_lock(round_mutex_);
+      round(stop);
+    }
   });
 }
 
@@ -122,13 +172,14 @@ std::shared_ptr<const LocalConnectors> SharedPlacer::local() const {
 
 void SharedPlacer::set_grants(Grants grants, std::string_view isolation) {
   const std::lock_guard lock(mutex_);
+  if (published_file_digests_ && *published_file_digests_ != needs_file_digests()) publish_inventory();
   if (!retry_ && grants == grants_) return;
   grants_ = std::move(grants);
   for (const Change& change : reconcile()) {
     const logging::Logger log(change.key);
-    if (change.action == Change::Action::kAdded) log.info("assigned to this {}", noun_);
+    if (change.action == Change::Action::kAdded) log.info("assigned to this {}", options_.noun);
     if (change.action == Change::Action::kRemoved)
-      log.info("stopped: {}", isolation.empty() ? "assigned to another " + noun_ : std::string(isolation));
+      log.info("stopped: {}", isolation.empty() ? "assigned to another " + options_.noun : std::string(isolation));
     if (change.action == Change::Action::kFailed) log.warn("cannot apply the assignment: {}", change.error);
   }
 }

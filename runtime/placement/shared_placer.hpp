@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <mutex>
 #include <thread>
 
 #include "runtime/placement/placer.hpp"
+#include "runtime/placement/rebalancer.hpp"
 
 namespace sluice::placement {
 
 // The connector files of one node, as the cluster uses them.
 struct LocalConnectors {
   pipeline::DesiredState files{};
-  Inventory inventory{};
+  Inventory inventory{};                                                         // `digest` is that of the file's bytes
+  std::map<std::string, std::pair<std::string, Definition>> pinned_elsewhere{};  // by key, with the node's name
 };
 
 // This node's permission to run a connector.
@@ -28,20 +31,43 @@ class SharedPlacer : public Placer {
  public:
   std::vector<pipeline::Change> apply(const pipeline::DesiredState& loaded, bool dry_run) final;
   [[nodiscard]] bool has_peers() const final { return true; }
-  void request_stop() final { thread_.request_stop(); }
+  void request_stop() final {
+    stopping_ = true;
+    thread_.request_stop();
+  }
   void join() final { thread_ = {}; }
   [[nodiscard]] const std::string& name() const { return name_; }
 
+  // Drains a connector that this node owns, and only then assigns it to `node`. Errors: those of check_move(), pipeline.busy.
+  [[nodiscard]] Result<void> move(const std::string& key, const std::string& node);
+  // Adds the connectors that this node's files pin to an unreachable node, which may never have announced them.
+  [[nodiscard]] Overview with_absent_pins(Overview overview) const;
+
  protected:
-  // `noun` is the word for a node in log lines.
-  SharedPlacer(pipeline::Supervisor& supervisor, std::string name, std::string noun)
-      : Placer(supervisor), name_(std::move(name)), noun_(std::move(noun)) {}
+  struct Options {
+    std::string name{};
+    std::string noun{};  // the word for a node in log lines
+    config::PlacementConfig placement{};
+    bool shares_sinks = false;
+    std::vector<std::string> digest_keys{};  // for Definition::keyed_digests
+  };
+
+  SharedPlacer(pipeline::Supervisor& supervisor, Options options);
 
   [[nodiscard]] static std::vector<pipeline::KnownSink> sinks_of(const Overview& overview);
   // Calls `round` on a thread of its own, with a pause before each call. The subclass must call join() in its destructor.
   void start_rounds(std::chrono::milliseconds pause, std::function<void(const std::stop_token&)> round);
   // Tells the peers which connectors this node can run.
   virtual void publish(const Inventory& inventory) = 0;
+  // Whether a peer may run release 0.1. Must not block.
+  [[nodiscard]] virtual bool needs_file_digests() = 0;
+  [[nodiscard]] virtual Overview current_overview() = 0;
+  // Stores the new owner, unless the connector's epoch is no longer `from`. `moved_to` is for Definition::moved_to.
+  [[nodiscard]] virtual Result<void> reassign(const std::string& key, Epoch from, const std::string& node, const std::string& moved_to) = 0;
+  // The next two are for rounds only. A connector that was handed over must get no grant, even from an outdated assignment.
+  [[nodiscard]] bool is_handed_over(const std::string& key, Epoch epoch) const;
+  // Hands over one connector if the Rebalancer asks this node to. With `may_move` false, it only observes the nodes.
+  void rebalance(const Overview& overview, bool may_move);
   // Waits for a reconciliation in progress.
   [[nodiscard]] std::shared_ptr<const LocalConnectors> local() const;
   // Also retries failed changes. `isolation` says why this node is cut off from the others, and is empty if it is not.
@@ -51,12 +77,26 @@ class SharedPlacer : public Placer {
   // Drops connectors that are pinned to other nodes, and gives those with `node = "*"` a key of this node's own. A connector whose edit
   // was rejected keeps its entry from `previous`.
   [[nodiscard]] LocalConnectors localize(pipeline::DesiredState loaded, const Inventory& previous) const;
-  // Requires mutex_.
+  [[nodiscard]] Definition definition_of(const config::ConnectorConfig& config) const;
+  // These require mutex_.
   std::vector<pipeline::Change> reconcile();
+  void publish_inventory();
+  // Requires round_mutex_.
+  [[nodiscard]] Result<void> hand_over(const std::string& key, Epoch epoch, const std::string& node, bool by_operator);
 
   const std::string name_;
-  const std::string noun_;
-  mutable std::mutex mutex_;  // guards the next three
+  const Options options_;
+  std::atomic<bool> stopping_ = false;
+
+  std::mutex round_mutex_;  // held during a round or a move, and taken before mutex_; guards the next two
+  std::map<std::string, Epoch> handed_over_;
+  Rebalancer rebalancer_;
+
+  mutable std::mutex pins_mutex_;  // mutex_ is held for as long as a connector drains
+  decltype(LocalConnectors::pinned_elsewhere) pins_;
+
+  mutable std::mutex mutex_;                    // guards the next four
+  std::optional<bool> published_file_digests_;  // unset until the files are loaded
   std::shared_ptr<const LocalConnectors> local_ = std::make_shared<LocalConnectors>();
   Grants grants_;
   bool retry_ = false;

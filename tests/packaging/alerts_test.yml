@@ -27,6 +27,65 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'sluice_connector_unavailable{instance="n1",connector="good"}', values: '1x80'}
+      - {series: 'sluice_connector_unavailable{instance="n2",connector="good"}', values: '0x80'}
+      - {series: 'sluice_connector_unavailable{instance="n1",connector="bad"}', values: '1x80'}
+      - {series: 'sluice_connector_unavailable{instance="n2",connector="bad"}', values: '1x80'}
+    alert_rule_test:
+      - alertname: SluiceConnectorUnavailable
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {connector: "bad", severity: "critical"}
+            exp_annotations: {summary: "Connector bad runs on no node. Run `sluice why bad`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_connector_conflicting_nodes{instance="n1",connector="good"}', values: '1x10 0x70'}
+      - {series: 'sluice_connector_conflicting_nodes{instance="n1",connector="bad"}', values: '1x80'}
+    alert_rule_test:
+      - alertname: SluiceConnectorConflict
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {connector: "bad", severity: "warning"}
+            exp_annotations: {summary: "The nodes have different settings for connector bad. Run `sluice cluster status`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_config_last_reload_successful{instance="good"}', values: '0x5 1x75'}
+      - {series: 'sluice_config_last_reload_successful{instance="bad"}', values: '0x80'}
+    alert_rule_test:
+      - alertname: SluiceConfigRejected
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "bad rejected a part of its configuration. Run `sluice reload --dry-run`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_config_changed_files{instance="good"}', values: '1x5 0x75'}
+      - {series: 'sluice_config_changed_files{instance="bad"}', values: '1x30 0x50'}
+      - {series: 'sluice_config_restart_required{instance="good"}', values: '0x80'}
+      - {series: 'sluice_config_restart_required{instance="bad"}', values: '0x30 1x50'}
+    alert_rule_test:
+      - alertname: SluiceConfigNotApplied
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "bad does not run the configuration on its disk. Run `sluice reload --dry-run`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_backend_up{instance="good"}', values: '1x80'}
+      - {series: 'sluice_backend_up{instance="bad"}', values: '0x80'}
+    alert_rule_test:
+      - alertname: SluiceKafkaUnreachable
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "bad cannot reach Kafka. Run `sluice cluster status`."}
+
+  - interval: 1m
+    input_series:
       - {series: 'sluice_connector_state{instance="good",connector="a",state="retrying"}', values: '1x5 0x34'}
       - {series: 'sluice_connector_state{instance="good",connector="a",state="paused"}', values: '0x5 1x34'}
       - {series: 'sluice_connector_state{instance="bad",connector="a",state="retrying"}', values: '1x15 0x24'}

@@ -51,7 +51,7 @@ Result<Response> metrics_text(Api& api) {
                              .topics = std::move(topics).value_or(std::vector<client::TopicInfo>{}),
                              .log_warnings = api.store.monitor.log_warnings(),
                              .storage = api.store.monitor.storage_room()};
-  return Response{.content_type = std::string(metrics::kContentType), .body = metrics::expose(snapshot)};
+  return Response{.content_type = std::string(metrics::kContentType), .body = metrics::expose(snapshot) + config_metrics(api)};
 }
 
 }  // namespace
@@ -81,6 +81,7 @@ Router make_router(Api& api, const std::vector<std::string>& allowed_hosts) {
   Router router;
   router.allow_hosts(allowed_hosts);
   add_health_routes(router, api);
+  add_problem_routes(router, api);
   add_topic_routes(router, api);
   add_record_routes(router, api);
   add_connector_routes(router, api);

@@ -53,9 +53,13 @@ using ApiHandler = Result<Response> (*)(Api&, const Request&);
 // Calls `handle` if check_started() passes.
 [[nodiscard]] Handler once_started(Api& api, ApiHandler handle);
 
+// The part of /metrics that compares the configuration on disk with the loaded one.
+[[nodiscard]] std::string config_metrics(const Api& api);
+
 [[nodiscard]] Router make_router(Api& api, const std::vector<std::string>& allowed_hosts);
 
 void add_health_routes(Router& router, Api& api);
+void add_problem_routes(Router& router, Api& api);
 void add_topic_routes(Router& router, Api& api);
 void add_record_routes(Router& router, Api& api);
 void add_connector_routes(Router& router, Api& api);

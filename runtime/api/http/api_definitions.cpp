@@ -72,6 +72,8 @@ Result<Response> show_definition(Api& api, const Request& request) {
   json::object out = entry_json(key, shown.entry);
   out["definition"] = shown.definition;
   out["toml"] = definitions::to_toml(shown.definition);
+  out["file_changed"] = shown.file_changed;
+  out["config_rejected"] = shown.entry.rejected.empty() ? json::value() : json::value(shown.entry.rejected);
   return json_response(out);
 }
 

@@ -18,7 +18,10 @@ Result<bool> dry_run_of(const Request& request) {
 }
 
 Result<Response> reload_connectors(Api& api, const Request& request) {
-  SLUICE_TRY(const bool dry_run, dry_run_of(request));
+  SLUICE_TRY(const auto body, body_object(request, {"dry_run", "local"}));
+  SLUICE_CHECK(bool_field(body, "local"));  // it matters only to a node with peers
+  SLUICE_TRY(const auto wants_dry_run, bool_field(body, "dry_run"));
+  const bool dry_run = wants_dry_run.value_or(false);
   SLUICE_CHECK(check_started(api));
   const pipeline::ReloadReport report = api.reload(dry_run);
   json::array connectors;

@@ -42,7 +42,7 @@ class EmbeddedBackend final : public Backend {
 
   std::unique_ptr<placement::Placer> make_placer(pipeline::Supervisor& supervisor) override {
     if (node_->cluster() == nullptr) return std::make_unique<placement::Placer>(supervisor);
-    return std::make_unique<placement::cluster::Coordinator>(*node_, supervisor, config_.shutdown_deadline / 20);
+    return std::make_unique<placement::cluster::Coordinator>(*node_, supervisor, config_);
   }
 
   void add_routes(http::Router& router) override {
@@ -74,7 +74,7 @@ class KafkaBackend final : public Backend {
   }
 
   std::unique_ptr<placement::Placer> make_placer(pipeline::Supervisor& supervisor) override {
-    return std::make_unique<placement::kafka::Scheduler>(*kafka_, supervisor, hooks_.on_replaced);
+    return std::make_unique<placement::kafka::Scheduler>(*kafka_, supervisor, config_.placement, hooks_.on_replaced);
   }
 
  private:

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/definitions/loaded.hpp"
 #include "runtime/pipeline/supervisor/desired_state.hpp"
 
 namespace sluice::app {
@@ -17,6 +18,9 @@ class ConnectorFiles {
     pipeline::DesiredState desired{};
     std::vector<std::string> warnings{};
     config::DaemonConfig daemon{};  // with the current [defaults] and allow-list
+    definitions::FileVersions versions{};
+    bool daemon_is_valid = true;
+    std::vector<std::string> settings_needing_restart{};
   };
 
   ConnectorFiles(config::DaemonConfig daemon, config::SchemaSource schemas) : daemon_(std::move(daemon)), schemas_(std::move(schemas)) {}

@@ -3,7 +3,6 @@
 
 #include <pthread.h>
 
-#include <tuple>
 #include <utility>
 
 #include "runtime/base/files.hpp"
@@ -24,12 +23,6 @@ http::ApiKeys api_keys_of(const config::HttpConfig& settings) {
 
 std::size_t hash_contents(const config::HttpTlsConfig& tls) {
   return std::hash<std::string>()(files::read(tls.cert_file).value_or("") + files::read(tls.key_file).value_or(""));
-}
-
-auto settings_fixed_at_start(const config::DaemonConfig& daemon) {
-  const config::HttpConfig& settings = daemon.http;
-  return std::tuple(settings.address, settings.tcp, settings.socket, settings.metrics_address, settings.allowed_hosts,
-                    settings.audit_records, settings.tls.has_value(), daemon.cluster ? daemon.cluster->secret : std::string());
 }
 
 }  // namespace
@@ -67,11 +60,6 @@ CredentialReloader::Report CredentialReloader::reload_locked(bool dry_run) {
     return {.error = wants_keys ? "the API still requires no key: " + next.error().message() : ""};
   }
   Report report;
-  if (settings_fixed_at_start(*next) != settings_fixed_at_start(running_)) {
-    report.warnings.emplace_back(
-        "restart the daemon to change its listeners, `http.allowed_hosts`, `http.audit_records` or `cluster.secret`, or to turn TLS on or "
-        "off");
-  }
   if (current_.keys && next->http.api_keys.empty()) {
     report.warnings.emplace_back("no API keys are left, so `http.address` accepts none; after a restart it will not require a key");
   }

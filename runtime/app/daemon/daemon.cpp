@@ -141,7 +141,7 @@ class Daemon {
                              .random = system_random(),
                              .reload = [this](bool dry_run) { return reload(dry_run); }});
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
-    forwarder_ = placer_->forward_api(router);
+    forwarder_ = placer_->forward_api(router, *store_);
     backend_->add_routes(router);
     http::add_whoami_route(router);
     http::add_openapi_route(router, std::string(version()));

@@ -6,8 +6,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "runtime/app/daemon/credential_files.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/config/judges.hpp"
+#include "runtime/config/loaded/referenced_files.hpp"
 
 namespace sluice::app {
 namespace {
@@ -51,7 +53,9 @@ pipeline::ReloadReport Reloader::reload(bool dry_run) {
     definitions::StoredConnectors copy = stored_;
     copy.invalidate();
     if (const auto read = copy.refresh(files.daemon); !read) files.warnings.push_back(read.error().to_string());
-    return {apply_(copy.merge(files.desired), /*dry_run=*/true), std::move(files.warnings)};
+    pipeline::DesiredState desired = copy.merge(files.desired);
+    reject_incomplete_credentials(desired, applied_);
+    return {apply_(desired, /*dry_run=*/true), std::move(files.warnings)};
   }
   stored_.invalidate();
   // A cluster member must become ready without waiting for an election. The next poll loads its definitions.
@@ -74,6 +78,11 @@ void Reloader::poll_store() {
   if (stored_.generation() != before) (void)apply_all(*last_files_, std::move(warnings));
 }
 
+bool Reloader::poll_referenced_files() {
+  const definitions::FileVersions before = std::exchange(changed_at_last_poll_, definitions::changed_referenced_files(*loaded()));
+  return !before.empty() && before == changed_at_last_poll_;
+}
+
 std::vector<std::string> Reloader::refresh_stored(const config::DaemonConfig& daemon) {
   const auto read = stored_.refresh(daemon);
   if (read) return {};
@@ -84,10 +93,25 @@ std::vector<std::string> Reloader::refresh_stored(const config::DaemonConfig& da
 }
 
 pipeline::ReloadReport Reloader::apply_all(const ConnectorFiles::Loaded& files, std::vector<std::string> warnings) {
-  const pipeline::DesiredState desired = stored_.merge(files.desired);
+  pipeline::DesiredState desired = stored_.merge(files.desired);
+  std::vector<config::ReferencedFile> referenced;
+  for (const pipeline::DesiredConnector& connector : desired.connectors) {
+    for (config::ReferencedFile file : connector.config.referenced_files) {
+      // A rejected edit leaves the versions of an earlier load. Only a further change is a reason to reload.
+      if (!connector.config_rejected.empty()) file.version = config::file_version(file.path);
+      referenced.push_back(std::move(file));
+    }
+  }
+  reject_incomplete_credentials(desired, applied_);
+  applied_ = desired;
+  auto loaded = std::make_shared<definitions::Loaded>(stored_.describe(desired, files.daemon));
+  loaded->files = files.versions;
+  loaded->referenced = std::move(referenced);
+  loaded->is_valid = loaded->is_valid && files.daemon_is_valid;
+  loaded->settings_needing_restart = files.settings_needing_restart.size();
   {
     const std::lock_guard lock(loaded_mutex_);
-    loaded_ = std::make_shared<definitions::Loaded>(stored_.describe(desired, files.daemon));
+    loaded_ = std::move(loaded);
   }
   pipeline::ReloadReport report{apply_(desired, /*dry_run=*/false), std::move(warnings)};
   log_reload(report);
@@ -126,7 +150,7 @@ void Reloader::run(const std::stop_token& stop) {
     lock.unlock();
     if (stop.stop_requested()) return;
     const bool watch_due = Steady::now() >= watch_at;
-    if (requested || (watch_due && watch_ && watch_->poll())) {
+    if (requested || (watch_due && watch_ && (watch_->poll() || poll_referenced_files()))) {
       reload(/*dry_run=*/false);
     } else if (polls) {
       poll_store();

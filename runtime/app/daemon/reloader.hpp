@@ -44,15 +44,18 @@ class Reloader final : public definitions::Loader {
  private:
   void run(const std::stop_token& stop);
   void poll_store();
+  // True when two calls in a row have found the same changes to the files that the connectors refer to.
+  [[nodiscard]] bool poll_referenced_files();
   // These require reload_mutex_.
   [[nodiscard]] std::vector<std::string> refresh_stored(const config::DaemonConfig& daemon);
   [[nodiscard]] pipeline::ReloadReport apply_all(const ConnectorFiles::Loaded& files, std::vector<std::string> warnings);
 
-  std::mutex reload_mutex_;  // guards the next four
+  std::mutex reload_mutex_;  // guards the next five
   ConnectorFiles files_;
   std::optional<ConnectorFiles::Loaded> last_files_;
   definitions::StoredConnectors stored_;
   Apply apply_;
+  pipeline::DesiredState applied_;
 
   mutable std::mutex loaded_mutex_;
   std::shared_ptr<const definitions::Loaded> loaded_;
@@ -63,6 +66,7 @@ class Reloader final : public definitions::Loader {
   bool polls_store_;  // also set once a read of the store has failed
 
   std::optional<DirectoryWatch> watch_;
+  definitions::FileVersions changed_at_last_poll_;
   std::chrono::milliseconds watch_interval_;
   std::jthread thread_;
 };

@@ -83,13 +83,32 @@ Schema reload_schema() {
           .members = {
               {.name = "watch",
                .kind = Kind::kBool,
-               .description = "Reload when the files in `connectors_dir` change.",
+               .description =
+                   "Reload when the files in `connectors_dir`, or the certificates, schemas and secret files that they name, change.",
                .default_toml = "false"},
               {.name = "interval",
                .kind = Kind::kDuration,
                .description = "How often `connectors_dir` is checked for changes.",
                .default_toml = "\"2s\"",
                .minimum = 50,
+               .maximum = kHourMs},
+          }};
+}
+
+Schema placement_schema() {
+  return {.name = "placement",
+          .kind = Kind::kTable,
+          .description = "How a cluster, or the workers on the Kafka back end, spread connectors. Use the same values on every node.",
+          .members = {
+              {.name = "rebalance",
+               .kind = Kind::kBool,
+               .description = "Move connectors to a node that has joined or returned, until the counts are even.",
+               .default_toml = "true"},
+              {.name = "rebalance_delay",
+               .kind = Kind::kDuration,
+               .description = "How long no node may have come or gone before connectors are moved.",
+               .default_toml = "\"30s\"",
+               .minimum = kSecondMs,
                .maximum = kHourMs},
           }};
 }
@@ -151,6 +170,7 @@ const Schema& daemon_schema() {
           backend_schema(),
           cluster_schema(),
           message_bus_schema(),
+          placement_schema(),
           defaults_schema(),
           {.name = "connectors",
            .kind = Kind::kMap,

@@ -40,7 +40,8 @@ enum class Errc : std::uint8_t {
   kQuarantined,
   kTopicInUse,
   kStillDefined,
-  kNoSuchAction
+  kNoSuchAction,
+  kNotMovable
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 

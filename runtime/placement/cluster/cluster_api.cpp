@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "core/node/errc.hpp"
 #include "runtime/api/http/api_json.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
@@ -34,8 +35,11 @@ http::Response with_cluster_readiness(http::Response response, const node::Clust
 
 }  // namespace
 
-ClusterApi::ClusterApi(node::Cluster& cluster, const Coordinator& coordinator, http::Router& router)
-    : ApiForwarder(coordinator.name(), Sinks::kOnOwner, router), cluster_(cluster), coordinator_(coordinator), workers_(kPeerWorkers) {
+ClusterApi::ClusterApi(node::Cluster& cluster, Coordinator& coordinator, http::Router& router, const store::Store& store)
+    : ApiForwarder(coordinator.name(), Sinks::kOnOwner, router, &store),
+      cluster_(cluster),
+      coordinator_(coordinator),
+      workers_(kPeerWorkers) {
   add_peer_route(kReplicasRoute, [this](const http::Request&) { return http::json_response(replicas_json(cluster_)); });
   router.add({.method = "GET", .pattern = "/api/v1/cluster", .handler = [this](const http::Request& r) { return show_cluster(r); }});
   router.for_each_route([this](http::Route& route) {
@@ -80,6 +84,12 @@ ApiForwarder::Unavailable ClusterApi::unavailable(const Overview& overview, cons
       out.topics.push_back(topic);
   }
   return out;
+}
+
+Result<void> ClusterApi::check_peers_support(std::string_view feature) const {
+  if (cluster_.status().feature_level >= metadata::FeatureLevel::kNegotiated) return {};
+  return fail(node::Errc::kFeatureLevel,
+              fmt::format("{} needs feature level 2; upgrade all nodes, then run `sluice cluster upgrade`", feature));
 }
 
 std::string ClusterApi::backend_metrics(bool /*store_up*/) const {

@@ -58,17 +58,21 @@ json::object connector_json(const Overview& overview, const std::string& key, js
   const Assignment& assignment = overview.assignments.at(key);
   if (!assignment.owner) return assignment_json(overview, key, {});
   const std::vector<std::size_t> others = overview.others_with(key);
-  for (const std::size_t i : others) {
-    if (overview.nodes[i].inventory->at(key).digest == assignment.definition.digest && !assignment.definition.pinned) continue;
-    if (assignment.definition.is_stored()) {
+  const std::string& owner = overview.names[*assignment.owner];
+  if (assignment.definition.enabled && !overview.nodes[*assignment.owner].reachable)
+    problems.emplace_back(fmt::format("connector '{}' runs nowhere, because node '{}' is unreachable", key, owner));
+  for (const std::size_t i : assignment.definition.pinned ? others : overview.conflicts_with_owner(key)) {
+    const Definition& other = overview.nodes[i].inventory->at(key);
+    if (assignment.definition.is_stored() && other.digest != assignment.definition.digest) {
       problems.emplace_back(fmt::format(
           "connector '{}' has different versions on nodes '{}' and '{}'. If this persists, run `sluice reload` on both to see why", key,
-          overview.names[*assignment.owner], overview.names[i]));
+          owner, overview.names[i]));
       continue;
     }
-    problems.emplace_back(fmt::format(
-        "connector '{}' has conflicting files on node '{}', which runs it, and node '{}'. Make them equal and reload both nodes", key,
-        overview.names[*assignment.owner], overview.names[i]));
+    problems.emplace_back(
+        fmt::format("connector '{}' has conflicting settings on node '{}', which runs it, and node '{}'. Make its files, and the "
+                    "variables and secrets that they refer to, equal and run `sluice reload`",
+                    key, owner, overview.names[i]));
   }
   return assignment_json(overview, key, others);
 }

@@ -39,19 +39,29 @@ std::vector<metadata::Command> commands_for(std::size_t self, const Assignments&
     const auto has_file = [&name = key](const NodeState& node) { return node.inventory && node.inventory->contains(name); };
     if (std::ranges::none_of(nodes, has_file)) {
       commands.emplace_back(metadata::RemoveConnector{key});
-    } else if (assignment.owner && own.contains(key) && own.at(key) != assignment.definition) {
-      commands.emplace_back(metadata::DefineConnector{key, assignment.revision, encode(own.at(key))});
+    } else if (assignment.owner && own.contains(key)) {
+      Definition current = own.at(key);
+      current.keyed_digests.clear();
+      current.moved_to = assignment.definition.moved_to;
+      if (current != assignment.definition) commands.emplace_back(metadata::DefineConnector{key, assignment.revision, encode(current)});
     }
   }
   return commands;
 }
 
+std::vector<std::string> digest_keys_of(const config::ClusterConfig& cluster) {
+  if (cluster.previous_secret.empty()) return {cluster.secret};
+  return {cluster.secret, cluster.previous_secret};
+}
+
 }  // namespace
 
-Coordinator::Coordinator(node::Node& node, pipeline::Supervisor& supervisor, std::chrono::milliseconds leave_timeout)
-    : SharedPlacer(supervisor, node.cluster()->status().members[node.cluster()->status().self].name, "node"),
+Coordinator::Coordinator(node::Node& node, pipeline::Supervisor& supervisor, const config::DaemonConfig& daemon)
+    : SharedPlacer(
+          supervisor,
+          {.name = daemon.cluster->node, .noun = "node", .placement = daemon.placement, .digest_keys = digest_keys_of(*daemon.cluster)}),
       node_(node),
-      leave_timeout_(leave_timeout),
+      leave_timeout_(daemon.shutdown_deadline / 20),
       survey_(*node.cluster()) {
   start_rounds(kRoundInterval, [this](const std::stop_token& stop) {
     // Elections and competing claims are expected. The next round starts from the catalog again.
@@ -67,8 +77,8 @@ void Coordinator::publish(const Inventory& inventory) {
   inventory_ = inventory;
 }
 
-std::unique_ptr<ApiForwarder> Coordinator::forward_api(http::Router& router) {
-  return std::make_unique<ClusterApi>(*node_.cluster(), *this, router);
+std::unique_ptr<ApiForwarder> Coordinator::forward_api(http::Router& router, const store::Store& store) {
+  return std::make_unique<ClusterApi>(*node_.cluster(), *this, router, store);
 }
 
 std::optional<NodeReport> Coordinator::report() const {
@@ -119,6 +129,7 @@ Result<void> Coordinator::run_round(const std::stop_token& stop) {
   }
   if (stop.stop_requested()) return {};
   run_owned(assignments, status);
+  rebalance(overview(), status.has_quorum && status.feature_level >= metadata::FeatureLevel::kNegotiated);
   if (!status.has_quorum) return {};
   std::vector<NodeState> settled = nodes;
   for (NodeState& node : settled) {
@@ -163,6 +174,20 @@ Result<Assignments> Coordinator::read_assignments(std::size_t members) {
   return out;
 }
 
+Result<void> Coordinator::reassign(const std::string& key, Epoch from, const std::string& node, const std::string& moved_to) {
+  const Overview current = overview();
+  SLUICE_TRY(const Assignments assignments, read_assignments(current.names.size()));
+  if (!assignments.contains(key) || assignments.at(key).epoch != from)
+    return fail(pipeline::Errc::kBusy, fmt::format("connector '{}' was reassigned or removed during the move", key));
+  Definition definition = assignments.at(key).definition;
+  definition.moved_to = moved_to;
+  const auto propose = [this](const metadata::Command& command) {
+    return client::Answer<void>::wait(kCatalogTimeout, [&](auto done) { node_.propose(command, std::move(done)); });
+  };
+  SLUICE_CHECK(propose(metadata::DefineConnector{key, assignments.at(key).revision, encode(definition)}));
+  return propose(metadata::PlaceConnector{key, {current.find_node(node).value() + 1, 0}});
+}
+
 void Coordinator::run_owned(const Assignments& assignments, const node::ClusterStatus& status) {
   const Clock::Monotonic now = system_clock().monotonic();
   if (status.has_quorum) quorum_seen_at_ = now;
@@ -173,6 +198,7 @@ void Coordinator::run_owned(const Assignments& assignments, const node::ClusterS
   for (const auto& [key, assignment] : assignments) {
     // A file must not run in place of a stored definition that this node has yet to load.
     if (stored_since_.contains(key) && own->inventory.contains(key) && !own->inventory.at(key).is_stored()) continue;
+    if (is_handed_over(key, assignment.epoch)) continue;
     if (assignment.owner == status.self && (assignment.definition.pinned || !isolated)) grants[key] = {assignment.epoch};
   }
   set_grants(std::move(grants), isolated ? "this node has no quorum" : "");

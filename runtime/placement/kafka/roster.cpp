@@ -110,6 +110,7 @@ Overview Roster::overview() {
     const auto owner = meta_.get(kOwnerPrefix + key);
     if (owner.revision == 0) continue;
     assignment.epoch = Epoch(owner.revision);
+    assignment.definition.moved_to = meta_.get(kMovedPrefix + key).value;
     assignment.owner = static_cast<std::size_t>(std::ranges::find(out.names, owner.value) - out.names.begin());
     if (assignment.owner != out.names.size()) continue;
     out.names.push_back(owner.value);

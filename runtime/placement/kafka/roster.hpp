@@ -18,6 +18,7 @@
 namespace sluice::placement::kafka {
 
 inline constexpr const char* kOwnerPrefix = "owner/";
+inline constexpr const char* kMovedPrefix = "moved/";  // see Definition::moved_to
 
 // Publishes this worker's heartbeat and connectors, and tracks those of the others. Thread-safe.
 //

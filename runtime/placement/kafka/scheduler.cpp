@@ -19,8 +19,9 @@ constexpr Epoch kSinkPlacement{1};              // the consumer group fences sin
 
 }  // namespace
 
-Scheduler::Scheduler(store::kafka::Backend& backend, pipeline::Supervisor& supervisor, std::function<void()> on_replaced)
-    : SharedPlacer(supervisor, backend.internal().config().node, "worker"),
+Scheduler::Scheduler(store::kafka::Backend& backend, pipeline::Supervisor& supervisor, const config::PlacementConfig& placement,
+                     std::function<void()> on_replaced)
+    : SharedPlacer(supervisor, {.name = backend.internal().config().node, .noun = "worker", .placement = placement, .shares_sinks = true}),
       backend_(backend),
       meta_(backend.internal().meta()),
       roster_(backend.internal(), std::move(on_replaced)),
@@ -28,8 +29,8 @@ Scheduler::Scheduler(store::kafka::Backend& backend, pipeline::Supervisor& super
   start_rounds(kSchedulerInterval, [this](const std::stop_token& stop) { run_round(stop); });
 }
 
-std::unique_ptr<ApiForwarder> Scheduler::forward_api(http::Router& router) {
-  return std::make_unique<WorkersApi>(backend_.internal(), *this, router);
+std::unique_ptr<ApiForwarder> Scheduler::forward_api(http::Router& router, const store::Store& store) {
+  return std::make_unique<WorkersApi>(backend_.internal(), *this, router, store);
 }
 
 void Scheduler::leave() {
@@ -47,6 +48,20 @@ void Scheduler::run_round(const std::stop_token& stop) {
   follow_restarts();
   if (const auto claimed = claim(own->files, overview); !claimed)
     logging::Logger().warn("cannot claim connectors: {}", claimed.error().to_string());
+  rebalance(overview, !roster_.isolated());
+}
+
+bool Scheduler::needs_file_digests() {
+  return std::ranges::any_of(roster_.overview().nodes, [](const NodeState& worker) {
+    return worker.inventory && std::ranges::any_of(*worker.inventory, [](const auto& item) { return item.second.settings.empty(); });
+  });
+}
+
+Result<void> Scheduler::reassign(const std::string& key, Epoch from, const std::string& node, const std::string& moved_to) {
+  SLUICE_CHECK(meta_.sync());
+  if (Epoch(meta_.get(kOwnerPrefix + key).revision) != from)
+    return fail(pipeline::Errc::kBusy, fmt::format("connector '{}' was reassigned during the move", key));
+  return meta_.put({{kMovedPrefix + key, moved_to}, {kOwnerPrefix + key, node}});
 }
 
 std::set<std::string> Scheduler::wanted(const pipeline::DesiredState& files, const Overview& overview) const {
@@ -91,7 +106,8 @@ void Scheduler::run_granted(const pipeline::DesiredState& files, const Overview&
     const Assignment& assignment = overview.assignments.at(config.key);
     const bool pinned = assignment.definition.pinned;
     // An isolated owner stops, so that its successor gets the origin's connections and locks.
-    const bool owned = overview.is_owner(name(), config.key) && (pinned || !roster_.isolated());
+    const bool owned =
+        overview.is_owner(name(), config.key) && !is_handed_over(config.key, assignment.epoch) && (pinned || !roster_.isolated());
     if (config.type == config::ConnectorType::kSource) {
       if (owned) grants[config.key] = {assignment.epoch, config.type};
     } else if (owned || (config.parallel && !pinned)) {

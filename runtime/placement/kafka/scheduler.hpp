@@ -20,13 +20,14 @@ namespace sluice::placement::kafka {
 // claim a connector, the later claim has the higher epoch and fences the other. Thread-safe.
 class Scheduler final : public SharedPlacer {
  public:
-  Scheduler(store::kafka::Backend& backend, pipeline::Supervisor& supervisor, std::function<void()> on_replaced);
+  Scheduler(store::kafka::Backend& backend, pipeline::Supervisor& supervisor, const config::PlacementConfig& placement,
+            std::function<void()> on_replaced);
   ~Scheduler() override { join(); }
 
   [[nodiscard]] std::optional<std::string> node_with_file(const std::string& key) override;
   // Shows an outage or a pending rebalance.
   void amend(pipeline::ConnectorStatus& status) const override;
-  [[nodiscard]] std::unique_ptr<ApiForwarder> forward_api(http::Router& router) override;
+  [[nodiscard]] std::unique_ptr<ApiForwarder> forward_api(http::Router& router, const store::Store& store) override;
   void leave() override;
 
   [[nodiscard]] Roster& roster() { return roster_; }
@@ -35,6 +36,9 @@ class Scheduler final : public SharedPlacer {
 
  private:
   void publish(const Inventory& inventory) override { roster_.publish(inventory); }
+  [[nodiscard]] bool needs_file_digests() override;
+  [[nodiscard]] Overview current_overview() override { return roster_.overview(); }
+  [[nodiscard]] Result<void> reassign(const std::string& key, Epoch from, const std::string& node, const std::string& moved_to) override;
   void run_round(const std::stop_token& stop);
   [[nodiscard]] std::set<std::string> wanted(const pipeline::DesiredState& files, const Overview& overview) const;
   [[nodiscard]] Result<void> claim(const pipeline::DesiredState& files, const Overview& overview);

@@ -22,8 +22,8 @@ std::string call_message(char tag, const std::string& id, Bytes body) {
 
 }  // namespace
 
-WorkersApi::WorkersApi(store::kafka::InternalTopics& internal, Scheduler& scheduler, http::Router& router)
-    : ApiForwarder(internal.config().node, Sinks::kShared, router),
+WorkersApi::WorkersApi(store::kafka::InternalTopics& internal, Scheduler& scheduler, http::Router& router, const store::Store& store)
+    : ApiForwarder(internal.config().node, Sinks::kShared, router, &store),
       internal_(internal),
       connection_(*internal.connection()),
       scheduler_(scheduler) {
@@ -103,7 +103,7 @@ std::string WorkersApi::backend_metrics(bool store_up) const {
 }
 
 http::Response WorkersApi::show_workers() {
-  const Overview overview = scheduler_.roster().overview();
+  const Overview overview = this->overview();
   const Result<void> health = connection_.check();
   json::array members;
   json::array connectors;
@@ -119,11 +119,11 @@ http::Response WorkersApi::show_workers() {
   }
   for (const auto& [key, assignment] : overview.assignments) {
     const std::vector<std::size_t> others = assignment.definition.pinned ? std::vector<std::size_t>() : overview.others_with(key);
-    for (const std::size_t i : others) {
-      if (overview.nodes[i].inventory->at(key).digest == assignment.definition.digest) continue;
+    for (const std::size_t i : assignment.definition.pinned ? others : overview.conflicts_with_owner(key)) {
       problems.emplace_back(fmt::format("connector '{}' has a different definition on worker '{}'", key, overview.names[i]));
     }
-    if (health && !(assignment.owner && overview.can_run(*assignment.owner, key))) problems.emplace_back(unavailable(overview, key).reason);
+    if (health && assignment.definition.enabled && !(assignment.owner && overview.can_run(*assignment.owner, key)))
+      problems.emplace_back(unavailable(overview, key).reason);
     connectors.push_back(assignment_json(overview, key, others));
   }
   return http::json_response(json::object{{"name", connection_.config().name},

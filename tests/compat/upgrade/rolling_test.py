@@ -94,6 +94,8 @@ class RollingUpgrade(ClusterTest):
         self.assertIn("node 'n2' supports only level 1", refusal)
         self.assertIn("node 'n3' supports only level 1", refusal)
         self.assertIn("different releases (n1 up to 2, n2 up to 1, n3 up to 1)", status_text(n1))
+        self.assertIn("sluice cluster upgrade", n1.cli("connector", "move", "gen", "n1", code=1))
+        self.assertIn("n2: skipped", n1.cli("reload"))
         # Each release applies the other's catalog commands and serves the other's connectors.
         for node in n1, n2:
             node.create_topic(f"s/by_{node.name}")

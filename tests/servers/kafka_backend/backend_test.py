@@ -153,6 +153,24 @@ class Backend(unittest.TestCase):
         wait(lambda: (counted(first, "drop"), counted(first, "drop", "dead_lettered")) == (6, 0), "the replay")
         self.assertEqual((first.stop(), second.stop()), (0, 0))
 
+    def test_move_rebalance_and_reload(self):
+        files = {key: connector_file(key, "random_source", f'topic = "{key}"', rate=5) for key in ("one", "two")}
+        files["drop"] = connector_file("drop", "null_sink", 'topic = "one"')
+        delay = '[placement]\nrebalance_delay = "1s"'
+
+        def owners():
+            return {row["key"]: row["node"] for row in a.api("cluster").get("connectors", []) if row["key"] != "drop"}
+
+        a = self.worker(files, settings=delay)
+        wait(lambda: owners() == {"one": "a", "two": "a"}, "both sources on the first worker")
+        b = self.worker({key: f"# a comment\n{text}" for key, text in files.items()}, "b", settings=delay)
+        wait(lambda: sorted(owners().values()) == ["a", "b"] and a.serving(["one", "two"]), "one source on each worker")
+        self.assertEqual(a.api("cluster")["problems"], [])
+        key = next(key for key, node in owners().items() if node == "a")
+        self.assertIn("moved from a to b", b.cli("connector", "move", key, "b"))
+        self.assertIn("runs on every worker", a.cli("connector", "move", "drop", "b", code=1))
+        self.assertEqual([(node["node"], node["status"]) for node in a.post("reload")["nodes"]], [("a", "reloaded"), ("b", "reloaded")])
+
     def test_denied_topic_and_oversized_record(self):
         def acl(*words):
             self.broker.tool("org.apache.kafka.tools.AclCommand", *words, "--topic", self.topic, "--allow-principal", f"User:{USER}",

@@ -36,6 +36,7 @@ constexpr auto kReadOnlyRoutes = std::to_array<std::string_view>({
     "/api/v1/definitions/{key}/versions",
     "/api/v1/definitions/{key}/versions/{version}",
     "/api/v1/plugins",
+    "/api/v1/problems",
     "/api/v1/topics",
     "/api/v1/topics/{stream}/{topic}",
     "/api/v1/topics/{stream}/{topic}/records",

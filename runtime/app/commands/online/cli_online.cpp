@@ -309,10 +309,17 @@ void add_definition_commands(CLI::App& group, CommandLine& line) {
 
 void add_reload_commands(CLI::App& app, CommandLine& line) {
   auto& dry_run = line.make<bool>();
-  add_remote_command(app, line, "reload", "Apply added, changed and removed connector files to the running daemon", [&](const Console& c) {
-    return reload_connectors(c, line.server, dry_run);
-  })->add_flag("--dry-run", dry_run, "Show what would change without applying it");
+  auto& local = line.make<bool>();
+  CLI::App* reload = add_remote_command(app, line, "reload", "Apply added, changed and removed connector files to the running daemon",
+                                        [&](const Console& c) { return reload_connectors(c, line.server, dry_run, local); });
+  reload->add_flag("--dry-run", dry_run, "Show what would change without applying it");
+  reload->add_flag("--local", local, "Reload only this node, not the whole cluster");
   auto& key = line.make<std::string>();
+  auto& node = line.make<std::string>();
+  CLI::App* move = add_remote_command(*app.get_subcommand("connector"), line, "move", "Drain a connector and start it on another node",
+                                      [&](const Console& c) { return connector_move(c, line.server, key, node); });
+  move->add_option("KEY", key, "The connector's key")->required();
+  move->add_option("NODE", node, "The name of a cluster member or worker")->required();
   auto& confirmed = line.make<bool>();
   CLI::App* purge = add_remote_command(*app.get_subcommand("connector"), line, "purge",
                                        "Delete the offsets and source states of a removed or disabled connector",

@@ -184,15 +184,18 @@ void print_list(const Console& console, const json::value& answer) {
   if (clustered) headings.insert(headings.begin() + 1, "NODE");
   Table table(std::move(headings));
   for (const json::value& row : array_field(answer, "connectors")) {
+    // No node reports the counters of an unavailable connector. Those of a sink can be read from the log.
+    const bool is_known = !value_field(row, "unavailable").is_string() || value_field(row, "lag_known") == true;
+    const auto count = [&](const char* name) { return is_known ? text_field(row, name) : "?"; };
     std::vector<std::string> cells{text_field(row, "key"),
                                    text_field(row, "type"),
                                    text_field(row, "plugin"),
                                    text_field(row, "state"),
-                                   text_field(row, "in"),
-                                   text_field(row, "out"),
-                                   text_field(row, "dead_lettered"),
-                                   text_field(row, "lag_records"),
-                                   span_field(row, "lag_seconds"),
+                                   count("in"),
+                                   count("out"),
+                                   count("dead_lettered"),
+                                   count("lag_records"),
+                                   is_known ? span_field(row, "lag_seconds") : "?",
                                    text_field(row, "retries"),
                                    shorten(list_problem(row), kErrorColumns)};
     if (clustered) cells.insert(cells.begin() + 1, text_field(row, "node"));

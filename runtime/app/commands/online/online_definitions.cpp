@@ -124,6 +124,12 @@ Result<ExitCode> connector_show(const Console& console, const Remote& remote, co
   const std::string source =
       value_field(response, "file").is_null() ? "version " + text_field(response, "version") : text_field(response, "file");
   console.print(fmt::format("# managed by {}, {}\n{}", text_field(response, "managed_by"), source, std::string_view(*toml)));
+  if (value_field(response, "config_rejected").is_string()) {
+    console.warn("the latest change was rejected and is not running: " + text_field(response, "config_rejected"));
+  } else if (value_field(response, "file_changed") == true) {
+    console.warn("this is the loaded version; the file has changed since. Run `sluice reload` to apply the change");
+  }
+  if (value_field(response, "conflict").is_string()) console.warn(text_field(response, "conflict"));
   return ExitCode::kOk;
 }
 

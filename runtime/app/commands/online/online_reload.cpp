@@ -30,35 +30,75 @@ void print_reload_message(const Console& console, const json::value& message) {
   for (std::string line; std::getline(lines, line);) console.print(clean_text(line, kReloadLineBytesMax) + "\n");
 }
 
-void print_reload(const Console& console, const json::value& response, bool dry_run) {
+// `report` is the result of one node.
+void print_reload(const Console& console, const json::value& report) {
   Table table({"CONNECTOR", "ACTION"});
-  for (const json::value& row : array_field(response, "connectors")) {
+  for (const json::value& row : array_field(report, "connectors")) {
     std::string action = text_field(row, "action");
     if (action == "unchanged" && value_field(row, "error").is_string()) action += " (invalid edit ignored)";
     table.add({text_field(row, "key"), action});
   }
   console.print(table.empty() ? "No connectors are defined.\n" : table.text());
-  for (const json::value& row : array_field(response, "connectors")) print_reload_message(console, value_field(row, "error"));
-  for (const json::value& warning : array_field(response, "warnings")) print_reload_message(console, warning);
-  if (dry_run) console.print("Dry run: nothing was changed.\n");
+  for (const json::value& row : array_field(report, "connectors")) print_reload_message(console, value_field(row, "error"));
+  for (const json::value& warning : array_field(report, "warnings")) print_reload_message(console, warning);
+}
+
+void print_node_reloads(const Console& console, const json::array& nodes) {
+  for (const json::value& node : nodes) {
+    if (&node != nodes.begin()) console.print("\n");
+    if (value_field(node, "status") == "reloaded") {
+      console.print(fmt::format("{}:\n", text_field(node, "node")));
+      print_reload(console, node);
+    } else {
+      console.print(fmt::format("{}: {}: {}\n", text_field(node, "node"), text_field(node, "status"), text_field(node, "error")));
+    }
+  }
+}
+
+ExitCode reload_exit_code(const json::array& reports) {
+  ExitCode code = ExitCode::kOk;
+  for (const json::value& report : reports) {
+    if (value_field(report, "status") == "unreachable" || value_field(report, "status") == "failed") return ExitCode::kFailure;
+    for (const json::value& row : array_field(report, "connectors")) {
+      if (text_field(row, "action") == "failed") return ExitCode::kFailure;
+      if (value_field(row, "error").is_string()) code = ExitCode::kConfigInvalid;
+    }
+  }
+  return code;
 }
 
 }  // namespace
 
-Result<ExitCode> reload_connectors(const Console& console, const ServerOptions& server, bool dry_run) {
+Result<ExitCode> reload_connectors(const Console& console, const ServerOptions& server, bool dry_run, bool local) {
   SLUICE_TRY(const Remote remote, Remote::find(server));
-  SLUICE_TRY(const auto response, remote.post("/api/v1/reload", dry_run_body(dry_run)));
+  json::object body = dry_run_body(dry_run);
+  if (local) body["local"] = true;
+  SLUICE_TRY(const auto response, remote.post("/api/v1/reload", body));
+  const json::array& nodes = array_field(response, "nodes");
   if (console.json()) {
     console.print_json(response);
   } else {
-    print_reload(console, response, dry_run);
+    if (nodes.empty()) print_reload(console, response);
+    print_node_reloads(console, nodes);
+    if (dry_run) console.print("Dry run: nothing was changed.\n");
   }
-  ExitCode code = ExitCode::kOk;
-  for (const json::value& row : array_field(response, "connectors")) {
-    if (text_field(row, "action") == "failed") return ExitCode::kFailure;
-    if (value_field(row, "error").is_string()) code = ExitCode::kConfigInvalid;
-  }
-  return code;
+  return nodes.empty() ? reload_exit_code(json::array(1, response)) : reload_exit_code(nodes);
+}
+
+Result<ExitCode> connector_move(const Console& console, const ServerOptions& server, const std::string& key, const std::string& node) {
+  SLUICE_TRY(const Remote remote, Remote::find(server));
+  json::object body;
+  body["node"] = node;
+  const auto moved = remote.post(connector_target(key) + "/move", body);
+  if (!moved && moved.error().to_string().contains("http.no_such_route"))
+    return fail(Errc::kInvalidArgument, "the daemon cannot move connectors: it is a standalone node, or runs release 0.1");
+  if (!moved) return fail(moved.error());
+  const std::string from = text_field(*moved, "previous_node");
+  const std::string to = text_field(*moved, "node");
+  console.print_result(*moved,
+                       fmt::format("{} {} {}, state now: {}\n", text_field(*moved, "key"),
+                                   from == to ? "is already on" : fmt::format("moved from {} to", from), to, text_field(*moved, "state")));
+  return ExitCode::kOk;
 }
 
 Result<ExitCode> connector_purge(const Console& console, const ServerOptions& server, const std::string& key, bool confirmed) {

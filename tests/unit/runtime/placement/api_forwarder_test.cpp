@@ -37,6 +37,12 @@ class Forwarding : public testing::Test {
       return decode_response(test_.nodes.at(node).serve_peer(encode(forwarded), {})).value();
     }
     [[nodiscard]] std::string backend_metrics(bool store_up) const override { return store_up ? "up 1\n" : "up 0\n"; }
+    [[nodiscard]] Result<void> check_peers_support(std::string_view /*feature*/) const override { return {}; }
+    [[nodiscard]] bool is_connected() const override { return true; }
+    [[nodiscard]] Result<void> move_from_here(const std::string& key, const std::string& node) override {
+      test_.view.assignments.at(key).owner = test_.view.find_node(node);
+      return {};
+    }
 
     Forwarding& test_;
   };
@@ -118,7 +124,7 @@ TEST_F(Forwarding, AConnectorWhoseOwnerIsUnreachableIsListedAsUnavailable) {
 TEST_F(Forwarding, TheBackEndsMetricsAreServedWithoutTheStore) {
   start(Sinks::kOnOwner);
   EXPECT_EQ(ask("/metrics").status, 200U);
-  EXPECT_EQ(ask("/metrics").body, "up 0\n");
+  EXPECT_TRUE(ask("/metrics").body.ends_with("\nup 0\n"));
 }
 
 TEST_F(Forwarding, APeerGetsAnErrorForAnUnknownRouteOrAMalformedRequest) {

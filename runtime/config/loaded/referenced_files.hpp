@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// Finds the files that a connector reads once, when it starts. A reload restarts the connector if one of them has changed.
+#pragma once
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "runtime/config/keys/definitions_config.hpp"
+#include "runtime/config/tree.hpp"
+
+namespace sluice::config {
+
+// A checksum of the contents, for use inside this process only. Empty unless `file` is a readable regular file.
+[[nodiscard]] std::string file_version(const std::filesystem::path& file);
+
+// The paths of all ${file:...} references in a tree that has not been resolved.
+[[nodiscard]] std::vector<std::string> secret_file_paths(const Tree& tree);
+
+// Returns the certificates, keys and schemas of `config`, and `secret_files`, sorted. Inputs, outputs, lookup tables and AWS credential
+// files are left out, because a connector follows their changes by itself. So are files outside `allowed`, unless that is null.
+[[nodiscard]] std::vector<ReferencedFile> referenced_files(const ConnectorConfig& config, const std::vector<std::string>& secret_files,
+                                                           const AllowList* allowed);
+
+}  // namespace sluice::config
