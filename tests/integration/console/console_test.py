@@ -2,8 +2,10 @@
 """The web console in headless Chromium, against real daemons. Usage: console_test.py BUILD [TEST...]"""
 import json
 import re
+import shutil
 import sys
 import unittest
+from pathlib import Path
 from urllib.parse import quote
 
 from selenium.webdriver.common.keys import Keys
@@ -318,6 +320,35 @@ class Standalone(BrowserTest):
         page.see("Filtered out", ".output")
         page.see("transforms[0]", ".output .bad")
 
+    def test_roll_back_to_an_earlier_definition(self):
+        back_end = self.back_end()
+
+        def config(place, token):
+            return f'url = "{back_end.url}"\nusername = "{markup(place)}"\npassword = "{token}"'
+
+        def store(text):
+            self.node.request("PUT", "/api/v1/definitions/undone", json.dumps({"definition": text}))
+
+        self.define("undone", "http_sink", "web/undone", config("first", "s3cret-one"))
+        store(connector("undone", "http_sink", "web/undone", config=config("second", "s3cret-two")))
+        page.go("connectors/undone/definition")
+        page.click("Roll back to 1…")
+        page.see(markup("first"), "dialog")
+        page.see("***", "dialog")
+        self.assertEqual((page.count(".injected"), "s3cret" in page.texts("body")[0]), (0, False))
+
+        store(connector("undone", "http_sink", "web/undone", config=config("third", "s3cret-two")))
+        page.click("Roll back")
+        page.see("is at version 3, not 2", "dialog")
+        page.go("")
+        page.go("connectors/undone/definition")
+        page.click("Roll back to 1…")
+        page.click("Roll back")
+        page.see("Restored version 1 as version 4")
+        page.see("restores version 1", "tbody")
+        self.assertIn(markup("first"), page.find("textarea").get_attribute("value"))
+        self.assertEqual(self.node.get("definitions/undone")["toml"], self.node.get("definitions/undone/versions/1")["toml"])
+
     def test_wrong_and_read_only_keys(self):
         self.define("watched", "null_sink", "web/watched")
         self.addCleanup(self.sign_in, KEYS["admin"])
@@ -347,6 +378,25 @@ class Standalone(BrowserTest):
         page.see("limited to the topics of its streams")
 
 
+class FullDisk(BrowserTest):
+    def test_a_standalone_node_shows_a_banner_until_there_is_space(self):
+        cluster = Cluster(sys.argv[1], size=1)
+        self.addCleanup(cluster.remove)
+        node = cluster.nodes[0]
+        node.data.mkdir()
+        node.prefix = ["unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o size=40m tmpfs "$0" && exec "$@"', str(node.data)]
+        node.start()
+        eventually(lambda: node.request("GET", "/ready"), "the daemon")
+        node.data = Path(f"/proc/{node.process.pid}/root{node.data}")
+        page.load(port_of(node))
+        page.see("No connectors yet")
+        self.assertEqual(page.texts(".banner"), [""])
+        (node.data / "filler").write_bytes(bytes(shutil.disk_usage(node.data).free))
+        page.see("The disk of this node is full", ".banner")
+        (node.data / "filler").unlink()
+        page.until(lambda: page.texts(".banner") == [""], "no banner")
+
+
 class ThreeNodes(BrowserTest):
     def test_a_lost_node_and_a_lost_connection_are_shown(self):
         cluster = Cluster(sys.argv[1])
@@ -358,11 +408,18 @@ class ThreeNodes(BrowserTest):
         page.click("Cluster")
         page.see("is healthy")
         page.see("lag 0", "td")
+        page.until(lambda: page.texts(".banner") == [""], "no banner")
         cluster.nodes[2].kill()
         page.find(".badge", "unreachable")
         page.click("Overview")
         page.see("unavailable", ".alert.bad")
-        page.see("lag –", ".node.bad")
+        for path in "", "topics", "connectors/pinned":
+            page.go(path)
+            page.see("Cluster test is degraded", ".banner")
+            page.see("Node n3 is unreachable", ".banner")
+            page.see("1 connector runs nowhere", ".banner")
+        cluster.nodes[1].kill()
+        page.see("Cluster test has no quorum", ".banner")
         cluster.kill_all()
         page.see("Cannot reach the daemon", ".banner")
 

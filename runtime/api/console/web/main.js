@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Entry point: signs in, starts the monitor, and shows the page that the URL fragment names.
 import { api } from './data/api.js';
+import { conditions } from './data/conditions.js';
 import { hasExactJson } from './data/json.js';
 import { monitor } from './data/monitor.js';
 import { session } from './data/session.js';
@@ -20,7 +21,8 @@ import { emptyState, errorNotice } from './ui/widgets.js';
 /** @param {string[]} path @param {AbortSignal} signal aborted when the user leaves the page */
 function createPage([section = '', first, second, ...rest], signal) {
   if (session.isLimited && section !== 'topics') {
-    return section ? emptyState('This key is limited to the topics of its streams', h('a', { href: '#/topics' }, 'Go to the topics')) : topicsPage(signal);
+    if (!section) return topicsPage(signal);
+    return emptyState('This key is limited to the topics of its streams', h('a', { href: '#/topics' }, 'Go to the topics'));
   }
   if (section === '') return overviewPage(signal);
   if (section === 'connectors' && first) return connectorPage(first, second ?? '', signal);
@@ -40,6 +42,7 @@ function startConsole() {
   };
   window.addEventListener('hashchange', navigate);
   monitor.start();
+  if (!session.isLimited) conditions.start();
   navigate();
 }
 

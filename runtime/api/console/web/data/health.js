@@ -28,7 +28,7 @@ export function healthOf({ state, last_error: error, conditions, config_rejected
 }
 
 /** A sink that has not claimed its partitions reports zero. @param {Connector} sink */
-export const isLagKnown = (sink) => sink.lag_records > 0 || sink.state === 'running' || sink.state === 'paused';
+export const isLagKnown = (sink) => sink.lag_known ?? (sink.lag_records > 0 || sink.state === 'running' || sink.state === 'paused');
 
 export const byName = new Intl.Collator('en', { numeric: true }).compare;
 

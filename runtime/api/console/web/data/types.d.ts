@@ -14,6 +14,7 @@ interface ConnectorState {
   key: string;
   type: 'source' | 'sink' | null;
   plugin: string | null;
+  enabled: boolean;
   state: string;
   since: string;
   node?: string | null;
@@ -33,6 +34,8 @@ interface Connector extends ConnectorState {
   dead_lettered: Int64;
   lag_records: Int64;
   lag_seconds: number;
+  /** Set only with `unavailable`. */
+  lag_known?: boolean;
 }
 
 interface TableStatus { name: string; state: string; rows_done: Int64; rows_total: Int64; lag_ms: Int64; text: string; hint: string }
@@ -101,8 +104,27 @@ interface Schema {
 
 interface PluginConnector { id: string; type: string; summary: string; ordered: boolean; node_local: boolean; config_schema: Schema | null }
 interface PluginList { plugins: { id: string; connectors: PluginConnector[] }[]; errors: { id: string; error: string }[] }
-interface Definition { key: string; managed_by: string; file: string | null; version: Int64 | null; toml: string }
+interface DefinitionVersion { version: Int64; updated_at: string; active: boolean; rollback_of: Int64 | null }
 interface PreviewResult { input: RecordContent; outputs: RecordContent[]; filtered: boolean; error: string | null }
+
+interface Definition {
+  key: string;
+  managed_by: string;
+  file: string | null;
+  version: Int64 | null;
+  toml: string;
+  file_changed: boolean;
+  config_rejected: string | null;
+  conflict?: string;
+}
+
+interface DefinitionChange {
+  key: string;
+  action: string;
+  version: Int64;
+  changes: { path: string; before: unknown; after: unknown }[];
+  warnings: string[];
+}
 
 interface ClusterMember {
   name: string;

@@ -2,12 +2,13 @@
 // The frame around every page: navigation and connection status.
 import { monitor } from '../data/monitor.js';
 import { session } from '../data/session.js';
+import { createBanner } from './banner.js';
 import { button } from './controls.js';
 import { toasts } from './dialogs.js';
 import { h, render, svg } from './dom.js';
 import { currentPath } from './links.js';
 import { switchTheme } from './theme.js';
-import { badge, errorNotice, navLinks } from './widgets.js';
+import { badge, navLinks } from './widgets.js';
 
 export const logo = () => h('img', { src: 'console/icon.svg', alt: '', width: 26, height: 26 });
 
@@ -29,7 +30,7 @@ function focusSearchOnSlash(event) {
 export function createShell() {
   const nav = h('nav', { 'aria-label': 'Main' });
   const connection = h('span');
-  const banner = h('div', { class: 'banner' });
+  const banner = createBanner();
   const main = h('main', { tabindex: -1 });
   const account = session.identity.auth_required && [
     h('span', { class: 'muted' }, session.label),
@@ -41,7 +42,6 @@ export function createShell() {
   monitor.addEventListener('update', () => {
     const failed = monitor.error !== null;
     render(connection, failed ? badge('bad', 'reconnecting') : badge('good', 'live'));
-    render(banner, failed && errorNotice(monitor.error, monitor.loaded && 'The figures below may be out of date.'));
     main.classList.toggle('stale', failed);
   });
 
