@@ -4,6 +4,7 @@
 Run it in a private network: unshare --map-root-user --net. SEED selects the markers, and which of them are literals or references.
 """
 import base64
+import concurrent.futures
 import json
 import os
 import random
@@ -159,8 +160,10 @@ class Secrets(unittest.TestCase):
     def plant_everywhere(self, planter, port):
         """Returns the keys of each plugin's connectors. The configuration of at least one must be accepted."""
         bases, working = {}, []
-        for file in sorted(planter.node.build.glob("plugins/*_s*.so")):
-            description = json.loads(planter.node.command("plugin", "inspect", file.stem, "--json"))
+        files = sorted(planter.node.build.glob("plugins/*.so"))
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            descriptions = list(pool.map(lambda file: planter.node.run_json("plugin", "inspect", file.stem), files))
+        for file, description in zip(files, descriptions):
             for connector in description["connectors"]:
                 schema = connector["config_schema"] or {}
                 declared = dict(leaves(schema))
@@ -180,7 +183,9 @@ class Secrets(unittest.TestCase):
     def outputs(self, node, keys):
         routes = [route.split()[1] for route in operations(node.get("openapi.json")) if route.startswith("GET")]
         paths = {route.replace("{key}", key) for route in routes for key in keys if not route.endswith("/audit")}
-        outputs = {path: node.http("GET", path)[2] for path in paths if "{" not in path}
+        paths = [path for path in paths if "{" not in path]
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            outputs = dict(zip(paths, pool.map(lambda path: node.http("GET", path)[2], paths)))
         outputs["reload"] = node.output("reload")
         outputs["backup"] = node.output("backup", node.root / "backup")
         self.assertEqual(node.stop(), 0, node.log_tail())
