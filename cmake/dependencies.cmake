@@ -18,6 +18,8 @@ pkg_check_modules(tomlplusplus REQUIRED IMPORTED_TARGET tomlplusplus)
 pkg_check_modules(xxhash REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(lz4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
+pkg_check_modules(isal REQUIRED IMPORTED_TARGET libisal)
+find_package(Snappy REQUIRED)
 # Only RE2's libraries are looked up: its compiler flags on Debian 12 include -std=c++11, and the static queries of pkg_check_modules take
 # half a minute on Debian 13.
 execute_process(COMMAND ${PKG_CONFIG_EXECUTABLE} --libs-only-L --libs-only-l re2 OUTPUT_VARIABLE re2_libraries COMMAND_ERROR_IS_FATAL ANY)

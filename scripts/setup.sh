@@ -13,7 +13,7 @@ build_packages=(
   libflatbuffers-dev libprotobuf-dev libprotoc-dev libjs-chart.js
   clang-19 libclang-rt-19-dev mold ccache libjemalloc2 cmake ninja-build pkg-config git ca-certificates python3 dpkg-dev file
   g++ libtomlplusplus-dev libfmt-dev libspdlog-dev libcli11-dev
-  liblz4-dev libzstd-dev
+  liblz4-dev libzstd-dev libsnappy-dev libisal-dev
   libcurl4-openssl-dev libssl-dev libvalijson-dev libxxhash-dev prometheus-cpp-dev zlib1g-dev libgtest-dev libgmock-dev libsqlite3-dev
   libjq-dev librdkafka-dev libre2-dev libcctz-dev tzdata
 )

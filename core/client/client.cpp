@@ -61,12 +61,8 @@ Result<AppendResult> Client::append(PartitionRef partition, AppendBatch batch) {
 }
 
 void Client::read(PartitionRef partition, const ReadRequest& request, Completion<UndecodedRead> done) {
-  impl_->node.read(
-      partition.group, {request.from, request.bytes_max, request.wait_max},
-      [request, decoder = impl_->decoder, done = std::move(done)](Result<node::ReadOutcome> outcome) mutable {
-        if (!outcome) return done(fail(std::move(outcome).error()));
-        done([request, decoder, found = *std::move(outcome)]() mutable { return to_read_result(request, std::move(found), *decoder); });
-      });
+  impl_->node.read(partition.group, {request.from, request.bytes_max, request.wait_max},
+                   decode_later(request, impl_->decoder, std::move(done)));
 }
 
 Result<ReadResult> Client::read(PartitionRef partition, const ReadRequest& request) {

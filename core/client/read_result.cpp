@@ -48,4 +48,12 @@ Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome 
   return result;
 }
 
+Completion<node::ReadOutcome> decode_later(const ReadRequest& request, std::shared_ptr<BatchDecoder> decoder,
+                                           Completion<UndecodedRead> done) {
+  return [request, decoder = std::move(decoder), done = std::move(done)](Result<node::ReadOutcome> outcome) mutable {
+    if (!outcome) return done(fail(std::move(outcome).error()));
+    done([request, decoder, found = *std::move(outcome)]() mutable { return to_read_result(request, std::move(found), *decoder); });
+  };
+}
+
 }  // namespace sluice::client

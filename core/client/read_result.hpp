@@ -11,4 +11,8 @@ namespace sluice::client {
 // The records of verified entries from `request.from` on, within the request's limits, as views that the result keeps alive. Any thread.
 [[nodiscard]] Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome outcome, BatchDecoder& decoder);
 
+// Returns the completion of a node's read. It passes `done` a function that calls to_read_result().
+[[nodiscard]] Completion<node::ReadOutcome> decode_later(const ReadRequest& request, std::shared_ptr<BatchDecoder> decoder,
+                                                         Completion<UndecodedRead> done);
+
 }  // namespace sluice::client

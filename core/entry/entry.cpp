@@ -127,7 +127,11 @@ Result<void> check_shape(const EntryHeader& h) {
     return fail(Errc::kBadShape, fmt::format("invalid entry header: op {} with commit {}", h.op, h.commit));
   if (h.next_offset < h.base_offset)
     return fail(Errc::kBadShape, fmt::format("invalid entry header: offsets {} to {}", h.base_offset, h.next_offset));
-  if (!h.has(flag::kHasClient) && (h.client != ClientId{} || h.request.value() != 0))
+  if (h.has(flag::kHasProducer)) {
+    const bool in_range = h.client.low <= INT64_MAX && h.client.high <= INT16_MAX && h.request.value() <= INT32_MAX;
+    if (!in_range || h.has(flag::kHasClient) || h.kind != EntryKind::kMessages)
+      return fail(Errc::kBadShape, "the entry has an invalid producer id, epoch or sequence");
+  } else if (!h.has(flag::kHasClient) && (h.client != ClientId{} || h.request.value() != 0))
     return fail(Errc::kBadShape, "the entry has a client or request number but no client flag");
   const std::uint64_t offsets = h.next_offset - h.base_offset;
   if (h.kind == EntryKind::kMessages) {
@@ -282,6 +286,12 @@ void EntryDraft::set_request(ClientId client, RequestNumber request) {
   header_.client = client;
   header_.request = request;
   header_.flags |= flag::kHasClient;
+}
+
+void EntryDraft::set_producer(ProducerSequence producer) {
+  header_.client = {narrow<std::uint64_t>(producer.id), narrow<std::uint64_t>(producer.epoch)};
+  header_.request = RequestNumber(narrow<std::uint64_t>(producer.first));
+  header_.flags |= flag::kHasProducer;
 }
 
 SharedEntry EntryDraft::stamp(const EntryStamp& stamp) && {

@@ -31,8 +31,16 @@ namespace flag {
 inline constexpr std::uint16_t kMustSync = 1u << 0;        // acknowledged only after a sync
 inline constexpr std::uint16_t kFirstOfSegment = 1u << 1;  // the primary decided to roll before this entry
 inline constexpr std::uint16_t kHasClient = 1u << 2;       // client and request are set
-inline constexpr std::uint16_t kAll = kMustSync | kFirstOfSegment | kHasClient;
+inline constexpr std::uint16_t kHasProducer = 1u << 3;     // client and request hold a Kafka producer's id, epoch and first sequence
+inline constexpr std::uint16_t kAll = kMustSync | kFirstOfSegment | kHasClient | kHasProducer;
 }  // namespace flag
+
+// Identifies a batch of an idempotent Kafka producer. No field is negative.
+struct ProducerSequence {
+  std::int64_t id = 0;
+  std::int16_t epoch = 0;
+  std::int32_t first = 0;  // sequences count records and wrap at 2^31
+};
 
 struct EntryHeader {
   U128 identity;       // XXH3-128 of the rest of the header, which holds body_checksum: one name for the whole entry
@@ -59,6 +67,10 @@ struct EntryHeader {
   std::uint32_t uncompressed_bytes = 0;  // of the frames; 0 if the codec is kNone
 
   [[nodiscard]] bool has(std::uint16_t bit) const { return (flags & bit) != 0; }
+  // Requires flag::kHasProducer.
+  [[nodiscard]] ProducerSequence producer() const {
+    return {static_cast<std::int64_t>(client.low), static_cast<std::int16_t>(client.high), static_cast<std::int32_t>(request.value())};
+  }
   [[nodiscard]] std::size_t stored_bytes() const { return round_up(size, kEntryAlignment); }
   // The entry's size once its frames are decompressed.
   [[nodiscard]] std::size_t inflated_bytes() const {
@@ -137,6 +149,8 @@ class EntryDraft {
 
   // Whose request it is; for the client table.
   void set_request(ClientId client, RequestNumber request);
+  // For a batch without set_request().
+  void set_producer(ProducerSequence producer);
 
   // What stamp() gives is not set yet.
   [[nodiscard]] const EntryHeader& header() const { return header_; }

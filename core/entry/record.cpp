@@ -33,7 +33,7 @@ Result<HeadersView> HeadersView::parse(Bytes encoded) {
     const auto value_size = reader.get<std::uint32_t>();
     if (!name_size || !value_size) return fail(entry::Errc::kBadRecord, "the record's headers are truncated");
     const auto name = reader.get_bytes(*name_size);
-    if (!name || !reader.get_bytes(*value_size))
+    if (!name || !reader.get_bytes(*value_size == kNullValue ? 0 : *value_size))
       return fail(entry::Errc::kBadRecord, "a header extends beyond the record's header section");
     SLUICE_CHECK(check_header_name(as_text(*name)));
   }
@@ -47,7 +47,9 @@ std::optional<Bytes> HeadersView::find(std::string_view name) const {
   return std::nullopt;
 }
 
-Result<void> Headers::add(std::string_view name, Bytes value) {
+Result<void> Headers::add(const HeaderView& header) {
+  const std::string_view name = header.name;
+  const Bytes value = header.is_null ? Bytes() : header.value;
   SLUICE_CHECK(check_header_name(name));
   if (count_ == entry::kHeadersMax)
     return fail(entry::Errc::kBadRecord, fmt::format("the record has more than {} headers", entry::kHeadersMax));
@@ -57,7 +59,7 @@ Result<void> Headers::add(std::string_view name, Bytes value) {
   }
   std::array<std::byte, HeadersView::kPrefixBytes> prefix;
   store_le(prefix.data(), narrow<std::uint16_t>(name.size()));
-  store_le(prefix.data() + 2, narrow<std::uint32_t>(value.size()));
+  store_le(prefix.data() + 2, header.is_null ? HeadersView::kNullValue : narrow<std::uint32_t>(value.size()));
   encoded_.insert(encoded_.end(), prefix.begin(), prefix.end());
   encoded_.insert(encoded_.end(), as_bytes(name).begin(), as_bytes(name).end());
   encoded_.insert(encoded_.end(), value.begin(), value.end());

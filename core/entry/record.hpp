@@ -18,6 +18,7 @@ namespace sluice {
 struct HeaderView {
   std::string_view name;  // UTF-8
   Bytes value;
+  bool is_null = false;  // only Kafka clients write and see null values; `value` is empty
 };
 
 // Ordered headers of one record, duplicates allowed, as views into their encoded form: repeated {name size u16, value size u32, name,
@@ -25,6 +26,7 @@ struct HeaderView {
 class HeadersView {
  public:
   static constexpr std::size_t kPrefixBytes = 6;
+  static constexpr std::uint32_t kNullValue = 1U << 31;  // in place of the value's size
 
   class Iterator {
    public:
@@ -38,11 +40,12 @@ class HeadersView {
     explicit Iterator(const std::byte* at) : at_(at) {}
     [[nodiscard]] HeaderView operator*() const {
       const std::size_t name_size = load_le<std::uint16_t>(at_);
-      const std::size_t value_size = load_le<std::uint32_t>(at_ + 2);
-      return {as_text({at_ + kPrefixBytes, name_size}), {at_ + kPrefixBytes + name_size, value_size}};
+      const auto value_size = load_le<std::uint32_t>(at_ + 2);
+      return {
+          as_text({at_ + kPrefixBytes, name_size}), {at_ + kPrefixBytes + name_size, value_size & ~kNullValue}, value_size == kNullValue};
     }
     Iterator& operator++() {
-      at_ += kPrefixBytes + load_le<std::uint16_t>(at_) + load_le<std::uint32_t>(at_ + 2);
+      at_ += kPrefixBytes + load_le<std::uint16_t>(at_) + (load_le<std::uint32_t>(at_ + 2) & ~kNullValue);
       return *this;
     }
     Iterator operator++(int) {
@@ -80,7 +83,8 @@ class HeadersView {
 class Headers {
  public:
   // Errors: entry.bad_record (name empty, longer than its limit or not UTF-8; too many headers; value beyond the record limit).
-  [[nodiscard]] Result<void> add(std::string_view name, Bytes value);
+  [[nodiscard]] Result<void> add(std::string_view name, Bytes value) { return add(HeaderView{name, value}); }
+  [[nodiscard]] Result<void> add(const HeaderView& header);
   [[nodiscard]] static Headers copy_of(HeadersView view);
   [[nodiscard]] HeadersView view() const { return HeadersView::from_checked(encoded_); }
   void clear() {

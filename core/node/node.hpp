@@ -117,6 +117,13 @@ class Node {
   void read(GroupId group, const ReadRequest& request, Completion<ReadOutcome> done);
   void offset_for_time(GroupId group, TimestampUs at, Completion<Offset> done);
   void inspect(GroupId group, Completion<PartitionView> done);
+  // These three are not forwarded. They fail with node.not_primary or node.no_quorum unless this node leads, in `view` if that is given.
+  void append_as_leader(GroupId group, std::optional<View> view, AppendRequest request, Completion<LeaderAppend> done);
+  void read_as_leader(GroupId group, std::optional<View> view, const ReadRequest& request, Completion<ReadOutcome> done);
+  // Also sets the watcher if `from` is the end of the partition.
+  void watch_as_leader(GroupId group, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,
+                       Completion<OffsetBounds> done);
+  [[nodiscard]] Result<Leadership> leadership(GroupId group) const;
   // Served or not.
   [[nodiscard]] bool has_partition(GroupId group) const;
   // The codec of the partition's topic; kNone if there is no such partition.

@@ -10,12 +10,13 @@
 namespace sluice::partition {
 namespace {
 
-constexpr std::uint16_t kCheckpointVersion = 7;
+constexpr std::uint16_t kCheckpointVersion = 8;
 constexpr std::uint16_t kFirstVersionWithClients = 2;
 constexpr std::uint16_t kFirstVersionWithForgotten = 4;
 constexpr std::uint16_t kFirstVersionWithResults = 5;
 constexpr std::uint16_t kFirstVersionWithGaps = 6;
 constexpr std::uint16_t kFirstVersionWithDeferred = 7;
+constexpr std::uint16_t kFirstVersionWithProducers = 8;
 constexpr std::size_t kSourcesMaxOfVersion2 = 64;  // and their names were keys
 
 std::unexpected<Error> malformed_checkpoint(std::string_view what) {
@@ -103,10 +104,12 @@ ByteVector PartitionState::encode_checkpoint() const {
   const bool fits_version_2 =
       sources_.size() <= kSourcesMaxOfVersion2 && std::ranges::all_of(sources_, [](const auto& source) { return is_key(source.first); });
   const bool deferred = deferred_op_ != Op(0);
-  const bool needs_version_6 = deferred || !gaps_.empty() || forgotten_group_epoch_ != Epoch{};
+  const bool has_producers = producers_.size() != 0;
+  const bool needs_version_6 = has_producers || deferred || !gaps_.empty() || forgotten_group_epoch_ != Epoch{};
   const bool results = needs_version_6 || clients_.has_results();
   const bool has_forgotten = results || forgotten_epoch_ != Epoch{};
-  writer.put(deferred          ? kFirstVersionWithDeferred
+  writer.put(has_producers     ? kFirstVersionWithProducers
+             : deferred        ? kFirstVersionWithDeferred
              : needs_version_6 ? kFirstVersionWithGaps
              : results         ? kFirstVersionWithResults
              : has_forgotten   ? kFirstVersionWithForgotten
@@ -140,10 +143,11 @@ ByteVector PartitionState::encode_checkpoint() const {
       writer.put(gap.to.value());
     }
   }
-  if (deferred) {
+  if (deferred || has_producers) {
     writer.put(deferred_op_.value());
     writer.put_sized(deferred_checkpoint_);
   }
+  if (has_producers) producers_.encode(writer);
   return out;
 }
 
@@ -201,8 +205,13 @@ Result<PartitionState> PartitionState::decode_checkpoint(Bytes bytes) {
   if (*version >= kFirstVersionWithDeferred) {
     state.deferred_op_ = Op(reader.get<std::uint64_t>().value_or(0));
     const auto deferred = reader.get_sized();
-    if (!deferred || state.deferred_op_ <= state.last_op_) return malformed_checkpoint("the deferred state is truncated or in the past");
+    const bool is_absent = *version > kFirstVersionWithDeferred && state.deferred_op_ == Op(0) && deferred && deferred->empty();
+    if (!deferred || (state.deferred_op_ <= state.last_op_ && !is_absent))
+      return malformed_checkpoint("the deferred state is truncated or in the past");
     state.deferred_checkpoint_.assign(deferred->begin(), deferred->end());
+  }
+  if (*version >= kFirstVersionWithProducers) {
+    SLUICE_TRY(state.producers_, ProducerTable::decode(reader));
   }
   if (!reader.finished()) return malformed_checkpoint("bytes left over at the end");
   return state;

@@ -158,6 +158,7 @@ Result<void> PartitionState::apply(const entry::EntryView& entry) {
   }
   Result<Epoch> outcome = apply_body(entry);
   if (header.has(entry::flag::kHasClient)) record(header, outcome);
+  if (header.has(entry::flag::kHasProducer)) producers_.record(header);
   if (!outcome) return fail(std::move(outcome).error());
   return {};
 }

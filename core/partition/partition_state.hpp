@@ -15,6 +15,7 @@
 #include "core/partition/client_table.hpp"
 #include "core/partition/op.hpp"
 #include "core/partition/position.hpp"
+#include "core/partition/producer_table.hpp"
 
 namespace sluice::partition {
 
@@ -45,6 +46,7 @@ class PartitionState {
   // Offsets at or above the floor that hold no record, ascending.
   [[nodiscard]] const std::vector<OffsetRange>& gaps() const { return gaps_; }
   [[nodiscard]] const ClientTable& clients() const { return clients_; }
+  [[nodiscard]] const ProducerTable& producers() const { return producers_; }
   [[nodiscard]] const GroupPosition* consumer(std::string_view group) const;
   [[nodiscard]] const SourcePosition* source(std::string_view connector) const;
 
@@ -84,6 +86,7 @@ class PartitionState {
   Epoch forgotten_group_epoch_;  // as forgotten_epoch_, for consumer groups
   std::vector<OffsetRange> gaps_;
   ClientTable clients_;
+  ProducerTable producers_;
   Op deferred_op_;  // see deferred_from(); 0 if nothing is deferred
   ByteVector deferred_checkpoint_;
 };

@@ -42,7 +42,8 @@ struct PlacementConfig {
 
 struct ClusterMember {
   std::string name{};
-  std::string address{};  // host:port
+  std::string address{};        // host:port
+  std::string kafka_address{};  // host:port; empty for the default
 };
 
 struct ClusterConfig {
@@ -56,6 +57,15 @@ struct ClusterConfig {
 
 struct MessageBusConfig {
   std::uint64_t replica_read_buffer_size = 32U << 10;  // 0 = unbuffered
+};
+
+struct KafkaApiConfig {
+  std::string address{};
+  std::vector<std::string> advertised{};  // host:port of each cluster member, or of this node; empty where the client's own choice applies
+  bool tls = false;
+  bool auto_create_topics = true;
+  std::uint32_t default_partitions = 1;
+  std::uint32_t connections_max = 0;
 };
 
 struct DaemonConfig {
@@ -74,7 +84,8 @@ struct DaemonConfig {
   DefinitionsConfig definitions{};
   std::optional<ClusterConfig> cluster{};  // absent on a single node
   MessageBusConfig message_bus{};
-  std::optional<KafkaConfig> kafka{};    // absent with the embedded log
+  std::optional<KafkaConfig> kafka{};  // absent with the embedded log
+  std::optional<KafkaApiConfig> kafka_api{};
   std::shared_ptr<const Tree> defaults;  // [defaults] as written, validated; laid below every connector file. Null if there is none.
   PlacementConfig placement{};
   std::map<std::string, std::string> settings{};  // those that differ from their defaults, by path; holds secrets

@@ -44,7 +44,7 @@ Result<void> mark_database_text(RecordView& record, Arena& arena) {
   constexpr std::string_view kName = "sluice.values";
   if (record.headers.find(kName) || is_change_marker(record)) return {};
   Headers all;
-  for (const HeaderView header : record.headers) SLUICE_CHECK(all.add(header.name, header.value));
+  for (const HeaderView header : record.headers) SLUICE_CHECK(all.add(header));
   SLUICE_CHECK(all.add(kName, as_bytes(std::string_view("postgres_text"))));
   record.headers = HeadersView::from_checked(as_bytes(arena.copy(as_text(all.view().encoded()))));
   return {};

@@ -73,7 +73,7 @@ Result<void> drop_schema_header(const Codec* codec, RecordView& record, Arena& a
   if (name.empty() || !record.headers.find(name)) return {};
   Headers kept;
   for (const HeaderView header : record.headers) {
-    if (header.name != name) SLUICE_CHECK(kept.add(header.name, header.value));
+    if (header.name != name) SLUICE_CHECK(kept.add(header));
   }
   record.headers = HeadersView::from_checked(as_bytes(arena.copy(as_text(kept.view().encoded()))));
   return {};

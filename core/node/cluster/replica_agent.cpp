@@ -69,6 +69,7 @@ void ReplicaAgent::attach(GroupHost& host, Execute execute) {
 
 void ReplicaAgent::detach(const Error& cause) {
   host_ = nullptr;
+  publish_leadership();
   detached_ = cause;
   forwarder_.fail_all(cause);
 }
@@ -140,6 +141,7 @@ void ReplicaAgent::deliver(PrimaryReply reply) {
 
 // The work is posted because the host calls this from inside its own methods.
 void ReplicaAgent::on_progress() {
+  publish_leadership();
   if (host_ == nullptr || advance_posted_) return;
   if (forwarder_.empty() && !(replica().leads() && replica().commit() > announced_commit_)) return;
   advance_posted_ = true;
@@ -187,6 +189,7 @@ void ReplicaAgent::on_message(const bus::VsrEnvelope& envelope) {
 }
 
 void ReplicaAgent::sleep_if_idle() {
+  publish_leadership();
   if (std::exchange(active_, false) || host_->is_paused() || !host_->leads() || !peers_.health.should_lead) return;
   if (host_->pause_if_idle()) peers_.broadcast(FrameType::kSleep, encode_frame(GroupMark{group_.group, host_->view(), host_->commit()}));
 }

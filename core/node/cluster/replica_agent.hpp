@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,6 +10,7 @@
 #include "core/node/cluster/forwarder.hpp"
 #include "core/node/cluster/status.hpp"
 #include "core/node/group/group_host.hpp"
+#include "core/node/partition/leader_types.hpp"
 #include "core/node/replication/group_peers.hpp"
 
 namespace sluice::node {
@@ -35,6 +37,12 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
   // Errors: node.replica_behind, node.no_quorum, node.stands_still.
   void barrier(Completion<void> done);
 
+  // For a call that goes to the host without forwarding. Errors: node.not_primary, also in another view; node.no_quorum;
+  // log.storage_full.
+  [[nodiscard]] Result<void> check_leader(std::optional<View> view, bool appends);
+  // [any thread]
+  [[nodiscard]] Leadership leadership() const;
+
   // The remaining calls require an attached host.
   void on_message(const bus::VsrEnvelope& envelope);
   void on_request(bus::PeerIndex from, const PrimaryRequest& request);
@@ -57,6 +65,7 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
 
   bool send_request(bus::PeerIndex primary, const PrimaryRequest& request);
   void deliver(PrimaryReply reply);
+  void publish_leadership();
   void advance();
   void announce_commit();
   bool bridge_cut_link();
@@ -72,6 +81,7 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
   Forwarder forwarder_;
   bool advance_posted_ = false;
   bool timer_set_ = false;
+  std::atomic<std::uint64_t> leadership_{0};  // see publish_leadership()
 
   std::optional<View> announced_view_;  // of the newest Prepare or Commit sent
   Op announced_commit_;

@@ -126,9 +126,9 @@ Result<DataDirectory> DataDirectory::open(storage::Storage& storage, std::string
 }
 
 Result<void> DataDirectory::check_new(const std::vector<std::string>& names) const {
-  static constexpr std::array<std::string_view, 14> kLeftovers{
-      kLockName,    kGroupsName,     kTrashName,       "format.staging", "states.staging", "states",       "reserve",
-      "lost+found", kMemberFileName, "member.staging", kReplacedName,    "http.port",      "metrics.port", "sluice.sock"};
+  static constexpr std::array<std::string_view, 15> kLeftovers{
+      kLockName,       kGroupsName,      kTrashName,    "format.staging", "states.staging", "states",      "reserve",   "lost+found",
+      kMemberFileName, "member.staging", kReplacedName, "http.port",      "metrics.port",   "sluice.sock", "kafka.port"};
   for (const std::string& name : names) {
     if (!contains_name(kLeftovers, name)) {
       return fail(Errc::kForeignDirectory,

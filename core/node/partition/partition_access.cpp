@@ -63,4 +63,9 @@ void PartitionAccess::inspect(Completion<PartitionView> done) {
   when_current(std::move(done), [](PartitionHost& host, auto then) { then(host.inspect()); });
 }
 
+Result<PartitionHost*> PartitionAccess::as_leader(std::optional<View> view, bool appends) {
+  if (agent_ != nullptr) SLUICE_CHECK(agent_->check_leader(view, appends));
+  return &host_;
+}
+
 }  // namespace sluice::node

@@ -20,6 +20,8 @@ class PartitionAccess {
   void read(const ReadRequest& request, Completion<ReadOutcome> done);
   void offset_for_time(TimestampUs at, Completion<Offset> done);
   void inspect(Completion<PartitionView> done);
+  // The host, if this node is the primary and has a quorum. Errors: see ReplicaAgent::check_leader.
+  [[nodiscard]] Result<PartitionHost*> as_leader(std::optional<View> view, bool appends);
 
  private:
   template <typename T, typename Use>

@@ -89,6 +89,8 @@ void PartitionHost::append(AppendRequest request, ProposeDone done) {
   done = group_.confirming_refusals(std::move(done));
   const bool numbered = request.draft.header().has(entry::flag::kHasClient);
   if (numbered && !requests_.is_next(state_.clients(), request.draft.header(), done)) return;
+  const bool sequenced = request.draft.header().has(entry::flag::kHasProducer);
+  if (sequenced && !producers_.is_next(state_.producers(), request.draft.header(), clock_.wall(), done)) return;
   // Before admission, which counts what it admits as begun: a refused one is to be tried again as it was.
   if (auto full = group_.storage_full()) return done(fail(std::move(*full)));
   if (options_.room != nullptr) {
@@ -100,6 +102,7 @@ void PartitionHost::append(AppendRequest request, ProposeDone done) {
     if (auto admitted = admit_source(*request.source); !admitted) return done(fail(std::move(admitted).error()));
   }
   if (numbered) done = requests_.begin(request.draft.header(), std::move(done));
+  if (sequenced) done = producers_.begin(request.draft.header(), std::move(done));
   append_draft(std::move(request.draft), options_.topic.enforce_fsync, std::move(done));
 }
 

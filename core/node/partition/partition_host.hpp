@@ -23,6 +23,8 @@
 #include "core/node/disk/disk_room.hpp"
 #include "core/node/errc.hpp"
 #include "core/node/group/group_host.hpp"
+#include "core/node/partition/leader_types.hpp"
+#include "core/node/partition/producer_admission.hpp"
 #include "core/node/partition/request_admission.hpp"
 #include "core/node/partition/retention.hpp"
 #include "core/node/shard.hpp"
@@ -116,6 +118,8 @@ class PartitionHost final : public StateMachine {
   // `done` is answered no read sees what was there, also after a crash, and its segments go behind the checkpoint that follows.
   void purge(Completion<PartitionView> done) { purge(std::move(done), clock_.monotonic()); }
   void read(const ReadRequest& request, Completion<ReadOutcome> done);
+  // Calls the watcher once: after the next commit, or when the partition closes.
+  void watch(std::weak_ptr<const Watcher> watcher) { watchers_.add(std::move(watcher)); }
   void offset_for_time(TimestampUs at, Completion<Offset> done);
   [[nodiscard]] Result<PartitionView> inspect() const;
   // Begins the next step of the scrub, and says so; false: nothing is due, or the partition is closing or fenced. `done` gets how many
@@ -199,6 +203,8 @@ class PartitionHost final : public StateMachine {
   Epoch forgotten_epoch_;         // of PartitionState, as it will be
   std::uint64_t reign_ = 0;       // of the group, in which that was so
   RequestAdmission requests_;
+  ProducerAdmission producers_;
+  Watchers watchers_;
   std::map<WaiterKey, Waiter> waiters_;
   std::uint64_t next_waiter_ = 0;
   std::vector<log::ReadCursor> cursors_;

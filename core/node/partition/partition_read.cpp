@@ -87,6 +87,7 @@ void PartitionHost::wait_for_records(const ReadRequest& request, Completion<Read
 }
 
 void PartitionHost::wake_waiters() {
+  watchers_.wake();
   // An answer may read and wait again, but for nothing that is there now.
   const Offset next = state_.next_offset();
   while (!waiters_.empty() && waiters_.begin()->second.request.from < next) {
@@ -97,6 +98,7 @@ void PartitionHost::wake_waiters() {
 }
 
 void PartitionHost::fail_waiters(const Error& error) {
+  watchers_.wake();
   auto waiters = std::exchange(waiters_, {});
   for (auto& [key, waiter] : waiters) {
     shard_.cancel(waiter.timer);

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -16,15 +15,14 @@
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/executor_work_guard.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include "runtime/api/http/access/listen.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/api/http/session.hpp"
-#include "runtime/base/host_port.hpp"
 #include "runtime/base/logging.hpp"
 
 namespace sluice::http {
@@ -32,53 +30,11 @@ namespace sluice::http {
 namespace {
 
 namespace asio = boost::asio;
-using asio::ip::tcp;
 using Local = asio::local::stream_protocol;
-// TCP and Unix sockets alike: all that follows an accept is compiled once.
-using Stream = asio::generic::stream_protocol;
-using Acceptor = asio::basic_socket_acceptor<Stream>;
 
 constexpr std::size_t kSocketPathMax = 107;
 constexpr std::chrono::milliseconds kAcceptRetryDelay{100};  // after accept failed, for example for want of descriptors
 constexpr std::size_t kMonitoringWorkers = 2;
-constexpr int kBacklog = 512;
-
-Result<tcp::endpoint> listen_endpoint(const std::string& address, bool loopback_only) {
-  const auto parts = split_host_port(address);
-  const auto malformed = [&] { return fail(Errc::kAddressNotAllowed, fmt::format("[http] address '{}' is not host:port", address)); };
-  if (!parts || !parts->port) return malformed();
-  std::string host(parts->host);
-  if (host.starts_with('[')) host = host.substr(1, host.size() - 2);
-  if (host == "localhost") host = "127.0.0.1";
-  boost::system::error_code error;
-  const auto ip = asio::ip::make_address(host, error);
-  if (error) return malformed();
-  if (loopback_only && !ip.is_loopback())
-    return fail(Errc::kAddressNotAllowed, fmt::format("[http] address '{}' is not a loopback address", address));
-  return tcp::endpoint(ip, *parts->port);
-}
-
-Result<void> bind_port(Acceptor& acceptor, const std::string& address, bool loopback_only) {
-  SLUICE_TRY(const tcp::endpoint endpoint, listen_endpoint(address, loopback_only));
-  boost::system::error_code error;
-  acceptor.open(endpoint.protocol(), error);
-  if (!error) acceptor.set_option(Acceptor::reuse_address(true), error);
-  // Accepted sockets inherit this. TLS writes a response in several records, which must not wait for each other's ACK.
-  if (!error) acceptor.set_option(tcp::no_delay(true), error);
-  if (!error) acceptor.bind(endpoint, error);
-  if (!error) acceptor.listen(kBacklog, error);
-  if (error == asio::error::address_in_use) return fail(Errc::kAddressInUse, fmt::format("{} is in use by another process", address));
-  if (error) return fail(errno_error(error.value(), fmt::format("cannot listen on {}", address)));
-  return {};
-}
-
-// The one that the system chose, where the address had 0.
-std::uint16_t port_of(const Acceptor& acceptor) {
-  const Stream::endpoint bound = acceptor.local_endpoint();
-  tcp::endpoint address;
-  std::memcpy(address.data(), bound.data(), std::min(bound.size(), address.capacity()));
-  return address.port();
-}
 
 // Takes a stale socket away; a live one, or something that is no socket, is refused.
 Result<void> clear_stale_socket(asio::io_context& io, const std::filesystem::path& path) {
@@ -108,7 +64,7 @@ Result<void> bind_socket(asio::io_context& io, Acceptor& acceptor, const std::fi
   if (!error && fchmod(acceptor.native_handle(), 0660) != 0) error.assign(errno, boost::system::system_category());
   if (!error) acceptor.bind(Local::endpoint(path.string()), error);
   if (!error && chmod(path.c_str(), 0660) != 0) error.assign(errno, boost::system::system_category());
-  if (!error) acceptor.listen(kBacklog, error);
+  if (!error) acceptor.listen(kListenBacklog, error);
   if (error) return fail(errno_error(error.value(), fmt::format("cannot listen on {}", path.string())));
   return {};
 }
@@ -249,12 +205,13 @@ Result<std::unique_ptr<Server>> Server::start(Options options, Router router) {
   auto impl = std::make_unique<Impl>(std::move(options), std::move(router));
   const Options& given = impl->options;
   if (!given.address.empty()) {
-    SLUICE_CHECK(bind_port(impl->tcp_acceptor, given.address, /*loopback_only=*/!given.credentials.certificate || !given.credentials.keys));
-    impl->port = port_of(impl->tcp_acceptor);
+    SLUICE_CHECK(bind_port(impl->tcp_acceptor, "[http]", given.address,
+                           /*loopback_only=*/!given.credentials.certificate || !given.credentials.keys));
+    impl->port = to_tcp_endpoint(impl->tcp_acceptor.local_endpoint()).port();
   }
   if (!given.metrics_address.empty()) {
-    SLUICE_CHECK(bind_port(impl->metrics_acceptor, given.metrics_address, /*loopback_only=*/false));
-    impl->metrics_port = port_of(impl->metrics_acceptor);
+    SLUICE_CHECK(bind_port(impl->metrics_acceptor, "[http]", given.metrics_address, /*loopback_only=*/false));
+    impl->metrics_port = to_tcp_endpoint(impl->metrics_acceptor.local_endpoint()).port();
   }
   if (!given.socket.empty()) SLUICE_CHECK(bind_socket(impl->io, impl->local_acceptor, given.socket));
   impl->spawn(impl->accept_loop(impl->tcp_acceptor, Listener::kApi));
@@ -284,7 +241,7 @@ std::uint16_t Server::metrics_port() const {
 Result<void> check_port_is_free(const std::string& address) {
   asio::io_context io(1);
   Acceptor acceptor(io);
-  return bind_port(acceptor, address, /*loopback_only=*/false);
+  return bind_port(acceptor, "[http]", address, /*loopback_only=*/false);
 }
 
 std::uint16_t Server::port() const {

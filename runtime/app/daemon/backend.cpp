@@ -2,6 +2,7 @@
 #include "runtime/app/daemon/backend.hpp"
 
 #include "core/client/client.hpp"
+#include "core/client/leader_client.hpp"
 #include "runtime/app/daemon/backup_cut.hpp"
 #include "runtime/app/daemon/progress_lines.hpp"
 #include "runtime/app/daemon/recovery_log.hpp"
@@ -37,6 +38,7 @@ class EmbeddedBackend final : public Backend {
                                         .scrub_interval = config_.recovery.scrub_interval,
                                         .cluster = placement::cluster::options_of(config_)}));
     log_recovery(node_->recovery(), log_);
+    leader_client_.emplace(*node_);
     return Opened{store::make_native_store(client_.emplace(*node_)), node_->cluster_id()};
   }
 
@@ -49,6 +51,9 @@ class EmbeddedBackend final : public Backend {
     placement::cluster::add_upgrade_route(router, *node_);
     add_backup_cut_route(router, *node_);
   }
+  Result<std::uint16_t> start_kafka_api(KafkaService& service, http::Router& router) override {
+    return service.start(config_, *client_, *leader_client_, router);
+  }
   void beat(Heartbeat::Answer answer) override { node_->beat(std::move(answer)); }
   Result<void> close(std::chrono::nanoseconds timeout) override { return node_ ? node_->close(timeout) : Result<void>(); }
   [[nodiscard]] std::optional<Error> fatal() const override { return node_ ? node_->fatal() : std::nullopt; }
@@ -59,6 +64,7 @@ class EmbeddedBackend final : public Backend {
   const logging::Logger log_;
   std::unique_ptr<node::Node> node_;
   std::optional<client::Client> client_;
+  std::optional<client::LeaderClient> leader_client_;
 };
 
 class KafkaBackend final : public Backend {

@@ -3,6 +3,7 @@
 
 #include "core/node/recovery_progress.hpp"
 #include "runtime/app/daemon/daemon.hpp"
+#include "runtime/app/daemon/kafka_service.hpp"
 #include "runtime/app/daemon/watchdog.hpp"
 #include "runtime/config/daemon_config.hpp"
 #include "runtime/placement/placer.hpp"
@@ -27,9 +28,11 @@ class Backend {
   virtual ~Backend() = default;
 
   [[nodiscard]] virtual Result<Opened> open() = 0;
-  // The next three require a successful open(). The placer must not outlive the back end.
+  // The next four require a successful open(). The placer must not outlive the back end.
   [[nodiscard]] virtual std::unique_ptr<placement::Placer> make_placer(pipeline::Supervisor& supervisor) = 0;
   virtual void add_routes(http::Router& /*router*/) {}
+  // Returns the listener's port, or 0 if there is none.
+  [[nodiscard]] virtual Result<std::uint16_t> start_kafka_api(KafkaService& /*service*/, http::Router& /*router*/) { return 0; }
   // Calls `answer` unless the back end's threads hang.
   virtual void beat(Heartbeat::Answer answer) { answer(); }
   [[nodiscard]] virtual Result<void> close(std::chrono::nanoseconds /*timeout*/) { return {}; }

@@ -28,7 +28,7 @@ std::size_t hash_contents(const config::HttpTlsConfig& tls) {
 }  // namespace
 
 CredentialReloader::CredentialReloader(config::DaemonConfig running) : running_(std::move(running)) {
-  if (running_.http.tcp) tls_files_ = running_.http.tls;
+  if (running_.http.tcp || (running_.kafka_api && running_.kafka_api->tls)) tls_files_ = running_.http.tls;
 }
 
 Result<http::Credentials> CredentialReloader::load() {

@@ -143,6 +143,8 @@ class Daemon {
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
     forwarder_ = placer_->forward_api(router, *store_);
     backend_->add_routes(router);
+    SLUICE_TRY(const std::uint16_t kafka_port, backend_->start_kafka_api(kafka_, router));
+    SLUICE_CHECK(publish_port("kafka.port", kafka_port));
     http::add_whoami_route(router);
     http::add_openapi_route(router, std::string(version()));
     server_->replace_routes(std::move(router));
@@ -172,6 +174,8 @@ class Daemon {
     departure_.set_step("reload");
     if (provider_) provider_->stop();
     if (reloader_) reloader_->stop();
+    departure_.set_step("kafka api");
+    kafka_.stop();
     departure_.set_step("http");
     if (server_) server_->stop();  // its handlers use credentials_, whose thread uses server_
     credentials_.reset();
@@ -251,6 +255,7 @@ class Daemon {
     }
     http::Router router = starting_router();
     SLUICE_TRY(auto credentials, credentials_.emplace(config_).load());
+    kafka_.set_credentials(credentials);
     SLUICE_TRY(server_, http::Server::start({.address = config_.http.tcp ? config_.http.address : "",
                                              .socket = socket,
                                              .audit = http::write_audit_line,
@@ -258,20 +263,27 @@ class Daemon {
                                              .credentials = std::move(credentials),
                                              .audit_records = config_.http.audit_records},
                                             std::move(router)));
-    credentials_->start([this](http::Credentials next) { server_->replace_credentials(std::move(next)); });
+    credentials_->start([this](http::Credentials next) {
+      kafka_.set_credentials(next);
+      server_->replace_credentials(std::move(next));
+    });
     return publish_listeners(socket);
+  }
+
+  Result<void> publish_port(const char* name, std::uint16_t port) {
+    std::error_code ignored;
+    fs::remove(config_.data_dir / name, ignored);  // left by a crash
+    auto written = port == 0 ? Result<void>() : published_.publish(config_.data_dir / name, port);
+    if (written || !written.error().is(Errc::kNoSpace)) return written;
+    daemon_log().warn("the disk is full, so this run has no file {}: {}", name, written.error().to_string());
+    return {};
   }
 
   Result<void> publish_listeners(const fs::path& socket) {
     if (!socket.empty()) published_.note(socket);
-    for (const auto& [name, port] : {std::pair("metrics.port", server_->metrics_port()), std::pair("http.port", server_->port())}) {
-      std::error_code ignored;
-      fs::remove(config_.data_dir / name, ignored);  // left by a crash
-      auto written = port == 0 ? Result<void>() : published_.publish(config_.data_dir / name, port);
-      if (written) continue;
-      if (!written.error().is(Errc::kNoSpace)) return written;
-      daemon_log().warn("the disk is full, so this run has no file {}: {}", name, written.error().to_string());
-    }
+    SLUICE_CHECK(publish_port("kafka.port", 0));
+    SLUICE_CHECK(publish_port("metrics.port", server_->metrics_port()));
+    SLUICE_CHECK(publish_port("http.port", server_->port()));
     std::vector<std::string> listeners;
     if (config_.http.tcp) listeners.push_back(fmt::format("port {}{}", server_->port(), config_.http.tls ? " (TLS)" : ""));
     if (!socket.empty()) listeners.push_back(socket.string());
@@ -355,6 +367,7 @@ class Daemon {
   std::unique_ptr<definitions::Provider> provider_;
   std::unique_ptr<http::Api> api_;
   std::unique_ptr<placement::ApiForwarder> forwarder_;  // null on a standalone node
+  KafkaService kafka_;
   std::unique_ptr<http::Server> server_;
   std::optional<CredentialReloader> credentials_;
   std::optional<Watchdog> watchdog_;  // the starter's, until that has ended

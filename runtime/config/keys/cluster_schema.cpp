@@ -27,10 +27,14 @@ std::optional<std::string> validate_listen_address(const Tree& value) {
                      clean_text(text, kClusterValueBytesMax));
 }
 
+bool is_wildcard_address(std::string_view text) {
+  return text.starts_with("0.0.0.0:") || text.starts_with("[::]:");
+}
+
 std::optional<std::string> validate_member_address(const Tree& value) {
   if (auto problem = validate_listen_address(value)) return problem;
   const auto& text = std::get<std::string>(value.value);
-  if (!text.starts_with("0.0.0.0:") && !text.starts_with("[::]:")) return std::nullopt;
+  if (!is_wildcard_address(text)) return std::nullopt;
   return fmt::format("is `{}`, which other nodes cannot connect to; a wildcard address belongs in `cluster.listen`", text);
 }
 
@@ -82,14 +86,23 @@ void check_keys_on_nodes(const ClusterConfig& cluster, const Tree& key, std::spa
 
 }  // namespace
 
+std::optional<std::string> validate_advertised_address(const Tree& value) {
+  if (auto problem = validate_listen_address(value)) return problem;
+  const auto& text = std::get<std::string>(value.value);
+  if (!is_wildcard_address(text)) return std::nullopt;
+  return fmt::format("is `{}`, which clients cannot connect to; a wildcard address belongs in `kafka_api.address`", text);
+}
+
 Schema cluster_schema() {
   const Schema member{
       .kind = Kind::kTable,
-      .members = {{.name = "name", .description = "Name of the node.", .is_required = true, .maximum = 64, .judge = judge_topic_name},
-                  {.name = "address",
-                   .description = "`host:port` at which other nodes reach it.",
-                   .is_required = true,
-                   .judge = validate_member_address}}};
+      .members = {
+          {.name = "name", .description = "Name of the node.", .is_required = true, .maximum = 64, .judge = judge_topic_name},
+          {.name = "address",
+           .description = "`host:port` at which other nodes reach it.",
+           .is_required = true,
+           .judge = validate_member_address},
+          {.name = "kafka_address", .description = "`host:port` at which Kafka clients reach it.", .judge = validate_advertised_address}}};
   return {
       .name = "cluster",
       .kind = Kind::kTable,
@@ -111,7 +124,9 @@ Schema cluster_schema() {
            .judge = judge_not_empty},
           {.name = "members",
            .kind = Kind::kArray,
-           .description = "The 1, 3 or 5 nodes, each with a unique `name` and `address` (`host:port`). Use the same list on every node.",
+           .description = "The 1, 3 or 5 nodes, each with a unique `name` and `address` (`host:port`). Use the same list on every node. An "
+                          "optional `kafka_address` tells Kafka clients where to reach a node; "
+                          "the default is the host of its `address` with the port of `kafka_api.address`.",
            .is_required = true,
            .minimum = 1,
            .maximum = 5,

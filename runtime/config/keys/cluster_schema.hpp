@@ -12,6 +12,9 @@
 
 namespace sluice::config {
 
+// Accepts a host:port that a Kafka client can connect to.
+[[nodiscard]] std::optional<std::string> validate_advertised_address(const Tree& value);
+
 [[nodiscard]] Schema cluster_schema();
 [[nodiscard]] Schema message_bus_schema();
 

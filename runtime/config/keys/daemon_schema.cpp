@@ -4,6 +4,7 @@
 #include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/keys/definitions_schema.hpp"
 #include "runtime/config/keys/http_schema.hpp"
+#include "runtime/config/keys/kafka_api_schema.hpp"
 #include "runtime/config/schemas.hpp"
 
 namespace sluice::config {
@@ -163,6 +164,7 @@ const Schema& daemon_schema() {
            .maximum = 60 * kMinuteMs},
           plugins_schema(),
           http_schema(),
+          kafka_api_schema(),
           log_schema(),
           recovery_schema(),
           reload_schema(),

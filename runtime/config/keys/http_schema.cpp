@@ -14,14 +14,6 @@
 namespace sluice::config {
 namespace {
 
-std::optional<std::string> validate_http_address(const Tree& value) {
-  const auto& text = std::get<std::string>(value.value);
-  const auto address = split_host_port(text);
-  if (address && address->port && (address->host == "localhost" || is_ip_address(address->host))) return std::nullopt;
-  return fmt::format("is `{}`; it must be host:port with an IP address or localhost, such as 127.0.0.1:8090 or [::1]:8090",
-                     clean_text(text, 100));
-}
-
 std::optional<std::string> validate_api_key(const Tree& value) {
   if (std::ranges::all_of(std::get<std::string>(value.value), [](char c) { return c > ' ' && c <= '~'; })) return std::nullopt;
   return "contains a space, a line break or a character that is not printable ASCII; generate a key with `openssl rand -hex 32`";
@@ -102,6 +94,14 @@ void check_exposure(const HttpConfig& http, const Tree& address, std::vector<Fin
 }
 
 }  // namespace
+
+std::optional<std::string> validate_http_address(const Tree& value) {
+  const auto& text = std::get<std::string>(value.value);
+  const auto address = split_host_port(text);
+  if (address && address->port && (address->host == "localhost" || is_ip_address(address->host))) return std::nullopt;
+  return fmt::format("is `{}`; it must be host:port with an IP address or localhost, such as 127.0.0.1:8090 or [::1]:8090",
+                     clean_text(text, 100));
+}
 
 Schema http_schema() {
   return {

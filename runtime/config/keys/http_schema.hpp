@@ -9,6 +9,9 @@
 
 namespace sluice::config {
 
+// Accepts a host:port that the daemon can listen on.
+[[nodiscard]] std::optional<std::string> validate_http_address(const Tree& value);
+
 [[nodiscard]] Schema http_schema();
 
 // Checks the rules that involve several keys. `table` is [http] after validation, with defaults.

@@ -185,7 +185,7 @@ Record encode_dead_letter(const RecordView& record, const DeadLetterReason& reas
   out.format = record.format;
   out.schema_id = record.schema_id;
   for (const HeaderView header : HeadersView::from_checked(headers)) {
-    const auto added = out.headers.add(header.name, header.value);
+    const auto added = out.headers.add(header);
     SLUICE_ASSERT(added.has_value(), "a header that was accepted before: {}", added.error().to_string());
   }
   own.add("headers", own.count() + 1);

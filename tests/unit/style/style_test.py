@@ -72,11 +72,14 @@ INCLUDES.update({
     "runtime/api/metrics": STORE_USER + ["runtime/pipeline"],
     "runtime/api/http": STORE_USER + HTTP_SDK + ["runtime/api/console", "runtime/pipeline", "runtime/api/metrics", "runtime/definitions",
                                                  "runtime/transform/chain.hpp"],
+    "runtime/api/kafka": CLIENT + ["core/metadata", "core/node/errc.hpp", "core/storage/io_queue.hpp", "runtime/api/http",
+                                   "runtime/api/metrics", "runtime/store/kafka/names.hpp"],
     "runtime/placement": STORE_USER + ["runtime/pipeline", "runtime/api/http", "runtime/api/metrics", "core/storage/posix_storage.hpp"],
     "runtime/placement/cluster": ABOVE_API + ["runtime/placement", "core/metadata", "core/bus"],
     "runtime/placement/kafka": ABOVE_API + ["runtime/placement"],
     # The error catalog lists the codes of every library.
     "runtime/app": ABOVE_API + ["runtime/placement", "runtime/placement/cluster", "runtime/placement/kafka", "runtime/app/bench", "core/backup",
+                                "runtime/api/kafka",
                                 "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"],
     "runtime/app/bench": ABOVE_API + HTTP_SDK + ["core/entry"],
 })

@@ -139,6 +139,7 @@ void check_port(Findings& out, const config::DaemonConfig& daemon, bool running)
   };
   if (daemon.http.tcp) check_one("port", daemon.http.address, "http.port");
   if (!daemon.http.metrics_address.empty()) check_one("metrics port", daemon.http.metrics_address, "metrics.port");
+  if (daemon.kafka_api) check_one("Kafka port", daemon.kafka_api->address, "kafka.port");
   if (!daemon.http.tcp || !daemon.http.tls) return;
   const auto certificate = http::Certificate::load(daemon.http.tls->cert_file, daemon.http.tls->key_file);
   if (!certificate) return out.push_back({"certificate", Verdict::kFailed, error_line(certificate.error())});

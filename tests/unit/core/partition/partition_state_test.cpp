@@ -440,11 +440,11 @@ TEST(PartitionCheckpoint, EveryTruncationIsRefused) {
 
 TEST(PartitionCheckpoint, RefusesANewerVersionNamingBoth) {
   ByteVector bytes = PartitionState{}.encode_checkpoint();
-  store_le<std::uint16_t>(bytes.data(), 8);
+  store_le<std::uint16_t>(bytes.data(), 99);
   const auto refused = PartitionState::decode_checkpoint(bytes);
   ASSERT_FALSE(refused.has_value());
   EXPECT_TRUE(refused.error().is(Errc::kTooNew));
-  EXPECT_NE(refused.error().message().find("version 8"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("version 99"), std::string::npos);
 }
 
 PartitionOp random_op(SeededRandom& random, const PartitionState& state) {

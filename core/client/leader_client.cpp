@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "core/client/leader_client.hpp"
+
+#include <utility>
+
+#include "core/client/batch_decoder.hpp"
+#include "core/client/read_result.hpp"
+#include "core/node/cluster/cluster.hpp"
+#include "core/node/node.hpp"
+
+namespace sluice::client {
+namespace {
+
+node::Completion<node::PartitionView> with_bounds(Completion<OffsetBounds> done) {
+  return [done = std::move(done)](Result<node::PartitionView> view) mutable {
+    if (!view) return done(fail(std::move(view).error()));
+    done(OffsetBounds{view->first_offset, view->state->next_offset()});
+  };
+}
+
+}  // namespace
+
+LeaderClient::LeaderClient(node::Node& node) : node_(node), decoder_(std::make_shared<BatchDecoder>()) {}
+
+U128 LeaderClient::cluster_id() const {
+  return node_.cluster_id();
+}
+
+Members LeaderClient::members() const {
+  if (node_.cluster() == nullptr) return {};
+  const node::ClusterStatus status = node_.cluster()->status();
+  Members out{.self = status.self, .has_quorum = status.has_quorum, .reachable = {}};
+  for (const node::MemberStatus& member : status.members) out.reachable.push_back(member.reachable);
+  return out;
+}
+
+metadata::FeatureLevel LeaderClient::feature_level() const {
+  return node_.feature_level();
+}
+
+Result<Leadership> LeaderClient::leadership(PartitionRef partition) const {
+  return node_.leadership(partition.group);
+}
+
+void LeaderClient::topics(Completion<std::vector<metadata::Topic>> done) {
+  node_.inspect_catalog([done = std::move(done)](Result<const metadata::Catalog*> catalog) mutable {
+    if (!catalog) return done(fail(std::move(catalog).error()));
+    std::vector<metadata::Topic> out;
+    for (const auto& [name, topic] : (*catalog)->topics()) out.push_back(topic);
+    done(std::move(out));
+  });
+}
+
+void LeaderClient::append(PartitionRef partition, std::optional<View> view, AppendBatch batch, std::optional<ProducerSequence> producer,
+                          Completion<LeaderAppend> done) {
+  auto draft = std::move(batch).release().records.finish(std::nullopt, node_.compression(partition.group));
+  if (!draft) return done(fail(std::move(draft).error()));
+  if (producer) draft->set_producer(*producer);
+  node_.append_as_leader(partition.group, view, {*std::move(draft)}, std::move(done));
+}
+
+void LeaderClient::read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<UndecodedRead> done) {
+  node_.read_as_leader(partition.group, view, {request.from, request.bytes_max, request.wait_max},
+                       decode_later(request, decoder_, std::move(done)));
+}
+
+void LeaderClient::watch(PartitionRef partition, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,
+                         Completion<OffsetBounds> done) {
+  node_.watch_as_leader(partition.group, view, from, std::move(watcher), std::move(done));
+}
+
+void LeaderClient::current_bounds(PartitionRef partition, Completion<OffsetBounds> done) {
+  node_.inspect(partition.group, with_bounds(std::move(done)));
+}
+
+void LeaderClient::trim(PartitionRef partition, Offset floor, Completion<OffsetBounds> done) {
+  node_.propose(partition.group, partition::Trim{floor}, with_bounds(std::move(done)));
+}
+
+}  // namespace sluice::client

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "core/client/types.hpp"
+#include "core/metadata/feature_level.hpp"
+#include "core/node/partition/leader_types.hpp"
+
+namespace sluice::node {
+class Node;
+}
+
+namespace sluice::client {
+
+class BatchDecoder;
+
+using entry::ProducerSequence;
+using node::LeaderAppend;
+using node::Leadership;
+using node::OffsetBounds;
+using node::Watcher;
+
+struct Members {
+  std::uint8_t self = 0;
+  bool has_quorum = true;
+  std::vector<bool> reachable{true};  // by member
+};
+
+// The API for a server whose own clients find each partition's primary, as Kafka clients do. No call blocks or is forwarded.
+// Thread-safe. Destroy it before its Node.
+//
+// A call on a partition fails with node.not_primary or node.no_quorum, and does nothing, unless this node is the primary. If `view` is
+// given, the node must lead in that view.
+class LeaderClient {
+ public:
+  explicit LeaderClient(node::Node& node);
+
+  [[nodiscard]] U128 cluster_id() const;
+  [[nodiscard]] Members members() const;
+  [[nodiscard]] metadata::FeatureLevel feature_level() const;
+  // Errors: kPartitionNotFound, kPartitionRefused, kPartitionUnavailable, kStopped.
+  [[nodiscard]] Result<Leadership> leadership(PartitionRef partition) const;
+  // The catalog's topics, including every change that was acknowledged before the call.
+  void topics(Completion<std::vector<metadata::Topic>> done);
+
+  // Appends a batch that has only records. Calls for one partition apply in call order. With `producer`, which needs feature level 2, a
+  // repeated batch is stored once.
+  void append(PartitionRef partition, std::optional<View> view, AppendBatch batch, std::optional<ProducerSequence> producer,
+              Completion<LeaderAppend> done);
+  // A primary that has just been replaced may still return committed records with an old high watermark.
+  void read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<UndecodedRead> done);
+  // Returns the bounds, which can be stale like those of read(). If `from` is the end, the watcher runs once after the next commit.
+  void watch(PartitionRef partition, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,
+             Completion<OffsetBounds> done);
+
+  // The next two work on any node, and see everything that was acknowledged before the call.
+  void current_bounds(PartitionRef partition, Completion<OffsetBounds> done);
+  // Deletes the records below `floor`.
+  void trim(PartitionRef partition, Offset floor, Completion<OffsetBounds> done);
+
+ private:
+  node::Node& node_;
+  std::shared_ptr<BatchDecoder> decoder_;
+};
+
+}  // namespace sluice::client

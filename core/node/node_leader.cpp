@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+// The calls that only a partition's primary serves.
+#include "core/node/node_impl.hpp"
+
+namespace sluice::node {
+
+void Node::append_as_leader(GroupId group, std::optional<View> view, AppendRequest request, Completion<LeaderAppend> done) {
+  const std::uint64_t bytes = request.draft.stored_bytes();
+  auto append = [view, request = std::move(request)](PartitionAccess access, auto then) mutable {
+    const auto host = access.as_leader(view, true);
+    if (!host) return then(fail(host.error()));
+    (*host)->append(std::move(request), [host = *host, then = std::move(then)](Result<Proposed> stored) mutable {
+      if (!stored) return then(fail(std::move(stored).error()));
+      LeaderAppend out{stored->base_offset, stored->next_offset};
+      if (const auto now = host->inspect(); now && now->state->last_op() == stored->op) out.timestamp = now->state->last_timestamp();
+      then(out);
+    });
+  };
+  impl_->with_pending<LeaderAppend>(group, &GroupSlot::pending_bytes, bytes, std::move(done), std::move(append));
+}
+
+void Node::read_as_leader(GroupId group, std::optional<View> view, const ReadRequest& request, Completion<ReadOutcome> done) {
+  impl_->with_partition(group, std::move(done), [view, request](PartitionAccess access, auto then) {
+    const auto host = access.as_leader(view, false);
+    if (!host) return then(fail(host.error()));
+    (*host)->read(request, std::move(then));
+  });
+}
+
+void Node::watch_as_leader(GroupId group, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,
+                           Completion<OffsetBounds> done) {
+  impl_->with_partition(group, std::move(done), [view, from, watcher = std::move(watcher)](PartitionAccess access, auto then) {
+    const auto host = access.as_leader(view, false);
+    const Result<PartitionView> now = host ? (*host)->inspect() : fail(host.error());
+    if (!now) return then(fail(now.error()));
+    if (from == now->state->next_offset() && !watcher.expired()) (*host)->watch(watcher);
+    then(OffsetBounds{now->first_offset, now->state->next_offset()});
+  });
+}
+
+Result<Leadership> Node::leadership(GroupId group) const {
+  const std::shared_lock lock(impl_->groups_mutex);
+  SLUICE_TRY(const SlotPtr slot, impl_->find_slot(group, lock));
+  return slot->agent ? slot->agent->leadership() : Leadership{.member = 0, .is_local = true};
+}
+
+}  // namespace sluice::node

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+// The values of the calls that only a partition's primary serves.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "core/base/ids.hpp"
+
+namespace sluice::node {
+
+// A partition's primary as far as this node knows. A standalone node is member 0 and leads in view 0.
+struct Leadership {
+  std::optional<std::uint8_t> member{};  // absent during an election
+  View view{};
+  bool is_local = false;  // this node is the primary and has a quorum
+};
+
+struct OffsetBounds {
+  Offset first{};
+  Offset next{};
+};
+
+struct LeaderAppend {
+  Offset base_offset{};
+  Offset next_offset{};
+  std::optional<TimestampUs> timestamp{};  // of the entry; absent for a duplicate
+};
+
+// Runs on the partition's shard, which it must not block. Destroying it cancels the watch.
+using Watcher = std::function<void()>;
+
+// The watchers of one partition.
+class Watchers {
+ public:
+  void add(std::weak_ptr<const Watcher> watcher) {
+    if (watchers_.size() == watchers_.capacity()) {
+      std::erase_if(watchers_, [](const auto& other) { return other.expired(); });
+      watchers_.reserve(2 * watchers_.size());
+    }
+    watchers_.push_back(std::move(watcher));
+  }
+  // Calls and removes all of them.
+  void wake() {
+    for (const auto& watcher : std::exchange(watchers_, {})) {
+      if (const auto alive = watcher.lock()) (*alive)();
+    }
+  }
+
+ private:
+  std::vector<std::weak_ptr<const Watcher>> watchers_;
+};
+
+}  // namespace sluice::node

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <vector>
+
+#include "core/entry/entry.hpp"
+#include "core/node/group/proposal.hpp"
+#include "core/partition/producer_table.hpp"
+
+namespace sluice::node {
+
+// Admits the batches of idempotent Kafka producers to one partition, counting those in flight. Runs on the partition's shard and outlives
+// the group.
+class ProducerAdmission {
+ public:
+  // Returns true if the batch is its producer's next one. Otherwise calls `done`, with the first attempt's result or with an error:
+  // partition.fenced, partition.out_of_sequence, partition.duplicate_no_result or node.busy.
+  [[nodiscard]] bool is_next(const partition::ProducerTable& applied, const entry::EntryHeader& batch, TimestampUs now, ProposeDone& done);
+  // Returns the completion with which to propose an admitted batch.
+  [[nodiscard]] ProposeDone begin(const entry::EntryHeader& batch, ProposeDone done);
+
+ private:
+  struct InFlight {
+    entry::ProducerSequence batch;
+    std::uint32_t count = 0;
+    std::vector<ProposeDone> retries{};
+  };
+
+  [[nodiscard]] Result<void> check_next(const partition::ProducerTable& applied, entry::ProducerSequence batch, TimestampUs now);
+  [[nodiscard]] Result<void> check_first(entry::ProducerSequence batch);
+  [[nodiscard]] InFlight* find_in_flight(entry::ProducerSequence batch, std::uint32_t count);
+  [[nodiscard]] std::vector<ProposeDone> finish(entry::ProducerSequence batch, std::uint32_t count);
+
+  std::map<std::int64_t, std::deque<InFlight>> in_flight_;     // by producer; no list is empty
+  std::map<std::int64_t, entry::ProducerSequence> postponed_;  // the lowest batch of each unknown producer that was asked to retry
+};
+
+}  // namespace sluice::node

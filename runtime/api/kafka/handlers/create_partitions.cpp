@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
+#include "runtime/api/kafka/handlers/handlers.hpp"
+#include "runtime/api/kafka/handlers/topic_admin.hpp"
+#include "runtime/api/kafka/protocol/messages/create_partitions.hpp"
+
+namespace sluice::kafka_api {
+
+void add_create_partitions(Dispatcher& dispatcher, Broker& broker, const TopicAdmin& admin) {
+  add_blocking<CreatePartitionsRequest>(dispatcher, broker, [&admin](const Call<CreatePartitionsRequest>& call, const TopicSet& topics) {
+    CreatePartitionsResponse response;
+    for (const auto& wanted : call.request.topics) {
+      const auto outcome =
+          and_then(find_topic(topics, *call.caller, http::Role::kAdmin, wanted.name), [&](const Topic* topic) -> Outcome<void> {
+            const std::size_t current = topic->stored.groups.size();
+            if (std::cmp_less_equal(wanted.count, current) || std::cmp_greater(wanted.count, client::kPartitionsMax)) {
+              return refuse(ErrorCode::kInvalidPartitions,
+                            fmt::format("the topic has {} partitions; the new count must be higher, and at most {}", current,
+                                        client::kPartitionsMax));
+            }
+            return call.request.validate_only ? Outcome<void>() : admin.add_partitions(topic->stored.name, wanted.count);
+          });
+      set_outcome(response.results.emplace_back(wanted.name), outcome);
+      if (!call.request.validate_only) audit(*call.caller, "CreatePartitions", wanted.name, outcome);
+    }
+    return response;
+  });
+}
+
+}  // namespace sluice::kafka_api

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
+#include "runtime/api/kafka/handlers/handlers.hpp"
+#include "runtime/api/kafka/handlers/topic_admin.hpp"
+#include "runtime/api/kafka/handlers/topic_configs.hpp"
+#include "runtime/api/kafka/protocol/messages/create_topics.hpp"
+
+namespace sluice::kafka_api {
+namespace {
+
+// Every member stores every partition, so the replication factor and the assignments say only how many partitions there are.
+Outcome<client::TopicOptions> requested_options(const Broker& broker, const CreateTopicsRequest::CreatableTopic& wanted) {
+  if (wanted.replication_factor == 0 || wanted.replication_factor < -1)
+    return refuse(ErrorCode::kInvalidReplicationFactor, "the replication factor must be positive, or -1");
+  client::TopicOptions options = default_topic_options(broker.options);
+  const std::int64_t count = wanted.assignments.empty() ? wanted.num_partitions : std::ssize(wanted.assignments);
+  if (count != -1 && (count < 1 || count > client::kPartitionsMax))
+    return refuse(ErrorCode::kInvalidPartitions, fmt::format("a topic has 1 to {} partitions", client::kPartitionsMax));
+  if (count != -1) options.partitions = narrow<std::uint32_t>(count);
+  for (const auto& config : wanted.configs) {
+    if (auto set = set_config(options, config.name, config.value); !set) return std::unexpected(std::move(set).error());
+  }
+  if (const auto valid = metadata::validate(options); !valid) return refuse(ErrorCode::kInvalidConfig, valid.error().message());
+  return options;
+}
+
+Outcome<void> create_requested(const Broker& broker, const Call<CreateTopicsRequest>& call, const TopicSet& topics,
+                               const CreateTopicsRequest::CreatableTopic& wanted, CreateTopicsResponse::CreatableTopicResult& result) {
+  if (auto count = check_admin_count(call.request.topics.size()); !count) return count;
+  const auto existing = find_topic(topics, *call.caller, http::Role::kAdmin, wanted.name);
+  if (existing) return refuse(ErrorCode::kTopicAlreadyExists, fmt::format("the topic `{}` already exists", wanted.name));
+  if (existing.error().code != ErrorCode::kUnknownTopicOrPartition) return std::unexpected(existing.error());
+  const auto options = requested_options(broker, wanted);
+  if (!options) return std::unexpected(options.error());
+  if (!call.request.validate_only) {
+    const client::TopicName name = *to_sluice_name(wanted.name);
+    if (auto created = create_topic(broker, name, *options); !created) return created;
+    if (const auto info = broker.client.describe_topic(name)) result.topic_id = topic_id(broker.log.cluster_id(), info->incarnation);
+  }
+  result.num_partitions = narrow<std::int32_t>(options->partitions);
+  result.replication_factor = narrow<std::int16_t>(broker.log.members().reachable.size());
+  result.configs.emplace();
+  for (const ConfigValue& config : describe_configs(*options))
+    result.configs->push_back({config.name, config.value, config.read_only, config.source()});
+  return {};
+}
+
+}  // namespace
+
+void add_create_topics(Dispatcher& dispatcher, Broker& broker) {
+  add_blocking<CreateTopicsRequest>(dispatcher, broker, [&broker](const Call<CreateTopicsRequest>& call, const TopicSet& topics) {
+    CreateTopicsResponse response;
+    for (const auto& wanted : call.request.topics) {
+      auto& result = response.topics.emplace_back(wanted.name);
+      const auto outcome = create_requested(broker, call, topics, wanted, result);
+      set_outcome(result, outcome);
+      if (!call.request.validate_only) audit(*call.caller, "CreateTopics", wanted.name, outcome);
+    }
+    return response;
+  });
+}
+
+}  // namespace sluice::kafka_api

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+// The parts that the handlers for topic administration share.
+#pragma once
+
+#include "runtime/api/http/router.hpp"
+#include "runtime/api/kafka/broker/broker.hpp"
+
+namespace sluice::kafka_api {
+
+// Makes the changes that can harm a running connector. It calls the HTTP API's handlers, which check the connectors of all nodes.
+// The calls block.
+class TopicAdmin {
+ public:
+  TopicAdmin(http::Router router, std::stop_token stop) : router_(std::move(router)), stop_(std::move(stop)) {}
+
+  [[nodiscard]] Outcome<void> delete_topic(const client::TopicName& name) const;
+  [[nodiscard]] Outcome<void> add_partitions(const client::TopicName& name, std::int32_t total) const;
+
+ private:
+  [[nodiscard]] Outcome<void> call(std::string method, const client::TopicName& name, std::string_view action, std::string body) const;
+
+  http::Router router_;
+  std::stop_token stop_;
+};
+
+// [blocking]
+[[nodiscard]] Outcome<void> create_topic(const Broker& broker, const client::TopicName& name, const client::TopicOptions& options);
+// The Kafka error for a failed change of the catalog.
+[[nodiscard]] Refusal to_admin_refusal(const Error& error);
+
+// Limits the topics of one request, because each result lists all configs.
+[[nodiscard]] Outcome<void> check_admin_count(std::size_t topics);
+
+void audit(const Caller& caller, std::string_view action, std::string_view topic, const Outcome<void>& outcome);
+
+// Stands in for std::expected::and_then, which libstdc++ 12 lacks.
+template <typename T, typename Next>
+auto and_then(const Outcome<T>& outcome, Next next) -> decltype(next(*outcome)) {
+  if (!outcome) return std::unexpected(outcome.error());
+  return next(*outcome);
+}
+
+// Copies an outcome into a result that has `error_code` and `error_message`.
+template <typename Item>
+void set_outcome(Item& result, const Outcome<void>& outcome) {
+  if (outcome) return;
+  result.error_code = outcome.error().code;
+  result.error_message = outcome.error().message;
+}
+
+// Adds a handler whose `serve(const Call<Request>&, const TopicSet&)` may block, and returns the response.
+template <typename Request, typename Serve>
+void add_blocking(Dispatcher& dispatcher, const Broker& broker, Serve serve) {
+  add_with_topics<Request>(dispatcher, broker, [&broker, serve](Call<Request> call, const TopicSetPtr& topics) {
+    broker.run_blocking([&broker, serve, call = std::move(call), topics]() mutable {
+      auto response = serve(call, *topics);
+      // So that the client's next Produce request sees the change.
+      broker.topics->refresh(
+          [call = std::move(call), response = std::move(response)](const Result<TopicSetPtr>&) { call.respond(response); });
+    });
+  });
+}
+
+}  // namespace sluice::kafka_api

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/api/kafka/listener.hpp"
+
+#include <boost/asio/ip/tcp.hpp>
+
+#include "runtime/api/http/access/listen.hpp"
+#include "runtime/api/kafka/connection.hpp"
+#include "runtime/api/kafka/handlers/handlers.hpp"
+#include "runtime/api/kafka/handlers/time_search.hpp"
+#include "runtime/api/kafka/handlers/topic_admin.hpp"
+#include "runtime/base/logging.hpp"
+
+namespace sluice::kafka_api {
+namespace {
+
+using Socket = boost::asio::generic::stream_protocol::socket;
+
+constexpr std::size_t kBlockingThreads = 4;
+constexpr std::chrono::milliseconds kAcceptRetry{100};
+constexpr std::string_view kNeedsUpgrade = "Kafka clients are refused until the feature level is raised; run `sluice cluster upgrade`";
+
+Endpoint to_endpoint(const boost::asio::generic::stream_protocol::endpoint& generic) {
+  const boost::asio::ip::tcp::endpoint tcp = http::to_tcp_endpoint(generic);
+  const boost::asio::ip::address address = tcp.address();
+  const bool is_mapped = address.is_v6() && address.to_v6().is_v4_mapped();
+  return {is_mapped ? make_address_v4(boost::asio::ip::v4_mapped, address.to_v6()).to_string() : address.to_string(), tcp.port()};
+}
+
+}  // namespace
+
+class Listener::Impl {
+ public:
+  Impl(Options options, client::Client& client, client::LeaderClient& log)
+      : uses_tls_(options.tls),
+        connections_max_(options.connections_max),
+        broker_{.client = client,
+                .log = log,
+                .topics = std::make_shared<Topics>(log),
+                .options = std::move(options.broker),
+                .run_blocking = [this](Task task) { run_blocking(std::move(task)); },
+                .stop = stop_.get_token()},
+        admin_(std::move(options.router), stop_.get_token()),
+        search_(client, stop_.get_token()) {
+    if (!uses_tls_) options.credentials.certificate.reset();
+    context_->set_credentials(std::move(options.credentials));
+    add_handlers(context_->dispatcher);
+    for (std::size_t i = 0; i < options.threads; ++i) loops_.push_back(std::make_shared<EventLoop>(i));
+    acceptor_.emplace(loops_.front()->io());
+    retry_timer_.emplace(loops_.front()->io());
+  }
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+
+  ~Impl() {
+    stop_.request_stop();
+    loops_.front()->post([this] {
+      boost::system::error_code ignored;
+      acceptor_->close(ignored);
+      retry_timer_->cancel();
+    });
+    for (const auto& loop : loops_) loop->stop();
+    workers_.reset();
+    context_->dispatcher = {};
+  }
+
+  Result<void> listen(const std::string& address) {
+    const auto credentials = context_->credentials();
+    SLUICE_CHECK(http::bind_port(*acceptor_, "[kafka_api]", address, /*loopback_only=*/!credentials->certificate || !credentials->keys));
+    port_ = to_endpoint(acceptor_->local_endpoint()).port;
+    if (!has_feature_level()) logging::Logger().warn("{}", kNeedsUpgrade);
+    loops_.front()->post([this] { accept(); });
+    return {};
+  }
+
+  void replace_credentials(const http::Credentials& next) {
+    http::Credentials merged = *context_->credentials();
+    if (next.certificate && uses_tls_) merged.certificate = next.certificate;
+    if (next.keys) merged.keys = next.keys;
+    context_->set_credentials(std::move(merged));
+    for (const auto& loop : loops_) {
+      loop->post([loop] {
+        for (const auto& connection : loop->connections()) connection->check_key();
+      });
+    }
+  }
+
+  [[nodiscard]] std::uint16_t port() const { return port_; }
+  [[nodiscard]] std::string metrics() const { return context_->counters->expose(); }
+
+ private:
+  void add_handlers(Dispatcher& dispatcher) {
+    add_produce(dispatcher, broker_, context_->counters);
+    add_init_producer_id(dispatcher);
+    add_fetch(dispatcher, broker_);
+    add_list_offsets(dispatcher, broker_, search_);
+    add_offset_for_leader_epoch(dispatcher, broker_);
+    add_metadata(dispatcher, broker_);
+    add_create_topics(dispatcher, broker_);
+    add_delete_topics(dispatcher, broker_, admin_);
+    add_create_partitions(dispatcher, broker_, admin_);
+    add_delete_records(dispatcher, broker_);
+    add_describe_configs(dispatcher, broker_);
+    add_alter_configs(dispatcher, broker_);
+  }
+
+  void run_blocking(Task task) {
+    if (stop_.stop_requested()) return;
+    workers_->run([stop = stop_.get_token(), task = std::move(task)]() mutable {
+      if (!stop.stop_requested()) task();
+    });
+  }
+
+  [[nodiscard]] bool has_feature_level() const { return broker_.log.feature_level() >= metadata::FeatureLevel::kNegotiated; }
+
+  void accept() {
+    if (stop_.stop_requested()) return;
+    const std::shared_ptr<EventLoop>& loop = loops_[next_loop_++ % loops_.size()];
+    acceptor_->async_accept(boost::asio::any_io_executor(loop->io().get_executor()),
+                            [this, loop](boost::system::error_code error, Socket socket) {
+                              if (stop_.stop_requested()) return;
+                              if (!error) {
+                                loop->post([this, loop, socket = std::move(socket)]() mutable { open(loop, std::move(socket)); });
+                                return accept();
+                              }
+                              logging::Logger().warn("cannot accept a connection of a Kafka client: {}", error.message());
+                              retry_timer_->expires_after(kAcceptRetry);
+                              retry_timer_->async_wait([this](boost::system::error_code) { accept(); });
+                            });
+  }
+
+  void open(const std::shared_ptr<EventLoop>& loop, Socket socket) {
+    boost::system::error_code peer_error;
+    boost::system::error_code local_error;
+    Caller caller{.peer = to_endpoint(socket.remote_endpoint(peer_error)), .local = to_endpoint(socket.local_endpoint(local_error))};
+    if (peer_error || local_error) return;
+    if (!has_feature_level()) return reject(kNeedsUpgrade);
+    if (context_->counters->connections >= connections_max_ && !evict_anonymous(*loop))
+      return reject("a Kafka client was refused because `kafka_api.max_connections` is reached");
+    std::make_shared<Connection>(loop, context_, std::move(socket), std::move(caller))->start();
+  }
+
+  void reject(std::string_view why) {
+    ++context_->counters->rejected_connections;
+    logging::Logger().warn("{}", why);
+  }
+
+  static bool evict_anonymous(EventLoop& loop) {
+    const EventLoop::Connections connections = loop.connections();
+    const auto oldest = std::ranges::find(connections, false, &Connection::is_logged_in);
+    if (oldest != connections.end()) (*oldest)->close("it had not logged in when `kafka_api.max_connections` was reached");
+    return oldest != connections.end();
+  }
+
+  const bool uses_tls_;
+  const std::size_t connections_max_;
+  std::stop_source stop_;
+  Broker broker_;
+  const TopicAdmin admin_;
+  TimeSearch search_;
+  std::optional<storage::IoThreads> workers_{std::in_place, kBlockingThreads};
+  const std::shared_ptr<ConnectionContext> context_ = std::make_shared<ConnectionContext>();
+  std::vector<std::shared_ptr<EventLoop>> loops_;
+  // The first loop's thread uses the next three.
+  std::optional<http::Acceptor> acceptor_;
+  std::optional<boost::asio::steady_timer> retry_timer_;
+  std::size_t next_loop_ = 0;
+  std::uint16_t port_ = 0;
+};
+
+Listener::Listener(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Listener::~Listener() = default;
+
+Result<std::unique_ptr<Listener>> Listener::start(Options options, client::Client& client, client::LeaderClient& log) {
+  const std::string address = options.address;
+  auto impl = std::make_unique<Impl>(std::move(options), client, log);
+  SLUICE_CHECK(impl->listen(address));
+  return std::unique_ptr<Listener>(new Listener(std::move(impl)));
+}
+
+std::uint16_t Listener::port() const {
+  return impl_->port();
+}
+
+void Listener::replace_credentials(const http::Credentials& credentials) {
+  impl_->replace_credentials(credentials);
+}
+
+std::string Listener::metrics() const {
+  return impl_->metrics();
+}
+
+}  // namespace sluice::kafka_api

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "runtime/api/http/access/credentials.hpp"
+#include "runtime/api/http/router.hpp"
+#include "runtime/api/kafka/broker/broker.hpp"
+
+namespace sluice::kafka_api {
+
+// Serves the Kafka protocol on one TCP port. Thread-safe. Destroy it before the log closes.
+class Listener {
+ public:
+  struct Options {
+    std::string address;  // "host:port"; port 0 takes any free one
+    bool tls = false;
+    std::size_t connections_max = 0;
+    std::size_t threads = 1;
+    BrokerOptions broker{};
+    http::Credentials credentials{};  // a certificate and keys are required unless the address is loopback
+    http::Router router{};            // the HTTP API, for TopicAdmin
+  };
+
+  // Binds the port and serves at once. The clients outlive the listener.
+  [[nodiscard]] static Result<std::unique_ptr<Listener>> start(Options options, client::Client& client, client::LeaderClient& log);
+  // Closes all connections. Their clients retry the requests that were in progress.
+  ~Listener();
+
+  [[nodiscard]] std::uint16_t port() const;
+  // Closes the connections whose key is no longer valid. An absent part keeps its current value.
+  void replace_credentials(const http::Credentials& credentials);
+  // In Prometheus' text format.
+  [[nodiscard]] std::string metrics() const;
+
+ private:
+  class Impl;
+  explicit Listener(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace sluice::kafka_api

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+// The Kafka listener's decoders. The input is a request without its size, and also a record batch whose envelope is made valid.
+#include <cstdlib>
+
+#include <isa-l/crc.h>
+
+#include "core/entry/batch.hpp"
+#include "runtime/api/kafka/protocol/messages/alter_configs.hpp"
+#include "runtime/api/kafka/protocol/messages/api_versions.hpp"
+#include "runtime/api/kafka/protocol/messages/create_partitions.hpp"
+#include "runtime/api/kafka/protocol/messages/create_topics.hpp"
+#include "runtime/api/kafka/protocol/messages/delete_groups.hpp"
+#include "runtime/api/kafka/protocol/messages/delete_records.hpp"
+#include "runtime/api/kafka/protocol/messages/delete_topics.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_configs.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_groups.hpp"
+#include "runtime/api/kafka/protocol/messages/fetch.hpp"
+#include "runtime/api/kafka/protocol/messages/find_coordinator.hpp"
+#include "runtime/api/kafka/protocol/messages/heartbeat.hpp"
+#include "runtime/api/kafka/protocol/messages/incremental_alter_configs.hpp"
+#include "runtime/api/kafka/protocol/messages/init_producer_id.hpp"
+#include "runtime/api/kafka/protocol/messages/join_group.hpp"
+#include "runtime/api/kafka/protocol/messages/leave_group.hpp"
+#include "runtime/api/kafka/protocol/messages/list_groups.hpp"
+#include "runtime/api/kafka/protocol/messages/list_offsets.hpp"
+#include "runtime/api/kafka/protocol/messages/metadata.hpp"
+#include "runtime/api/kafka/protocol/messages/offset_commit.hpp"
+#include "runtime/api/kafka/protocol/messages/offset_delete.hpp"
+#include "runtime/api/kafka/protocol/messages/offset_fetch.hpp"
+#include "runtime/api/kafka/protocol/messages/offset_for_leader_epoch.hpp"
+#include "runtime/api/kafka/protocol/messages/produce.hpp"
+#include "runtime/api/kafka/protocol/messages/sasl_authenticate.hpp"
+#include "runtime/api/kafka/protocol/messages/sasl_handshake.hpp"
+#include "runtime/api/kafka/protocol/messages/sync_group.hpp"
+#include "runtime/api/kafka/protocol/record_batch.hpp"
+#include "runtime/api/kafka/protocol/wire.hpp"
+
+namespace sluice::kafka_api {
+namespace {
+
+template <typename Request>
+ByteVector encode_body(const Request& request, std::int16_t version) {
+  const bool flexible = version >= Request::kApi.first_flexible;
+  ByteVector out(flexible ? 1 : 0);  // the header's tagged fields
+  Writer(out, version, flexible)(request);
+  return out;
+}
+
+template <typename Request>
+void check_request(RequestHeader header) {
+  if (header.key != Request::kApi.key || header.version < Request::kApi.first || header.version > Request::kApi.last) return;
+  const auto request = decode_request<Request>(header);
+  if (!request) return;
+  const ByteVector encoded = encode_body(*request, header.version);
+  header.rest = encoded;
+  const auto again = decode_request<Request>(header);
+  if (!again || encode_body(*again, header.version) != encoded) std::abort();
+}
+
+template <typename... Requests>
+void check_requests(const RequestHeader& header) {
+  (check_request<Requests>(header), ...);
+}
+
+// Stores the batch and fetches it again.
+ByteVector refetch(ProducedBatch batch) {
+  entry::EntryStamp stamp{};
+  stamp.op = Op(1);
+  const entry::SharedEntry stored = std::move(batch.records).release().records.finish().value().stamp(stamp);
+  const entry::BatchView view = entry::BatchView::parse(stored.view).value();
+  client::ReadResult read{.next = view.next_offset()};
+  for (const entry::PositionedRecord record : view) read.records.push_back({record.offset, record.timestamp, record.record});
+  ByteVector out;
+  if (encode_batches(out, Offset(0), read, {.bytes_max = SIZE_MAX}) != read.next) std::abort();
+  return out;
+}
+
+// The first two bytes choose the codec and the record count.
+void check_batch(Bytes input) {
+  if (input.size() < 2) return;
+  ByteVector bytes(61);
+  bytes.insert(bytes.end(), input.begin() + 2, input.end());
+  const auto count = static_cast<std::int32_t>(input[1]);
+  store_be(&bytes[8], narrow<std::int32_t>(bytes.size() - 12));
+  bytes[16] = std::byte{2};
+  bytes[22] = input[0];
+  store_be(&bytes[23], count - 1);
+  store_be(&bytes[57], count);
+  store_be(&bytes[17], ~crc32_iscsi(reinterpret_cast<unsigned char*>(&bytes[21]), narrow<int>(bytes.size() - 21), UINT32_MAX));
+  auto batch = decode_batch(bytes, {});
+  if (!batch) return;
+  const ByteVector fetched = refetch(*std::move(batch));
+  if (refetch(decode_batch(fetched, {}).value()) != fetched) std::abort();
+}
+
+}  // namespace
+}  // namespace sluice::kafka_api
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {  // NOLINT(readability-identifier-naming)
+  using namespace sluice::kafka_api;
+  const sluice::Bytes input(reinterpret_cast<const std::byte*>(data), size);
+  if (const auto header = decode_request_header(input))
+    check_requests<AlterConfigsRequest, ApiVersionsRequest, CreatePartitionsRequest, CreateTopicsRequest, DeleteGroupsRequest,
+                   DeleteRecordsRequest, DeleteTopicsRequest, DescribeConfigsRequest, DescribeGroupsRequest, FetchRequest,
+                   FindCoordinatorRequest, HeartbeatRequest, IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupRequest,
+                   LeaveGroupRequest, ListGroupsRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest, OffsetDeleteRequest,
+                   OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
+                   SyncGroupRequest>(*header);
+  check_batch(input);
+  [[maybe_unused]] const auto unchecked = decode_batch(input, {});
+  return 0;
+}
