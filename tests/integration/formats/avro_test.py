@@ -132,6 +132,17 @@ class LogicalTypes(unittest.TestCase):
         for text in ("+10100-02-29", "+5881580-07-12", "0000-00-00", "-1-01-01", "+9999999999-01-01"):
             self.assertIn("bad cannot encode", encode(avro_format(logical("int", "date")), text), text)
 
+    def test_a_time_outside_the_day_keeps_its_unit(self):
+        millis, micros = logical("int", "time-millis"), logical("long", "time-micros")
+        for number, text in [(86_400_000, "24:00:00.000"), (-1, "-00:00:00.001"), (2**31 - 1, "596:31:23.647"), (-90_000_000, "-25:00:00.000")]:
+            self.assertEqual(decode(avro_format(millis), avro_write("long", number)), text)
+            self.assertEqual(encode(avro_format(micros), text), avro_write("long", number * 1000))
+        for number in (2**63 - 1, -(2**63)):
+            text = decode(avro_format(micros), avro_write("long", number))
+            self.assertEqual(encode(avro_format(micros), text), avro_write("long", number))
+        for text in ("597:00:00", "25:00:00.0001", "25:60:00", "--01:00:00", "1:00:00", "9" * 20 + ":00:00"):
+            self.assertIn("bad cannot encode", encode(avro_format(millis), text), text)
+
     def test_refused_forms(self):
         for kind, value in [
             (logical("long", "timestamp-nanos"), "1970-01-01T00:00:00.0000000001Z"),

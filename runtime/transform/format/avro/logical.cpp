@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cstdlib>
 #include <cstring>
 #include <utility>
 
@@ -118,10 +119,35 @@ std::optional<UnixTime> read_in_any_year(std::string_view text, std::optional<Un
   return time;
 }
 
+// A time outside the day has a sign or more hours, as in "-00:30:00.000" and "25:00:00.000".
+std::string write_avro_time(const AvroType& type, std::int64_t ticks) {
+  const std::int64_t second = ticks_per_second(type);
+  const std::int64_t seconds = std::abs(ticks / second);
+  return fmt::format("{}{:02}:{:02}:{:02}.{:0{}}", ticks < 0 ? "-" : "", seconds / 3600, seconds / 60 % 60, seconds % 60,
+                     std::abs(ticks % second), type.scale);
+}
+
+std::optional<std::int64_t> read_avro_time(const AvroType& type, std::string_view text) {
+  const std::int64_t sign = text.starts_with('-') ? -1 : 1;
+  if (sign < 0) text.remove_prefix(1);
+  const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789"));
+  const std::optional<std::int64_t> hours = digits.size() < 2 ? std::nullopt : parse_number<std::int64_t>(digits);
+  const std::optional<UnixTime> rest = read_exact_time_of_day(fmt::format("00{}", text.substr(digits.size())));
+  const std::int64_t second = ticks_per_second(type);
+  const std::int64_t tick_nanoseconds = 1'000'000'000 / second;
+  // The parser reads a leap second as the start of the next minute.
+  if (!hours || !rest || rest->seconds >= 3600 || rest->nanoseconds % tick_nanoseconds != 0) return std::nullopt;
+  std::int64_t ticks = 0;
+  if (__builtin_mul_overflow(*hours, sign * 3600 * second, &ticks)) return std::nullopt;
+  if (__builtin_add_overflow(ticks, sign * (rest->seconds * second + rest->nanoseconds / tick_nanoseconds), &ticks)) return std::nullopt;
+  return ticks;
+}
+
 std::optional<std::int64_t> read_avro_ticks(const AvroType& type, std::string_view text) {
   std::optional<UnixTime> time;
   if (type.logical == AvroLogical::kDate) time = read_in_any_year(text, read_exact_date);
   if (type.logical == AvroLogical::kTime) time = read_exact_time_of_day(text);
+  if (type.logical == AvroLogical::kTime && !time) return read_avro_time(type, text);
   if (type.logical == AvroLogical::kTimestamp) time = read_in_any_year(text, read_exact_timestamp);
   if (type.logical == AvroLogical::kLocalTimestamp) time = read_in_any_year(text, read_exact_local_timestamp);
   const std::int64_t second = ticks_per_second(type);
@@ -161,17 +187,10 @@ std::optional<std::string> encode_binary(const AvroType& type, const Value& valu
 }
 
 Value decode_temporal(const AvroType& type, std::int64_t number, Arena& arena) {
-  const std::int64_t second = ticks_per_second(type);
-  const std::int64_t day = type.logical == AvroLogical::kDate ? 1 : second * kDaySeconds;
-  const std::int64_t days = number / day - (number % day < 0 ? 1 : 0);
-  const std::int64_t ticks = (number % day + day) % day;
-  if (type.logical == AvroLogical::kTime && days != 0) return Value::integer(arena, number);
-  std::string text = type.logical == AvroLogical::kTime ? std::string() : write_avro_date(days);
-  if (type.logical != AvroLogical::kDate) {
-    const std::int64_t seconds = ticks / second;
-    text += fmt::format("{}{:02}:{:02}:{:02}.{:0{}}", text.empty() ? "" : "T", seconds / 3600, seconds / 60 % 60, seconds % 60,
-                        ticks % second, type.scale);
-  }
+  if (type.logical == AvroLogical::kTime) return Value::string(arena.copy(write_avro_time(type, number)));
+  const std::int64_t day = type.logical == AvroLogical::kDate ? 1 : ticks_per_second(type) * kDaySeconds;
+  std::string text = write_avro_date(number / day - (number % day < 0 ? 1 : 0));
+  if (type.logical != AvroLogical::kDate) text += 'T' + write_avro_time(type, (number % day + day) % day);
   if (type.logical == AvroLogical::kTimestamp) text += 'Z';
   return Value::string(arena.copy(text));
 }

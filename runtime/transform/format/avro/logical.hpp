@@ -10,7 +10,7 @@ namespace sluice::format {
 [[nodiscard]] Value decode_binary(const AvroType& type, std::string_view bytes, Arena& arena);
 // Empty if the value does not have the form of the logical type.
 [[nodiscard]] std::optional<std::string> encode_binary(const AvroType& type, const Value& value);
-// ISO 8601 text, or the integer itself for a time of day outside the day.
+// ISO 8601 text. A time of day outside the day has a sign or 24 hours and more.
 [[nodiscard]] Value decode_temporal(const AvroType& type, std::int64_t number, Arena& arena);
 [[nodiscard]] std::int64_t encode_temporal(const AvroType& type, std::string_view text);
 
