@@ -113,9 +113,9 @@ Path::Path(std::string_view text, Options& options, std::string_view key, Matche
   }
 }
 
-std::vector<Path> Path::list(Options& options) {
+std::vector<Path> Path::list(Options& options, Matches matches) {
   std::vector<Path> paths;
-  for (const auto text : options.texts("fields")) paths.emplace_back(text, options, "fields", Matches::kMany);
+  for (const auto text : options.texts("fields")) paths.emplace_back(text, options, "fields", matches);
   if (paths.empty()) options.reject("fields", "\"fields\" must list at least one field");
   return paths;
 }
@@ -145,7 +145,7 @@ Result<void> Path::check_root(Event& event, Arena& arena) const {
 
 Result<void> Path::check_payload(Event& event, Arena& arena) const {
   SLUICE_CHECK(check_root(event, arena));
-  if (matches_ == Matches::kMany || skips(event) || descend(&root(event, arena), segments_) != nullptr) return {};
+  if (matches_ != Matches::kOne || skips(event) || descend(&root(event, arena), segments_) != nullptr) return {};
   bool in_array = false;
   const auto note = [&](FieldMatch& match) -> Result<void> {
     in_array = in_array || match.in_array;
@@ -205,7 +205,7 @@ Result<Value> Path::require(Event& event, Arena& arena) const {
 Result<void> Path::read(Event& event, Arena& arena, const Visitor& visit) const {
   if (skips(event) || (in_payload() && !is_payload() && !event.value.is_container())) return {};
   SLUICE_CHECK(check_root(event, arena));
-  const auto walked = read_fields(root(event, arena), segments_, arena, [&](FieldMatch& match) { return visit(match.value); });
+  const auto walked = read_fields(root(event, arena), segments_, arena, [&](FieldMatch& match) { return visit(match.value); }, matches_);
   if (!walked) return fail(path_error("field", text_, walked.error()));
   note(*walked, event, arena);
   return {};
@@ -223,7 +223,7 @@ Result<void> Path::edit(Event& event, Arena& arena, const MatchVisitor& visit) c
   if (skips(event)) return {};
   SLUICE_CHECK(check_root(event, arena));
   event.modified = event.modified || in_payload();
-  const auto walked = edit_fields(root(event, arena), segments_, arena, visit);
+  const auto walked = edit_fields(root(event, arena), segments_, arena, visit, matches_);
   if (!walked) return fail(path_error("field", text_, walked.error()));
   note(*walked, event, arena);
   const Value* const headers = starts_at("key") ? event.metadata(arena).find("headers") : nullptr;
@@ -233,7 +233,8 @@ Result<void> Path::edit(Event& event, Arena& arena, const MatchVisitor& visit) c
     if (header.name != "__debezium.oldkey" && header.name != "__debezium.newkey") continue;
     Value holder = Value::object();
     holder.append(arena, "key", header.value);
-    if (const auto edited = edit_fields(holder, segments_, arena, visit); !edited) return fail(path_error("field", text_, edited.error()));
+    if (const auto edited = edit_fields(holder, segments_, arena, visit, matches_); !edited)
+      return fail(path_error("field", text_, edited.error()));
     header.value = holder.fields().empty() ? Value() : holder.fields()[0].value;
   }
   return {};

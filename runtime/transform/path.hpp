@@ -14,7 +14,8 @@ using MatchVisitor = std::function<Result<void>(FieldMatch&)>;
 // finds nothing and changes nothing. A path remembers whether it has ever found its field, and the chain reports that to the status.
 class Path {
  public:
-  enum class Matches : std::uint8_t { kOne, kMany };
+  // kWithFlattened is kMany, and `a` also matches a field named "a.b", which is a part of `a` in flattened form.
+  enum class Matches : std::uint8_t { kOne, kMany, kWithFlattened };
   struct Segment {
     enum class Type : std::uint8_t { kName, kIndex, kEvery };
     Type type = Type::kName;
@@ -28,7 +29,7 @@ class Path {
   // Parses `text`, and reports an error at `key`.
   Path(std::string_view text, Options& options, std::string_view key, Matches matches = Matches::kOne);
   // Reads the required list `fields`.
-  [[nodiscard]] static std::vector<Path> list(Options& options);
+  [[nodiscard]] static std::vector<Path> list(Options& options, Matches matches = Matches::kMany);
 
   [[nodiscard]] const std::string& text() const { return text_; }
   [[nodiscard]] Segments segments() const { return segments_; }

@@ -11,8 +11,9 @@ namespace {
 
 constexpr std::size_t kEmbeddedDepthMax = 4;
 
-// How many leading segments spell the field name, joined by dots; 0 if they do not.
-std::size_t segments_in_name(std::string_view name, Path::Segments segments) {
+// How many leading segments spell the field name, joined by dots; 0 if they do not. With `flattened`, all segments also match a name that
+// continues after them.
+std::size_t segments_in_name(std::string_view name, Path::Segments segments, bool flattened) {
   if (segments.front().type == Path::Segment::Type::kEvery) return 1;
   for (std::size_t i = 0; i < segments.size() && segments[i].type == Path::Segment::Type::kName; ++i) {
     if (!name.starts_with(segments[i].name)) break;
@@ -20,13 +21,35 @@ std::size_t segments_in_name(std::string_view name, Path::Segments segments) {
     if (name.empty()) return i + 1;
     if (name.front() != '.') break;
     name.remove_prefix(1);
+    const Path::Segments rest = segments.subspan(i + 1);
+    if (flattened && (rest.empty() || (rest.size() == 1 && rest.front().type == Path::Segment::Type::kEvery))) return segments.size();
   }
   return 0;
 }
 
+// Whether an object with a field begins before the first bracket of `text` closes, also inside a string.
+bool opens_json_object(std::string_view text) {
+  std::size_t depth = 0;
+  bool in_string = false;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    if (c == '{') {
+      const std::size_t next = text.find_first_not_of(" \t\r\n\\", at + 1);
+      if (next != std::string_view::npos && text[next] == '"') return true;
+    }
+    if (c == '\\') ++at;
+    if (c == '"') in_string = !in_string;
+    if (in_string) continue;
+    if (c == '{' || c == '[') ++depth;
+    if ((c == '}' || c == ']') && --depth == 0) break;
+  }
+  return false;
+}
+
 class FieldWalker {
  public:
-  FieldWalker(Arena& arena, const MatchVisitor& visit, bool edits) : arena_(arena), visit_(visit), edits_(edits) {}
+  FieldWalker(Arena& arena, const MatchVisitor& visit, bool edits, Path::Matches matches)
+      : arena_(arena), visit_(visit), edits_(edits), flattened_(matches == Path::Matches::kWithFlattened) {}
 
   Result<WalkResult> run(Value& root, Path::Segments segments) {
     FieldMatch start{.value = root};
@@ -54,7 +77,7 @@ class FieldWalker {
     std::size_t kept = 0;
     for (Field& field : object.fields()) {
       FieldMatch match{.value = field.value, .parent = &object, .field = &field, .in_array = in_array};
-      if (const std::size_t used = segments_in_name(field.name, rest); used > 0) SLUICE_CHECK(enter(match, rest.subspan(used)));
+      if (const std::size_t used = segments_in_name(field.name, rest, flattened_); used > 0) SLUICE_CHECK(enter(match, rest.subspan(used)));
       if (edits_ && !match.remove) object.fields()[kept++] = field;
     }
     if (edits_) object.truncate(kept);
@@ -91,18 +114,19 @@ class FieldWalker {
   Arena& arena_;
   const MatchVisitor& visit_;
   bool edits_;
+  bool flattened_;
   std::size_t embedded_depth_ = 0;
   WalkResult result_;
 };
 
 }  // namespace
 
-Result<WalkResult> read_fields(Value& root, Path::Segments segments, Arena& arena, const MatchVisitor& visit) {
-  return FieldWalker(arena, visit, /*edits=*/false).run(root, segments);
+Result<WalkResult> read_fields(Value& root, Path::Segments segments, Arena& arena, const MatchVisitor& visit, Path::Matches matches) {
+  return FieldWalker(arena, visit, /*edits=*/false, matches).run(root, segments);
 }
 
-Result<WalkResult> edit_fields(Value& root, Path::Segments segments, Arena& arena, const MatchVisitor& visit) {
-  return FieldWalker(arena, visit, /*edits=*/true).run(root, segments);
+Result<WalkResult> edit_fields(Value& root, Path::Segments segments, Arena& arena, const MatchVisitor& visit, Path::Matches matches) {
+  return FieldWalker(arena, visit, /*edits=*/true, matches).run(root, segments);
 }
 
 Result<std::optional<Value>> parse_embedded(const Value& value, Arena& arena) {
@@ -113,10 +137,7 @@ Result<std::optional<Value>> parse_embedded(const Value& value, Arena& arena) {
   const auto document = parse_json(text, arena);
   if (document) return *document;
   // Text such as "{name} left" or "[INFO] done" is not JSON. A cut object could hide the field.
-  const std::size_t brace = text.find_first_not_of("[ \t\r\n", start);
-  const std::size_t next = brace == std::string_view::npos ? brace : text.find_first_not_of(kSpace, brace + 1);
-  if (document.error().is(Errc::kLimit) || (next != std::string_view::npos && text[brace] == '{' && text[next] == '"'))
-    return fail(document.error());
+  if (document.error().is(Errc::kLimit) || opens_json_object(text.substr(start))) return fail(document.error());
   return std::nullopt;
 }
 

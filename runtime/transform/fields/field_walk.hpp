@@ -20,9 +20,11 @@ struct WalkResult {
 };
 
 // A path into an unchanged TOAST value matches its placeholder.
-[[nodiscard]] Result<WalkResult> read_fields(Value& root, Path::Segments segments, Arena& arena, const MatchVisitor& visit);
+[[nodiscard]] Result<WalkResult> read_fields(Value& root, Path::Segments segments, Arena& arena, const MatchVisitor& visit,
+                                             Path::Matches matches = Path::Matches::kMany);
 // A path into an unchanged TOAST value matches nothing. JSON text that has a match is written again.
-[[nodiscard]] Result<WalkResult> edit_fields(Value& root, Path::Segments segments, Arena& arena, const MatchVisitor& visit);
+[[nodiscard]] Result<WalkResult> edit_fields(Value& root, Path::Segments segments, Arena& arena, const MatchVisitor& visit,
+                                             Path::Matches matches = Path::Matches::kMany);
 
 // The object or array that a string holds as JSON text; empty for any other value. Fails for a malformed object.
 [[nodiscard]] Result<std::optional<Value>> parse_embedded(const Value& value, Arena& arena);

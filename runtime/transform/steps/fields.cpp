@@ -126,7 +126,9 @@ struct KeepTree {
       return whole;
     }
     if (!name.starts_with(segment.name) || name[segment.name.size()] != '.') return false;
+    if (whole) return true;
     return std::ranges::any_of(children, [&](const KeepTree& child) {
+      if (child.segment.type == Path::Segment::Type::kEvery) return child.whole;
       return child.segment.type == Path::Segment::Type::kName && child.follow(name.substr(segment.name.size() + 1), pending);
     });
   }
@@ -184,7 +186,7 @@ struct Flattener {
 };
 
 StepPtr make_delete_fields(Options& options) {
-  auto paths = Path::list(options);
+  auto paths = Path::list(options, Path::Matches::kWithFlattened);
   // Removing an item shifts the later ones. Items therefore go last: the deepest first, and from the end of their array.
   std::ranges::sort(paths, std::greater(), [](const Path& path) {
     const bool is_item = !path.is_payload() && path.segments().back().type == Path::Segment::Type::kIndex;
@@ -208,7 +210,7 @@ StepPtr make_rename_fields(Options& options) {
 
 StepPtr make_keep_fields(Options& options) {
   KeepTree tree;
-  const auto paths = Path::list(options);
+  const auto paths = Path::list(options, Path::Matches::kWithFlattened);
   for (const Path& path : paths) {
     if (!path.in_payload() || std::ranges::count(path.segments(), Path::Segment::Type::kIndex, &Path::Segment::type) > 0) {
       options.reject("fields", fmt::format("keep_fields takes payload fields without array indexes, not '{}'", path.text()));

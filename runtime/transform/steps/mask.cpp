@@ -8,6 +8,7 @@
 #include "runtime/transform/fields/line_spacing.hpp"
 #include "runtime/transform/json.hpp"
 #include "runtime/transform/pattern.hpp"
+#include "runtime/transform/steps/mask_names.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -101,7 +102,8 @@ class Masker {
   explicit Masker(Options& options)
       : replacement_(options.text("replacement")),
         keep_last_(options.integer("keep_last")),
-        pattern_(options.find("pattern") != nullptr ? read_pattern(options, "pattern") : nullptr) {}
+        pattern_(options.find("pattern") != nullptr ? read_pattern(options, "pattern") : nullptr),
+        names_(options.text("field_names"), pattern_.get()) {}
 
   Result<void> mask(const Path& path, Event& event, Arena& arena) const {
     SearchBudget budget;
@@ -135,11 +137,31 @@ class Masker {
     copied = match.end;
   }
 
-  // Masks the matches in every scalar below `value`.
+  // Masks the matches in every scalar and field name below `value`.
   Result<void> mask_scalars(Value& value, Arena& arena, SearchBudget& budget) const {
     if (is_unchanged(value)) return {};
     for (Value& item : value.items()) SLUICE_CHECK(mask_scalars(item, arena, budget));
     for (Field& field : value.fields()) SLUICE_CHECK(mask_scalars(field.value, arena, budget));
+    return value.is_container() ? mask_names(value, arena, budget) : mask_text(value, arena, budget);
+  }
+
+  Result<void> mask_names(Value& object, Arena& arena, SearchBudget& budget) const {
+    std::vector<std::size_t> masked;
+    for (std::size_t i = 0; i < object.fields().size(); ++i) {
+      std::string_view& name = object.fields()[i].name;
+      if (!names_.includes(name)) continue;
+      Value text = Value::string(name);
+      SLUICE_CHECK(mask_text(text, arena, budget));
+      if (text.text() == name) continue;
+      if (!text.is(Kind::kString)) return fail(Errc::kDecode, "the pattern splits a character of a field name");
+      name = text.text();
+      masked.push_back(i);
+    }
+    if (!masked.empty()) number_repeated_names(object, masked, arena);
+    return check_memory(arena);
+  }
+
+  Result<void> mask_text(Value& value, Arena& arena, SearchBudget& budget) const {
     const std::string_view text = value.text();
     std::string scratch;
     const std::string_view searched = value.is(Kind::kBytes) ? matchable(text, scratch) : text;
@@ -219,15 +241,17 @@ class Masker {
   std::string_view replacement_;
   std::int64_t keep_last_;
   std::shared_ptr<const RE2> pattern_;
+  MaskedNames names_;
 };
 
 }  // namespace
 
 StepPtr make_mask(Options& options) {
-  return editing_step([masker = Masker(options), paths = Path::list(options)](Event& event, Arena& arena) -> Result<void> {
-    for (const Path& path : paths) SLUICE_CHECK(masker.mask(path, event, arena));
-    return {};
-  });
+  return editing_step(
+      [masker = Masker(options), paths = Path::list(options, Path::Matches::kWithFlattened)](Event& event, Arena& arena) -> Result<void> {
+        for (const Path& path : paths) SLUICE_CHECK(masker.mask(path, event, arena));
+        return {};
+      });
 }
 
 }  // namespace sluice::transform

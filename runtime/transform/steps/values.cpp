@@ -30,7 +30,8 @@ Result<void> convert_matches(const Path& path, const Conversion& convert, Event&
 }
 
 StepPtr converting_step(Options& options, Conversion conversion) {
-  return editing_step([paths = Path::list(options), convert = std::move(conversion)](Event& event, Arena& arena) -> Result<void> {
+  return editing_step([paths = Path::list(options, Path::Matches::kWithFlattened), convert = std::move(conversion)](
+                          Event& event, Arena& arena) -> Result<void> {
     for (const Path& path : paths) SLUICE_CHECK(convert_matches(path, convert, event, arena));
     return {};
   });
@@ -134,7 +135,7 @@ StepTypes value_steps() {
       {"cast", {required_key("fields", kMap)}, from_options(make_cast)},
       {"mask",
        {optional_key("replacement", kString, R"("***")"), ranged_key("keep_last", kInteger, "0", 0, 64), optional_key("pattern"),
-        required_key("fields", kArray)},
+        choice_key("field_names", {"auto", "mask", "keep"}), required_key("fields", kArray)},
        from_options(make_mask)},
       {"hash", {{.name = "secret", .is_required = true, .is_secret = true}, required_key("fields", kArray)}, from_options(make_hash)},
   };

@@ -54,10 +54,22 @@ TEST(Mask, PatternDoesNotStopAtAByteThatIsNotUtf8) {
 TEST(Mask, PatternSeesAJsonLineAsWritten) {
   const std::string password = R"({`type`:`mask`,`fields`:`.`,`pattern`:`\`password\`: ?\`[^\`]*\`|[0-9]{4})";
   check(password + R"(`,`replacement`:`\`password\`:null`})", {{"{`a`:1,`password`: `x1234`}", "{`a`:1,`password`:null}"}});
-  check(password + "`}", {{"{`password`:`x`,`a`:1}", "{***,`a`:1}"}, {"{`1234`:`pin 1234`}", "{`1234`:`pin ***`}"}});
+  check(password + "`}", {{"{`password`:`x`,`a`:1}", "{***,`a`:1}"}, {"{`1234`:`pin 1234`}", "{`***`:`pin ***`}"}});
   check(R"({`type`:`mask`,`fields`:`.`,`pattern`:`token=\\S+`})", {{"{`m`:`token=a`,`n`:`token=b`,`o`:1}", "{`m`:`***`,`n`:`***`,`o`:1}"}});
   check("{`type`:`mask`,`fields`:`.`,`pattern`:`.+`}", {{"{`a`:`x`,`b`:[1,``]}", "{`a`:`***`,`b`:[`***`,``]}"}});
   check("{`type`:`mask`,`fields`:`.`,`pattern`:`.*secret.*`}", {{"{`a`:1,`secret`:`x`}", "!matches across the fields"}});
+}
+
+TEST(Mask, PatternAppliesToFieldNamesAndLosesNoField) {
+  const std::string email = R"({`type`:`mask`,`fields`:`.`,`pattern`:`\\w+@\\w+\\.org`)";
+  const char* const record = "{`l`:[{`a@x.org`:1,`***_2`:2,`b@x.org`:3,`to c@x.org`:4}]}";
+  check(email + "}", {{record, "{`l`:[{`***`:1,`***_2`:2,`***_3`:3,`to ***`:4}]}"}});
+  check(email + ",`field_names`:`keep`}", {{record, record}});
+  check("{`type`:`mask`,`fields`:`u`,`pattern`:`alice`}", {{"{`u`:{`alice`:1},`alice`:2}", "{`u`:{`***`:1},`alice`:2}"}});
+  const std::string digits = "{`type`:`mask`,`fields`:`.`,`pattern`:`[0-9]+`";
+  const char* const card = "{`line1`:null,`card_4111111111111111`:null}";
+  check(digits + "}", {{card, "{`line1`:null,`card_***`:null}"}});
+  check(digits + ",`field_names`:`mask`}", {{card, "{`line***`:null,`card_***`:null}"}});
 }
 
 TEST(Mask, PatternThatSpillsOverAValueMasksOnlyTheValue) {

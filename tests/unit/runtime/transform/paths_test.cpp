@@ -26,6 +26,27 @@ TEST(Paths, DottedNamesMatchInEveryStep) {
   check("{`type`:`rename_fields`,`fields`:{`u.n`:`n`}}", {{flat, "{`x`:2,`n`:`1`}"}, {"{`u.n`:1,`u`:{`n`:2}}", "{`u.n`:1,`u`:{},`n`:2}"}});
 }
 
+TEST(Paths, AFieldIncludesItsFlattenedParts) {
+  const char* const flat = "{`u.e`:`x1`,`u.a.b`:2,`us`:3,`v`:{`u.e`:4}}";
+  for (const std::string path : {"u", "u[*]"}) {
+    check("{`type`:`delete_fields`,`fields`:`" + path + "`}", {{flat, "{`us`:3,`v`:{`u.e`:4}}"}});
+    check("{`type`:`keep_fields`,`fields`:`" + path + "`}", {{flat, "{`u.e`:`x1`,`u.a.b`:2}"}});
+    check("{`type`:`mask`,`fields`:`" + path + "`}", {{flat, "{`u.e`:`***`,`u.a.b`:`***`,`us`:3,`v`:{`u.e`:4}}"}});
+  }
+  check("{`type`:`delete_fields`,`fields`:[`u.a`,`v.u`]}", {{flat, "{`u.e`:`x1`,`us`:3,`v`:{}}"}});
+  check("{`type`:`mask`,`fields`:`u`,`pattern`:`1`}", {{"{`u.e`:`x1`}", "{`u.e`:`x***`}"}});
+  check("{`type`:`hash`,`fields`:`u`,`secret`:`pepper`}",
+        {{"{`u.n`:`alice`}", "{`u.n`:`f2f95d059a71b4aa6d3eefe385a6b0db42c8c5a0f097e8686e569762891c878b`}"}});
+  check("{`type`:`rename_fields`,`fields`:{`u`:`w`}}", {{"{`u`:1,`u.e`:2}", "{`w`:1,`u.e`:2}"}});
+}
+
+TEST(Paths, TruncatedJsonTextFailsWhereverItsObjectBegins) {
+  for (const std::string text : {R"([1,{\`pw\`:\`x\`)", R"([\`]\`,{ \`pw\`:1)", R"([[],{},{\`pw\`:1}] x)", R"([\`{\\\`pw\\\`:1)"})
+    check("{`type`:`mask`,`fields`:`m.pw`}", {{"{`m`:`" + text + "`}", "!invalid JSON"}});
+  for (const char* const record : {"{`m`:`[1,2`}", R"({`m`:`[INFO] got {\`a\`:1}`})"})
+    check("{`type`:`mask`,`fields`:`m.pw`}", {{record, record}});
+}
+
 TEST(Paths, DottedNameCanBecomeNested) {
   check("{`type`:`rename_fields`,`fields`:{`\\`u.n\\``:`u.n`}}",
         {{"{`u.n`:1}", "{`u`:{`n`:1}}"}, {"{`u.n`:1,`u`:{`n`:2}}", "!already exists"}});

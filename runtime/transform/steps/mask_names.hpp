@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+// Decides which field names a mask's pattern applies to, and keeps the masked names distinct.
+#pragma once
+
+#include <string_view>
+
+#include "runtime/transform/pattern.hpp"
+#include "runtime/transform/value.hpp"
+
+namespace sluice::transform {
+
+class MaskedNames {
+ public:
+  // `choice` is the key `field_names`. `pattern` may be null.
+  MaskedNames(std::string_view choice, const RE2* pattern);
+
+  [[nodiscard]] bool includes(std::string_view name) const;
+
+ private:
+  bool ordinary_ = false;  // names such as address_line1
+  bool others_ = false;
+};
+
+// Appends _2, _3 and so on to the names of the fields at `masked` until they differ from all other names of `object`.
+void number_repeated_names(Value& object, std::span<const std::size_t> masked, Arena& arena);
+
+}  // namespace sluice::transform
