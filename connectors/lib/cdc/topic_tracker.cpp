@@ -102,8 +102,10 @@ std::string TopicTracker::encode() const {
 }
 
 void TopicTracker::save(const std::function<void(const std::string&)>& store) {
-  if (changed_) store(encode());
+  if (!changed_) return;
+  store(encode());
   changed_ = false;
+  positions_changed_ = false;
 }
 
 const TableInfo* TopicTracker::info_of(const Record& record) {
@@ -137,10 +139,16 @@ bool TopicTracker::admit(const Record& record, const ChangeEvent* event) {
     }
   }
   const TableInfo* const info = info_of(record);
-  if (event != nullptr) return !event->position || !is_repeat(record, *event->position);
+  if (event != nullptr) {
+    const bool is_new = note_position(record, *event);
+    keep_positions();
+    return is_new;
+  }
   const Marker marker = Marker::of(record);
   if (info == nullptr || marker.kind != Marker::Kind::kGone) return true;
-  if (is_repeat(record, {header_or_empty(record, kGenerationHeader), marker.commit, marker.index})) return false;
+  const bool repeated = is_repeat(record, {header_or_empty(record, kGenerationHeader), marker.commit, marker.index});
+  keep_positions();
+  if (repeated) return false;
   const std::string table = info->label();
   std::erase_if(owners_, [&](const auto& owner) { return owner.second == table; });
   add_problem({table, kDroppedCode}, table + " was dropped or renamed, or is no longer captured. Its copy keeps the old rows",
@@ -148,18 +156,25 @@ bool TopicTracker::admit(const Record& record, const ChangeEvent* event) {
   return true;
 }
 
+bool TopicTracker::note_position(const Record& record, const ChangeEvent& event) {
+  return record.is_redriven() || !event.position || !is_repeat(record, *event.position);
+}
+
+bool TopicTracker::follow_failover(const Record& record, std::string_view generation, AppliedChanges& applied) {
+  const TableInfo* const info = info_of(record);
+  return info != nullptr && info->fork != 0 && applied.advance(fmt::format("{}/fork", generation), info->fork, 0) &&
+         applied.rewind(generation, info->fork);
+}
+
 bool TopicTracker::is_repeat(const Record& record, const ChangePosition& position) {
   const std::uint64_t offset = record.offset();
   if (offset < next_offset_) {
     return std::ranges::any_of(repeats_, [&](const auto& range) { return offset >= range.first && offset < range.second; });
   }
-  changed_ = true;
+  positions_changed_ = true;
   const std::uint64_t previous_end = std::exchange(next_offset_, offset + 1);
-  const TableInfo* const info = info_of(record);
-  if (info != nullptr && info->fork != 0 && applied_.advance(fmt::format("{}/fork", position.generation), info->fork, 0) &&
-      applied_.rewind(position.generation, info->fork)) {
-    add_problem({info->label(), kIncompleteCode}, difference(info->label(), "it has changes that the source lost in a failover"), offset);
-  }
+  if (follow_failover(record, position.generation, applied_))
+    add_problem({info_.label(), kIncompleteCode}, difference(info_.label(), "it has changes that the source lost in a failover"), offset);
   if (applied_.advance(position.generation, position.commit, position.index)) return false;
   if (repeats_.empty() || repeats_.back().second != previous_end) repeats_.emplace_back(offset, offset);
   repeats_.back().second = next_offset_;
@@ -256,11 +271,6 @@ void TopicTracker::claim(const std::string& target, const std::string& table) {
 std::string TopicTracker::owner_of(const std::string& target) const {
   const auto found = owners_.find(target);
   return found == owners_.end() ? "" : found->second;
-}
-
-void validate_acknowledged(std::string_view time) {
-  if (time.empty() || rfc3339_to_us(time)) return;
-  throw ConfigError("/acknowledge_gaps_before", "the value is not an RFC 3339 time", "for example, 2026-03-01T12:30:00Z");
 }
 
 void validate_mirror_target(const std::string& pointer, std::string_view pattern) {

@@ -48,6 +48,12 @@ class TopicTracker {
 
   // Call for each record in order. `event` is null for a record without one. Returns false for a repeat.
   [[nodiscard]] bool admit(const Record& record, const ChangeEvent* event);
+  // For a sink that calls admit without the event. Reports a failover and returns false for a repeat, as admit does. The new position is
+  // saved only with another change or after keep_positions(), so that the sink need not save the tracker for each event.
+  [[nodiscard]] bool note_position(const Record& record, const ChangeEvent& event);
+  void keep_positions() { changed_ = changed_ || positions_changed_; }
+  // Rewinds `applied` if the record is the first one after a failover that discarded applied changes, and returns whether it did.
+  bool follow_failover(const Record& record, std::string_view generation, AppliedChanges& applied);
   // The name of the record's source table. It is empty if neither a header nor `event` gives one.
   [[nodiscard]] std::string table_of(const Record& record, const ChangeEvent* event);
 
@@ -110,19 +116,12 @@ class TopicTracker {
   std::string source_;                                            // the key of the source connector
   std::optional<std::pair<std::uint64_t, std::string>> retried_;  // offset and table
   bool changed_ = true;
+  bool positions_changed_ = false;
   std::string header_;  // the text of info_
   TableInfo info_;
 };
 
-// Declares the setting that TopicTracker::show_problems takes.
-template <typename Config>
-void bind_acknowledged(Binding<Config>& b, std::string Config::* member) {
-  b.optional("acknowledge_gaps_before", member, "", {.min = 0, .max = 64},
-             "In `cdc` mode, clears the conditions about incomplete or dropped tables that were raised before this RFC 3339 time.");
-}
-// Both throw ConfigError.
-void validate_acknowledged(std::string_view time);
-// Requires a name template that gives all events of a table the same name.
+// Requires a name template that gives all events of a table the same name. Throws ConfigError.
 void validate_mirror_target(const std::string& pointer, std::string_view pattern);
 
 }  // namespace sluice::cdc

@@ -8,7 +8,7 @@ import pymongo
 from bson import Decimal128, Int64
 
 from tests.servers.mirror_source import check_mirror
-from tests.servers.tracked_mirror import Conditions, event
+from tests.servers.tracked_mirror import Conditions, TrackedMirrorTests, event
 from tests.support import catalogue, server
 from tests.support.catalogue import CACHE, PASSWORD, ndjson, run, timed
 
@@ -207,6 +207,26 @@ class Sink(Conditions, catalogue.SinkCase):
         self.daemon.produce([event(8, "c", 5, n=1)])
         self.wait(lambda: len(self.read()) == 2, "the next event")
         self.assertEqual(self.conditions(), {})
+
+    def create_mirror(self):
+        return self.create() | {"mode": "cdc"}
+
+    def mirrored(self):
+        return {row["_id"]: (row["n"], row["big"]) for row in self.db.t.find()}
+
+    test_mirror_reports_an_ignored_truncate = TrackedMirrorTests.test_mirror_reports_an_ignored_truncate_until_it_is_acknowledged
+    test_mirror_reports_a_failover = TrackedMirrorTests.test_mirror_reports_a_failover_a_split_event_and_a_dropped_table
+
+    def test_mirror_reports_a_failover_only_if_it_lost_changes_also_across_restarts(self):
+        self.connect(self.create_mirror())
+        self.deliver([event(5, "c", 1, n=1, big="a")])
+        self.deliver([event(10, "c", 2, {"fork": 8}, n=2, big="lost")])
+        self.assertEqual(self.conditions(), {})
+        self.restart_daemon()
+        self.deliver([event(9, "c", 3, {"fork": 9}, n=3, big="new")])
+        self.restart_daemon()
+        self.assertIn("failover", str(self.wait(self.conditions, "the condition") or self.conditions()))
+        self.assertEqual(self.mirrored()[3], (3, "new"))
 
     def check_two_schemas(self, collection, kept, refused):
         self.connect(self.create() | {"mode": "cdc", "collection": collection}, 'failure.transient = { policy = 1, then = "dead_letter" }')

@@ -28,7 +28,7 @@ void Settings::bind(Binding<Settings>& b) {
              "In `cdc` mode, empty the table on a truncate event. Every snapshot starts with one.");
   b.optional("checkpoint_table", &Settings::checkpoint_table, "sluice_checkpoints", {.min = 1, .max = 255},
              "Table that tracks repeated events and incomplete tables in `cdc` mode. The sink creates it if it is missing.");
-  cdc::bind_acknowledged(b, &Settings::acknowledge_gaps_before);
+  bind_gaps(b);
   b.optional("token", &Settings::token, Secret(), {.min = 0, .max = 16'384}, "Fixed bearer token, instead of a user and password.");
   bind_bulk_keys(b, 8 * kMiB, "payload_column");
 }
@@ -39,7 +39,7 @@ void Settings::validate() const {
   NameTemplate::refuse("/database", database);
   NameTemplate::refuse("/checkpoint_table", checkpoint_table);
   (void)table_template();
-  cdc::validate_acknowledged(acknowledge_gaps_before);
+  validate_gaps();
   if (mode == Mode::kCdc) {
     cdc::validate_mirror_target("/table", table);
     if (!id_column.empty() || !text_field.empty()) throw ConfigError("/mode", "cdc mode allows neither id_column nor payload_column");

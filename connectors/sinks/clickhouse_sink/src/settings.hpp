@@ -10,6 +10,7 @@
 
 #include <sluice/http/bulk.hpp>
 #include <sluice/name_template.hpp>
+#include <sluice/queue/gap_report.hpp>
 
 namespace sluice::clickhouse_sink {
 
@@ -30,7 +31,7 @@ constexpr auto enum_names(Mode /*tag*/) {
   return std::to_array<EnumName<Mode>>({{"insert", Mode::kInsert}, {"cdc", Mode::kCdc}});
 }
 
-struct Settings : BulkSettings {
+struct Settings : BulkSettings, GapSettings {
   std::string database{};
   std::string table{};
   Mode mode = Mode::kInsert;
@@ -43,7 +44,6 @@ struct Settings : BulkSettings {
   std::map<std::string, std::string> settings{};
   bool apply_truncates = true;
   std::string checkpoint_table{};
-  std::string acknowledge_gaps_before{};
   Secret token{};
 
   static void bind(Binding<Settings>& b);

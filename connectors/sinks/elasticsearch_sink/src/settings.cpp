@@ -23,7 +23,7 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("apply_truncates", &Settings::apply_truncates, false, "In `cdc` mode, a truncate event deletes every document of the index.");
   b.optional("checkpoint_index", &Settings::checkpoint_index, "sluice_checkpoints", {.min = 1, .max = 255},
              "Index that tracks repeated events and incomplete tables in `cdc` mode.");
-  cdc::bind_acknowledged(b, &Settings::acknowledge_gaps_before);
+  bind_gaps(b);
   b.optional("api_key", &Settings::api_key, Secret(), {.min = 0, .max = 4096}, "Elasticsearch API key, in its Base64 `encoded` form.");
   b.optional("token", &Settings::token, Secret(), {.min = 0, .max = 16'384}, "Fixed bearer token, such as a service account's.");
   bind_bulk_keys(b, 5 * kMiB);
@@ -49,7 +49,7 @@ void Settings::validate() const {
   if (!is_index_name(checkpoint_index) || std::ranges::any_of(checkpoint_index, [](char c) { return c >= 'A' && c <= 'Z'; })) {
     throw ConfigError("/checkpoint_index", "the index name is invalid or not in lower case", kIndexNameRule);
   }
-  cdc::validate_acknowledged(acknowledge_gaps_before);
+  validate_gaps();
   if (!is_index_name(NameTemplate("/index", index).example())) throw ConfigError("/index", "the index name is invalid", kIndexNameRule);
   if (!id.empty() && !NameTemplate("/id", id).uses_content()) {
     throw ConfigError("/id", "records would overwrite each other, because they get the same ID",

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <sluice/http/bulk.hpp>
+#include <sluice/queue/gap_report.hpp>
 
 namespace sluice::elasticsearch_sink {
 
@@ -17,7 +18,7 @@ constexpr auto enum_names(Mode) {
       {{"insert", Mode::kInsert}, {"upsert", Mode::kUpsert}, {"data_stream", Mode::kDataStream}, {"cdc", Mode::kCdc}});
 }
 
-struct Settings : BulkSettings {
+struct Settings : BulkSettings, GapSettings {
   std::vector<std::string> failover_urls{};
   std::string index{};
   Mode mode = Mode::kInsert;
@@ -25,7 +26,6 @@ struct Settings : BulkSettings {
   std::string pipeline{};
   bool apply_truncates = false;
   std::string checkpoint_index{};
-  std::string acknowledge_gaps_before{};
   Secret api_key{};
   Secret token{};
 

@@ -51,9 +51,12 @@ void Mirror::apply(const Record& record) {
   // The tracker gets no event, because `applied_` decides which ones are repeats.
   (void)tracker_.admit(record, nullptr);
   trackers_.save(tracker_);
+  if (!record.is_redriven()) tracker_.follow_failover(record, header_or_empty(record, cdc::kGenerationHeader), applied_);
   applied_before_ = applied_;
   const ChangeEvent* const event = reader_.read(record, &applied_);
   if (event == nullptr) return;
+  const bool is_new = tracker_.note_position(record, *event);
+  trackers_.save(tracker_);
   select_collection(record, *event);
   if (record.is_redriven()) check_retry(*event);
   const bool truncates = event->operation == ChangeOperation::kTruncate;
@@ -61,7 +64,11 @@ void Mirror::apply(const Record& record) {
     trackers_.claim(tracker_, collection_->name, tracker_.table_of(record, event), truncates);
   }
   if (truncates) {
-    if (settings_.apply_truncates) truncate(record, *event);
+    if (settings_.apply_truncates) {
+      truncate(record, *event);
+    } else if (is_new && !record.is_redriven()) {
+      ignore_truncate(record, *event);
+    }
   } else if (event->operation == ChangeOperation::kInsert) {
     writer_.add(*collection_, Action::kInsert, with_fields(single("_id", event_id(record, *event)), event->values, dates_));
   } else if (event->match_whole_row) {
@@ -81,6 +88,25 @@ void Mirror::truncate(const Record& record, const ChangeEvent& event) {
   writer_.add(*collection_, Action::kDeleteAll, {});
   writer_.flush();
   tracker_.mark_emptied(tracker_.table_of(record, &event), record.offset());
+  trackers_.save(tracker_);
+}
+
+void Mirror::ignore_truncate(const Record& record, const ChangeEvent& event) {
+  const std::string table = tracker_.table_of(record, &event);
+  // In a replay, the collection has the documents that followed the event.
+  if (record.offset() < tracker_.emptied_until(table)) return;
+  writer_.flush();
+  if (client_.find_one(collection_->name, Document())) {
+    tracker_.mark_incomplete(
+        table, fmt::format("it was truncated or read again, but apply_truncates is off and {} has documents", collection_->name));
+  } else {
+    tracker_.mark_emptied(table, record.offset());
+  }
+  trackers_.save(tracker_);
+}
+
+void Mirror::save_positions() {
+  tracker_.keep_positions();
   trackers_.save(tracker_);
 }
 

@@ -24,8 +24,11 @@ class Mirror {
   void apply(const Record& record);
   // The record is dead-lettered or retried. Call it last.
   void note_failure(const Record& record, const Outcome& failure);
+  // Stores the highest source position so far, with which a later batch detects a failover.
+  void save_positions();
 
  private:
+  void ignore_truncate(const Record& record, const ChangeEvent& event);
   void truncate(const Record& record, const ChangeEvent& event);
   void check_retry(const ChangeEvent& event) const;
   void select_collection(const Record& record, const ChangeEvent& event);

@@ -56,6 +56,10 @@ void MongodbSink::write_records(const Batch& batch, BulkWriter& writer, Mirror* 
   // The records after a rejected one are encoded again. Chunks that double keep that work linear if many are bad.
   constexpr std::uint32_t kFirstChunk = 128;
   const bool start_small = std::exchange(after_rejection_, true);
+  const auto flush = [&] {
+    if (mirror != nullptr) mirror->save_positions();
+    writer.flush();
+  };
   try {
     for (std::uint32_t i = 0; i < batch.size(); ++i) {
       if (mirror != nullptr) {
@@ -64,14 +68,14 @@ void MongodbSink::write_records(const Batch& batch, BulkWriter& writer, Mirror* 
         add_record(batch, batch[i], writer);
       }
       writer.begin_record(i + 1);
-      if (start_small && i >= kFirstChunk && std::has_single_bit(i)) writer.flush();
+      if (start_small && i >= kFirstChunk && std::has_single_bit(i)) flush();
     }
   } catch (const OutcomeError& error) {
     // The SDK blames the first record that is not delivered.
-    if (error.outcome().scope == OutcomeScope::kRecord) writer.flush();
+    if (error.outcome().scope == OutcomeScope::kRecord) flush();
     throw;
   }
-  writer.flush();
+  flush();
   after_rejection_ = false;
 }
 

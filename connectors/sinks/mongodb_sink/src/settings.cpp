@@ -28,7 +28,7 @@ void Settings::bind(Binding<Settings>& b) {
              "Empty the collection on a truncate event. Every snapshot starts with one.");
   b.optional("checkpoint_collection", &Settings::checkpoint_collection, "sluice_checkpoints", {.min = 1, .max = 120},
              "Collection that makes replays safe in `cdc` mode.");
-  cdc::bind_acknowledged(b, &Settings::acknowledge_gaps_before);
+  bind_gaps(b);
   b.optional("timeout", &Settings::timeout, std::chrono::minutes(1), {Duration{10}, std::chrono::hours(1)},
              "Longest wait for one response. `socketTimeoutMS` in `url` overrides it.");
   b.section("tls", &Settings::tls, "TLS settings. A file here, `tls=true` in the URL and `mongodb+srv` each imply `enabled`.");
@@ -47,7 +47,7 @@ void Settings::validate() const {
     throw ConfigError("/database", R"(a database name has no space or any of /\."$)");
   NameTemplate::refuse("/database", database);
   NameTemplate::refuse("/checkpoint_collection", checkpoint_collection);
-  cdc::validate_acknowledged(acknowledge_gaps_before);
+  validate_gaps();
   if (mode == Mode::kCdc) cdc::validate_mirror_target("/collection", collection);
   for (const std::string& path : date_fields) {
     if (path.empty() || path == "_id" || path.starts_with("_id.")) throw ConfigError("/date_fields", "a path is empty or names the _id");

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <sluice/name_template.hpp>
+#include <sluice/queue/gap_report.hpp>
 #include <sluice/retry_call.hpp>
 #include <sluice/tls_settings.hpp>
 
@@ -25,7 +26,7 @@ struct Tls : TlsSettings {
   }
 };
 
-struct Settings {
+struct Settings : GapSettings {
   Secret uri;
   std::string database;
   std::string collection;
@@ -37,7 +38,6 @@ struct Settings {
   Duration timeout{};
   bool apply_truncates = true;
   std::string checkpoint_collection;
-  std::string acknowledge_gaps_before;
   Tls tls;
   RetryKeys connect;
 
