@@ -40,17 +40,39 @@ struct DescribeTopicsApi {
   Operations* operations = find<Operations>("rd_kafka_TopicDescription_authorized_operations");
 };
 
-void describe_topics(const DescribeTopicsApi& api, Client& client, const std::set<std::string>& topics, rd_kafka_queue_t* results) {
+struct TopicIdApi : DescribeTopicsApi {
+  struct Uuid;
+  using Id = const Uuid*(const Description*);
+  using Bits = std::int64_t(const Uuid*);
+
+  Id* id = find<Id>("rd_kafka_TopicDescription_topic_id");
+  Bits* low_bits = find<Bits>("rd_kafka_Uuid_least_significant_bits");
+};
+
+// Visits nothing if the request fails.
+void describe_topics(const DescribeTopicsApi& api, Client& client, const std::set<std::string>& topics, bool with_operations,
+                     const Context& context, const std::function<void(const DescribeTopicsApi::Description*)>& visit) {
+  if (topics.empty() || !api.complete) return;
+  const Handle<rd_kafka_queue_t> results(rd_kafka_queue_new(client.get()));
   std::vector<const char*> names;
   names.reserve(topics.size());
   for (const std::string& topic : topics) names.push_back(topic.c_str());
   rd_kafka_AdminOptions_t* options = rd_kafka_AdminOptions_new(client.get(), RD_KAFKA_ADMIN_OP_ANY);
   rd_kafka_AdminOptions_set_request_timeout(options, kDescribeTimeoutMs, nullptr, 0);
-  const Handle<rd_kafka_error_t> ignored(api.include_operations(options, 1));
+  const Handle<rd_kafka_error_t> ignored(api.include_operations(options, with_operations ? 1 : 0));
   auto* collection = api.new_collection(names.data(), names.size());
-  api.describe(client.get(), collection, options, results);
+  api.describe(client.get(), collection, options, results.get());
   api.destroy_collection(collection);
   rd_kafka_AdminOptions_destroy(options);
+  Handle<rd_kafka_event_t> result;
+  while (!result) {
+    context.throw_if_cancelled();
+    result.reset(rd_kafka_queue_poll(results.get(), kDescribePollMs));
+  }
+  if (rd_kafka_event_error(result.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
+  std::size_t count = 0;
+  const auto** descriptions = api.topics(result.get(), &count);
+  for (const auto* topic : std::span(descriptions, count)) visit(topic);
 }
 
 }  // namespace
@@ -59,24 +81,23 @@ std::vector<std::string> find_forbidden_topics(Client& client, const std::set<st
                                                const Context& context) {
   std::vector<std::string> forbidden;
   const DescribeTopicsApi api;
-  if (topics.empty() || !api.complete) return forbidden;
-  const Handle<rd_kafka_queue_t> results(rd_kafka_queue_new(client.get()));
-  describe_topics(api, client, topics, results.get());
-  Handle<rd_kafka_event_t> result;
-  while (!result) {
-    context.throw_if_cancelled();
-    result.reset(rd_kafka_queue_poll(results.get(), kDescribePollMs));
-  }
-  if (rd_kafka_event_error(result.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return forbidden;
-  std::size_t count = 0;
-  const auto** descriptions = api.topics(result.get(), &count);
-  for (const auto* topic : std::span(descriptions, count)) {
+  describe_topics(api, client, topics, /*with_operations=*/true, context, [&](const DescribeTopicsApi::Description* topic) {
     std::size_t size = 0;
     const rd_kafka_AclOperation_t* first = api.operations(topic, &size);
     // An empty list is no answer: a user who can see the topic may at least describe it.
     if (size > 0 && std::ranges::count(std::span(first, size), operation) == 0) forbidden.emplace_back(api.name(topic));
-  }
+  });
   return forbidden;
+}
+
+std::map<std::string, std::int64_t> find_topic_ids(Client& client, const std::set<std::string>& topics, const Context& context) {
+  std::map<std::string, std::int64_t> ids;
+  static const TopicIdApi kApi;
+  describe_topics(kApi, client, topics, /*with_operations=*/false, context, [&](const DescribeTopicsApi::Description* topic) {
+    const auto bits = static_cast<std::uint64_t>(kApi.low_bits(kApi.id(topic)));
+    if (bits != 0) ids[kApi.name(topic)] = static_cast<std::int64_t>(bits % INT32_MAX) + 1;
+  });
+  return ids;
 }
 
 }  // namespace sluice::kafka

@@ -200,6 +200,7 @@ void Client::on_message(const mosquitto_message& message, const mosquitto_proper
   ++unreleased_;
   QueueMessage& out = inbox_.emplace_back();
   out.key = message.topic;
+  if (message.qos > 0) out.receipt = std::to_string(message.mid);
   out.payload = std::string_view(static_cast<const char*>(message.payload), static_cast<std::size_t>(message.payloadlen));
   for (bool skip_first = false;; skip_first = true) {
     char* name = nullptr;

@@ -54,7 +54,7 @@ class Client {
   // Returns once the broker confirms, or a resumed session delivers a message first. In that case receive throws a later refusal.
   void subscribe(const std::vector<std::string>& filters, const std::vector<std::string>& obsolete);
   [[nodiscard]] bool subscribed() const { return subscribing_.empty(); }
-  // Appends messages with their topic as the key. Waits up to `wait` for the first.
+  // Appends messages with their topic as the key, and any packet ID as the receipt. Waits up to `wait` for the first.
   void receive(std::size_t count, Duration wait, MessageFormat format, std::vector<QueueMessage>& out);
   // Marks received messages as stored. The PUBACKs leave once all are.
   void release(std::size_t count);

@@ -16,6 +16,12 @@ class PollingJob(MirrorJob):
                 "mirror": connector_file("mirror", "postgres_sink", 'topic = "items"', connection=self.target.uri(), create_tables=True)}
 
 
+class ZonedJob(PollingJob):
+    def files(self):
+        files = super().files()
+        return files | {"capture": files["capture"] + 'cursor_time_zone = "Etc/GMT+5"\n'}
+
+
 class RoutingJob(PollingJob):
     def files(self):
         sink = connector_file("mirror", "postgres_sink", 'topic = "items"', connection=self.target.uri(), table="{field.kind}",
@@ -30,7 +36,7 @@ class SlowJob(PollingJob):
 
 class Polling(MirrorCase):
     def reports_a_future_cursor(self, column_type):
-        job = self.job(EVENTS.format(column_type), job_class=PollingJob).start()
+        job = self.job(EVENTS.format(column_type), job_class=ZonedJob).start()
         job.arrives("items")
         self.assertEqual(job.complaints(), [])
         job.source("INSERT INTO items VALUES (2, now() + interval '10 years')")
@@ -43,6 +49,17 @@ class Polling(MirrorCase):
 
     def test_future_timestamp_is_reported(self):
         self.reports_a_future_cursor("timestamp")
+
+    def test_a_cursor_without_a_zone_is_reported(self):
+        self.job(EVENTS.format("timestamp"), job_class=PollingJob).start().complains("changed.*has no time zone")
+
+    def test_cursor_time_zone_keeps_the_rows_of_a_writer_that_is_behind(self):
+        job = self.job(EVENTS.format("timestamp") + "UPDATE items SET changed = now() AT TIME ZONE 'UTC'", job_class=ZonedJob)
+        job.target("CREATE TABLE items (id int PRIMARY KEY, changed timestamp)")
+        job.start()
+        for key in (2, 3):
+            job.source(f"INSERT INTO items VALUES ({key}, now() AT TIME ZONE 'Etc/GMT+5')")
+            job.wait(lambda key=key: (key,) in job.target("SELECT id FROM items"), "the row of the writer that is behind")
 
     def test_a_row_an_hour_ahead_hides_no_local_time(self):
         job = self.job(EVENTS.format("timestamp"), job_class=PollingJob)

@@ -161,6 +161,39 @@ TEST(KafkaGaps, ASourceThatHasReadNothingYetAlsoDetectsARecreatedTopic) {
   await_condition(second, kHeld);
 }
 
+// Without a fingerprint, only the topic ID tells. With the older librdkafka the source must admit that it does not know.
+TEST(KafkaGaps, ARecreatedTopicWithoutAKnownRecordIsHeldOrReported) {
+  constexpr int kFirstWithTopicIds = 0x02030000;
+  const bool has_ids = rd_kafka_version() >= kFirstWithTopicIds;
+  TestTopic topic;
+  std::string state = state_after_reading(topic, numbered(0, 5)).value();
+  state = state.substr(0, state.find(R"(,"fingerprints")")) + '}';
+  topic.recreate();
+  topic.produce(numbered(100, 108));
+  Reader reader(watching(topic), state);
+  const Condition condition = await_condition(reader, has_ids ? kHeld : "kafka.unverified");
+  ASSERT_TRUE(reader.steps_until([&] { return reader.state.value_or("").contains(has_ids ? "holds" : "unverified"); }));
+  EXPECT_EQ(Reader(watching(topic), reader.state).source.host().conditions().size(), 1U);
+  Reader released(watching(topic, acknowledging(condition)), reader.state);
+  if (has_ids) {
+    EXPECT_EQ(released.take(8), numbered(100, 108));
+  }
+  EXPECT_TRUE(released.source.host().conditions().empty());
+}
+
+TEST(KafkaGaps, ARecreatedTopicIsHeldIfTheOldOneHadNoRecordsLeft) {
+  TestTopic topic;
+  topic.produce(numbered(0, 5));
+  topic.delete_before(5);
+  Reader first(watching(topic, R"(,"start_from":"latest")"));
+  ASSERT_TRUE(first.steps_until([&] { return first.state.value_or("").contains("fingerprints"); }));
+  ASSERT_FALSE(first.source->close());
+  topic.recreate();
+  topic.produce(numbered(0, 8));
+  Reader second(watching(topic), first.state);
+  await_condition(second, kHeld);
+}
+
 TEST(KafkaGaps, RetentionOfRecordsThatWereReadIsNoGap) {
   TestTopic topic;
   const auto state = state_after_reading(topic, numbered(0, 5));

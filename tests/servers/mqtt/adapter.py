@@ -47,7 +47,7 @@ class Source(BrokerCase, catalogue.SourceCase):
 
     def create(self):
         run(*self.server.session(self.name, "-E"))
-        return self.connection() | {"topics": [f"{self.name}/#"], "client_id": self.name}
+        return self.connection() | {"topics": [f"{self.name}/#"], "client_id": self.name, "broker_queue_size": 1_000_000}
 
     def send(self, rows):
         self.server.publish(self.name, rows)
@@ -65,6 +65,41 @@ class Source(BrokerCase, catalogue.SourceCase):
         self.assertEqual(self.daemon.stop(), 0)
         self.daemon.start()
         self.assertEqual(self.read(), rows)
+
+    def limit_queue(self, messages):
+        config = self.server.directory / "mosquitto.conf"
+
+        def restart_with(text):
+            self.server.stop()
+            config.write_text(text)
+            self.server.start()
+
+        self.addCleanup(restart_with, config.read_text())
+        restart_with(config.read_text().replace("max_queued_messages 1000000", f"max_queued_messages {messages}"))
+
+    def test_a_queue_that_filled_during_a_pause_is_reported_until_acknowledged(self):
+        self.limit_queue(200)
+        settings = self.create() | {"broker_queue_size": 200}
+        self.send([{"id": n} for n in range(150)])
+        self.connect(settings)
+        self.wait(lambda: self.progress() == 150, "a backlog that fits")
+        self.assertEqual(self.status()["conditions"], [])
+        self.assertEqual(self.daemon.stop(), 0)
+        self.send([{"id": n} for n in range(300)])
+        self.daemon.start()
+        self.wait_for_error("mqtt.queue_overflow")
+        self.wait(lambda: self.progress() >= 350, "the full queue")
+        self.daemon.command("connector", "restart", self.name)
+        self.wait_for_error("mqtt.queue_overflow")
+        self.connect(settings | {"acknowledge_gaps_before": self.status()["conditions"][0]["hint"].split('"')[1]})
+        self.wait(lambda: self.status()["state"] == "running" and not self.status()["conditions"], "the acknowledgement")
+
+    def test_messages_that_are_dropped_for_a_slow_source_are_reported(self):
+        self.limit_queue(200)
+        self.connect(self.create() | {"protocol": "3.1.1"}, "rate_limit.records_per_second = 200")
+        self.wait_until_running()
+        self.send([{"id": n} for n in range(2000)])
+        self.wait(lambda: self.send([{"id": 0}]) or "packet IDs" in str(self.status()["conditions"]), "the warning")
 
     def test_changed_filters_retained_messages_and_a_lost_session(self):
         def publish(level, *options):

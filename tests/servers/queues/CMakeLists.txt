@@ -8,6 +8,7 @@ foreach(system redis mqtt nats)
   endforeach()
 endforeach()
 target_sources(queue_connectors_test PRIVATE ${CMAKE_SOURCE_DIR}/connectors/sources/redis_source/src/trim_watch.cpp
+                                            ${CMAKE_SOURCE_DIR}/connectors/sources/mqtt_source/src/queue_watch.cpp
                                             ${CMAKE_SOURCE_DIR}/connectors/sources/nats_source/src/removal_watch.cpp)
 target_link_libraries(queue_connectors_test PRIVATE sluice_redis sluice_mqtt sluice_nats sluice::sdk_testing fmt::fmt GTest::gtest_main)
 target_compile_definitions(queue_connectors_test PRIVATE SLUICE_CONNECTORS_DIR="${CMAKE_SOURCE_DIR}/connectors")

@@ -78,6 +78,21 @@ TEST(MqttSource, SendsPubackOnlyAfterTheLogHasTheMessage) {
   }
 }
 
+TEST(Offline, OnlyAForwardJumpOfMqttPacketIdsIsAnOverflow) {
+  const auto risk_after = [](int first, int count, int next) {
+    std::vector<QueueMessage> messages;
+    for (int i = 0; i <= count; ++i) messages.push_back({.receipt = std::to_string(i < count ? (first + i - 1) % 65'535 + 1 : next)});
+    QueueWatch watch(1000);
+    watch.connected(false);
+    return watch.received(messages, {});
+  };
+  EXPECT_TRUE(risk_after(1, 500, 508).starts_with("the broker skipped 7 "));
+  EXPECT_TRUE(risk_after(65'036, 500, 3).starts_with("the broker skipped 2 "));
+  EXPECT_EQ(risk_after(65'400, 2000, 1865), "");
+  EXPECT_EQ(risk_after(1, 500, 1), "");
+  EXPECT_EQ(risk_after(1, 20, 51), "");
+}
+
 TEST(MqttSink, RoundTripsBytesAndHeaders) {
   const TestTopic topic;
   const TestRecord sent{.payload = std::string("\0\xff", 2), .headers = {{"a", "1"}, {"empty", ""}, {"a", "é"}}};

@@ -134,6 +134,29 @@ TEST(NatsSource, AcknowledgedMessagesAndOtherSubjectsAreNoGap) {
   EXPECT_TRUE(reader.run(filtered).contains("may have matched"));
 }
 
+TEST(NatsSource, ReportsRemovalsAmongTheUnreadMessagesOfAFilteredStream) {
+  for (const char* retention : {"limits", "workqueue"}) {
+    SCOPED_TRACE(retention);
+    TestStream stream(retention);
+    const std::string mine = stream.name + ".mine";
+    stream.call("$JS.API.STREAM.UPDATE." + stream.name,
+                fmt::format(R"({{"name":"{0}","storage":"memory","retention":"{1}","max_msgs_per_subject":1,"subjects":["{0}","{2}"]}})",
+                            stream.name, retention, mine));
+    const std::string filtered = stream.source_config().insert(1, fmt::format(R"("subject":"{}",)", mine));
+    Restarted<NatsSource> source;
+    stream.call(stream.name, "keeps the start of the stream");
+    for (const char* payload : {"read", "replaces a message that was read"}) {
+      stream.call(mine, payload);
+      EXPECT_EQ(source.run(filtered), "");
+    }
+    stream.call(mine, "lost");
+    stream.call(mine, "replaces an unread message");
+    EXPECT_TRUE(source.run(filtered).ends_with("between sequences 4 and 4"));
+    EXPECT_EQ(source.records, 3U);
+    EXPECT_EQ(source.run(source.acknowledged(filtered)), "");
+  }
+}
+
 TEST(NatsSink, StoresAReplayedRecordOnceWithItsHeaders) {
   const TestStream stream;
   const TestRecord sent{.key = "k", .payload = std::string("\0\xff\r\n", 4), .headers = {{"empty", ""}, {"a", "b: c"}}};

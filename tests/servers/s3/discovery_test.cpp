@@ -276,6 +276,24 @@ TEST_F(DiscoveryOffline, AscendingReportsALateKeyAsRecentOnesAreDeleted) {
   }
 }
 
+TEST_F(DiscoveryOffline, AscendingFindsOrAdmitsAnOldLateKeyAmongDeletions) {
+  discovery = "ascending";
+  for (const bool restarts : {false, true}) {
+    state.reset();
+    bucket.remove("");
+    fill("a", 5, kNoon - (30 * kDay));
+    bucket.put("m");
+    restart();
+    ASSERT_EQ(scan().size(), 6U);
+    bucket.remove("a");
+    bucket.put("late", kNoon - (20 * kDay));
+    if (restarts) restart(R"(,"acknowledge_gaps_before":"2200-01-01T00:00:00Z")");
+    EXPECT_THAT(scan(), IsEmpty());
+    restart(restarts ? R"(,"acknowledge_gaps_before":"2200-01-01T00:00:00Z")" : "");
+    EXPECT_THAT(conditions(), HasSubstr(restarts ? "s3.unverified" : "probably late"));
+  }
+}
+
 struct AnyDiscoveryOffline : DiscoveryOffline, ::testing::WithParamInterface<const char*> {
   AnyDiscoveryOffline() { discovery = GetParam(); }
 };

@@ -173,6 +173,7 @@ void Consumer::refresh() {
   const Handle<PartitionList> partitions = discover();
   next_refresh_ = Clock::now() + settings_.refresh_interval;
   if (!in_group()) take_ownership(*partitions);
+  check_topic_ids();
   measure_logs();
   gaps_.report();
   if (partitions->cnt > 0) in_group() ? subscribe(*partitions) : apply_assignment(true, *partitions);
@@ -318,22 +319,46 @@ void Consumer::skip_gaps(const std::deque<Message>& unacked) {
   if (!owned_.empty() || !subscription_.empty()) outdated_at_ = {};  // librdkafka cannot seek in a partition after an offset error
 }
 
+void Consumer::check_topic_ids() {
+  std::set<std::string> topics;
+  for (const auto& [position, owned] : owned_) {
+    if (!position->hold && listed_.contains(position)) topics.insert(position->topic);
+  }
+  const auto ids = find_topic_ids(client_, topics, context_);
+  for (const auto& [position, owned] : owned_) {
+    const auto found = ids.find(position->topic);
+    position->id_confirmed = found != ids.end() && found->second == position->topic_id;
+    if (position->hold || position->id_confirmed || found == ids.end()) continue;
+    if (position->topic_id != 0 && position->fetched != kNoOffset) {
+      hold(*position);
+      continue;
+    }
+    position->topic_id = found->second;
+    if (position->fetched != kNoOffset) positions_.mark_changed();  // otherwise it is stored with the first offset
+  }
+}
+
 // An idle partition needs no further verification: a recreated topic makes its offset invalid, or delivers records.
 void Consumer::start_verification() {
+  std::vector<Position*> assigned;
   std::vector<Position*> due;
   for (auto& [position, owned] : owned_) {
     const bool is_new = std::exchange(owned.is_new, false);
     if (position->hold || position->fetched <= 0 || !(is_new || position->candidate.first.exists())) continue;
-    due.push_back(position);
+    (is_new ? assigned : due).push_back(position);
     if (is_new && position->fingerprint.first.exists()) verify_until_ = Clock::now() + kVerificationWait;
   }
-  verifier_.start(due);
+  verifier_.start(assigned, /*after_absence=*/true);
+  verifier_.start(due, /*after_absence=*/false);
 }
 
 bool Consumer::finish_verification(const PollRequest& request) {
   const bool waits = Clock::now() < verify_until_;
   context_.throw_if_cancelled();
-  for (Position* replaced : verifier_.poll(waits ? std::min(remaining_wait_ms(request), kPollWaitMaxMs) : 0)) hold(*replaced);
+  const LogVerifier::Findings findings = verifier_.poll(waits ? std::min(remaining_wait_ms(request), kPollWaitMaxMs) : 0);
+  for (Position* replaced : findings.replaced) hold(*replaced);
+  for (Position* unverified : findings.unverified) gaps_.doubt(*unverified);
+  if (!findings.unverified.empty()) gaps_.report();
   if (verifier_.is_idle()) verify_until_ = {};
   return !waits || verifier_.is_idle();
 }

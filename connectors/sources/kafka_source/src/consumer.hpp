@@ -70,6 +70,8 @@ class Consumer {
   std::map<Position*, std::int64_t> look_up(const std::vector<Position*>& partitions, std::int64_t logical_offset);
   void measure_logs();
   void publish_lag();
+  // Holds the partitions whose topic has another ID than before.
+  void check_topic_ids();
   void start_verification();
   // Returns false while newly assigned partitions wait for their verification.
   bool finish_verification(const PollRequest& request);

@@ -48,6 +48,10 @@ void Gaps::open() {
       position.loss.reset();
       positions_.mark_changed();
     }
+    if (position.unverified_us != 0 && position.unverified_us < acknowledged_us_) {
+      position.unverified_us = 0;
+      positions_.mark_changed();
+    }
     if (position.hold && (position.hold->found_us < acknowledged_us_ || settings_.on_out_of_range == OutOfRange::kEarliest))
       skippable_.insert(&position);
   });
@@ -61,6 +65,11 @@ void Gaps::hold(Position& position) {
   positions_.mark_changed();
 }
 
+void Gaps::doubt(Position& position) {
+  position.unverified_us = context_.wall_us();
+  positions_.mark_changed();
+}
+
 void Gaps::measure(Position& position, std::int64_t log_start) {
   const std::int64_t deleted = std::max<std::int64_t>(log_start - position.hold->offset, 0);
   if (deleted == position.hold->deleted) return;
@@ -71,7 +80,8 @@ void Gaps::measure(Position& position, std::int64_t log_start) {
 void Gaps::report() {
   std::int64_t latest_us = 0;
   positions_.for_each([&](const Position& position) {
-    latest_us = std::max({latest_us, position.hold.value_or(Hold{}).found_us, position.loss.value_or(Loss{}).found_us});
+    latest_us =
+        std::max({latest_us, position.hold.value_or(Hold{}).found_us, position.loss.value_or(Loss{}).found_us, position.unverified_us});
   });
   const std::string action = "add acknowledge_gaps_before = \"" + us_to_rfc3339(latest_us + 1) + "\" to [plugin_config]";
   int held = 0;
@@ -83,6 +93,14 @@ void Gaps::report() {
                               .severity = Severity::kError,
                               .text = describe_hold(position),
                               .hint = "to accept the loss and continue at the earliest offset, " + action});
+    }
+    if (position.unverified_us != 0) {
+      context_.set_condition(
+          {.code = "kafka.unverified",
+           .subject = position.subject(),
+           .text = position.description() + " has no topic ID and no record that the source knows; if the topic was recreated while the "
+                                            "source was away, its first records were skipped",
+           .hint = "for topic IDs, install sluice-librdkafka and use Kafka 2.8 or later; to clear this warning, " + action});
     }
     if (position.loss) {
       context_.set_condition({.code = kSkippedCode,
@@ -112,6 +130,8 @@ void Gaps::skip(const std::deque<Message>& unacked) {
     position->hold.reset();
     position->stale_commit = std::max(position->stale_commit, hold.offset);
     position->fingerprint = position->candidate = {};
+    position->topic_id = 0;
+    position->is_restored = false;
     position->start_at(kNoOffset);
     return true;
   });

@@ -20,6 +20,8 @@ class Gaps {
   // Applies acknowledge_gaps_before to the loaded state, and reports the other gaps.
   void open();
   void hold(Position& position);
+  // Warns that the topic may have been recreated.
+  void doubt(Position& position);
   // Updates the size of a held partition's gap from the first offset that Kafka has.
   void measure(Position& position, std::int64_t log_start);
   // Sets a condition for each gap.

@@ -23,7 +23,7 @@ Properties verifier_properties(const SourceSettings& settings) {
 
 }  // namespace
 
-void LogVerifier::start(std::span<Position* const> partitions) {
+void LogVerifier::start(std::span<Position* const> partitions, bool after_absence) {
   const Handle<PartitionList> list(rd_kafka_topic_partition_list_new(0));
   for (Position* position : partitions) {
     if (probes_.contains(position)) continue;
@@ -31,7 +31,10 @@ void LogVerifier::start(std::span<Position* const> partitions) {
     // The last offset may be a transaction marker.
     const std::int64_t offset = first.exists() ? first.offset : std::max<std::int64_t>(position->fetched - 2, 0);
     rd_kafka_topic_partition_list_add(list.get(), position->topic.c_str(), position->partition)->offset = offset;
-    probes_[position] = {.expected = position->fingerprint, .successor = std::exchange(position->candidate, {})};
+    probes_[position] = {.expected = position->fingerprint,
+                         .successor = std::exchange(position->candidate, {}),
+                         .offset = offset,
+                         .after_absence = after_absence};
   }
   if (list->cnt == 0) return;
   if (!client_) client_.emplace(RD_KAFKA_CONSUMER, settings_, Properties{}, context_, Client::Callbacks{}, verifier_properties(settings_));
@@ -39,9 +42,9 @@ void LogVerifier::start(std::span<Position* const> partitions) {
   if (error) client_->fail("verify the stored offsets", rd_kafka_error_code(error.get()));
 }
 
-std::vector<Position*> LogVerifier::poll(int wait_ms) {
-  std::vector<Position*> replaced;
-  if (!client_) return replaced;
+LogVerifier::Findings LogVerifier::poll(int wait_ms) {
+  Findings findings;
+  if (!client_) return findings;
   rd_kafka_poll(client_->get(), 0);
   const Handle<PartitionList> finished(rd_kafka_topic_partition_list_new(0));
   for (int count = 0; count < kResponsesPerPollMax && !probes_.empty(); ++count) {
@@ -52,14 +55,27 @@ std::vector<Position*> LogVerifier::poll(int wait_ms) {
     const auto probe = probes_.extract(&position);
     if (probe.empty()) continue;
     rd_kafka_topic_partition_list_add(finished.get(), position.topic.c_str(), position.partition);
-    if (!conclude(position, probe.mapped(), *response)) replaced.push_back(&position);
+    const bool inconclusive = is_inconclusive(position, probe.mapped(), *response);
+    position.is_restored = false;
+    if (!conclude(position, probe.mapped(), *response)) {
+      findings.replaced.push_back(&position);
+    } else if (inconclusive) {
+      findings.unverified.push_back(&position);
+    }
   }
   if (finished->cnt > 0) {
     const Handle<rd_kafka_error_t> error(rd_kafka_incremental_unassign(client_->get(), finished.get()));
     if (error) client_->fail("verify the stored offsets", rd_kafka_error_code(error.get()));
     client_->wake_fetchers();
   }
-  return replaced;
+  return findings;
+}
+
+// Retention of the fingerprinted records raises no doubt: a new log would have to start just between them and the stored offset.
+bool LogVerifier::is_inconclusive(const Position& position, const Probe& probe, const rd_kafka_message_t& response) {
+  if (!probe.after_absence || position.id_confirmed || response.err != RD_KAFKA_RESP_ERR_NO_ERROR) return false;
+  if (!probe.expected.first.exists()) return position.is_restored;
+  return response.offset != probe.expected.first.offset && response.offset != probe.expected.second.offset;
 }
 
 bool LogVerifier::conclude(Position& position, const Probe& probe, const rd_kafka_message_t& response) {
@@ -68,6 +84,12 @@ bool LogVerifier::conclude(Position& position, const Probe& probe, const rd_kafk
   Fingerprint next = probe.successor;
   if (!probe.expected.first.exists()) {
     if (is_record) next = {.first = Sample::of(response)};
+    // The log starts later, so any record at this offset belongs to another log.
+    const bool is_gone =
+        response.err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET &&
+        std::string_view(rd_kafka_message_errstr(&response)).find(rd_kafka_err2str(RD_KAFKA_RESP_ERR_OFFSET_OUT_OF_RANGE)) !=
+            std::string_view::npos;
+    if (is_gone && !next.first.exists()) next = {.first = {.offset = probe.offset}};
   } else if (is_record) {
     if (probe.expected.is_contradicted_by(Sample::of(response))) return false;
   } else if (response.err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET && response.err != RD_KAFKA_RESP_ERR__PARTITION_EOF) {

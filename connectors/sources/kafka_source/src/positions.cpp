@@ -56,6 +56,11 @@ struct StateMember {
   void (*load)(Position&, const StateNumbers&);
 };
 constexpr StateMember kStateMembers[] = {
+    {"topic_ids",
+     [](const Position& position, std::string& state) {
+       if (position.topic_id != 0) append_state_numbers({position.topic_id}, state);
+     },
+     [](Position& position, const StateNumbers& n) { position.topic_id = n[0]; }},
     {"fingerprints",
      [](const Position& position, std::string& state) {
        const auto& [first, second] = position.fingerprint;
@@ -76,6 +81,11 @@ constexpr StateMember kStateMembers[] = {
        if (const auto& loss = position.loss) append_state_numbers({loss->found_us, loss->deleted, loss->replacements}, state);
      },
      [](Position& position, const StateNumbers& n) { position.loss = Loss{n[0], n[1], n[2]}; }},
+    {"unverified",
+     [](const Position& position, std::string& state) {
+       if (position.unverified_us != 0) append_state_numbers({position.unverified_us}, state);
+     },
+     [](Position& position, const StateNumbers& n) { position.unverified_us = n[0]; }},
     {"stale_commits",
      [](const Position& position, std::string& state) {
        if (position.stale_commit > position.acked) append_state_numbers({position.stale_commit}, state);
@@ -130,7 +140,8 @@ std::string Positions::encode() {
   for (const StateMember& member : kStateMembers) {
     const std::size_t before = state.size();
     encode_member(member.name, member.encode, state);
-    if (state.ends_with("{}") || (member.name == "fingerprints" && state.size() > kStateBytesWithFingerprintsMax)) state.resize(before);
+    const bool is_optional = member.name == "topic_ids" || member.name == "fingerprints" || member.name == "unverified";
+    if (state.ends_with("{}") || (is_optional && state.size() > kStateBytesWithFingerprintsMax)) state.resize(before);
   }
   return state + "}";
 }
@@ -183,6 +194,7 @@ void Positions::load(std::string_view state) {
     const std::int64_t offset = value.as_int64().value_or(kNoOffset);
     if (offset < 0) fail_corrupt_state();
     position.start_at(offset);
+    position.is_restored = true;
   });
   for (const StateMember& member : kStateMembers) {
     load_member(member.name, [&](Position& position, JsonValue value) { member.load(position, parse_state_numbers(value)); });

@@ -35,8 +35,12 @@ struct Position {
   std::int64_t emitted = kNoOffset;  // given to the daemon
   std::int64_t acked = kNoOffset;    // stored in Sluice's log
 
-  Fingerprint fingerprint{};  // of the log that these offsets belong to
-  Fingerprint candidate{};    // of records read since the last verification began; it takes over once the next one passes
+  Fingerprint fingerprint{};       // of the log that these offsets belong to
+  Fingerprint candidate{};         // of records read since the last verification began; it takes over once the next one passes
+  std::int64_t topic_id = 0;       // see find_topic_ids; 0 if unknown
+  bool id_confirmed = false;       // the latest refresh found the stored ID
+  bool is_restored = false;        // the offsets are from an earlier run, and no verification has ended since
+  std::int64_t unverified_us = 0;  // when a verification last could not rule out a recreated topic; 0 once acknowledged
   std::optional<Hold> hold{};
   std::optional<Loss> loss{};
   std::int64_t stale_commit = kNoOffset;  // after a skipped gap, the group's offsets up to this one are ignored
@@ -49,8 +53,8 @@ struct Position {
   [[nodiscard]] std::string description() const { return "Kafka topic " + topic + " partition " + std::to_string(partition); }
 };
 
-// The source's state: {"cluster_id":"…","offsets":{"TOPIC":{"PARTITION":OFFSET}}}. The optional members "fingerprints", "holds", "losses"
-// and "stale_commits" have the shape of "offsets", with arrays of numbers as values.
+// The source's state: {"cluster_id":"…","offsets":{"TOPIC":{"PARTITION":OFFSET}}}. The optional members "topic_ids", "fingerprints",
+// "holds", "losses", "unverified" and "stale_commits" have the shape of "offsets", with arrays of numbers as values.
 class Positions {
  public:
   // Creates the position on first use. The reference stays valid.

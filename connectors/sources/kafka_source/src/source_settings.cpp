@@ -23,8 +23,7 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
              "RFC 3339 time. The first run starts each partition at its first record with this timestamp or a later one.");
   b.optional("on_out_of_range", &SourceSettings::on_out_of_range, OutOfRange::kError,
              "Action when Kafka has deleted or replaced unread records: hold that partition, or continue at its earliest offset.");
-  b.optional("acknowledge_gaps_before", &SourceSettings::acknowledge_gaps_before, {},
-             "RFC 3339 time. Accepts the gaps that were found before it: their conditions end, and held partitions continue.");
+  bind_gaps(b);
   b.optional("route_by_topic", &SourceSettings::route_by_topic, false,
              "Write each Kafka topic to a Sluice topic of the same name, in the stream of the first `[[streams]]` entry.");
   b.optional("partitioning", &SourceSettings::partitioning, Partitioning::kPreserve,
@@ -46,10 +45,9 @@ void SourceSettings::validate() const {
                         "list each topic as its own string, or use `topic_pattern` for a regular expression");
     }
   }
-  for (const auto& [pointer, time] : {std::pair{"/start_time", start_time}, {"/acknowledge_gaps_before", acknowledge_gaps_before}}) {
-    if (!time.empty() && !rfc3339_to_us(time))
-      throw ConfigError(pointer, "\"" + time + "\" is not an RFC 3339 time", "write it like \"2026-03-01T12:30:00Z\"");
-  }
+  validate_gaps();
+  if (!start_time.empty() && !rfc3339_to_us(start_time))
+    throw ConfigError("/start_time", "\"" + start_time + "\" is not an RFC 3339 time", "write it like \"2026-03-01T12:30:00Z\"");
   if (!start_time.empty() && start_from == QueueStart::kLatest) throw ConfigError("/start_time", "set either `start_time` or `start_from`");
   (void)topic_filter();
   validate_client();

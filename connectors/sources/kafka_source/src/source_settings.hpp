@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <sluice/queue/gap_report.hpp>
 #include <sluice/queue/settings.hpp>
 
 #include "connectors/lib/kafka/client_settings.hpp"
@@ -20,14 +21,13 @@ constexpr auto enum_names(OutOfRange /*unused*/) {
 
 using TopicFilter = std::function<bool(const std::string&)>;
 
-struct SourceSettings : ClientSettings {
+struct SourceSettings : ClientSettings, GapSettings {
   std::vector<std::string> topics{};
   std::string topic_pattern{};
   std::string group_id{};
   QueueStart start_from = QueueStart::kEarliest;
   std::string start_time{};
   OutOfRange on_out_of_range = OutOfRange::kError;
-  std::string acknowledge_gaps_before{};
   bool route_by_topic = false;
   Partitioning partitioning = Partitioning::kPreserve;
   MessageFormat format = MessageFormat::kRaw;

@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::string_view kStateHeading = "mqtt subscriptions\n";  // followed by one filter per line
 constexpr std::string_view kGapLine = "#gap ";                      // no valid filter starts like this
+constexpr std::string_view kOverflowLine = "#overflow ";
 
 }  // namespace
 
@@ -19,6 +20,8 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
                           "Names the session, and must be unique on the broker. Empty uses `sluice-` and the connector key.");
   b.optional("session_expiry", &SourceSettings::session_expiry, std::chrono::days(7), {std::chrono::seconds(1), std::chrono::days(3650)},
              "How long an MQTT 5 broker keeps the session while Sluice is disconnected.");
+  b.optional("broker_queue_size", &SourceSettings::broker_queue_size, 1000, {0, 1'000'000'000},
+             "How many messages the broker queues for a session. 0 means no limit, and turns the overflow warning off.");
   b.optional("format", &SourceSettings::format, MessageFormat::kRaw, "Format label for the payloads, which are not parsed.");
   bind_gaps(b);
   bind_client(b);
@@ -46,6 +49,8 @@ void MqttSource::open(std::optional<std::string_view> state) {
     for (std::string filter; std::getline(lines, filter);) {
       if (filter.starts_with(kGapLine)) {
         gaps_.restore(std::string_view(filter).substr(kGapLine.size()));
+      } else if (filter.starts_with(kOverflowLine)) {
+        overflows_.restore(std::string_view(filter).substr(kOverflowLine.size()));
       } else if (std::ranges::count(settings_.topics, filter) == 0) {
         obsolete_filters_.push_back(filter);
       }
@@ -64,6 +69,7 @@ void MqttSource::poll(const PollRequest& request, SourceWriter& writer) {
   for (const std::string& filter : settings_.topics) state.append(filter).append("\n");
   for (const std::string& filter : obsolete_filters_) state.append(filter).append("\n");
   if (const std::string gaps = gaps_.encode(); !gaps.empty()) state.append(kGapLine).append(gaps).append("\n");
+  if (const std::string gaps = overflows_.encode(); !gaps.empty()) state.append(kOverflowLine).append(gaps).append("\n");
   writer.set_state(state);
 }
 
@@ -72,13 +78,18 @@ void MqttSource::connect() {
   if (std::exchange(had_session_, true) && !client_->session_present()) {
     gaps_.add("the broker had no session for " + settings_.client_id + "; messages published while Sluice was disconnected are lost");
   }
+  queue_.connected(client_->session_present());
   client_->subscribe(settings_.topics, obsolete_filters_);
 }
 
 void MqttSource::fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) {
   // A drain fetches only once, and the broker does not repeat the QoS 0 messages that stay in the socket.
   constexpr std::uint32_t kDrainCountMax = 200'000;
+  const std::size_t before = out.size();
+  const std::uint64_t began_ns = context().monotonic_ns();
   client_->receive(draining_ ? kDrainCountMax : count, wait, settings_.format, out);
+  const std::chrono::nanoseconds waited(context().monotonic_ns() - began_ns);
+  if (std::string risk = queue_.received(std::span(out).subspan(before), waited); !risk.empty()) overflows_.add(std::move(risk));
 }
 
 }  // namespace sluice::mqtt

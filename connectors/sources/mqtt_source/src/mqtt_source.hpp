@@ -10,12 +10,14 @@
 #include <sluice/queue/source.hpp>
 
 #include "connectors/lib/mqtt/client.hpp"
+#include "queue_watch.hpp"
 
 namespace sluice::mqtt {
 
 struct SourceSettings : ClientSettings, GapSettings {
   std::vector<std::string> topics{};
   Duration session_expiry{};
+  std::uint32_t broker_queue_size = 0;
   MessageFormat format = MessageFormat::kRaw;
 
   static void bind(Binding<SourceSettings>& b);
@@ -43,6 +45,9 @@ class MqttSource final : public QueueSource {
 
   Config settings_;
   GapReport gaps_{context(), settings_, "mqtt.session_lost", "enable persistence on the broker, and check session_expiry"};
+  GapReport overflows_{context(), settings_, "mqtt.queue_overflow",
+                       "raise the broker's limit (max_queued_messages in Mosquitto), and set broker_queue_size to it"};
+  QueueWatch queue_{settings_.broker_queue_size};
   std::optional<Client> client_;
   std::vector<std::string> obsolete_filters_;
   bool draining_ = false;

@@ -13,6 +13,8 @@ constexpr std::int64_t kStreamNotFound = 10059;
 constexpr Duration kPullWaitMin{50};
 constexpr Duration kServerTimerSlack{500};
 constexpr Duration kRedeliveryWaitMax{30'000};
+constexpr std::chrono::seconds kReviewInterval{5};
+constexpr std::uint64_t kListedHolesMax = 50'000;  // keeps the response below the default max_payload
 
 std::string nanoseconds_of(Duration duration) {
   return std::to_string(std::chrono::nanoseconds(duration).count());
@@ -74,8 +76,8 @@ void NatsSource::report(std::string loss) {
   if (!loss.empty()) gaps_.add(std::move(loss));
 }
 
-StreamState NatsSource::stream_state() {
-  const JsonValue info = client_->parse_json(call("$JS.API.STREAM.INFO." + settings_.stream, ""));
+StreamState NatsSource::stream_state(std::string_view request) {
+  const JsonValue info = client_->parse_json(call("$JS.API.STREAM.INFO." + settings_.stream, request));
   if (!info["error"].exists()) return StreamState::parse(info);
   throw ConnectorError("nats.failed",
                        "cannot inspect JetStream stream " + settings_.stream + ": " + std::string(info["error"]["description"].text()));
@@ -98,7 +100,19 @@ void NatsSource::watch_removals(const ConsumerState& consumer) {
   consumer_is_new_ = false;
 }
 
+void NatsSource::review_removals() {
+  const std::uint64_t now_ns = context().monotonic_ns();
+  if (!watches_removals_ || settings_.subject.empty() || now_ns < review_due_ns_) return;
+  const bool was_away = review_due_ns_ == 0 || std::chrono::nanoseconds(now_ns - review_due_ns_) > kReviewInterval;
+  review_due_ns_ = net::deadline_after(context(), kReviewInterval);
+  StreamState state = stream_state();
+  if (!removals_.needs_review(state, was_away)) return;
+  if (state.holes > 0 && state.holes <= kListedHolesMax) state = stream_state(R"({"deleted_details":true})");
+  report(removals_.review(state));
+}
+
 void NatsSource::connect() {
+  review_due_ns_ = 0;
   received_.clear();
   sequences_.clear();
   client_.emplace(settings_, context());
@@ -160,6 +174,7 @@ void NatsSource::check_consumer(JsonValue config) const {
 
 void NatsSource::fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) {
   if (context().monotonic_ns() < first_pull_ns_) return;
+  review_removals();
   if (received_.empty()) pull(std::min<std::uint64_t>(count, pull_count_max_), std::max(wait, kPullWaitMin));
   if (watches_removals_ && removals_.needs_state(sequences_)) {
     const StreamState state = stream_state();  // may add to sequences_

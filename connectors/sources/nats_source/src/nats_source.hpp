@@ -46,7 +46,8 @@ class NatsSource final : public QueueSource {
   [[nodiscard]] std::string api_subject(std::string_view operation) const;
   [[nodiscard]] JsonValue find_or_create_consumer();
   void check_consumer(JsonValue config) const;
-  [[nodiscard]] StreamState stream_state();
+  [[nodiscard]] StreamState stream_state(std::string_view request = "");
+  void review_removals();
   void watch_removals(const ConsumerState& consumer);
   void report(std::string loss);
   void pull(std::size_t count, Duration wait);
@@ -63,6 +64,7 @@ class NatsSource final : public QueueSource {
   std::vector<QueueMessage> received_;
   std::uint64_t pull_count_max_ = 0;
   std::uint64_t first_pull_ns_ = 0;
+  std::uint64_t review_due_ns_ = 0;  // 0 after a connection
 };
 
 }  // namespace sluice::nats

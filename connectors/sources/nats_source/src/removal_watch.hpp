@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <sluice/json_document.hpp>
 
@@ -16,7 +17,10 @@ struct StreamState {
   std::string created{};
   std::uint64_t first = 0;
   std::uint64_t last = 0;
-  bool has_holes = false;
+  std::uint64_t holes = 0;               // removed messages between `first` and `last`
+  std::vector<std::uint64_t> deleted{};  // their sequences, if the request asked for them
+  std::uint64_t max_messages = 0;        // 0 = no limit
+  bool has_other_limits = false;
   bool keeps_acknowledged = false;  // retention is "limits"
 
   [[nodiscard]] static StreamState parse(JsonValue info);
@@ -47,6 +51,11 @@ class RemovalWatch {
   // False if `sequences` continue without a jump, so that no StreamState is needed. The position then moves.
   [[nodiscard]] bool needs_state(std::span<const std::uint64_t> sequences);
 
+  // With a filter, a jump proves nothing, so a review looks for removals among the unread messages. It does so only if the source was away
+  // or is behind, because other subjects may be replaced all the time. Call it before a pull.
+  [[nodiscard]] bool needs_review(const StreamState& state, bool was_away);
+  [[nodiscard]] std::string review(const StreamState& state);
+
   // One line.
   [[nodiscard]] std::string encode() const;
   void restore(std::string_view line);
@@ -59,6 +68,8 @@ class RemovalWatch {
   std::string created_;           // empty while the position is unknown
   std::uint64_t position_ = 0;    // no message up to this sequence is still to be delivered
   std::uint64_t known_last_ = 0;  // the stream's last sequence before the latest pull
+  std::uint64_t last_at_review_ = 0;
+  std::uint64_t reviewed_ = 0;  // removals up to this sequence were reported, or precede the first start
 };
 
 }  // namespace sluice::nats

@@ -125,6 +125,16 @@ void PageReader::describe() {
          .text = fmt::format("cursor column {} is rounded, so rows written later with the same value are skipped", quote(first.name)),
          .hint = "Use a full-precision timestamp, or a `query` that excludes the current second or day."});
   }
+  // Rows that a writer dates behind the cursor are never seen, so no query could find the mistake.
+  if (config_.cursor_time_zone.empty() && (first.type == kTimestamp || first.type == kDate)) {
+    context_.set_condition(
+        {.code = "postgres.cursor_time_zone",
+         .text = fmt::format("cursor column {} has no time zone, so rows can be skipped if a writer's zone is behind the database's",
+                             quote(first.name)),
+         .hint = "Set `cursor_time_zone` to the writers' zone, such as \"UTC\", or to the one furthest behind if they differ."});
+  } else {
+    context_.clear_condition("postgres.cursor_time_zone");
+  }
   mark_key(columns, key);
   format_ = std::make_unique<RowFormat>(columns, sql_);
   destination_ = std::make_shared<cdc::Destination>(cdc::Destination{.headers = {{cdc::kColumnsHeader, format_->header()}}});

@@ -47,6 +47,7 @@ void S3Source::open(std::optional<std::string_view> state) {
   }
   if (moved || discovery != Discovery::kModified) state_.ledger = {};
   if (state_.after.empty()) state_.counts = {.known = discovery == Discovery::kAscending};
+  read_keys_ = ReadKeys(state_.after.empty() && settings_.audit_interval != Duration{0});
   state_.location = location;
   if (!state && settings_.start_from == QueueStart::kLatest) {
     state_.skip_until_us = context_.wall_us();
@@ -162,9 +163,14 @@ void S3Source::handle_read_error(const S3Error& error) {
 bool S3Source::audit_page() {
   if (settings_.discovery != Discovery::kAscending || settings_.audit_interval == Duration{0} || state_.after.empty()) return false;
   if (context_.monotonic_ns() < audit_due_ns_) return false;
-  if (!audit_) audit_.emplace(state_);
+  if (!audit_) audit_.emplace(state_, read_keys_);
   if (!audit_->step(client_, settings_)) return true;
-  if (const std::string late = audit_->finish(state_); !late.empty()) report_gap(late);
+  if (const std::string late = audit_->finish(state_, read_keys_); !late.empty()) {
+    report_gap(late);
+  } else if (const std::string doubt = audit_->doubt(); !doubt.empty()) {
+    context_.log(LogLevel::kWarn, doubt);
+    record_gap(state_.unverified, doubt);
+  }
   audit_.reset();
   audit_due_ns_ = due_after(context_, settings_.audit_interval);
   state_changed_ = true;
@@ -257,7 +263,7 @@ void S3Source::rebuild_ledger() {
       report_gap(text);
     } else {
       context_.log(LogLevel::kWarn, text);
-      state_.unverified = {.count = state_.unverified.count + 1, .found_us = context_.wall_us(), .text = text};
+      record_gap(state_.unverified, text);
       show_gaps();
     }
   }
@@ -355,6 +361,7 @@ void S3Source::finish_object() {
     state_.after = std::max(state_.after, object.key);
     state_.skipped.erase(object.key);
     state_.counts.add(object.key, object.modified_us);
+    read_keys_.add(object.key);
     if (audit_) audit_->note_read(object);
   }
   state_.partial.erase(id);
@@ -371,7 +378,13 @@ void S3Source::next_object() {
 
 void S3Source::report_gap(const std::string& text) {
   context_.log(LogLevel::kError, text);
-  state_.gaps = {.count = state_.gaps.count + 1, .found_us = context_.wall_us(), .text = text};
+  record_gap(state_.gaps, text);
+}
+
+void S3Source::record_gap(Gaps& gaps, const std::string& text) {
+  // A time in the future must not acknowledge gaps in advance.
+  const std::int64_t found_us = std::max(context_.wall_us(), rfc3339_to_us(settings_.acknowledge_gaps_before).value_or(0));
+  gaps = {.count = gaps.count + 1, .found_us = found_us, .text = text};
   state_changed_ = true;
   show_gaps();
 }

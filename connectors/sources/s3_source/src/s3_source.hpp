@@ -57,6 +57,7 @@ class S3Source final : public Source {
   [[nodiscard]] bool step(SourceWriter& writer);
   [[nodiscard]] bool read_object(SourceWriter& writer);
   [[nodiscard]] bool audit_page();
+  void record_gap(Gaps& gaps, const std::string& text);
   // Reads one byte, so that `sluice doctor` finds a missing permission.
   void check_read_permission();
   void list_page();
@@ -89,6 +90,7 @@ class S3Source final : public Source {
   std::string stored_state_;  // where a nack rewinds to
   std::string pending_state_;
   Scan scan_;
+  ReadKeys read_keys_;
   std::optional<LateKeyAudit> audit_;
   std::uint64_t audit_due_ns_ = 0;
   std::map<ObjectId, Unreadable> unreadable_;

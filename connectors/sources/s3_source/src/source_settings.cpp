@@ -18,8 +18,7 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("start_from", &SourceSettings::start_from, QueueStart::kEarliest, "`latest` skips the objects that exist at the first start.");
   b.optional("start_time", &SourceSettings::start_time, "", "RFC 3339 time. Skip objects with an earlier `LastModified`.");
   b.normalize([](SourceSettings& settings) { settings.start_time_us = rfc3339_to_us(settings.start_time).value_or(0); });
-  b.optional("acknowledge_gaps_before", &SourceSettings::acknowledge_gaps_before, "",
-             "RFC 3339 time. Clears the gaps that were found before it.");
+  bind_gaps(b);
   b.optional("scan_interval", &SourceSettings::scan_interval, std::chrono::seconds(30), {Duration{10}, std::chrono::hours(24)},
              "Pause between listings.");
   b.optional("audit_interval", &SourceSettings::audit_interval, std::chrono::hours(1), {Duration{0}, std::chrono::hours(24 * 30)},
@@ -41,10 +40,9 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
 
 void SourceSettings::validate() const {
   validate_client();
-  for (const auto& [pointer, time] : {std::pair{"/start_time", start_time}, {"/acknowledge_gaps_before", acknowledge_gaps_before}}) {
-    if (!time.empty() && !rfc3339_to_us(time))
-      throw ConfigError(pointer, '"' + time + "\" is not an RFC 3339 time such as 2026-03-01T12:30:00Z");
-  }
+  validate_gaps();
+  if (!start_time.empty() && !rfc3339_to_us(start_time))
+    throw ConfigError("/start_time", '"' + start_time + "\" is not an RFC 3339 time such as 2026-03-01T12:30:00Z");
   if (!start_time.empty() && start_from == QueueStart::kLatest) throw ConfigError("/start_time", "set either `start_time` or `start_from`");
   reader_options().check();
 }

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include <sluice/queue/gap_report.hpp>
 #include <sluice/queue/settings.hpp>
 #include <sluice/record.hpp>
 
@@ -33,7 +34,7 @@ constexpr auto enum_names(ObjectFormat) {
                                                 {"container", kContainer}});
 }
 
-struct SourceSettings : ClientSettings {
+struct SourceSettings : ClientSettings, GapSettings {
   std::string prefix{};
   std::vector<std::string> include{};
   std::vector<std::string> exclude{};
@@ -43,7 +44,6 @@ struct SourceSettings : ClientSettings {
   QueueStart start_from = QueueStart::kEarliest;
   std::string start_time{};
   std::int64_t start_time_us = 0;
-  std::string acknowledge_gaps_before{};
   std::uint32_t page_size = 0;
   std::uint32_t max_objects = 0;
   ObjectFormat format = ObjectFormat::kText;
