@@ -11,6 +11,7 @@
 
 #include "runtime/base/time_format.hpp"
 #include "runtime/config/schemas.hpp"
+#include "runtime/config/topic_drift.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {
@@ -118,18 +119,22 @@ std::string topic_or_pattern(const Reader& stream) {
 std::optional<std::string_view> topic_choice_fault(const Reader& connector, const Reader& stream) {
   const auto pattern = stream.maybe<std::string>({"topic_pattern"});
   if ((stream.find({"topic"}) != nullptr) == pattern.has_value()) return "needs either a valid `topic` or, for a sink, a `topic_pattern`";
+  const std::string stream_name = stream.text({"stream"}) == client::kKafkaStream ? "kafka/" : "s/";
+  if (!pattern && !client::parse_topic_name(stream_name + stream.text({"topic"})))
+    return "has an invalid `topic`: outside the stream `kafka`, a name has at most 128 bytes and begins with a letter or digit";
   if (!pattern) return std::nullopt;
   if (connector.text({"type"}) == "source") return "has a `topic_pattern`, which is only for sinks";
   if (connector.text({"start_from"}) != "earliest")
     return "has a `topic_pattern`, which requires start_from = \"earliest\" so that no record of a new topic is skipped";
   std::string example = *pattern;
   std::ranges::replace_if(example, [](char c) { return c == '*' || c == '?'; }, 'x');
-  if (example == *pattern || !client::parse_topic_name("s/" + example))
+  if (example == *pattern || !client::parse_topic_name(stream_name + example))
     return "has an invalid `topic_pattern`: use a topic name with at least one * or ?, not a regular expression";
   return std::nullopt;
 }
 
-StreamConfig bind_stream(const Reader& reader) {
+StreamConfig bind_stream_options(const Reader& reader) {
+  const auto batch_bytes_max = reader.maybe_size({"batch_bytes_max"});
   return {.name = {.stream = reader.text({"stream"}), .topic = topic_or_pattern(reader)},
           .topic = {.partitions = reader.count<std::uint32_t>({"partitions"}),
                     .enforce_fsync = reader.flag({"enforce_fsync"}),
@@ -140,7 +145,24 @@ StreamConfig bind_stream(const Reader& reader) {
                                   .hard_bytes = reader.maybe_size({"retention", "hard_bytes"}),
                                   .age = reader.maybe_duration({"retention", "age"})},
                     .index_sync = reader.flag({"index_sync"}),
-                    .compression = client::parse_compression(reader.text({"compression"})).value_or(client::Codec::kLz4)}};
+                    .compression = client::parse_compression(reader.text({"compression"})).value_or(client::Codec::kLz4),
+                    .cleanup = metadata::parse_cleanup(reader.text({"cleanup"})).value_or(client::Cleanup::kDelete),
+                    .tombstone_age = reader.duration({"tombstone_age"}),
+                    .timestamp_type =
+                        metadata::parse_timestamp_type(reader.text({"timestamp_type"})).value_or(client::TimestampType::kCreateTime),
+                    .partitioner = metadata::parse_partitioner(reader.text({"partitioner"})).value_or(client::Partitioner::kXxh3),
+                    .batch_bytes_max = batch_bytes_max ? std::optional(static_cast<std::uint32_t>(*batch_bytes_max)) : std::nullopt}};
+}
+
+StreamConfig bind_stream(const Reader& reader) {
+  StreamConfig stream = bind_stream_options(reader);
+  stream.written_options = option_texts(stream.topic);
+  std::erase_if(stream.written_options, [&](const auto& option) {
+    constexpr std::string_view kRetention = "retention.";
+    const std::string_view key = option.first;
+    return key.starts_with(kRetention) ? !reader.is_written({"retention", key.substr(kRetention.size())}) : !reader.is_written({key});
+  });
+  return stream;
 }
 
 std::optional<ClusterConfig> bind_cluster(const Reader& reader) {

@@ -88,7 +88,8 @@ struct ProcessConfig {
 
 struct StreamConfig {
   client::TopicName name;
-  client::TopicOptions topic;  // used when the connector makes the topic
+  client::TopicOptions topic;                            // used when the connector makes the topic
+  std::map<std::string, std::string> written_options{};  // the topic options that the definition sets, as in option_texts()
   friend bool operator==(const StreamConfig&, const StreamConfig&) = default;
 };
 

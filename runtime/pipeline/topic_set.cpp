@@ -34,6 +34,28 @@ bool KnownSink::reads(const client::TopicName& topic) const {
   return std::ranges::any_of(streams, [&](const client::TopicName& pattern) { return topic_matches(pattern, topic); });
 }
 
+config::TopicOwner owner_of(const store::TopicAdmin& topics) {
+  return topics.has_retention_holds() ? config::TopicOwner::kEmbeddedLog : config::TopicOwner::kKafka;
+}
+
+std::vector<std::string> drifted_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config,
+                                        const std::vector<config::StreamConfig>& previous) {
+  std::vector<std::string> warnings;
+  for (const config::StreamConfig& stream : config.streams) {
+    const auto found = std::ranges::find(previous, stream.name, &config::StreamConfig::name);
+    const config::StreamConfig* const before = found == previous.end() ? nullptr : &*found;
+    if (is_pattern(stream) || (stream.written_options.empty() && (before == nullptr || before->written_options.empty()))) continue;
+    const auto topic = topics.describe_topic(stream.name);
+    if (topic) {
+      if (auto drift = config::topic_drift(stream, topic->options, owner_of(topics), before)) warnings.push_back(*std::move(drift));
+    } else if (!topic.error().is(client::Errc::kTopicNotFound)) {
+      warnings.push_back("cannot compare the topic options with those of the existing topics: " + topic.error().message());
+      break;
+    }
+  }
+  return warnings;
+}
+
 bool is_pattern(const config::StreamConfig& stream) {
   return stream.name.topic.find_first_of("*?") != std::string::npos;
 }

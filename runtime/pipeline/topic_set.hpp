@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "runtime/config/connector_config.hpp"
+#include "runtime/config/topic_drift.hpp"
 #include "runtime/store/store.hpp"
 
 namespace sluice::pipeline {
@@ -17,6 +18,11 @@ struct KnownSink {
 
   [[nodiscard]] bool reads(const client::TopicName& topic) const;
 };
+
+[[nodiscard]] config::TopicOwner owner_of(const store::TopicAdmin& topics);
+// Returns a warning for each existing topic that lacks options of `config`. `previous` is the connector's former [[streams]].
+[[nodiscard]] std::vector<std::string> drifted_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config,
+                                                      const std::vector<config::StreamConfig>& previous);
 
 // A `topic_pattern` is kept in place of the topic's name, which cannot contain a wildcard.
 [[nodiscard]] bool is_pattern(const config::StreamConfig& stream);

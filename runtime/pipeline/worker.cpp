@@ -129,6 +129,14 @@ bool Worker::submit(const std::shared_ptr<PendingAction>& action) {
   return true;
 }
 
+bool Worker::restart_for_new_layout() {
+  const auto topic = layouts_.changed(now());
+  if (!topic) return false;
+  log_.info("the partitions or the partitioner of {} changed; restarting", client::to_string(*topic));
+  stop(now() + context_.shutdown_deadline);
+  return true;
+}
+
 void Worker::close_actions() {
   actions_.close(Error(Errc::kBusy, fmt::format("{} is not running: it stopped before the action began", config().key)));
 }
@@ -239,6 +247,13 @@ Result<client::TopicInfo> Worker::ensure_topic(const client::TopicName& name, co
   auto made = context_.store->topics.create_topic(name, options);
   if (made || !made.error().is(client::Errc::kTopicExists)) return made;
   return context_.store->topics.describe_topic(name);
+}
+
+Result<client::TopicInfo> Worker::ensure_stream(const config::StreamConfig& stream) {
+  SLUICE_TRY(auto topic, ensure_topic(stream.name, stream.topic));
+  if (context_.share.index != 0) return topic;
+  if (const auto drift = config::topic_drift(stream, topic.options, owner_of(context_.store->topics))) log_.warn("{}", *drift);
+  return topic;
 }
 
 Result<client::TopicInfo> Worker::prepare_dead_letters() {

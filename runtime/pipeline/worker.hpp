@@ -18,6 +18,7 @@
 #include "runtime/pipeline/action_queue.hpp"
 #include "runtime/pipeline/call_gate.hpp"
 #include "runtime/pipeline/inbox.hpp"
+#include "runtime/pipeline/layout_watch.hpp"
 #include "runtime/pipeline/retry_schedule.hpp"
 #include "runtime/pipeline/status_board.hpp"
 #include "runtime/pipeline/topic_set.hpp"
@@ -120,6 +121,8 @@ class Worker {
   [[nodiscard]] std::optional<Ending> persist(const std::function<std::optional<plugin::Outcome>(std::uint32_t)>& attempt);
   // Waits while the connector is paused; answers of the core are taken meanwhile.
   void wait_while_paused();
+  // Stops this session if a topic in layouts_ has changed, and returns whether it did. The next session uses the new layout.
+  bool restart_for_new_layout();
   // Fails the queued actions and refuses further ones.
   void close_actions();
   // Lets `until` pass, or less if something arrives.
@@ -136,6 +139,8 @@ class Worker {
   [[nodiscard]] plugin::CallOptions call_options(std::uint32_t attempt = 1) const;
   [[nodiscard]] plugin::InstanceOptions instance_options();
   [[nodiscard]] Result<client::TopicInfo> ensure_topic(const client::TopicName& name, const client::TopicOptions& options);
+  // As ensure_topic(), and logs the configured options that an existing topic does not have.
+  [[nodiscard]] Result<client::TopicInfo> ensure_stream(const config::StreamConfig& stream);
   // The topic of its dead letters, into which context_.dead_letters may write from then on.
   [[nodiscard]] Result<client::TopicInfo> prepare_dead_letters();
   // A fault of the plugin's configuration is shown with its place in the file.
@@ -159,6 +164,7 @@ class Worker {
   RetrySchedule retry_;                       // of the connector as a whole
   CallGate gate_;
   ActionQueue actions_;
+  LayoutWatch layouts_{context_.store->topics};
   std::unique_ptr<RecordTransformer> transformer_;  // null without transforms; set under watched_mutex_
 
  private:

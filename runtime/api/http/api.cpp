@@ -84,6 +84,7 @@ Router make_router(Api& api, const std::vector<std::string>& allowed_hosts) {
   add_problem_routes(router, api);
   add_topic_routes(router, api);
   add_record_routes(router, api);
+  add_search_route(router, api);
   add_connector_routes(router, api);
   add_action_routes(router, api);
   add_definition_routes(router, api);

@@ -62,6 +62,7 @@ void add_health_routes(Router& router, Api& api);
 void add_problem_routes(Router& router, Api& api);
 void add_topic_routes(Router& router, Api& api);
 void add_record_routes(Router& router, Api& api);
+void add_search_route(Router& router, Api& api);
 void add_connector_routes(Router& router, Api& api);
 void add_action_routes(Router& router, Api& api);
 void add_definition_routes(Router& router, Api& api);

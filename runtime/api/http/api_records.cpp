@@ -101,7 +101,7 @@ Result<Batches> read_batches(Api& api, const client::TopicInfo& topic, const Req
       if (produced.record.id == U128{}) produced.record.id = ids.next_u128();
       if (produced.record.origin_timestamp == TimestampUs{}) produced.record.origin_timestamp = origin;
       SLUICE_CHECK(check_size(produced.record.view()));
-      const std::uint64_t index = partition_of(produced, asked, narrow<std::uint32_t>(topic.partitions.size()), turn);
+      const std::uint64_t index = partition_of(produced, asked, client::KeyLayout::of(topic.options), turn);
       SLUICE_TRY(const auto* partition, find_partition(topic, index));
       out[partition->index.value()].push_back(std::move(produced.record));
       return {};

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
-#include <chrono>
-#include <limits>
+#include <set>
 #include <utility>
 
 #include "runtime/api/http/api.hpp"
@@ -9,14 +8,17 @@
 #include "runtime/api/http/api_parameters.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/api/http/status_json.hpp"
+#include "runtime/api/http/topics/options_json.hpp"
+#include "runtime/api/http/topics/topic_changes.hpp"
+#include "runtime/definitions/service.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::http {
 
 namespace json = boost::json;
 
 namespace {
-
-constexpr std::uint64_t kAnyBytes = std::numeric_limits<std::int64_t>::max();
 
 Result<Response> list_topics(Api& api, const Request& request) {
   SLUICE_TRY(const auto topics, api.store.topics.list_topics());
@@ -29,55 +31,91 @@ Result<Response> list_topics(Api& api, const Request& request) {
   return json_response(out);
 }
 
-Result<metadata::RetentionOptions> retention_options(const json::object& body) {
-  metadata::RetentionOptions retention;
-  SLUICE_TRY(retention.bytes, number_field(body, "retention_bytes", 1, kAnyBytes));
-  SLUICE_TRY(const auto wait, bool_field(body, "wait_for_consumers"));
-  retention.wait_for_consumers = wait.value_or(false);
-  SLUICE_TRY(retention.hard_bytes, number_field(body, "hard_bytes", 1, kAnyBytes));
-  SLUICE_TRY(const auto age,
-             number_field(body, "retention_age_ms", metadata::kRetentionAgeMin.count(), metadata::kRetentionAgeMax.count()));
-  if (age) retention.age = std::chrono::milliseconds(*age);
-  return retention;
-}
-
-Result<client::TopicOptions> topic_options(const json::object& body) {
-  client::TopicOptions options;
-  SLUICE_TRY(const auto partitions, number_field(body, "partitions", 1, client::kPartitionsMax));
-  if (partitions) options.partitions = static_cast<std::uint32_t>(*partitions);
-  SLUICE_TRY(const auto fsync, bool_field(body, "enforce_fsync"));
-  options.enforce_fsync = fsync.value_or(options.enforce_fsync);
-  SLUICE_TRY(const auto index_sync, bool_field(body, "index_sync"));
-  options.index_sync = index_sync.value_or(options.index_sync);
-  SLUICE_TRY(const auto compression, string_field(body, "compression"));
-  if (compression) {
-    SLUICE_TRY(options.compression, client::parse_compression(*compression));
-  }
-  SLUICE_TRY(const auto flush,
-             number_field(body, "flush_interval_ms", metadata::kFlushIntervalMin.count(), metadata::kFlushIntervalMax.count()));
-  if (flush) options.flush_interval = std::chrono::milliseconds(*flush);
-  SLUICE_TRY(const auto segment, number_field(body, "segment_bytes", client::kSegmentBytesMin, client::kSegmentBytesMax));
-  options.segment_bytes = segment.value_or(options.segment_bytes);
-  SLUICE_TRY(options.retention, retention_options(body));
-  return options;
-}
-
 Result<Response> create_topic(Api& api, const Request& request) {
   SLUICE_TRY(const auto body,
              body_object(request, {"name", "partitions", "enforce_fsync", "flush_interval_ms", "segment_bytes", "retention_bytes",
-                                   "retention_age_ms", "wait_for_consumers", "hard_bytes", "index_sync", "compression"}));
+                                   "retention_age_ms", "wait_for_consumers", "hard_bytes", "index_sync", "compression", "cleanup",
+                                   "tombstone_age_ms", "timestamp_type", "partitioner", "batch_bytes_max"}));
   SLUICE_TRY(const auto name_text, string_field(body, "name"));
   if (!name_text) return fail(Errc::kBadRequest, "'name' is missing: the topic as \"stream/topic\"");
   SLUICE_TRY(const auto name, client::parse_topic_name(*name_text));
   SLUICE_CHECK(request.check_stream(name.stream));
-  SLUICE_TRY(const auto options, topic_options(body));
+  SLUICE_TRY(const auto options, with_option_fields({}, body));
   SLUICE_TRY(const auto topic, api.store.topics.create_topic(name, options));
   return json_response(topic_json(topic), 201);
 }
 
+// Adds the connectors that prevent the topic's deletion, and the consumers that retention can wait for.
+void add_topic_users(const definitions::Loaded& loaded, const client::TopicInfo& topic, json::object& out) {
+  json::array used_by;
+  std::set<std::string> readers;
+  for (const auto& [key, entry] : loaded.entries) {
+    pipeline::KnownSink connector;
+    for (const config::StreamConfig& stream : entry.streams) connector.streams.push_back(stream.name);
+    if (connector.reads(topic.name)) readers.insert({key, entry.running_key});
+    if (std::ranges::count(connector.streams, topic.name) > 0 || pipeline::dead_letter_topic(entry.running_key) == topic.name) {
+      used_by.emplace_back(key);
+      readers.insert(entry.running_key);
+    }
+  }
+  out["used_by"] = std::move(used_by);
+  json::array& consumers = out["consumers"].emplace_array();
+  for (const ConsumerLag& lag : consumer_lags(topic))
+    consumers.push_back(json::object{{"name", lag.group}, {"lag_records", lag.records}, {"defined", readers.contains(lag.group)}});
+}
+
 Result<Response> describe_topic(Api& api, const Request& request) {
   SLUICE_TRY(const auto topic, api.store.topics.describe_topic(topic_parameter(request)));
-  return json_response(topic_json(topic));
+  json::object out = topic_json(topic);
+  if (api.started) add_topic_users(*api.definition_service.loaded(), topic, out);
+  return json_response(out);
+}
+
+// Reviews the change and, unless it is a dry run, makes it with `change`.
+template <typename Change>
+Result<Response> change_topic(Api& api, const json::object& body, client::TopicInfo topic, const client::TopicOptions& wanted,
+                              Change change) {
+  SLUICE_TRY(const auto dry_run, bool_field(body, "dry_run"));
+  SLUICE_TRY(const auto warnings, review_topic_change(api.store.reader, topic, wanted));
+  if (!dry_run.value_or(false)) {
+    SLUICE_TRY(topic, change(topic.name));
+  }
+  json::object out = topic_json(topic);
+  out["warnings"] = json::value_from(warnings);
+  return json_response(out);
+}
+
+Result<Response> add_partitions(Api& api, const Request& request) {
+  SLUICE_TRY(const auto body, body_object(request, {"total", "dry_run"}));
+  SLUICE_TRY(const auto total, number_field(body, "total", 1, client::kPartitionsMax));
+  if (!total) return fail(Errc::kBadRequest, "'total' is missing: the number of partitions that the topic should have");
+  SLUICE_TRY(const auto topic, api.store.topics.describe_topic(topic_parameter(request)));
+  client::TopicOptions wanted = topic.options;
+  wanted.partitions = static_cast<std::uint32_t>(*total);
+  if (wanted.partitions < topic.options.partitions) {
+    return fail(Errc::kBadRequest, fmt::format("{} has {} partitions, and partitions cannot be removed; 'total' is {}",
+                                               client::to_string(topic.name), topic.options.partitions, *total));
+  }
+  return change_topic(api, body, topic, wanted, [&](const client::TopicName& name) {
+    auto added = api.store.topics.add_partitions(name, wanted.partitions);
+    // The request may be repeated.
+    const bool had_them = !added && added.error().code() == "metadata.invalid_option" && wanted == topic.options;
+    return had_them ? Result<client::TopicInfo>(topic) : added;
+  });
+}
+
+Result<Response> configure_topic(Api& api, const Request& request) {
+  SLUICE_TRY(const auto body,
+             body_object(request, {"partitions", "enforce_fsync", "flush_interval_ms", "segment_bytes", "retention_bytes",
+                                   "retention_age_ms", "wait_for_consumers", "hard_bytes", "index_sync", "compression", "cleanup",
+                                   "tombstone_age_ms", "timestamp_type", "partitioner", "batch_bytes_max", "dry_run"}));
+  if (body.size() == body.count("dry_run")) return fail(Errc::kBadRequest, "nothing to change; give at least one option");
+  SLUICE_TRY(const auto topic, api.store.topics.describe_topic(topic_parameter(request)));
+  SLUICE_TRY(const auto wanted, with_option_fields(topic.options, body));
+  SLUICE_CHECK(metadata::check_changeable(topic.options, wanted));
+  SLUICE_CHECK(metadata::validate(wanted.retention));
+  return change_topic(api, body, topic, wanted,
+                      [&](const client::TopicName& name) { return api.store.topics.configure_topic(name, wanted); });
 }
 
 Result<Response> purge_topic(Api& api, const Request& request) {
@@ -97,15 +135,9 @@ Result<Response> purge_topic(Api& api, const Request& request) {
 Result<Response> set_retention(Api& api, const Request& request) {
   SLUICE_TRY(const auto body, body_object(request, {"retention_bytes", "retention_age_ms", "hard_bytes", "wait_for_consumers"}));
   if (body.empty()) return fail(Errc::kBadRequest, "nothing to change; give at least one retention setting");
-  SLUICE_TRY(auto retention, retention_options(body));
-  SLUICE_TRY(const auto wait, bool_field(body, "wait_for_consumers"));
   SLUICE_TRY(const auto before, api.store.topics.describe_topic(topic_parameter(request)));
-  const metadata::RetentionOptions& current = before.options.retention;
-  if (!body.contains("retention_bytes")) retention.bytes = current.bytes;
-  if (!body.contains("retention_age_ms")) retention.age = current.age;
-  if (!body.contains("hard_bytes")) retention.hard_bytes = current.hard_bytes;
-  retention.wait_for_consumers = wait.value_or(current.wait_for_consumers);
-  SLUICE_TRY(const auto topic, api.store.topics.set_retention(before.name, retention));
+  SLUICE_TRY(const auto wanted, with_option_fields(before.options, body));
+  SLUICE_TRY(const auto topic, api.store.topics.set_retention(before.name, wanted.retention));
   return json_response(topic_json(topic));
 }
 
@@ -121,6 +153,10 @@ Result<Response> delete_topic(Api& api, const Request& request) {
 }  // namespace
 
 void add_topic_routes(Router& router, Api& api) {
+  const Handler partitions = answer_with([&api](const Request& r) { return add_partitions(api, r); });
+  router.add({.method = "POST", .pattern = "/api/v1/topics/{stream}/{topic}/partitions", .handler = partitions});
+  const Handler options = answer_with([&api](const Request& r) { return configure_topic(api, r); });
+  router.add({.method = "POST", .pattern = "/api/v1/topics/{stream}/{topic}/options", .handler = options});
   const Handler retention = answer_with([&api](const Request& r) { return set_retention(api, r); });
   router.add({.method = "POST", .pattern = "/api/v1/topics/{stream}/{topic}/retention", .handler = retention});
   router.add(

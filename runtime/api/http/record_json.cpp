@@ -11,7 +11,6 @@
 #include <sluice/base64.hpp>
 #include <sluice/utf8.hpp>
 
-#include "core/base/checksum.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/base/time_format.hpp"
@@ -161,11 +160,11 @@ Result<ProducedRecord> record_from_json(std::string_view line) {
   return out;
 }
 
-std::uint64_t partition_of(const ProducedRecord& produced, std::optional<std::uint64_t> asked, std::uint32_t partitions,
+std::uint64_t partition_of(const ProducedRecord& produced, std::optional<std::uint64_t> asked, client::KeyLayout layout,
                            std::uint32_t turn) {
   if (produced.partition) return produced.partition->value();
   if (asked) return *asked;
-  return produced.record.key ? xxh3_64(*produced.record.key) % partitions : turn % partitions;
+  return produced.record.key ? layout.partition_of(*produced.record.key) : turn % layout.partitions;
 }
 
 }  // namespace sluice::http

@@ -34,7 +34,7 @@ struct ProducedRecord {
 [[nodiscard]] Result<ProducedRecord> record_from_json(std::string_view line);
 
 // Where a record goes: the partition it names, else the one that was asked for, else that of its key, else `turn`, which counts up.
-[[nodiscard]] std::uint64_t partition_of(const ProducedRecord& produced, std::optional<std::uint64_t> asked, std::uint32_t partitions,
+[[nodiscard]] std::uint64_t partition_of(const ProducedRecord& produced, std::optional<std::uint64_t> asked, client::KeyLayout layout,
                                          std::uint32_t turn);
 
 }  // namespace sluice::http

@@ -194,6 +194,11 @@ json::object topic_json(const client::TopicInfo& topic) {
   options["index_sync"] = topic.options.index_sync;
   options["compression"] = entry::to_string(topic.options.compression);
   options["segment_bytes"] = topic.options.segment_bytes;
+  options["cleanup"] = metadata::to_string(topic.options.cleanup);
+  options["tombstone_age_ms"] = topic.options.tombstone_age.count();
+  options["timestamp_type"] = metadata::to_string(topic.options.timestamp_type);
+  options["partitioner"] = metadata::to_string(topic.options.partitioner);
+  options["batch_bytes_max"] = topic.options.batch_bytes_max ? json::value(*topic.options.batch_bytes_max) : json::value(nullptr);
   json::object retention;
   retention["bytes"] = topic.options.retention.bytes ? json::value(*topic.options.retention.bytes) : json::value(nullptr);
   retention["wait_for_consumers"] = topic.options.retention.wait_for_consumers;
@@ -213,6 +218,9 @@ json::object topic_json(const client::TopicInfo& topic) {
     row["size_bytes"] = partition.size_bytes;
     row["refused"] = partition.refused ? json::value(partition.refused->to_string()) : json::value(nullptr);
     row["scrub"] = scrub_json(partition.scrub);
+    json::array& consumers = row["consumers"].emplace_array();
+    for (const auto& consumer : partition.consumers)
+      consumers.push_back(json::object{{"name", consumer.group}, {"committed_next", consumer.committed_next.value()}});
     partitions.push_back(std::move(row));
   }
   out["partitions"] = std::move(partitions);

@@ -305,20 +305,28 @@ class Daemon {
     return report;
   }
 
+  std::vector<config::Finding> check_definition(const config::ConnectorConfig& connector) {
+    std::vector<config::Finding> findings = check_connector(connector, *plugins_);
+    for (std::string& warning : reloader_->ignored_topic_options(connector))
+      findings.push_back({.severity = config::Severity::kWarning, .origin = connector.origin, .message = std::move(warning)});
+    return findings;
+  }
+
   // Connectors come from files, the API and the provider.
   void make_connector_inputs() {
     reloader_ = std::make_unique<Reloader>(config_, Reloader::Options{.schemas = schemas_of(plugins_),
                                                                       .store = store_->definitions,
+                                                                      .topics = store_->topics,
                                                                       .shared_store = placer_->has_peers(),
                                                                       .apply = [this](const pipeline::DesiredState& desired, bool dry_run) {
                                                                         return apply(desired, dry_run);
                                                                       }});
-    definitions_ = std::make_unique<definitions::Service>(definitions::Service::Options{
-        .store = store_->definitions,
-        .loader = *reloader_,
-        .schemas = schemas_of(plugins_),
-        .check = [this](const config::ConnectorConfig& connector) { return check_connector(connector, *plugins_); },
-        .node_with_file = [this](const std::string& key) { return placer_->node_with_file(key); }});
+    definitions_ = std::make_unique<definitions::Service>(
+        definitions::Service::Options{.store = store_->definitions,
+                                      .loader = *reloader_,
+                                      .schemas = schemas_of(plugins_),
+                                      .check = [this](const config::ConnectorConfig& connector) { return check_definition(connector); },
+                                      .node_with_file = [this](const std::string& key) { return placer_->node_with_file(key); }});
     if (config_.definitions.provider && !options_.until_drained)
       provider_ = std::make_unique<definitions::Provider>(*config_.definitions.provider, *definitions_);
   }

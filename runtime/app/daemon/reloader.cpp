@@ -10,11 +10,13 @@
 #include "runtime/base/logging.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/loaded/referenced_files.hpp"
+#include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::app {
 namespace {
 
 constexpr std::chrono::milliseconds kStorePollInterval{500};
+constexpr std::chrono::seconds kTopicComparisonMax{3};
 
 void log_reload(const pipeline::ReloadReport& report) {
   using enum pipeline::Change::Action;
@@ -36,7 +38,8 @@ void log_reload(const pipeline::ReloadReport& report) {
 }  // namespace
 
 Reloader::Reloader(const config::DaemonConfig& daemon, Options options)
-    : files_(daemon, options.schemas),
+    : topics_(options.topics),
+      files_(daemon, options.schemas),
       stored_(options.store, options.schemas),
       apply_(std::move(options.apply)),
       loaded_(std::make_shared<definitions::Loaded>(definitions::Loaded{daemon})),
@@ -49,6 +52,17 @@ Reloader::Reloader(const config::DaemonConfig& daemon, Options options)
 pipeline::ReloadReport Reloader::reload(bool dry_run) {
   const std::lock_guard lock(reload_mutex_);
   ConnectorFiles::Loaded files = files_.load(dry_run);
+  // At the first load the log may have no quorum yet; each connector compares its topics when it starts.
+  const auto deadline = std::chrono::steady_clock::now() + kTopicComparisonMax;
+  for (const pipeline::DesiredConnector& connector : files.desired.connectors) {
+    if (!last_files_) break;
+    if (std::chrono::steady_clock::now() > deadline) {
+      files.warnings.emplace_back("the log is slow, so not all topic options were compared with the existing topics");
+      break;
+    }
+    for (const std::string& warning : ignored_topic_options(connector.config))
+      files.warnings.push_back(fmt::format("connector {}: {}", connector.config.key, warning));
+  }
   if (dry_run) {
     definitions::StoredConnectors copy = stored_;
     copy.invalidate();
@@ -62,6 +76,14 @@ pipeline::ReloadReport Reloader::reload(bool dry_run) {
   if (last_files_ || !files.daemon.cluster) std::ranges::move(refresh_stored(files.daemon), std::back_inserter(files.warnings));
   last_files_ = files;
   return apply_all(files, files.warnings);
+}
+
+std::vector<std::string> Reloader::ignored_topic_options(const config::ConnectorConfig& connector) const {
+  const auto current = loaded();
+  const auto entry = std::ranges::find_if(
+      current->entries, [&](const auto& known) { return known.first == connector.key || known.second.running_key == connector.key; });
+  return pipeline::drifted_topics(topics_, connector,
+                                  entry == current->entries.end() ? std::vector<config::StreamConfig>() : entry->second.streams);
 }
 
 pipeline::ReloadReport Reloader::apply_stored() {

@@ -12,6 +12,7 @@
 #include "runtime/app/daemon/connector_files.hpp"
 #include "runtime/app/daemon/directory_watch.hpp"
 #include "runtime/definitions/stored_connectors.hpp"
+#include "runtime/store/store.hpp"
 
 namespace sluice::app {
 
@@ -25,6 +26,7 @@ class Reloader final : public definitions::Loader {
   struct Options {
     config::SchemaSource schemas;
     store::DefinitionStore& store;
+    store::TopicAdmin& topics;
     bool shared_store;  // other daemons write to the store, so it is polled
     Apply apply;
   };
@@ -33,6 +35,9 @@ class Reloader final : public definitions::Loader {
 
   [[nodiscard]] std::shared_ptr<const definitions::Loaded> loaded() const override;
   pipeline::ReloadReport apply_stored() override;
+
+  // Names the topic options of `connector` that its existing topics do not have. Blocks.
+  [[nodiscard]] std::vector<std::string> ignored_topic_options(const config::ConnectorConfig& connector) const;
 
   // Blocks until the files are applied, and logs what changed.
   pipeline::ReloadReport reload(bool dry_run);
@@ -50,6 +55,7 @@ class Reloader final : public definitions::Loader {
   [[nodiscard]] std::vector<std::string> refresh_stored(const config::DaemonConfig& daemon);
   [[nodiscard]] pipeline::ReloadReport apply_all(const ConnectorFiles::Loaded& files, std::vector<std::string> warnings);
 
+  store::TopicAdmin& topics_;
   std::mutex reload_mutex_;  // guards the next five
   ConnectorFiles files_;
   std::optional<ConnectorFiles::Loaded> last_files_;

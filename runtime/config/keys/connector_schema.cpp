@@ -17,6 +17,12 @@ std::vector<std::string> dispositions() {
   return {"stop", "skip", "dead_letter"};
 }
 
+// The stream `kafka` allows the most. bind.cpp applies the stricter rule of the others.
+std::optional<std::string> judge_topic_of_any_stream(const Tree& value) {
+  if (metadata::validate(client::TopicName{std::string(client::kKafkaStream), std::get<std::string>(value.value)})) return std::nullopt;
+  return judge_topic_name(value);
+}
+
 Schema streams_schema() {
   Schema stream{.kind = Kind::kTable,
                 .members = {{.name = "stream",
@@ -28,7 +34,7 @@ Schema streams_schema() {
                              .kind = Kind::kString,
                              .description = "Topic that a source writes or a sink reads. If it does not exist, it is created with the "
                                             "options in this table. Required unless `topic_pattern` is set.",
-                             .judge = judge_topic_name},
+                             .judge = judge_topic_of_any_stream},
                             {.name = "topic_pattern",
                              .kind = Kind::kString,
                              .description = "Sinks, instead of `topic`: read every topic of the stream that matches this glob (`*`, `?`), "
@@ -324,6 +330,33 @@ std::vector<Schema> topic_members() {
              .default_toml = "\"10GiB\"",
              .minimum = kMiBytes,
              .maximum = 1024 * kTiBytes}}},
+      {.name = "cleanup",
+       .kind = Kind::kString,
+       .description = "`delete` applies retention. `compact` keeps the last record of each key instead, and `compact,delete` does both.",
+       .default_toml = "\"delete\"",
+       .choices = {"delete", "compact", "compact,delete"}},
+      {.name = "tombstone_age",
+       .kind = Kind::kDuration,
+       .description = "How long compaction keeps a record with a null payload.",
+       .default_toml = "\"1d\"",
+       .minimum = 0,
+       .maximum = metadata::kTombstoneAgeMax.count()},
+      {.name = "partitioner",
+       .kind = Kind::kString,
+       .description = "Hash that maps a key to a partition. `murmur2` agrees with Kafka's Java client.",
+       .default_toml = "\"xxh3\"",
+       .choices = {"xxh3", "murmur2"}},
+      {.name = "timestamp_type",
+       .kind = Kind::kString,
+       .description = "Timestamp that Kafka clients see: the producer's, or the time of the append.",
+       .default_toml = "\"create_time\"",
+       .choices = {"create_time", "log_append_time"}},
+      {.name = "batch_bytes_max",
+       .kind = Kind::kSize,
+       .description = "Largest record batch that a Kafka client may produce.",
+       .default_note = "no limit of its own",
+       .minimum = 1,
+       .maximum = 64 * kMiBytes},
   };
 }
 

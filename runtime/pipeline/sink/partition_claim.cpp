@@ -42,6 +42,14 @@ bool is_in_share(const WorkerContext& context, std::size_t topic, const client::
          std::distance(context.partitions->begin(), found) % context.share.count == context.share.index;
 }
 
+// A sink that has read the topic before must not skip what was written to a new partition before it noticed. The embedded log gives it a
+// position there, but a running sink can be faster. In a first session, the position in partition 0 may be another worker's first one.
+Result<bool> reads_all_of_added_partitions(SinkSession& session, const client::TopicInfo& topic, bool restarted) {
+  if (!topic.partitions.back().is_added || topic.partitions.front().refused || !(restarted || session.context().partitions)) return false;
+  SLUICE_TRY(const auto position, session.store().offsets.position(topic.partitions.front().ref, session.config().key));
+  return position.has_value();
+}
+
 void show_refused(SinkSession& session, const client::TopicName& topic, PartitionIndex partition, const Error& error) {
   PartitionStatus shown;
   shown.topic = topic;
@@ -69,8 +77,10 @@ Result<void> check_redrivable(store::RecordReader& reader, const client::TopicIn
 
 }  // namespace
 
-plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(SinkSession& session) {
-  session.board().update([](ConnectorStatus& status, StateTracker& tracker, Instant) {
+plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(SinkSession& session, LayoutWatch& layouts) {
+  bool restarted = false;
+  session.board().update([&](ConnectorStatus& status, StateTracker& tracker, Instant) {
+    restarted = status.restarts > 0;
     status.partitions.clear();
     tracker.set_blocked(false);
   });
@@ -81,6 +91,9 @@ plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(Sink
   for (const client::TopicName& name : *names) {
     const auto topic = session.store().topics.describe_topic(name);
     if (!topic) return std::unexpected(to_outcome(topic.error()));
+    if (!session.context().partitions) layouts.watch(*topic);  // else the back end assigns new partitions
+    const auto reads_added = reads_all_of_added_partitions(session, *topic, restarted);
+    if (!reads_added) return std::unexpected(to_outcome(reads_added.error()));
     // A matched topic must stay with its worker when other topics come and go.
     const auto named = std::ranges::find(config.streams, name, &config::StreamConfig::name);
     const std::size_t place =
@@ -88,7 +101,8 @@ plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(Sink
     for (const client::PartitionInfo& partition : topic->partitions) {
       if (!is_in_share(session.context(), place, partition)) continue;
       if (!claims) claims.emplace();
-      auto claim = claim_partition(session, *topic, partition, config.start_from);
+      auto claim = claim_partition(session, *topic, partition,
+                                   partition.is_added && *reads_added ? config::StartFrom(config::StartEarliest{}) : config.start_from);
       if (claim) {
         claims->push_back(*std::move(claim));
       } else if (partition.refused ? claim.error().kind() != ErrorKind::kRetry : claim.error().is(client::Errc::kPartitionRefused)) {

@@ -5,6 +5,7 @@
 #include <set>
 #include <vector>
 
+#include "runtime/pipeline/layout_watch.hpp"
 #include "runtime/pipeline/sink/delivery_marker.hpp"
 #include "runtime/pipeline/sink/sink_session.hpp"
 #include "runtime/plugin/sink_instance.hpp"
@@ -28,7 +29,7 @@ struct PartitionClaim {
 
 // Claims this worker's share of the input partitions. One that the log refuses is shown in the status and left out. Returns nothing if
 // the share is empty.
-[[nodiscard]] plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(SinkSession& session);
+[[nodiscard]] plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(SinkSession& session, LayoutWatch& layouts);
 
 struct RedriveClaim {
   PartitionClaim claim;

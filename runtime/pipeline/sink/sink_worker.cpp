@@ -38,7 +38,7 @@ std::optional<Ending> SinkWorker::start(const std::shared_ptr<plugin::LoadedPlug
   std::optional<std::vector<PartitionClaim>> claims;
   const auto claim = [&](std::uint32_t) -> std::optional<plugin::Outcome> {
     if (const auto watched = patterns_.start(); !watched) return to_outcome(watched.error());
-    auto claimed = claim_inputs(session_);
+    auto claimed = claim_inputs(session_, layouts_);
     if (!claimed) return claimed.error();
     claims = *std::move(claimed);
     return std::nullopt;
@@ -77,7 +77,7 @@ std::optional<Ending> SinkWorker::prepare_topics() {
   return persist([&](std::uint32_t) -> std::optional<plugin::Outcome> {
     for (const config::StreamConfig& stream : config().streams) {
       if (is_pattern(stream)) continue;
-      auto topic = ensure_topic(stream.name, stream.topic);
+      auto topic = ensure_stream(stream);
       if (!topic) return to_outcome(topic.error());
     }
     auto dead_letters = prepare_dead_letters();
@@ -156,7 +156,7 @@ LaneOptions SinkWorker::lane_options() const {
 
 Ending SinkWorker::rest() {
   log_.info("this worker is idle: there are fewer partitions than workers");
-  while (!stopping() && !patterns_.changed(now())) {
+  while (!stopping() && !patterns_.changed(now()) && !restart_for_new_layout()) {
     wait_while_paused();
     context_.board->enter(StateTracker::Phase::kRunning);
     if (!stopping() && !paused()) wait(now() + kReadWaitMax);
@@ -186,7 +186,7 @@ Ending SinkWorker::serve() {
       partition->dead_letters.send(turn);
       partition->commit(turn);
     }
-    if (!partitions_.back()->reader.is_redrive() && patterns_.changed(turn)) break;
+    if (!partitions_.back()->reader.is_redrive() && (patterns_.changed(turn) || restart_for_new_layout())) break;
     const bool busy = writer_->step(turn);
     if (partitions_.back()->redrive_done()) end_redrive();
     writer_->show(turn);

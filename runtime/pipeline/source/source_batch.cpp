@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "core/base/assert.hpp"
-#include "core/base/checksum.hpp"
 #include "core/base/clock.hpp"
 #include "core/entry/limits.hpp"
 #include "runtime/base/text.hpp"
@@ -29,8 +28,9 @@ std::size_t stored_bytes(const RecordView& record) {
 
 }  // namespace
 
-void SourceBatch::add_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions) {
-  push_output(topic, partitions);
+void SourceBatch::add_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions,
+                             client::Partitioner partitioner) {
+  push_output(topic, partitions, partitioner);
   configured_outputs_ = outputs_.size();
   configured_partitions_ = partitions_;
 }
@@ -58,16 +58,18 @@ Result<std::uint32_t> SourceBatch::open_route(std::uint32_t output, std::string_
     SLUICE_TRY(const client::TopicInfo opened, options_.open_topic(name, output));
     std::vector<client::PartitionRef> partitions(opened.partitions.size());
     std::ranges::transform(opened.partitions, partitions.begin(), &client::PartitionInfo::ref);
-    push_output(name, partitions);
+    push_output(name, partitions, opened.options.partitioner);
   }
   routes.emplace(topic, index);
   return index;
 }
 
-void SourceBatch::push_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions) {
+void SourceBatch::push_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions,
+                              client::Partitioner partitioner) {
   SLUICE_ASSERT(!partitions.empty(), "output {} without a partition", client::to_string(topic));
   Output& output = outputs_.emplace_back();
   output.topic = topic;
+  output.layout = {narrow<std::uint32_t>(partitions.size()), partitioner};
   for (const client::PartitionRef& ref : partitions) output.partitions.push_back({ref, partitions_++, {}, 0});
 }
 
@@ -96,7 +98,7 @@ plugin::AppendAnswer SourceBatch::append(const RecordView& record, std::uint32_t
     index = partition->value();
     if (index >= to.partitions.size()) return plugin::AppendAnswer::kInvalid;
   } else if (record.key && to.partitions.size() > 1) {
-    index = xxh3_64(*record.key) % to.partitions.size();
+    index = to.layout.partition_of(*record.key);
   }
   Partition& target = to.partitions[index];
   const bool first = target.batch.count() == 0;

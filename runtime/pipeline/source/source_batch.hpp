@@ -58,7 +58,7 @@ class SourceBatch final : public plugin::RecordSink {
   }
 
   // Outputs in the order of the configuration, each with at least one partition.
-  void add_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions);
+  void add_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions, client::Partitioner partitioner);
 
   // Beyond `records`, a partition's batch is full at 2 MiB or its share of 32 MiB, because a sink holds a whole entry of every partition in
   // memory.
@@ -90,11 +90,12 @@ class SourceBatch final : public plugin::RecordSink {
   struct Output {
     client::TopicName topic;
     std::vector<Partition> partitions;
+    client::KeyLayout layout;
     std::size_t sticky = 0;                                    // of keyless records
     std::map<std::string, std::uint32_t, std::less<>> routes;  // topic in this output's stream → index in outputs_
   };
 
-  void push_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions);
+  void push_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions, client::Partitioner partitioner);
 
   Options options_;
   U128 last_id_;

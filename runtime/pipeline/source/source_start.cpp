@@ -48,7 +48,9 @@ std::optional<Ending> SourceWorker::prepare_outputs() {
 std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
   if (descriptor_.can_wait && context_.known_sinks && context_.store->topics.has_retention_holds()) backlog_.emplace(context_);
   const auto open_topic = [this](const client::TopicName& name, std::uint32_t output) -> Result<client::TopicInfo> {
-    SLUICE_TRY(auto topic, ensure_topic(name, config().streams[output].topic));
+    const config::StreamConfig& stream = config().streams[output];
+    SLUICE_TRY(auto topic, name == stream.name ? ensure_stream(stream) : ensure_topic(name, stream.topic));
+    layouts_.watch(topic);
     if (backlog_) SLUICE_CHECK(backlog_->watch(topic));
     return topic;
   };
@@ -72,7 +74,7 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
       partitions_.push_back(partition.ref);
     }
     if (first == 0) first_output_partitions_ = narrow<std::uint32_t>(partitions_.size());
-    batch_->add_output(topic->name, std::span(partitions_).subspan(first));
+    batch_->add_output(topic->name, std::span(partitions_).subspan(first), topic->options.partitioner);
   }
   // Also if the source has splits: the connector's own state is from before it had them.
   const std::string whole(plugin::kWholeOrigin);

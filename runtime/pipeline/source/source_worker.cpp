@@ -22,6 +22,7 @@ Ending SourceWorker::serve() {
   log_.info("running");
   show_retry();
   while (!stopping() && !ending_) {
+    if (!ahead_ && !unstored_action_ && restart_for_new_layout()) break;
     // What was handed out already gets its answer first: somebody may wait for it.
     if (!ahead_ && !unstored_action_ && (paused() || sinks_are_behind()) && !pause()) continue;
     inbox_->run(Instant{0});
@@ -116,6 +117,7 @@ Instant SourceWorker::poll_deadline() const {
 
 void SourceWorker::poll_ahead() {
   if (descriptor_.batches_in_flight_max < 2 || stopping() || paused() || ending_ || splits_are_due()) return;
+  if (restart_for_new_layout()) return;  // a busy source always has a batch ahead
   if (!actions_.empty() || (backlog_ && backlog_->check(now()))) return;
   // Without waiting: the answer for the batch before it must not wait for input.
   ahead_ = poll(now());

@@ -21,7 +21,7 @@ config::ConnectorConfig effective_settings(config::ConnectorConfig config) {
   config.origin = {};
   config.plugin_config_origins.clear();
   config.secrets.clear();
-  for (config::StreamConfig& stream : config.streams) stream.topic = {};
+  for (config::StreamConfig& stream : config.streams) stream = {.name = stream.name, .topic = {}};
   return config;
 }
 

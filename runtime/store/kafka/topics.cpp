@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "core/base/random.hpp"
+#include "core/metadata/errc.hpp"
 #include "runtime/base/parse_number.hpp"
 #include "runtime/store/kafka/names.hpp"
 
@@ -17,6 +18,7 @@ namespace {
 constexpr unsigned kPartitionBits = 20;
 constexpr std::uint64_t kFirstIncarnation = 1ULL << 32;  // above those of migrated topics: sinks expect incarnations to grow
 constexpr std::chrono::seconds kSettingsLifetime{60};
+constexpr std::chrono::seconds kPartitionCountsLifetime{5};
 
 std::string registration_prefix(const std::string& topic) {
   return "topic/" + topic + "/";
@@ -35,12 +37,32 @@ Result<Properties> retention_settings(const client::RetentionOptions& retention)
                     {"retention.ms", retention.age ? std::to_string(retention.age->count()) : "-1"}};
 }
 
+// Has every setting that can change, except those of retention.
+Properties policy_settings(const client::TopicOptions& options) {
+  return {{"cleanup.policy", std::string(metadata::to_string(options.cleanup))},
+          {"delete.retention.ms", std::to_string(options.tombstone_age.count())},
+          {"message.timestamp.type", options.timestamp_type == client::TimestampType::kCreateTime ? "CreateTime" : "LogAppendTime"},
+          {"max.message.bytes", std::to_string(options.batch_bytes_max.value_or(kMessageBytesMax))},
+          {"compression.type", options.compression == client::Codec::kNone ? "producer" : std::string(to_string(options.compression))}};
+}
+
+// Returns the entries of `wanted` that `current` does not have.
+Properties changed_settings(Properties wanted, const Properties& current) {
+  std::erase_if(wanted, [&](const auto& setting) { return current.at(setting.first) == setting.second; });
+  return wanted;
+}
+
 client::TopicOptions options_from(Properties settings, std::size_t partitions) {
   client::TopicOptions options{.partitions = narrow<std::uint32_t>(partitions), .enforce_fsync = false};
   options.segment_bytes = parse_number<std::uint64_t>(settings["segment.bytes"]).value_or(options.segment_bytes);
   options.retention.bytes = parse_number<std::uint64_t>(settings["retention.bytes"]);
   if (const auto age = parse_number<std::uint64_t>(settings["retention.ms"])) options.retention.age = std::chrono::milliseconds(*age);
   options.compression = client::parse_compression(settings["compression.type"]).value_or(client::Codec::kNone);
+  options.cleanup = metadata::parse_cleanup(settings["cleanup.policy"]).value_or(options.cleanup);
+  if (const auto age = parse_number<std::int64_t>(settings["delete.retention.ms"])) options.tombstone_age = std::chrono::milliseconds(*age);
+  if (settings["message.timestamp.type"] == "LogAppendTime") options.timestamp_type = client::TimestampType::kLogAppendTime;
+  if (const auto bytes = parse_number<std::uint32_t>(settings["max.message.bytes"]); bytes && std::cmp_not_equal(*bytes, kMessageBytesMax))
+    options.batch_bytes_max = bytes;
   return options;
 }
 
@@ -68,16 +90,85 @@ Result<client::TopicInfo> Topics::create_topic(const client::TopicName& name, co
   SLUICE_TRY(const std::string topic, kafka_name(name));
   SLUICE_CHECK(metadata::validate(options));
   SLUICE_TRY(Properties settings, retention_settings(options.retention));
+  settings.merge(changed_settings(policy_settings(options), policy_settings({.compression = client::Codec::kNone})));
   settings.insert({{"cleanup.policy", "delete"},
                    {"max.message.bytes", std::to_string(kMessageBytesMax)},
                    {"segment.bytes", std::to_string(std::max<std::uint64_t>(options.segment_bytes, kMessageBytesMax))}});
-  if (options.compression != client::Codec::kNone) settings["compression.type"] = to_string(options.compression);
   SLUICE_CHECK(internal_.meta().sync());
   const Properties stale = tombstones(topic);  // left over if another tool deleted the topic
   SLUICE_CHECK(internal_.admin().create(topic, narrow<int>(options.partitions), settings));
   SLUICE_CHECK(internal_.meta().put(stale));
   cache_settings(topic, std::move(settings));
+  if (options.partitioner != client::Partitioner::kXxh3) SLUICE_CHECK(store_extras(topic, {.partitioner = options.partitioner}));
   return describe_topic(name);
+}
+
+Result<client::TopicInfo> Topics::add_partitions(const client::TopicName& name, std::uint32_t total) {
+  SLUICE_TRY(const std::string topic, kafka_name(name));
+  SLUICE_CHECK(internal_.meta().sync());
+  SLUICE_TRY(const client::TopicInfo before, describe_topic(name));
+  if (total <= before.options.partitions) {
+    return fail(metadata::Errc::kInvalidOption, fmt::format("topic '{}' already has {} partition(s); the new total must be higher, not {}",
+                                                            client::to_string(name), before.options.partitions, total));
+  }
+  // Stored first, so that no sink applies its `start_from` to a new partition.
+  if (Extras extras = extras_of(topic); extras.first_added == 0) {
+    extras.first_added = before.options.partitions;
+    SLUICE_CHECK(store_extras(topic, extras));
+  }
+  SLUICE_CHECK(internal_.admin().add_partitions(topic, total));
+  return describe_topic(name);
+}
+
+Result<client::TopicInfo> Topics::configure_topic(const client::TopicName& name, const client::TopicOptions& options) {
+  SLUICE_TRY(const std::string topic, kafka_name(name));
+  SLUICE_CHECK(internal_.meta().sync());
+  SLUICE_TRY(const client::TopicInfo before, describe_topic(name));
+  SLUICE_CHECK(metadata::check_changeable(before.options, options));
+  if (options.flush_interval != before.options.flush_interval) return fail(Errc::kSetup, "a Kafka topic has no flush_interval");
+  SLUICE_TRY(const Properties retention, retention_settings(options.retention));
+  SLUICE_TRY(const Properties former_retention, retention_settings(before.options.retention));
+  Properties changes = changed_settings(policy_settings(options), policy_settings(before.options));
+  changes.merge(changed_settings(retention, former_retention));
+  if (!changes.empty()) SLUICE_CHECK(internal_.admin().change_settings(topic, changes));
+  changes.merge(settings_of(topic));
+  cache_settings(topic, std::move(changes));
+  if (options.partitioner != before.options.partitioner)
+    SLUICE_CHECK(store_extras(topic, {options.partitioner, extras_of(topic).first_added}));
+  return describe_topic(name);
+}
+
+std::optional<client::KeyLayout> Topics::key_layout(PartitionRef partition) {
+  const auto found = route(partition);
+  if (!found) return std::nullopt;
+  const client::Partitioner partitioner = extras_of(found->partition.topic).partitioner;
+  std::unique_lock lock(mutex_);
+  if (Steady::now() >= counts_expire_) {
+    counts_expire_ = Steady::now() + kPartitionCountsLifetime;
+    lock.unlock();
+    const auto layouts = internal_.admin().list().value_or(std::vector<TopicLayout>());
+    lock.lock();
+    partition_counts_.clear();
+    for (const TopicLayout& layout : layouts) partition_counts_[layout.name] = narrow<std::uint32_t>(layout.has_leader.size());
+  }
+  const auto count = partition_counts_.find(found->partition.topic);
+  return count == partition_counts_.end() ? std::nullopt : std::optional(client::KeyLayout{count->second, partitioner});
+}
+
+std::string Topics::extras_key(const std::string& topic) {
+  return fmt::format("extras/{}", internal_.meta().oldest(registration_prefix(topic)).revision);
+}
+
+Topics::Extras Topics::extras_of(const std::string& topic) {
+  const auto numbers = decode_numbers(internal_.meta().get(extras_key(topic)).value, 2);
+  if (!numbers) return {};
+  return {(*numbers)[0] == 1 ? client::Partitioner::kMurmur2 : client::Partitioner::kXxh3, static_cast<std::uint32_t>((*numbers)[1])};
+}
+
+Result<void> Topics::store_extras(const std::string& topic, Extras extras) {
+  const TopicLayout layout{.name = topic};
+  SLUICE_CHECK(register_missing({&layout, 1}));
+  return internal_.meta().put({{extras_key(topic), encode_numbers({std::to_underlying(extras.partitioner), extras.first_added})}});
 }
 
 Result<void> Topics::delete_topic(const client::TopicName& name) {
@@ -150,6 +241,8 @@ Result<client::TopicInfo> Topics::adopt(const client::TopicInfo& original) {
   const Properties outdated = tombstones(topic);
   SLUICE_CHECK(internal_.meta().put({{new_registration(topic), encode_numbers(identity)}}));
   SLUICE_CHECK(internal_.meta().put(outdated));
+  if (original.options.partitioner != client::Partitioner::kXxh3)
+    SLUICE_CHECK(store_extras(topic, {.partitioner = original.options.partitioner}));
   return describe_topic(original.name);
 }
 
@@ -191,6 +284,7 @@ Result<Route> Topics::route(PartitionRef ref) {
 Properties Topics::tombstones(const std::string& topic) {
   Properties rows;
   for (const auto& [key, row] : internal_.meta().with_prefix(registration_prefix(topic))) rows[registration_prefix(topic) + key] = "";
+  if (const std::string key = extras_key(topic); internal_.meta().get(key).revision != 0) rows[key] = "";
   return rows;
 }
 
@@ -220,9 +314,12 @@ Result<std::vector<client::TopicInfo>> Topics::inspect(std::span<const TopicLayo
     client::TopicInfo& topic = topics.emplace_back();
     topic.incarnation = Incarnation(identity[0] != 0 ? identity[0] : kFirstIncarnation + row.revision);
     topic.options = options_from(settings_of(layout.name), layout.has_leader.size());
+    const Extras extras = extras_of(layout.name);
+    topic.options.partitioner = extras.partitioner;
     for (std::uint32_t i = 0; i < topic.options.partitions; ++i) {
       SLUICE_TRY(const Route to, route(TopicPartition{layout.name, narrow<std::int32_t>(i)}));
       auto& partition = topic.partitions.emplace_back(client::PartitionInfo{PartitionIndex(i), to.ref});
+      partition.is_added = extras.first_added != 0 && i >= extras.first_added;
       if (layout.has_leader[i]) {
         partition.gaps = to.gaps;
         partition.first_offset = to.from_kafka(firsts[next]);

@@ -41,6 +41,9 @@ class Topics final : public TopicAdmin {
   Result<client::TopicInfo> describe_topic(const client::TopicName& name) override;
   Result<std::vector<client::TopicInfo>> list_topics() override;
   Result<client::TopicInfo> set_retention(const client::TopicName& name, const client::RetentionOptions& retention) override;
+  Result<client::TopicInfo> add_partitions(const client::TopicName& name, std::uint32_t total) override;
+  Result<client::TopicInfo> configure_topic(const client::TopicName& name, const client::TopicOptions& options) override;
+  std::optional<client::KeyLayout> key_layout(PartitionRef partition) override;
   bool is_compacted(const client::TopicName& name) override;
 
   // Prepares an empty topic that keeps the incarnation and offsets of `original`. May be repeated.
@@ -56,6 +59,15 @@ class Topics final : public TopicAdmin {
     Steady::time_point expires{};
   };
 
+  // What Kafka does not store about a topic. It has a row in the meta table.
+  struct Extras {
+    client::Partitioner partitioner = client::Partitioner::kXxh3;
+    std::uint32_t first_added = 0;  // the first partition that add_partitions() made; 0 if there is none
+  };
+
+  [[nodiscard]] std::string extras_key(const std::string& topic);
+  [[nodiscard]] Extras extras_of(const std::string& topic);
+  [[nodiscard]] Result<void> store_extras(const std::string& topic, Extras extras);
   [[nodiscard]] Result<void> register_missing(std::span<const TopicLayout> layouts);
   [[nodiscard]] Properties tombstones(const std::string& topic);
   [[nodiscard]] Result<std::vector<client::TopicInfo>> inspect(std::span<const TopicLayout> layouts);
@@ -66,6 +78,8 @@ class Topics final : public TopicAdmin {
   std::mutex mutex_;
   std::map<std::uint64_t, std::string> names_;  // by revision of the registration
   std::map<std::string, CachedSettings> settings_;
+  std::map<std::string, std::uint32_t> partition_counts_;  // for key_layout()
+  Steady::time_point counts_expire_{};
 };
 
 }  // namespace sluice::store::kafka

@@ -239,6 +239,58 @@ class Standalone(BrowserTest):
         page.find("[type=search]").send_keys(page.texts("td.muted")[0], Keys.ENTER)
         lists(0, 0)
 
+    def test_a_topic_is_created_and_configured(self):
+        page.go("topics")
+        page.click("New topic…")
+        page.fill("name", "web/" + markup("name"))
+        page.click("Create topic")
+        page.see("must be letters", "[role=alert]")
+        page.fill("name", "web/made")
+        page.fill("hard_bytes", "10GiB")
+        page.click("Create topic")
+        page.see("keep everything, hard limit 10.0 GiB")
+        self.assertIsNone(self.node.get("topics/web/made")["options"]["retention"]["bytes"])
+
+        self.node.post("topics/web/made/options", retention_bytes=BEYOND_DOUBLE, hard_bytes=None, retention_age_ms=3_600_000)
+        page.click("Configure…")
+        self.assertEqual(page.find("[name=retention_age_ms]").get_attribute("value"), "1h")
+        before = self.node.post("topics/web/made/options", compression="zstd")["options"]
+        page.fill("cleanup", "compact,delete")
+        page.click("Save")
+        page.see("Saved the options")
+        self.assertEqual(self.node.get("topics/web/made")["options"], {**before, "cleanup": "compact,delete"})
+
+        page.click("Add partitions…")
+        page.fill("total", "3")
+        page.click("Add partitions")
+        page.see("Keys map to other partitions")
+        self.assertEqual(len(self.node.get("topics/web/made")["partitions"]), 1)
+        page.click("Add partitions")
+        page.see("Partition 2", "option")
+
+    def test_records_are_produced_and_searched(self):
+        self.node.create_topic("web/search", partitions=2)
+        text = markup("payload") + f' {{"n": {BEYOND_DOUBLE}}} +&%20#ü'
+        page.go("topics/web/search")
+        for offset, fields in enumerate([{"payload": text, "headers": "trace: a: b"}, {"key_kind": "text", "payload_kind": "null"}]):
+            page.click("Produce…")
+            for name, value in {"partition": "1", **fields}.items():
+                page.fill(name, value)
+            page.click("Produce")
+            page.see(f"Appended offset {offset} to partition 1")
+        stored = [json.loads(line) for line in self.node.request("GET", "topics/web/search/records?partition=1").splitlines()]
+        self.assertEqual([(record.get("key"), record.get("payload"), record["headers"]) for record in stored],
+                         [(None, text, [{"name": "trace", "value": "a: b"}]), ("", None, [])])
+        self.produce("web/search", *[{"key": "+&%20#ü", "partition": 0}] * 26)
+        page.click("Search…")
+        page.fill("text", "+&%20#ü" + Keys.ENTER)
+        page.see("25 results on this page")
+        page.click("Continue")
+        page.see("2 results on this page. Scanned 28 records. The search is complete.")
+        page.see(markup("payload"), "dialog td")
+        self.assertEqual(page.count(".injected"), 0)
+        page.click("Close")
+
     def test_all_dead_letters_are_retried_or_deleted(self):
         self.define("bulk", "http_sink", "web/bulk", f'url = "{self.back_end().url}"')
         self.produce("web/bulk", {"payload": "invalid"})

@@ -97,6 +97,24 @@ class Backend(unittest.TestCase):
             failed = [result.stdout + result.stderr for result in pool.map(run, range(4)) if result.returncode]
         self.assertEqual(len(failed), 0, "\n".join(failed))
 
+    def test_added_partitions_and_changed_options(self):
+        worker = self.worker({"gen": connector_file("gen", "random_source", LINES, rate=50),
+                              "out": connector_file("out", "null_sink", LINES, 'start_from = "latest"')})
+        wait(lambda: counted(worker, "out") > 0, "the first records")
+        worker.cli("topic", "add-partitions", "db/lines", "--total", "3", "--yes")
+        worker.cli("produce", "db/lines", "--lines", "--partition", "2", stdin="needle\n")
+
+        def read_from_start():
+            rows = worker.api("connectors/out").get("partitions", [])
+            return [row["start_offset"] for row in rows if row["partition"] > 0 and row["accounting"]["delivered"] > 1] == [0, 0]
+        wait(read_from_start, "the source's records in the new partitions")
+        self.assertEqual(len(worker.get("topics/db/lines/search?partition=2&text=needle")["records"]), 1)
+        before = worker.get("topics/db/lines")["options"]
+        changes = {"partitioner": "murmur2", "timestamp_type": "log_append_time", "tombstone_age_ms": 5000, "batch_bytes_max": 1 << 21}
+        worker.post("topics/db/lines/options", **changes)
+        other = self.worker({}, "b")
+        wait(lambda: other.api("topics/db/lines").get("options") == before | changes, "the options on another worker")
+
     def test_kafka_tools_see_records_and_lag(self):
         self.write(3000)
         worker = self.worker(self.files)

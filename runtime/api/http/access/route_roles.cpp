@@ -40,6 +40,7 @@ constexpr auto kReadOnlyRoutes = std::to_array<std::string_view>({
     "/api/v1/topics",
     "/api/v1/topics/{stream}/{topic}",
     "/api/v1/topics/{stream}/{topic}/records",
+    "/api/v1/topics/{stream}/{topic}/search",
     "/api/v1/version",
 });
 

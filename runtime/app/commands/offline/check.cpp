@@ -8,6 +8,7 @@
 #include "runtime/api/http/access/certificate.hpp"
 #include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
+#include "runtime/app/commands/online/existing_topics.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/loader.hpp"
@@ -50,8 +51,12 @@ Result<ExitCode> check(const Console& console, const std::filesystem::path& conf
     plugins = make_plugin_catalog(daemon, {});
     return schemas_of(plugins);
   };
-  auto report = config::check(config, config::process_environment(), make_schemas,
-                              [&](const config::ConnectorConfig& connector) { return check_connector(connector, *plugins); });
+  ExistingTopics topics;
+  auto report = config::check(config, config::process_environment(), make_schemas, [&](const config::ConnectorConfig& connector) {
+    auto findings = check_connector(connector, *plugins);
+    std::ranges::move(topics.compare(loaded, connector), std::back_inserter(findings));
+    return findings;
+  });
   check_certificate(loaded, report.findings);
   if (loaded.kafka) {
     const auto conf = store::kafka::Connection(*loaded.kafka).make_conf({});

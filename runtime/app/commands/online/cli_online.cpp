@@ -110,6 +110,41 @@ std::string with_millisecond_unit(const std::string& text) {
   return !text.empty() && text.find_first_not_of("0123456789") == std::string::npos ? text + "ms" : text;
 }
 
+void add_retention_options(CLI::App& command, TopicRetention& retention) {
+  command.add_option("TOPIC", retention.name, "stream/topic")->required();
+  command.add_option("--bytes,--retention-bytes", retention.bytes, "Retention size per partition, such as 10GiB, or unlimited");
+  CLI::Option* age = command.add_option("--age", retention.age, "Retention time, such as 7d, or unlimited");
+  command.add_option("--retention-age-ms", retention.age, kAgeInMillisecondsHelp)->transform(with_millisecond_unit)->excludes(age);
+  command.add_option("--hard-bytes", retention.hard_bytes, "Partition size above which even uncommitted records are deleted, or unlimited");
+  command.add_option("--wait-for-consumers", retention.wait_for_consumers, "Retain records that a sink has not committed: true or false");
+}
+
+void add_policy_options(CLI::App& command, TopicPolicies& policies) {
+  command.add_option("--cleanup", policies.cleanup, "delete (the default), compact, or compact,delete");
+  command.add_option("--tombstone-age", policies.tombstone_age, "How long compaction keeps a record with a null payload; default 1d");
+  command.add_option("--partitioner", policies.partitioner, "Hash of keys: xxh3 (the default), or murmur2 as in Kafka's Java client");
+  command.add_option("--timestamp-type", policies.timestamp_type,
+                     "Timestamp that Kafka clients see: create_time (the default) or log_append_time");
+  command.add_option("--batch-bytes-max", policies.batch_bytes_max, "Largest batch from a Kafka client, such as 1MiB, or unlimited");
+}
+
+void add_topic_change_commands(CLI::App& group, CommandLine& line) {
+  auto& configure = line.make<TopicConfigure>();
+  CLI::App* command = add_remote_command(group, line, "configure", "Change a topic's options; omitted ones are kept",
+                                         [&](const Console& c) { return topic_configure(c, line.server, configure); });
+  add_retention_options(*command, configure.retention);
+  add_policy_options(*command, configure.policies);
+  command->add_option("--compression", configure.compression, "Compression of new batches: lz4, zstd or none");
+  command->add_option("--flush-interval-ms", configure.flush_interval_ms, "Fsync interval of a topic that was created with --no-fsync");
+  command->add_flag("--yes", configure.confirmed, "Confirm a change that moves keys or starts compaction");
+  auto& add = line.make<TopicAddPartitions>();
+  command = add_remote_command(group, line, "add-partitions", "Raise the number of partitions; a dry run without --yes",
+                               [&](const Console& c) { return topic_add_partitions(c, line.server, add); });
+  command->add_option("TOPIC", add.name, "stream/topic")->required();
+  command->add_option("--total", add.total, "Number of partitions afterwards, at most 4096")->required();
+  command->add_flag("--yes", add.confirmed, "Confirm the change, which cannot be undone");
+}
+
 void add_topic_commands(CLI::App& app, CommandLine& line) {
   CLI::App& group = add_group(app, "topic", "Manage topics");
   auto& create = line.make<TopicCreate>();
@@ -134,6 +169,7 @@ void add_topic_commands(CLI::App& app, CommandLine& line) {
                     "Retain records that a sink has not committed, up to --hard-bytes; off here, on for a topic that a connector creates");
   command->add_option("--hard-bytes", create.hard_bytes, "Partition size above which even uncommitted records are deleted")
       ->transform(expand_size_limit);
+  add_policy_options(*command, create.policies);
   add_remote_command(group, line, "list", "List topics", [&](const Console& c) { return topic_list(c, line.server); });
   auto& name = line.make<std::string>();
   add_remote_command(group, line, "describe", "Show a topic's options and partitions",
@@ -143,13 +179,8 @@ void add_topic_commands(CLI::App& app, CommandLine& line) {
   auto& retention = line.make<TopicRetention>();
   command = add_remote_command(group, line, "retention", "Change a topic's retention; omitted settings are kept",
                                [&](const Console& c) { return topic_retention(c, line.server, retention); });
-  command->add_option("TOPIC", retention.name, "stream/topic")->required();
-  command->add_option("--bytes,--retention-bytes", retention.bytes, "Retention size per partition, such as 10GiB, or unlimited");
-  age = command->add_option("--age", retention.age, "Retention time, such as 7d, or unlimited");
-  command->add_option("--retention-age-ms", retention.age, kAgeInMillisecondsHelp)->transform(with_millisecond_unit)->excludes(age);
-  command->add_option("--hard-bytes", retention.hard_bytes,
-                      "Partition size above which even uncommitted records are deleted, or unlimited");
-  command->add_option("--wait-for-consumers", retention.wait_for_consumers, "Retain records that a sink has not committed: true or false");
+  add_retention_options(*command, retention);
+  add_topic_change_commands(group, line);
   auto& purge = line.make<TopicRemoval>();
   command = add_remote_command(group, line, "purge", "Delete all records of a topic; a dry run without --yes",
                                [&](const Console& c) { return topic_purge(c, line.server, purge); });

@@ -12,6 +12,15 @@
 
 namespace sluice::app {
 
+// Options that `topic create` and `topic configure` share. Empty: not given.
+struct TopicPolicies {
+  std::string cleanup;
+  std::string tombstone_age;
+  std::string timestamp_type;
+  std::string partitioner;
+  std::string batch_bytes_max;  // or "unlimited"
+};
+
 struct TopicCreate {
   std::string name;
   std::optional<std::uint64_t> partitions;
@@ -24,6 +33,7 @@ struct TopicCreate {
   std::optional<std::uint64_t> retention_age_ms;
   bool wait_for_consumers = false;
   std::optional<std::uint64_t> hard_bytes;
+  TopicPolicies policies;
 };
 [[nodiscard]] Result<ExitCode> topic_create(const Console& console, const ServerOptions& server, const TopicCreate& topic);
 [[nodiscard]] Result<ExitCode> topic_list(const Console& console, const ServerOptions& server);
@@ -38,6 +48,22 @@ struct TopicRetention {
   std::optional<bool> wait_for_consumers;
 };
 [[nodiscard]] Result<ExitCode> topic_retention(const Console& console, const ServerOptions& server, const TopicRetention& options);
+
+struct TopicConfigure {
+  TopicRetention retention;  // has the topic's name
+  TopicPolicies policies;
+  std::optional<std::string> compression;
+  std::optional<std::uint64_t> flush_interval_ms;
+  bool confirmed = false;  // needed if the change has warnings
+};
+[[nodiscard]] Result<ExitCode> topic_configure(const Console& console, const ServerOptions& server, const TopicConfigure& options);
+
+struct TopicAddPartitions {
+  std::string name;
+  std::uint64_t total = 0;
+  bool confirmed = false;
+};
+[[nodiscard]] Result<ExitCode> topic_add_partitions(const Console& console, const ServerOptions& server, const TopicAddPartitions& options);
 
 struct TopicRemoval {
   std::string name;

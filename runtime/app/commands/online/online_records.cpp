@@ -72,16 +72,28 @@ void pause_for(std::chrono::milliseconds pause) {
   never.wait_for(lock, pause);
 }
 
+constexpr std::chrono::seconds kLayoutRefresh{1};
+
+Result<client::KeyLayout> fetch_key_layout(const Remote& remote, const std::string& target) {
+  SLUICE_TRY(const auto topic, remote.get(target));
+  const std::size_t partitions = array_field(topic, "partitions").size();
+  if (partitions == 0 || partitions > client::kPartitionsMax)
+    return fail(http::Errc::kProtocol, fmt::format("the daemon says that {} has {} partitions", text_field(topic, "name"), partitions));
+  // An older daemon has only the default partitioner.
+  const auto partitioner = metadata::parse_partitioner(text_field(value_field(topic, "options"), "partitioner"));
+  return client::KeyLayout{static_cast<std::uint32_t>(partitions), partitioner.value_or(client::Partitioner::kXxh3)};
+}
+
 // Collects lines by partition and sends them, a numbered request for each partition, so that one whose answer is lost can be sent again.
 class Upload {
  public:
-  Upload(const Remote& remote, std::string target, std::optional<std::uint32_t> partition, std::uint32_t partitions)
-      : remote_(remote), target_(std::move(target)), partition_(partition), partitions_(partitions) {}
+  Upload(const Remote& remote, std::string target, std::optional<std::uint32_t> partition, client::KeyLayout layout)
+      : remote_(remote), target_(std::move(target)), partition_(partition), layout_(layout) {}
 
   // One JSON object, which goes where `produced` does.
   Result<void> add(std::string_view line, const http::ProducedRecord& produced) {
     if (bytes_ > 0 && (bytes_ + line.size() > kProduceBytesPerRequest || records_ == kProduceRecordsPerRequest)) SLUICE_CHECK(send());
-    Part& part = parts_[http::partition_of(produced, partition_, partitions_, turn_)];
+    Part& part = parts_[http::partition_of(produced, partition_, layout_, turn_)];
     part.body += line;
     part.body += '\n';
     ++part.records;
@@ -101,6 +113,12 @@ class Upload {
     bytes_ = records_ = 0;
     ++turn_;
     return {};
+  }
+  // A pipe can stay open for days, during which the topic may get more partitions.
+  void refresh_layout(const std::string& topic_target) {
+    if (partition_ || records_ > 0 || std::chrono::steady_clock::now() < layout_due_) return;
+    if (const auto layout = fetch_key_layout(remote_, topic_target)) layout_ = *layout;
+    layout_due_ = std::chrono::steady_clock::now() + kLayoutRefresh;
   }
   [[nodiscard]] std::uint64_t sent() const { return sent_; }
 
@@ -134,7 +152,8 @@ class Upload {
   const Remote& remote_;
   const std::string target_;
   const std::optional<std::uint32_t> partition_;
-  const std::uint32_t partitions_;
+  client::KeyLayout layout_;
+  std::chrono::steady_clock::time_point layout_due_ = std::chrono::steady_clock::now() + kLayoutRefresh;
   const U128 producer_ = system_random().next_u128();
   std::uint32_t turn_ = static_cast<std::uint32_t>(producer_.low);
   std::map<std::uint64_t, Part> parts_;  // by partition
@@ -187,16 +206,14 @@ Result<std::vector<Cursor>> cursors_for(const Remote& remote, const std::string&
 Result<ExitCode> produce(const Console& console, const ServerOptions& server, const Produce& options) {
   SLUICE_TRY(std::string target, topic_target(options.topic));
   SLUICE_TRY(const Remote remote, Remote::find(server));
-  SLUICE_TRY(const auto topic, remote.get(target));
-  const std::size_t partitions = array_field(topic, "partitions").size();
-  if (partitions == 0 || partitions > client::kPartitionsMax)
-    return fail(http::Errc::kProtocol, fmt::format("the daemon says that {} has {} partitions", options.topic, partitions));
-  Upload upload(remote, target + "/records", options.partition, static_cast<std::uint32_t>(partitions));
+  SLUICE_TRY(const auto layout, fetch_key_layout(remote, target));
+  Upload upload(remote, target + "/records", options.partition, layout);
   http::ProducedRecord produced;
   if (!options.key.empty()) produced.record.key.emplace(as_bytes(options.key).begin(), as_bytes(options.key).end());
   std::uint64_t number = 0;
   const auto add_line = [&](std::string_view line) -> Result<void> {
     ++number;
+    upload.refresh_layout(target);
     if (options.lines) return upload.add(as_record(line, options), produced);
     if (is_blank(line)) return {};
     auto parsed = http::record_from_json(line);
@@ -223,10 +240,11 @@ Result<ExitCode> consume(const Console& console, const ServerOptions& server, co
   SLUICE_TRY(const Remote remote, Remote::find(server));
   SLUICE_TRY(auto cursors, cursors_for(remote, target, options));
   std::uint64_t left = options.limit.value_or(std::numeric_limits<std::uint64_t>::max());
-  const std::uint64_t wait_ms = !options.follow ? 0 : cursors.size() == 1 ? kFollowWaitMs : kFollowWaitManyMs;
   bool waiting = false;
+  auto layout_due = std::chrono::steady_clock::now() + kLayoutRefresh;
   for (bool more = true; more && left > 0;) {
     more = options.follow;
+    const std::uint64_t wait_ms = !options.follow ? 0 : cursors.size() == 1 ? kFollowWaitMs : kFollowWaitManyMs;
     bool any = false;
     for (Cursor& cursor : cursors) {
       if (left == 0) break;
@@ -237,6 +255,11 @@ Result<ExitCode> consume(const Console& console, const ServerOptions& server, co
       more = more || page.next_offset < page.high_watermark;
     }
     waiting = !any;
+    if (options.follow && !options.partition && std::chrono::steady_clock::now() >= layout_due) {
+      SLUICE_TRY(const auto layout, fetch_key_layout(remote, target));
+      while (cursors.size() < layout.partitions) cursors.push_back({static_cast<std::uint32_t>(cursors.size()), "offset=earliest"});
+      layout_due = std::chrono::steady_clock::now() + kLayoutRefresh;
+    }
     if (!flush_output()) return fail(sluice::Errc::kIo, "cannot write to standard output");
   }
   return ExitCode::kOk;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <chrono>
-#include <tuple>
 
 #include <fmt/format.h>
 #include <sluice/duration.hpp>
@@ -10,6 +9,7 @@
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/app/commands/table.hpp"
+#include "runtime/base/printable.hpp"
 #include "runtime/base/time_format.hpp"
 
 namespace sluice::app {
@@ -63,6 +63,30 @@ std::size_t damaged_in(const json::value& topic) {
   return sum;
 }
 
+void print_topic_consumers(const Console& console, const json::value& topic) {
+  const bool waits = value_field(value_field(value_field(topic, "options"), "retention"), "wait_for_consumers") == json::value(true);
+  Table table({"CONSUMER", "LAG", "COMMITTED"});
+  std::string notes;
+  for (const json::value& consumer : array_field(topic, "consumers")) {
+    const std::string name = text_field(consumer, "name");
+    std::string committed;
+    for (const json::value& partition : array_field(topic, "partitions")) {
+      for (const json::value& position : array_field(partition, "consumers")) {
+        if (text_field(position, "name") != name) continue;
+        committed += fmt::format("{}{}:{}", committed.empty() ? "" : " ", text_field(partition, "partition"),
+                                 text_field(position, "committed_next"));
+      }
+    }
+    table.add({name, text_field(consumer, "lag_records"), committed});
+    if (!waits || value_field(consumer, "defined") == json::value(true)) continue;
+    notes += fmt::format(
+        "Retention waits for {0}, but no such connector on this node reads the topic. If it was removed, run `sluice connector purge "
+        "{0}`.\n",
+        name);
+  }
+  if (!table.empty()) console.print("\n" + table.text() + notes);
+}
+
 void print_topic(const Console& console, const json::value& topic) {
   const json::value& options = value_field(topic, "options");
   const json::value& retention = value_field(options, "retention");
@@ -71,6 +95,7 @@ void print_topic(const Console& console, const json::value& topic) {
   const bool ages = !value_field(retention, "age_ms").is_null();
   const std::string keep_for = ages ? format_span(std::chrono::milliseconds(number_or_zero(retention, "age_ms"))) : "unlimited";
   const std::uint64_t hard_bytes = number_or_zero(retention, "hard_bytes");
+  const std::uint64_t batch_bytes = number_or_zero(options, "batch_bytes_max");
   console.print(describe({{"topic", text_field(topic, "name")},
                           {"incarnation", text_field(topic, "incarnation")},
                           {"fsync before acknowledgement", text_field(options, "enforce_fsync")},
@@ -80,7 +105,12 @@ void print_topic(const Console& console, const json::value& topic) {
                           {"retention size", keep},
                           {"retention time", keep_for},
                           {"hard size limit", hard_bytes == 0 ? "unlimited" : format_bytes(hard_bytes)},
-                          {"waits for consumers", text_field(retention, "wait_for_consumers")}}));
+                          {"waits for consumers", text_field(retention, "wait_for_consumers")},
+                          {"cleanup", text_field(options, "cleanup")},
+                          {"tombstone age", format_span(std::chrono::milliseconds(number_or_zero(options, "tombstone_age_ms")))},
+                          {"partitioner", text_field(options, "partitioner")},
+                          {"timestamp type", text_field(options, "timestamp_type")},
+                          {"Kafka batch limit", batch_bytes == 0 ? "unlimited" : format_bytes(batch_bytes)}}));
   Table table({"PARTITION", "GROUP", "FIRST", "NEXT", "SIZE", "DAMAGED", "REFUSED"});
   for (const json::value& partition : array_field(topic, "partitions")) {
     table.add({text_field(partition, "partition"), text_field(partition, "group"), text_field(partition, "first_offset"),
@@ -88,12 +118,96 @@ void print_topic(const Console& console, const json::value& topic) {
                std::to_string(damaged_segments(partition)), text_field(partition, "refused")});
   }
   console.print("\n" + table.text());
+  print_topic_consumers(console, topic);
   if (const std::string damage = damage_in(topic); !damage.empty()) {
     console.print("\ncorrupt segments; `sluice explain log.scrub_damage` says what to do\n" + damage);
   }
 }
 
+// An empty text leaves the field out.
+Result<void> put_size_limit(json::object& body, std::string_view field, std::string_view flag, const std::string& text) {
+  if (text.empty()) return {};
+  const auto size = parse_size(text.find_first_not_of("0123456789") == std::string::npos ? text + "B" : text);
+  if (!size && text != "unlimited")
+    return fail(Errc::kInvalidArgument, fmt::format("{} is '{}'; use a size such as 10GiB, or unlimited", flag, text));
+  body[field] = size ? json::value(size->bytes) : json::value();
+  return {};
+}
+
+Result<json::object> retention_fields(const TopicRetention& options) {
+  json::object body;
+  SLUICE_CHECK(put_size_limit(body, "retention_bytes", "--bytes", options.bytes));
+  SLUICE_CHECK(put_size_limit(body, "hard_bytes", "--hard-bytes", options.hard_bytes));
+  if (!options.age.empty()) {
+    const auto age = parse_duration(options.age);
+    if (!age && options.age != "unlimited")
+      return fail(Errc::kInvalidArgument, fmt::format("--age is '{}'; use a duration such as 7d, or unlimited", options.age));
+    body["retention_age_ms"] = age ? json::value(age->count()) : json::value();
+  }
+  if (options.wait_for_consumers) body["wait_for_consumers"] = *options.wait_for_consumers;
+  return body;
+}
+
+Result<void> put_policies(json::object& body, const TopicPolicies& policies) {
+  if (!policies.cleanup.empty()) body["cleanup"] = policies.cleanup;
+  if (!policies.timestamp_type.empty()) body["timestamp_type"] = policies.timestamp_type;
+  if (!policies.partitioner.empty()) body["partitioner"] = policies.partitioner;
+  if (!policies.tombstone_age.empty()) {
+    const auto age = parse_duration(policies.tombstone_age);
+    if (!age)
+      return fail(Errc::kInvalidArgument, fmt::format("--tombstone-age is '{}'; use a duration such as 1d", policies.tombstone_age));
+    body["tombstone_age_ms"] = age->count();
+  }
+  return put_size_limit(body, "batch_bytes_max", "--batch-bytes-max", policies.batch_bytes_max);
+}
+
+void print_topic_warnings(const Console& console, const json::value& topic) {
+  if (console.json()) return;
+  for (const json::value& warning : array_field(topic, "warnings")) {
+    if (warning.is_string()) console.warn("warning: " + printable(warning.get_string()));
+  }
+}
+
 }  // namespace
+
+Result<ExitCode> topic_configure(const Console& console, const ServerOptions& server, const TopicConfigure& options) {
+  SLUICE_TRY(json::object body, retention_fields(options.retention));
+  SLUICE_CHECK(put_policies(body, options.policies));
+  if (options.compression) body["compression"] = *options.compression;
+  if (options.flush_interval_ms) body["flush_interval_ms"] = *options.flush_interval_ms;
+  SLUICE_TRY(const std::string target, topic_target(options.retention.name));
+  SLUICE_TRY(const Remote remote, Remote::find(server));
+  if (!options.confirmed) {
+    json::object trial = body;
+    trial["dry_run"] = true;
+    SLUICE_TRY(const auto reviewed, remote.post(target + "/options", trial));
+    print_topic_warnings(console, reviewed);
+    if (!array_field(reviewed, "warnings").empty())
+      return fail(Errc::kInvalidArgument, "nothing was changed: the change has warnings; add --yes to proceed");
+  }
+  SLUICE_TRY(const auto topic, remote.post(target + "/options", body));
+  print_topic_warnings(console, topic);
+  if (console.json()) {
+    console.print_json(topic);
+  } else {
+    print_topic(console, topic);
+  }
+  return ExitCode::kOk;
+}
+
+Result<ExitCode> topic_add_partitions(const Console& console, const ServerOptions& server, const TopicAddPartitions& options) {
+  SLUICE_TRY(const std::string target, topic_target(options.name));
+  SLUICE_TRY(const Remote remote, Remote::find(server));
+  SLUICE_TRY(auto topic, remote.post(target + "/partitions", json::object{{"total", options.total}, {"dry_run", !options.confirmed}}));
+  print_topic_warnings(console, topic);
+  if (topic.is_object()) topic.as_object()["done"] = options.confirmed;
+  const std::size_t count = array_field(topic, "partitions").size();
+  console.print_result(topic, options.confirmed ? fmt::format("{} has {} partition(s)\n", options.name, count)
+                                                : fmt::format("{} has {} partition(s) and would have {}; partitions cannot be removed\n"
+                                                              "  nothing was changed; add --yes to proceed\n",
+                                                              options.name, count, options.total));
+  return ExitCode::kOk;
+}
 
 Result<ExitCode> topic_create(const Console& console, const ServerOptions& server, const TopicCreate& topic) {
   SLUICE_TRY(const Remote remote, Remote::find(server));
@@ -109,29 +223,22 @@ Result<ExitCode> topic_create(const Console& console, const ServerOptions& serve
   if (topic.retention_age_ms) body["retention_age_ms"] = *topic.retention_age_ms;
   if (topic.wait_for_consumers) body["wait_for_consumers"] = true;
   if (topic.hard_bytes) body["hard_bytes"] = *topic.hard_bytes;
+  SLUICE_CHECK(put_policies(body, topic.policies));
   SLUICE_TRY(const auto answer, remote.post("/api/v1/topics", body));
+  if ((topic.retention_bytes || topic.retention_age_ms) && !topic.wait_for_consumers && topic.policies.cleanup != "compact" &&
+      !console.json()) {
+    console.warn(
+        fmt::format("warning: retention deletes records even if a sink has not read them. To wait for sinks, run `sluice topic retention "
+                    "{} --wait-for-consumers true`",
+                    topic.name));
+  }
   console.print_result(
       answer, fmt::format("created {} with {} partition(s)\n", text_field(answer, "name"), array_field(answer, "partitions").size()));
   return ExitCode::kOk;
 }
 
 Result<ExitCode> topic_retention(const Console& console, const ServerOptions& server, const TopicRetention& options) {
-  json::object body;
-  for (const auto& [field, flag, text] :
-       {std::tuple("retention_bytes", "--bytes", options.bytes), std::tuple("hard_bytes", "--hard-bytes", options.hard_bytes)}) {
-    if (text.empty()) continue;
-    const auto size = parse_size(text.find_first_not_of("0123456789") == std::string::npos ? text + "B" : text);
-    if (!size && text != "unlimited")
-      return fail(Errc::kInvalidArgument, fmt::format("{} is '{}'; use a size such as 10GiB, or unlimited", flag, text));
-    body[field] = size ? json::value(size->bytes) : json::value();
-  }
-  if (!options.age.empty()) {
-    const auto age = parse_duration(options.age);
-    if (!age && options.age != "unlimited")
-      return fail(Errc::kInvalidArgument, fmt::format("--age is '{}'; use a duration such as 7d, or unlimited", options.age));
-    body["retention_age_ms"] = age ? json::value(age->count()) : json::value();
-  }
-  if (options.wait_for_consumers) body["wait_for_consumers"] = *options.wait_for_consumers;
+  SLUICE_TRY(const json::object body, retention_fields(options));
   SLUICE_TRY(const std::string target, topic_target(options.name));
   SLUICE_TRY(const Remote remote, Remote::find(server));
   SLUICE_TRY(const auto topic, body.empty() ? remote.get(target) : remote.post(target + "/retention", body));
@@ -201,9 +308,15 @@ Result<ExitCode> topic_delete(const Console& console, const ServerOptions& serve
     out["name"] = text_field(topic, "name");
     out["records"] = records_in(topic);
     out["done"] = removal.carry_out;
+    out["used_by"] = array_field(topic, "used_by");
     console.print_json(out);
   } else if (removal.carry_out) {
     console.print(fmt::format("deleted {} with {} record(s)\n", removal.name, records_in(topic)));
+  } else if (const json::array& users = array_field(topic, "used_by"); !users.empty()) {
+    std::string keys;
+    for (const json::value& key : users) keys += (keys.empty() ? "" : ", ") + (key.is_string() ? printable(key.get_string()) : "-");
+    console.print(
+        fmt::format("{} is used by {} and cannot be deleted\n  nothing was changed; remove the connector(s) first\n", removal.name, keys));
   } else {
     console.print(
         fmt::format("{} has {} partition(s) with {} record(s), {}; deleting it also deletes its committed offsets\n  nothing was changed; "

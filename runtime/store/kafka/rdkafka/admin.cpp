@@ -101,6 +101,19 @@ Result<void> Admin::create(const std::string& topic, int partitions, const Prope
   return created;
 }
 
+Result<void> Admin::add_partitions(const std::string& topic, std::size_t total) const {
+  const std::string action = "add partitions to Kafka topic " + topic;
+  const Handle<rd_kafka_NewPartitions_t> item(rd().NewPartitions_new(topic.c_str(), total, nullptr, 0));
+  SLUICE_TRY(const auto reply, request(rd().CreatePartitions, item, action));
+  SLUICE_CHECK(topic_result(rd().CreatePartitions_result_topics, reply.get(), action));
+  for (const auto deadline = Steady::now() + kRequestTimeout; Steady::now() < deadline;) {
+    const auto layout = describe(topic);
+    if (layout && std::cmp_greater_equal(std::ranges::count(layout->has_leader, true), total)) return {};
+    SLUICE_CHECK(client_.connection().back_off(kAdminRetryDelay));
+  }
+  return fail(client_.connection().error("confirm the change of Kafka topic " + topic, RD_KAFKA_RESP_ERR__TIMED_OUT));
+}
+
 Result<void> Admin::remove(const std::string& topic) const {
   const std::string action = "delete Kafka topic " + topic;
   SLUICE_TRY(const auto reply, request(rd().DeleteTopics, Handle<rd_kafka_DeleteTopic_t>(rd().DeleteTopic_new(topic.c_str())), action));

@@ -36,6 +36,8 @@ class Admin {
   // These two return once the change is visible in the metadata. So does an attempt to create a topic that exists.
   [[nodiscard]] Result<void> create(const std::string& topic, int partitions, const Properties& settings) const;
   [[nodiscard]] Result<void> remove(const std::string& topic) const;
+  // Returns once every partition has a leader in the metadata.
+  [[nodiscard]] Result<void> add_partitions(const std::string& topic, std::size_t total) const;
   [[nodiscard]] Result<void> delete_records(const TopicLayout& topic) const;
   [[nodiscard]] Result<TopicSettings> settings(const std::string& topic) const;
   [[nodiscard]] Result<void> change_settings(const std::string& topic, Properties changes) const;

@@ -19,6 +19,7 @@ namespace sluice::store::kafka {
   X(ConfigResource_error) X(ConfigResource_new) X(ConfigResource_set_config) X(CreateTopics) X(CreateTopics_result_topics) \
   X(DeleteRecords) X(DeleteRecords_destroy) X(DeleteRecords_new) X(DeleteRecords_result_offsets) X(DeleteTopic_destroy) \
   X(DeleteTopic_new) X(DeleteTopics) X(DeleteTopics_result_topics) X(DescribeConfigs) X(DescribeConfigs_result_resources) \
+  X(CreatePartitions) X(CreatePartitions_result_topics) X(NewPartitions_destroy) X(NewPartitions_new) \
   X(NewTopic_destroy) X(NewTopic_new) X(NewTopic_set_config) X(abort_transaction) X(assign) X(begin_transaction) X(commit_queue) \
   X(commit_transaction) X(committed) X(conf_destroy) X(conf_new) X(conf_set) X(conf_set_background_event_cb) X(conf_set_events) \
   X(conf_set_log_cb) X(conf_set_opaque) X(conf_set_rebalance_cb) X(consume_batch_queue) X(consume_queue) X(consume_start_queue) \
@@ -57,6 +58,7 @@ struct Destroy {
   void operator()(rd_kafka_topic_t* topic) const { rd().topic_destroy(topic); }
   void operator()(rd_kafka_topic_partition_list_t* list) const { rd().topic_partition_list_destroy(list); }
   void operator()(rd_kafka_AdminOptions_t* options) const { rd().AdminOptions_destroy(options); }
+  void operator()(rd_kafka_NewPartitions_t* partitions) const { rd().NewPartitions_destroy(partitions); }
   void operator()(rd_kafka_NewTopic_t* topic) const { rd().NewTopic_destroy(topic); }
   void operator()(rd_kafka_DeleteTopic_t* topic) const { rd().DeleteTopic_destroy(topic); }
   void operator()(rd_kafka_DeleteRecords_t* records) const { rd().DeleteRecords_destroy(records); }

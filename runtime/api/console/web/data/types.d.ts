@@ -60,7 +60,15 @@ interface Why extends ConnectorState {
 
 interface Topic {
   name: string;
-  options: { retention: { bytes: Int64 | null; age_ms: number | null } };
+  options: {
+    retention: { bytes: Int64 | null; age_ms: number | null; hard_bytes: Int64 | null; wait_for_consumers: boolean };
+    compression: string;
+    cleanup: string;
+    tombstone_age_ms: number;
+    timestamp_type: string;
+    partitioner: string;
+    batch_bytes_max: number | null;
+  };
   partitions: { partition: number; first_offset: Int64; next_offset: Int64; records: Int64; size_bytes: Int64; refused: string | null }[];
 }
 

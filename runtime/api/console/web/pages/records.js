@@ -3,7 +3,10 @@
 import { api, topicPath } from '../data/api.js';
 import { partitionLog, readRecords } from '../data/logs.js';
 import { monitor } from '../data/monitor.js';
-import { searchBox, select } from '../ui/controls.js';
+import { session } from '../data/session.js';
+import { openProduceDialog } from '../forms/produce.js';
+import { openAddPartitionsDialog, openTopicOptionsDialog } from '../forms/topic.js';
+import { button, searchBox, select } from '../ui/controls.js';
 import { openDialog, showFailure } from '../ui/dialogs.js';
 import { h } from '../ui/dom.js';
 import { bytes, plural, rate, time } from '../ui/format.js';
@@ -12,6 +15,8 @@ import { Pager } from '../ui/pager.js';
 import { excerpt, recordView } from '../ui/record.js';
 import { loadedOnce } from '../ui/regions.js';
 import { emptyState, muted, pageHeader, row, stack, table } from '../ui/widgets.js';
+import { openSearchDialog } from './record_search.js';
+import { retentionText } from './topics.js';
 
 /** @param {StoredRecord[]} records @param {bigint | null} wanted the offset to highlight */
 function recordTable(records, wanted) {
@@ -41,6 +46,11 @@ function browser({ name, partitions }, [given, offset = ''], signal) {
 
   const picker = select('partition', partitions.map((_, index) => [String(index), `Partition ${index}`]));
   Object.assign(picker, { value: partition, ariaLabel: 'Partition', hidden: partitions.length === 1 });
+  monitor.watch(signal, () => {
+    const count = monitor.topics.get(name)?.partitions.length ?? 0;
+    while (picker.length < count) picker.add(new Option(`Partition ${picker.length}`, String(picker.length)));
+    picker.hidden = picker.length === 1;
+  });
   picker.onchange = () => location.assign(topicHref(name, picker.value));
 
   const jump = searchBox('Go to offset or time');
@@ -61,7 +71,15 @@ export function recordsPage(name, position, signal) {
     const topic = monitor.topics.get(name);
     if (!topic) return;
     const size = `${plural(topic.records, 'record')} in ${plural(topic.partitions.length, 'partition')}`;
-    subtitle.data = [size, topic.bytes && bytes(topic.bytes), topic.history.rate && rate(topic.history.rate)].filter(Boolean).join(' · ');
+    const facts = [size, topic.bytes && bytes(topic.bytes), topic.history.rate && rate(topic.history.rate), retentionText(topic)];
+    subtitle.data = facts.filter(Boolean).join(' · ');
   });
-  return stack(pageHeader(name, subtitle), loadedOnce(async () => browser(await api.get(topicPath(name)), position, signal)));
+  /** A dialog gets the topic as it is now. @param {string} label @param {(topic: Topic) => void} open */
+  const action = (label, open) => button(label, () => api.get(topicPath(name)).then(open, showFailure));
+  const actions = [
+    action('Search…', openSearchDialog),
+    session.canProduce && action('Produce…', openProduceDialog),
+    session.isAdmin && [action('Configure…', openTopicOptionsDialog), action('Add partitions…', openAddPartitionsDialog)],
+  ];
+  return stack(pageHeader(name, subtitle, actions), loadedOnce(async () => browser(await api.get(topicPath(name)), position, signal)));
 }

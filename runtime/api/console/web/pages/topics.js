@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 import { byName } from '../data/health.js';
 import { monitor } from '../data/monitor.js';
-import { matches, searchBox } from '../ui/controls.js';
+import { session } from '../data/session.js';
+import { openCreateTopicDialog } from '../forms/topic.js';
+import { button, matches, searchBox } from '../ui/controls.js';
 import { bytes, duration, exact, rate } from '../ui/format.js';
 import { topicLink } from '../ui/links.js';
 import { monitored } from '../ui/regions.js';
 import { badge, emptyState, pageHeader, sparkline, stack, table } from '../ui/widgets.js';
 
 /** @param {Topic} topic */
-function retentionText({ options: { retention } }) {
+export function retentionText({ options: { retention, cleanup } }) {
+  if (cleanup === 'compact') return 'last record of each key';
   const limits = [retention.age_ms && duration(retention.age_ms / 1000), retention.bytes && `${bytes(retention.bytes)} per partition`];
-  return limits.filter(Boolean).join(' or ') || 'unlimited';
+  const hardLimit = retention.hard_bytes && `hard limit ${bytes(retention.hard_bytes)}`;
+  const kept = limits.filter(Boolean).join(' or ') || 'keep everything';
+  return [cleanup === 'compact,delete' && 'compacted', kept, hardLimit].filter(Boolean).join(', ');
 }
 
 /** @param {HTMLInputElement} search */
@@ -33,6 +38,7 @@ function topicTable(search) {
 /** @param {AbortSignal} signal */
 export function topicsPage(signal) {
   const search = searchBox('Filter topics');
-  return stack(pageHeader('Topics', 'Open a topic to browse its records. Empty dead-letter topics are hidden.', search),
+  const create = session.isAdmin && button('New topic…', openCreateTopicDialog, 'primary');
+  return stack(pageHeader('Topics', 'Open a topic to browse its records. Empty dead-letter topics are hidden.', search, create),
     monitored(signal, () => topicTable(search), search));
 }

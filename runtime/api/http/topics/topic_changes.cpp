@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/api/http/topics/topic_changes.hpp"
+
+#include <map>
+
+#include <fmt/format.h>
+
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+
+namespace sluice::http {
+namespace {
+
+bool topic_has_records(const client::TopicInfo& topic) {
+  return std::ranges::any_of(topic.partitions,
+                             [](const auto& partition) { return partition.refused || partition.next_offset > partition.first_offset; });
+}
+
+// The CDC source writes to partition 0 and places retention holds. On Kafka, which has no holds, the oldest record tells.
+Result<bool> holds_change_events(store::RecordReader& reader, const client::PartitionInfo& first) {
+  if (first.refused) return fail(*first.refused);
+  if (!first.holds.empty()) return true;
+  SLUICE_TRY(const auto oldest, reader.read(first.ref, {.from = first.first_offset, .records_max = 1}));
+  return !oldest.records.empty() && oldest.records.front().record.headers.find("postgres.generation");
+}
+
+Result<void> check_keys_may_move(store::RecordReader& reader, const client::TopicInfo& topic, const client::TopicOptions& wanted) {
+  const auto refuse = [&](std::string_view why) {
+    return fail(sluice::Errc::kInvalidArgument,
+                fmt::format("cannot change the partitioning of {}: {}", client::to_string(topic.name), why));
+  };
+  if (topic.name.stream == pipeline::kDeadLetterStream) return refuse("a connector keeps its dead letters in one partition");
+  if (wanted.cleanup != client::Cleanup::kDelete && topic_has_records(topic)) {
+    return refuse("it is compacted, and a key that moves would keep its old value in its old partition. Copy the records to a new topic");
+  }
+  SLUICE_TRY(const bool has_changes, holds_change_events(reader, topic.partitions.front()));
+  if (has_changes) return refuse("it holds change events, which a mirror must apply in the order of one partition");
+  return {};
+}
+
+}  // namespace
+
+std::vector<ConsumerLag> consumer_lags(const client::TopicInfo& topic) {
+  std::map<std::string, std::uint64_t> by_group;
+  for (const client::PartitionInfo& partition : topic.partitions) {
+    for (const auto& consumer : partition.consumers)
+      by_group[consumer.group] +=
+          partition.records_between(std::max(consumer.committed_next, partition.first_offset), partition.next_offset);
+  }
+  std::vector<ConsumerLag> lags;
+  lags.reserve(by_group.size());
+  for (const auto& [group, records] : by_group) lags.push_back({group, records});
+  return lags;
+}
+
+Result<std::vector<std::string>> review_topic_change(store::RecordReader& reader, const client::TopicInfo& topic,
+                                                     const client::TopicOptions& wanted) {
+  std::vector<std::string> warnings;
+  if (wanted.partitions > 1 && client::KeyLayout::of(wanted) != client::KeyLayout::of(topic.options)) {
+    SLUICE_CHECK(check_keys_may_move(reader, topic, wanted));
+    warnings.emplace_back(
+        "Keys map to other partitions afterwards, and existing records do not move. A consumer can receive a key's newer record before "
+        "an older one. To keep the order, pause the producers until every consumer has caught up.");
+    for (const ConsumerLag& lag : consumer_lags(topic)) {
+      if (lag.records > 0) warnings.push_back(fmt::format("Consumer {} has {} uncommitted record(s).", lag.group, lag.records));
+    }
+    warnings.emplace_back("Running connectors of this topic restart.");
+  }
+  if (!topic_has_records(topic) || wanted.cleanup == topic.options.cleanup) return warnings;
+  if (topic.options.cleanup == client::Cleanup::kDelete)
+    warnings.emplace_back("Compaction deletes all but the last record of each key, including existing records.");
+  const client::RetentionOptions& retention = wanted.retention;
+  if (topic.options.cleanup == client::Cleanup::kCompact && (retention.age || retention.bytes || retention.hard_bytes))
+    warnings.emplace_back("The retention limits apply from now on, and can delete the last record of a key.");
+  return warnings;
+}
+
+}  // namespace sluice::http
