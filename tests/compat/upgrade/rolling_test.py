@@ -13,7 +13,8 @@ from pathlib import Path
 from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import main
 from tests.support.connector_files import connector
-from tests.support.history import PARTITIONS, Writer, await_progress, check_history
+from tests.support.daemon import ApiError
+from tests.support.history import PARTITIONS, Writer, append_numbered, await_progress, check_history, is_final_refusal
 
 NEW = Path(sys.argv[1]).resolve()
 OLD = Path(subprocess.run([Path(__file__).parent / "install.sh"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip())
@@ -27,6 +28,13 @@ def stored_bytes(node):
 
 def status_text(node):
     return node.run("cluster", "status")[1]
+
+
+def refusal_of_a_gap(node, partition):
+    try:
+        return append_numbered(node, "s/t", partition, 2)
+    except ApiError as error:
+        return is_final_refusal(error) and error.code
 
 
 class RollingUpgrade(ClusterTest):
@@ -96,6 +104,9 @@ class RollingUpgrade(ClusterTest):
         self.assertIn("different releases (n1 up to 2, n2 up to 1, n3 up to 1)", status_text(n1))
         self.assertIn("sluice cluster upgrade", n1.cli("connector", "move", "gen", "n1", code=1))
         self.assertIn("n2: skipped", n1.cli("reload"))
+        # A refusal is confirmed whichever release leads the partition.
+        for partition in range(PARTITIONS):
+            self.assertEqual(eventually(lambda partition=partition: refusal_of_a_gap(n1, partition), "a refusal"), "partition.producer_unknown")
         # Each release applies the other's catalog commands and serves the other's connectors.
         for node in n1, n2:
             node.create_topic(f"s/by_{node.name}")

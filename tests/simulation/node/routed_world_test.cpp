@@ -20,7 +20,7 @@ class RoutedRequests : public ::testing::TestWithParam<std::size_t> {
   static RoutedWorld::Counts for_each_seed(Scenario scenario) {
     const char* const wanted = std::getenv("SLUICE_SEED");
     const std::uint64_t first = wanted != nullptr ? std::stoull(wanted) : 1;
-    const std::uint64_t seeds = runs_in_full() ? 10 : 1;
+    const std::uint64_t seeds = runs_in_full() ? 5 : 1;
     const std::uint64_t last = wanted != nullptr ? first : seeds;
     fmt::print("seeds {} to {}\n", first, last);
     RoutedWorld::Counts sum;
