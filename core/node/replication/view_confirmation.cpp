@@ -29,7 +29,7 @@ std::uint64_t echoed_nonce(const vsr::Message& message) {
 
 bool is_probe_traffic(const vsr::Message& message) {
   if (const auto* probe = std::get_if<vsr::RequestStartView>(&message.body)) return !probe->lost && is_probe_nonce(probe->nonce);
-  return std::holds_alternative<vsr::CurrentView>(message.body) && is_probe_nonce(echoed_nonce(message));
+  return is_probe_nonce(echoed_nonce(message));
 }
 
 ViewConfirmation::ViewConfirmation(GroupId group, const vsr::ReplicaConfig& config, const vsr::Replica& replica, const Clock& clock,

@@ -16,7 +16,7 @@ namespace sluice::node {
 inline constexpr std::chrono::milliseconds kConfirmationResend{50};
 inline constexpr std::chrono::milliseconds kConfirmationDeadline{1000};
 
-// Whether the message is a probe or a backup's response to one. Neither changes a replica of the same view, so an idle group stays paused.
+// Whether the message is a probe or a response to one. Neither changes a replica of the same view, so an idle group stays paused.
 [[nodiscard]] bool is_probe_traffic(const vsr::Message& message);
 
 // Proves that no later view had started when a call was made: afterwards, a quorum responded that it is normal in this view. Safety does
