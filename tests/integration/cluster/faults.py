@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The faults of the cluster fault loop."""
 import errno
+import shutil
 import signal
 from dataclasses import dataclass
 
-from tests.integration.cluster.machines import drop_from
+from tests.integration.cluster.machines import DISK_BYTES, drop_from, resize_disk
 from tests.support.cluster import eventually
 
 DAY = 86400
@@ -94,6 +95,7 @@ class Faults:
 
     def _fill(self, restart):
         node = self.victims[0]
+        resize_disk(node, shutil.disk_usage(node.data).used + (24 << 20))  # the filler costs memory
         with (node.data / "filler").open("wb", buffering=0) as filler:
             try:
                 while True:
@@ -110,6 +112,7 @@ class Faults:
             eventually(is_reported, "a start on the full disk")
         yield Expected(self.rest, connectors=False)
         (node.data / "filler").unlink()
+        resize_disk(node, DISK_BYTES)
 
 
 KINDS = [name for name in vars(Faults) if not name.startswith("_")]

@@ -5,6 +5,8 @@ import subprocess
 
 from tests.support.clock import WallClock
 
+DISK_BYTES = 512 << 20
+
 
 def sh(command):
     subprocess.run(command.split(), check=True)
@@ -30,8 +32,12 @@ def isolate(cluster, cleanup):
         sh(f"ip -n {name} link set eth0 up")
         sh(f"ip -n {name} link set lo up")
         node.data.mkdir()
-        sh(f"mount -t tmpfs -o size=512m,mode=700 tmpfs {node.data}")
+        sh(f"mount -t tmpfs -o size={DISK_BYTES},mode=700 tmpfs {node.data}")
         cleanup.callback(sh, f"umount --lazy {node.data}")
+
+
+def resize_disk(node, size):
+    sh(f"mount -o remount,size={size} {node.data}")
 
 
 def drop_from(node, senders):
