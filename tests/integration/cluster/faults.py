@@ -69,7 +69,10 @@ class Faults:
         yield Expected(self.rest)
 
     def fill_disk(self):
-        yield from self._fill(restart=self.rng.random() < 0.5)
+        yield from self._fill(restart=False)
+
+    def restart_on_full_disk(self):
+        yield from self._fill(restart=True)
 
     def jump_clock(self):
         for node in self.victims:
