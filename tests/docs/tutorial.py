@@ -7,7 +7,7 @@ import tempfile
 from pathlib import Path
 
 from sdk.blog import check_post
-from tests.support import installation
+from tests.support import installation, kafka_broker
 
 
 def take_screenshot(folder: Path, pid: int, comment: str) -> None:
@@ -18,9 +18,19 @@ def take_screenshot(folder: Path, pid: int, comment: str) -> None:
                     "http://127.0.0.1:8090" + url_path, height, folder / file], check=True)
 
 
+def kafka_variables(post: Path) -> list[str]:
+    """Installs Apache Kafka if the post starts it with a hidden `$START_KAFKA`."""
+    if "$START_KAFKA" not in post.read_text():
+        return []
+    root = Path(__file__).resolve().parents[2]
+    subprocess.run([root / "tests/servers/kafka/install.sh"], check=True, stdout=subprocess.DEVNULL)
+    return [f"START_KAFKA=env PYTHONPATH={root} XDG_CACHE_HOME={kafka_broker.JARS.parents[1]} python3 -m tests.docs.start_kafka"]
+
+
 def play(path: str, build: str, screenshots: bool) -> tuple[int, int]:
     """Returns the number of commands run and of blocks marked `not run`. Raises check_post.Failed."""
     with tempfile.TemporaryDirectory(prefix="sluice-tutorial-") as prefix:
         compiler = installation.install(build, prefix)
         camera = functools.partial(take_screenshot, Path(path).parent) if screenshots else None
-        return check_post.check(Path(path), check_post.Options(Path(prefix), variables=[f"CXX={compiler}"] if compiler else [], camera=camera))
+        variables = ([f"CXX={compiler}"] if compiler else []) + kafka_variables(Path(path))
+        return check_post.check(Path(path), check_post.Options(Path(prefix), variables=variables, camera=camera))

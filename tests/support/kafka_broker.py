@@ -17,19 +17,26 @@ PARTITIONS = 3  # of automatically created topics
 QUICK_START = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 
 
+def tool_command(name: str, jvm_options: tuple[str, ...] = QUICK_START) -> list[str]:
+    """The command that runs a class, or a Java source file, with Kafka's clients and tools."""
+    jars = {jar.name: str(jar) for folder in (JARS, Path(f"{JARS}-tools")) for jar in folder.iterdir()}
+    return ["java", *jvm_options, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", ":".join(jars.values()), name]
+
+
 class Broker:
     """Has the listeners PLAINTEXT, SSL (requires a client certificate) and SASL_SSL (PLAIN and SCRAM)."""
 
     def __init__(self, root: Path, jvm_options: tuple[str, ...] = QUICK_START, settings: str = "",
-                 listeners: Mapping[str, str] | None = None, advertised_ports: Mapping[str, int] | None = None) -> None:
+                 listeners: Mapping[str, str] | None = None, advertised_ports: Mapping[str, int] | None = None, *,
+                 heap: str = "512m", port: int = 0) -> None:
         """`listeners` maps further listeners to their security protocols. `advertised_ports` is for listeners behind a proxy."""
         if not JARS.is_dir():
             raise SystemExit("Apache Kafka is not installed; run tests/servers/kafka/install.sh")
         self.root = root
         self.certificate, self.key, self.config = root / "cert.pem", root / "key.pem", root / "server.properties"
-        self.java = ["java", *jvm_options, "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{JARS}/*"]
+        self.java = ["java", *jvm_options, f"-Xmx{heap}", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{JARS}/*"]
         self.protocols = {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL", "SASL_SSL": "SASL_SSL", "CONTROLLER": "PLAINTEXT", **(listeners or {})}
-        self.ports = {name: reserve_port() for name in self.protocols}
+        self.ports = {name: reserve_port() for name in self.protocols} | ({"PLAINTEXT": port} if port else {})
         self.advertised_ports = {**self.ports, **(advertised_ports or {})}
         write_certificate(self.certificate, self.key, "127.0.0.1")
         (root / "keystore.pem").write_bytes(self.key.read_bytes() + self.certificate.read_bytes())
@@ -97,9 +104,7 @@ listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config={security}.scram.ScramLogi
 
     def tool(self, name: str, *arguments: str) -> str:
         """Runs one of Kafka's command-line tools, given its class."""
-        jars = {jar.name: str(jar) for folder in (JARS, Path(f"{JARS}-tools")) for jar in folder.iterdir()}
-        command = ["java", *QUICK_START, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", ":".join(jars.values()), name,
-                   "--bootstrap-server", self.address(), *arguments]
+        command = [*tool_command(name), "--bootstrap-server", self.address(), *arguments]
         return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=180).stdout
 
     def count(self, topic: str) -> int:

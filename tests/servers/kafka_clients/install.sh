@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Installs Kafka's Java clients and tools, a Java compiler, and kafka-python from PyPI. Safe to run again.
+set -euo pipefail
+
+here=$(cd "$(dirname "$0")" && pwd)
+target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/kafka-python # also named in clients_test.py
+
+"$here/../kafka/install.sh"
+if ! command -v javac >/dev/null; then
+  as_root=()
+  ((EUID == 0)) || as_root=(sudo)
+  "${as_root[@]}" apt-get update -qq
+  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends default-jdk-headless
+fi
+if ! cmp -s "$here/requirements.txt" "$target/requirements.txt"; then
+  /usr/bin/python3 -m pip install --quiet --disable-pip-version-check --root-user-action=ignore --upgrade --target "$target" \
+    --requirement "$here/requirements.txt"
+  cp "$here/requirements.txt" "$target/requirements.txt"
+fi
+echo "kafka-python is in $target"
