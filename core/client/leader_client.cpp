@@ -42,12 +42,14 @@ Result<Leadership> LeaderClient::leadership(PartitionRef partition) const {
   return node_.leadership(partition.group);
 }
 
-void LeaderClient::topics(Completion<std::vector<metadata::Topic>> done) {
-  node_.inspect_catalog([done = std::move(done)](Result<const metadata::Catalog*> catalog) mutable {
+void LeaderClient::topics(std::optional<Op> known, Completion<CatalogTopics> done) {
+  node_.inspect_catalog([known, done = std::move(done)](Result<const metadata::Catalog*> catalog) mutable {
     if (!catalog) return done(fail(std::move(catalog).error()));
+    const Op applied = (*catalog)->applied();
+    if (applied == known) return done(CatalogTopics{applied});
     std::vector<metadata::Topic> out;
     for (const auto& [name, topic] : (*catalog)->topics()) out.push_back(topic);
-    done(std::move(out));
+    done(CatalogTopics{applied, std::move(out)});
   });
 }
 

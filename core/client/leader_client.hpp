@@ -30,6 +30,11 @@ struct Members {
   std::vector<bool> reachable{true};  // by member
 };
 
+struct CatalogTopics {
+  Op applied{};
+  std::optional<std::vector<metadata::Topic>> topics{};
+};
+
 // The API for a server whose own clients find each partition's primary, as Kafka clients do. No call blocks or is forwarded.
 // Thread-safe. Destroy it before its Node.
 //
@@ -44,8 +49,9 @@ class LeaderClient {
   [[nodiscard]] metadata::FeatureLevel feature_level() const;
   // Errors: kPartitionNotFound, kPartitionRefused, kPartitionUnavailable, kStopped.
   [[nodiscard]] Result<Leadership> leadership(PartitionRef partition) const;
-  // The catalog's topics, including every change that was acknowledged before the call.
-  void topics(Completion<std::vector<metadata::Topic>> done);
+  // The catalog's topics, including every change that was acknowledged before the call. They are left out if the catalog is still at
+  // `known`.
+  void topics(std::optional<Op> known, Completion<CatalogTopics> done);
 
   // Appends a batch that has only records. Calls for one partition apply in call order. With `producer`, which needs feature level 2, a
   // repeated batch is stored once.

@@ -45,12 +45,12 @@ Result<void> ProducerAdmission::check_next(const partition::ProducerTable& appli
 // An unknown producer may start at any sequence, because it may have been evicted. But its batch may also have overtaken an earlier one
 // that failed. Clients retry their oldest batch first, so only a batch that comes twice with no lower one in between is admitted.
 Result<void> ProducerAdmission::check_first(entry::ProducerSequence batch) {
-  if (batch.first == 0) return {};
   if (postponed_.size() >= kPostponedProducersMax && !postponed_.contains(batch.id)) postponed_.erase(postponed_.begin());
   const auto [found, added] = postponed_.try_emplace(batch.id, batch);
   entry::ProducerSequence& lowest = found->second;
   if (!added && lowest.epoch == batch.epoch && lowest.first == batch.first) return {};
   if (lowest.epoch != batch.epoch || batch.first < lowest.first) lowest = batch;
+  if (batch.first == 0) return {};
   return fail(Errc::kBusy, fmt::format("producer {} is new to the partition and starts at sequence {}; retry", batch.id, batch.first));
 }
 

@@ -10,7 +10,6 @@
 namespace sluice::kafka_api {
 namespace {
 
-constexpr std::size_t kAlwaysReadBytes = 4096;  // heartbeats and commits pass while producers wait for memory
 constexpr std::chrono::milliseconds kMemoryPoll{2};
 constexpr std::size_t kWriteBuffersMax = 64;
 constexpr std::byte kTlsHandshakeRecord{0x16};
@@ -19,11 +18,12 @@ constexpr std::byte kTlsHandshakeRecord{0x16};
 
 class Connection::Handle final : public Exchange {
  public:
-  Handle(std::shared_ptr<Connection> connection, std::uint64_t number) : connection_(std::move(connection)), number_(number) {}
+  Handle(std::shared_ptr<Connection> connection, std::uint64_t number, std::size_t reserved)
+      : connection_(std::move(connection)), number_(number), bytes_(reserved) {}
   Handle(const Handle&) = delete;
   Handle& operator=(const Handle&) = delete;
   ~Handle() override {
-    connection_->context_->produce_bytes -= bytes_;
+    if (bytes_ != 0) connection_->context_->produce_memory.resize(bytes_, 0);
     if (!is_finished_) Handle::close({});
   }
 
@@ -39,8 +39,7 @@ class Connection::Handle final : public Exchange {
   }
 
   void allow_next(std::size_t bytes) override {
-    bytes_ = bytes;
-    connection_->context_->produce_bytes += bytes;
+    connection_->context_->produce_memory.resize(bytes_.exchange(bytes), bytes);
     post([connection = connection_, number = number_, bytes] {
       Slot* slot = connection->find_slot(number);
       if (slot == nullptr) return;
@@ -69,7 +68,7 @@ class Connection::Handle final : public Exchange {
  private:
   const std::shared_ptr<Connection> connection_;
   const std::uint64_t number_;
-  std::atomic<std::size_t> bytes_{0};
+  std::atomic<std::size_t> bytes_;
   std::atomic<bool> is_finished_{false};
 };
 
@@ -145,13 +144,6 @@ void Connection::read_body() {
     if (size_bytes_.front() == kTlsHandshakeRecord) return close("it uses TLS, but the listener does not");
     return close(fmt::format("its request has {} bytes; the limit is {}", frame_size_, limit));
   }
-  if (frame_size_ > kAlwaysReadBytes && context_->produce_bytes > kProduceBytesInFlightMax) {
-    memory_timer_.expires_after(kMemoryPoll);
-    memory_timer_.async_wait([self = shared_from_this()](boost::system::error_code) {
-      if (self->position_) self->read_body();
-    });
-    return;
-  }
   active_at_ = std::chrono::steady_clock::now();
   // Pages become resident only as the client fills them.
   frame_ = std::make_unique_for_overwrite<std::byte[]>(frame_size_);
@@ -171,12 +163,20 @@ void Connection::dispatch_if_possible() {
     const bool has_space = slots_.size() < kConnectionRequestsInFlightMax && slot_bytes_ < kConnectionBytesInFlightMax;
     if (!is_produce || !has_space || !slots_.back().allows_next) return;
   }
+  if (is_produce && !context_->produce_memory.try_reserve(frame_size_)) return retry_dispatch_later();
   frame_is_complete_ = false;
   const std::shared_ptr<const std::byte[]> frame = std::move(frame_);
   // A producer with acks=0 may disconnect right after its request. Reading on would close the connection before the batch is queued.
   if (is_produce) paused_for_ = first_slot_ + slots_.size();
-  dispatch(frame, {frame.get(), frame_size_});
+  dispatch(frame, {frame.get(), frame_size_}, is_produce ? frame_size_ : 0);
   if (!is_produce) read_size();
+}
+
+void Connection::retry_dispatch_later() {
+  memory_timer_.expires_after(kMemoryPoll);
+  memory_timer_.async_wait([self = shared_from_this()](boost::system::error_code error) {
+    if (!error) self->dispatch_if_possible();
+  });
 }
 
 void Connection::resume_reading(std::uint64_t number) {
@@ -185,8 +185,8 @@ void Connection::resume_reading(std::uint64_t number) {
   read_size();
 }
 
-void Connection::dispatch(const std::shared_ptr<const std::byte[]>& frame, Bytes bytes) {
-  const auto exchange = std::make_shared<Handle>(shared_from_this(), first_slot_ + slots_.size());
+void Connection::dispatch(const std::shared_ptr<const std::byte[]>& frame, Bytes bytes, std::size_t reserved) {
+  const auto exchange = std::make_shared<Handle>(shared_from_this(), first_slot_ + slots_.size(), reserved);
   slots_.emplace_back();
   if (sasl_.expects_raw_token()) {
     const auto credentials = context_->credentials();

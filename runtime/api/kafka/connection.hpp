@@ -8,12 +8,12 @@
 #include "runtime/api/http/access/transport.hpp"
 #include "runtime/api/kafka/counters.hpp"
 #include "runtime/api/kafka/event_loop.hpp"
+#include "runtime/api/kafka/produce_memory.hpp"
 #include "runtime/api/kafka/sasl.hpp"
 
 namespace sluice::kafka_api {
 
-inline constexpr std::size_t kLoginFrameBytesMax = 16U << 10;       // before a client has logged in
-inline constexpr std::size_t kProduceBytesInFlightMax = 32U << 20;  // of all connections; beyond it, large requests are not read
+inline constexpr std::size_t kLoginFrameBytesMax = 16U << 10;  // before a client has logged in
 inline constexpr std::size_t kConnectionBytesInFlightMax = 8U << 20;
 inline constexpr std::size_t kConnectionRequestsInFlightMax = 256;
 inline constexpr std::chrono::seconds kLoginTimeout{30};
@@ -25,7 +25,7 @@ class ConnectionContext {
  public:
   Dispatcher dispatcher;  // constant while connections are open
   std::shared_ptr<Counters> counters = std::make_shared<Counters>();
-  std::atomic<std::size_t> produce_bytes{0};
+  ProduceMemory produce_memory;
 
   [[nodiscard]] std::shared_ptr<const http::Credentials> credentials() const {
     const std::lock_guard lock(mutex_);
@@ -70,7 +70,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void read_into(MutableBytes buffer, void (Connection::*then)());
   void on_frame();
   void dispatch_if_possible();
-  void dispatch(const std::shared_ptr<const std::byte[]>& frame, Bytes bytes);
+  void dispatch(const std::shared_ptr<const std::byte[]>& frame, Bytes bytes, std::size_t reserved);
+  void retry_dispatch_later();
   void resume_reading(std::uint64_t number);
   void apply(const SaslSession::Step& step);
   [[nodiscard]] Slot* find_slot(std::uint64_t number);

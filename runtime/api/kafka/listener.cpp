@@ -16,6 +16,7 @@ namespace {
 using Socket = boost::asio::generic::stream_protocol::socket;
 
 constexpr std::size_t kBlockingThreads = 4;
+constexpr std::chrono::seconds kProduceDrainTimeout{1};
 constexpr std::chrono::milliseconds kAcceptRetry{100};
 constexpr std::string_view kNeedsUpgrade = "Kafka clients are refused until the feature level is raised; run `sluice cluster upgrade`";
 
@@ -52,6 +53,8 @@ class Listener::Impl {
   Impl& operator=(const Impl&) = delete;
 
   ~Impl() {
+    // A producer without idempotence would send a stored batch again if it got no response.
+    context_->produce_memory.drain(kProduceDrainTimeout);
     stop_.request_stop();
     loops_.front()->post([this] {
       boost::system::error_code ignored;

@@ -56,6 +56,13 @@ class Topics(unittest.TestCase):
         self.assertIsNone(result(self.admin.create_topics([NewTopic("u", 1, 1)], validate_only=True)))
         self.assertEqual(set(self.admin.list_topics(timeout=60).topics), {"t"})
 
+    def test_described_configs_can_be_written_back(self):
+        self.daemon.post("topics", name="kafka/t", hard_bytes=1 << 32, retention_age_ms=60000)
+        before = self.configs("t")
+        self.assertIsNone(result(self.admin.alter_configs([ConfigResource("topic", "t", before)])))
+        self.assertEqual(self.configs("t"), before)
+        self.assertEqual(before["sluice.retention.hard.bytes"], str(1 << 32))
+
     def test_partitions_are_added_and_a_topic_in_use_is_not_deleted(self):
         self.assertIsNone(result(self.admin.create_topics([NewTopic("s.t", 1, 1)])))
         self.assertIsNone(result(self.admin.create_partitions([NewPartitions("s.t", 3)])))

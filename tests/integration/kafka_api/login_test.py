@@ -77,6 +77,14 @@ class Login(unittest.TestCase):
         self.assertTrue(limited.is_closed())
         self.assertEqual(admin.produce("hr.pay", batch(records([b"v"]), 1)), (0, 0))
 
+    def test_the_first_handshake_version_takes_a_bare_token(self):
+        self.start(KEYS)
+        wire = self.enterContext(Wire(self.daemon.port("kafka")))
+        self.assertEqual(wire.call(17, 0, string("PLAIN")).take("h"), (0,))
+        wire.socket.sendall(sized(f"\0ops\0{SECRETS['ops']}".encode()))
+        self.assertEqual(wire.read(4), bytes(4))
+        self.assertEqual(wire.call(3, 1, struct.pack(">i", -1)).take("i"), (1,))
+
     def test_guessing_is_throttled(self):
         self.start(KEYS)
         with self.assertRaises(ConnectionError):

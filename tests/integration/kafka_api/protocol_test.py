@@ -4,6 +4,7 @@ import contextlib
 import gzip
 import resource
 import struct
+import time
 import unittest
 from pathlib import Path
 
@@ -102,6 +103,25 @@ class Protocol(unittest.TestCase):
             self.wire.send_fetch("t", offset, wait_ms=10, epoch=epoch)
             self.assertEqual(self.wire.receive_fetch()[::2], (expected, b""), offset)
         self.wire.send_fetch("t", 2, wait_ms=55000)  # the daemon stops while this waits
+
+    def test_fetch_waits_as_long_as_it_is_asked_to(self):
+        begin = time.monotonic()
+        self.wire.send_fetch("t", 0, wait_ms=300)
+        self.assertEqual(self.wire.receive_fetch(), (0, 0, b""))
+        self.assertGreaterEqual(time.monotonic() - begin, 0.3)
+
+    def test_a_producer_continues_in_a_recreated_topic(self):
+        self.assertEqual(self.wire.produce("t", one(b"old", (7, 0, 0))), (0, 0))
+        self.daemon.request("DELETE", "topics/kafka/t", "{}")
+        self.daemon.post("topics", name="kafka/t")
+        wait_for(lambda: self.wire.produce("t", one(b"new", (7, 0, 1))) == (0, 0), "the retries")
+        self.assertEqual(self.values(), ["new"])
+
+    def test_a_search_by_time_in_a_purged_topic_finds_nothing(self):
+        self.wire.produce("t", one(b"v"))
+        self.assertEqual(self.wire.list_offset("t", 0), (0, 1000, 0))
+        self.daemon.post("topics/kafka/t/purge")
+        self.assertEqual([self.wire.list_offset("t", wanted) for wanted in (0, -3)], [(0, -1, -1)] * 2)
 
     def test_the_highest_timestamp_follows_deleted_records(self):
         for timestamp in 900, 100, 500, 300:

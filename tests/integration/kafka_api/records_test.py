@@ -95,6 +95,11 @@ class Records(unittest.TestCase):
             expected = next((offset for offset, time in enumerate(times) if time >= wanted), -1)
             self.assertEqual(consumer.offsets_for_times([TopicPartition("times", 0, wanted)], 60)[0].offset, expected, wanted)
 
+    def test_a_search_by_time_finds_a_record_inside_a_batch(self):
+        self.produce("inside", [{"value": b"v", "timestamp": number + 1} for number in range(20)], **{"linger.ms": 200})
+        for wanted in 1, 7, 20:
+            self.assertEqual(kcat(self.servers, "-Q", "-t", f"inside:0:{wanted}").split()[-1], str(wanted - 1))
+
     def test_small_fetch_limits_still_deliver_every_partition(self):
         self.create("wide", 20)
         self.produce("wide", [{"value": b"%05d" % number * 400, "partition": number % 20} for number in range(200)])

@@ -72,7 +72,7 @@ INCLUDES.update({
     "runtime/api/metrics": STORE_USER + ["runtime/pipeline"],
     "runtime/api/http": STORE_USER + HTTP_SDK + ["runtime/api/console", "runtime/pipeline", "runtime/api/metrics", "runtime/definitions",
                                                  "runtime/transform/chain.hpp"],
-    "runtime/api/kafka": CLIENT + ["core/metadata", "core/node/errc.hpp", "core/storage/io_queue.hpp", "runtime/api/http",
+    "runtime/api/kafka": CLIENT + ["core/entry", "core/metadata", "core/node/errc.hpp", "core/storage/io_queue.hpp", "runtime/api/http",
                                    "runtime/api/metrics", "runtime/store/kafka/names.hpp"],
     "runtime/placement": STORE_USER + ["runtime/pipeline", "runtime/api/http", "runtime/api/metrics", "core/storage/posix_storage.hpp"],
     "runtime/placement/cluster": ABOVE_API + ["runtime/placement", "core/metadata", "core/bus"],

@@ -64,11 +64,15 @@ TopicSetPtr Topics::recent() {
 }
 
 void Topics::start_read() {
-  log_.topics([self = shared_from_this()](Result<std::vector<metadata::Topic>> topics) { self->finish_read(std::move(topics)); });
+  log_.topics(indexed_op_, [self = shared_from_this()](Result<client::CatalogTopics> catalog) { self->finish_read(std::move(catalog)); });
 }
 
-void Topics::finish_read(Result<std::vector<metadata::Topic>> topics) {
-  const Result<TopicSetPtr> result = topics ? Result<TopicSetPtr>(index(*std::move(topics))) : fail(topics.error());
+void Topics::finish_read(Result<client::CatalogTopics> catalog) {
+  if (catalog && catalog->topics) {
+    indexed_ = index(*std::move(catalog->topics));
+    indexed_op_ = catalog->applied;
+  }
+  const Result<TopicSetPtr> result = catalog ? Result<TopicSetPtr>(indexed_) : fail(catalog.error());
   std::unique_lock lock(mutex_);
   if (result) {
     newest_ = *result;

@@ -56,11 +56,14 @@ class Topics : public std::enable_shared_from_this<Topics> {
 
  private:
   void start_read();
-  void finish_read(Result<std::vector<metadata::Topic>> topics);
+  void finish_read(Result<client::CatalogTopics> catalog);
   [[nodiscard]] TopicSetPtr index(std::vector<metadata::Topic> topics);
 
   client::LeaderClient& log_;
-  std::set<client::TopicName> warned_;  // only the one read in progress uses it
+  // Only the one read in progress uses these three.
+  std::set<client::TopicName> warned_;
+  std::optional<Op> indexed_op_;
+  TopicSetPtr indexed_;
 
   std::mutex mutex_;  // guards the rest
   TopicSetPtr newest_;

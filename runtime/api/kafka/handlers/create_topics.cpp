@@ -27,7 +27,6 @@ Outcome<client::TopicOptions> requested_options(const Broker& broker, const Crea
 
 Outcome<void> create_requested(const Broker& broker, const Call<CreateTopicsRequest>& call, const TopicSet& topics,
                                const CreateTopicsRequest::CreatableTopic& wanted, CreateTopicsResponse::CreatableTopicResult& result) {
-  if (auto count = check_admin_count(call.request.topics.size()); !count) return count;
   const auto existing = find_topic(topics, *call.caller, http::Role::kAdmin, wanted.name);
   if (existing) return refuse(ErrorCode::kTopicAlreadyExists, fmt::format("the topic `{}` already exists", wanted.name));
   if (existing.error().code != ErrorCode::kUnknownTopicOrPartition) return std::unexpected(existing.error());

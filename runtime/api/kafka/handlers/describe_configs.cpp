@@ -33,8 +33,7 @@ DescribeConfigsResponse describe_resources(const Broker& broker, const Call<Desc
   DescribeConfigsResponse response;
   for (const auto& resource : call.request.resources) {
     auto& result = response.results.emplace_back(ErrorCode::kNone, std::nullopt, resource.resource_type, resource.resource_name);
-    const auto count = check_admin_count(call.request.resources.size());
-    const auto configs = count ? configs_of(broker, *call.caller, topics, resource) : std::unexpected(count.error());
+    const auto configs = configs_of(broker, *call.caller, topics, resource);
     if (!configs) {
       set_outcome(result, std::unexpected(configs.error()));
       continue;
@@ -52,7 +51,7 @@ DescribeConfigsResponse describe_resources(const Broker& broker, const Call<Desc
 
 void add_describe_configs(Dispatcher& dispatcher, Broker& broker) {
   add_with_topics<DescribeConfigsRequest>(dispatcher, broker, [&broker](const auto& call, const TopicSetPtr& topics) {
-    call.respond(describe_resources(broker, call, *topics));
+    if (check_topic_count(call)) call.respond(describe_resources(broker, call, *topics));
   });
 }
 

@@ -2,6 +2,7 @@
 #include <atomic>
 
 #include "core/base/random.hpp"
+#include "core/entry/message.hpp"
 #include "runtime/api/kafka/handlers/handlers.hpp"
 #include "runtime/api/kafka/protocol/messages/fetch.hpp"
 #include "runtime/api/kafka/protocol/record_batch.hpp"
@@ -89,7 +90,9 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   }
 
   void set_error(PartitionData& out, ErrorCode code) {
-    out.error_code = code;
+    // The Java consumer throws on these two.
+    const bool is_for_producers = code == ErrorCode::kRequestTimedOut || code == ErrorCode::kNotEnoughReplicas;
+    out.error_code = is_for_producers ? ErrorCode::kNotLeaderOrFollower : code;
     is_due_ = true;
   }
 
@@ -127,7 +130,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   void read_some() {
     in_flight_ = 1;
     first_read_ = next_part_;
-    for (std::size_t planned = bytes_; next_part_ < parts_.size() && (planned < bytes_max_ || planned == 0); ++next_part_) {
+    for (std::size_t planned = bytes_; next_part_ < parts_.size() && !is_full_ && (planned < bytes_max_ || planned == 0); ++next_part_) {
       Part& part = parts_[next_part_];
       if (!part.bounds || part.from == part.bounds->next) continue;
       const std::size_t bytes =
@@ -145,6 +148,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 
   void encode_reads() {
     for (Part& part : std::span(parts_).subspan(first_read_, next_part_ - first_read_)) {
+      if (is_full_) part.read.reset();
       if (!part.read) continue;
       const Result<client::ReadResult> read = *part.read ? (**part.read)() : fail(part.read->error());
       part.read.reset();
@@ -167,7 +171,10 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     bytes_ += part.records.size() - before;
     part.bounds->next = std::max(part.bounds->next, read.high_watermark);
     has_news_ = has_news_ || next != part.from;
-    is_due_ = is_due_ || next < read.next || bytes_ >= bytes_max_;
+    for (const client::LogRecord& record : read.records) decoded_bytes_ += entry::frame_bytes(record.record);
+    const bool was_cut = next < read.next;
+    is_full_ = is_full_ || (was_cut && options.bytes_max < part.bytes_max) || bytes_ >= bytes_max_ || decoded_bytes_ >= kDecodedBytesMax;
+    is_due_ = is_due_ || was_cut || is_full_;
     part.from = next;
   }
 
@@ -193,7 +200,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 
   static std::size_t left_of(std::size_t limit, std::size_t used) { return limit - std::min(limit, used); }
 
-  static constexpr std::size_t kReadsAtOnceMax = 64;
+  static constexpr std::size_t kDecodedBytesMax = 8 * kFetchBytesMax;  // small partition limits discard most of each entry
+  static constexpr std::size_t kReadsAtOnceMax = 16;
   static constexpr std::size_t kBytesPerPartition = 300;  // of the response, with a topic name
 
   Broker& broker_;
@@ -206,6 +214,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   std::size_t first_read_ = 0;  // the parts from here to next_part_ are being read
   std::size_t next_part_ = 0;
   std::size_t bytes_ = 0;
+  std::size_t decoded_bytes_ = 0;
+  bool is_full_ = false;  // read no more partitions
   bool in_round_ = false;
   bool has_news_ = false;  // another round may find more
   bool is_due_ = false;    // respond after this round, whatever min_bytes says

@@ -96,7 +96,7 @@ class Production {
       return refuse(ErrorCode::kMessageTooLarge,
                     fmt::format("the batch has {} bytes; the topic's max.message.bytes is {}", records.size(), *options.batch_bytes_max));
     }
-    if (inflated_ >= kRequestInflatedBytesMax)
+    if (std::max(inflated_, bytes_) >= kRequestInflatedBytesMax)
       return refuse(ErrorCode::kMessageTooLarge, fmt::format("the request decompresses to more than {} bytes", kRequestInflatedBytesMax));
     thread_local SeededRandom low(system_random().next());
     thread_local SeededRandom high(system_random().next());

@@ -62,12 +62,6 @@ Refusal to_admin_refusal(const Error& error) {
   return with(error.kind() == ErrorKind::kConflict ? ErrorCode::kPolicyViolation : ErrorCode::kRequestTimedOut);
 }
 
-Outcome<void> check_admin_count(std::size_t topics) {
-  constexpr std::size_t kTopicsMax = 10'000;
-  if (topics > kTopicsMax) return refuse(ErrorCode::kPolicyViolation, fmt::format("a request can name at most {} topics", kTopicsMax));
-  return {};
-}
-
 void audit(const Caller& caller, std::string_view action, std::string_view topic, const Outcome<void>& outcome) {
   const std::string peer = fmt::format("{}:{}", caller.peer.host, caller.peer.port);
   const std::string result = outcome ? "ok" : fmt::format("error_{}", static_cast<int>(outcome.error().code));

@@ -28,8 +28,21 @@ class TopicAdmin {
 // The Kafka error for a failed change of the catalog.
 [[nodiscard]] Refusal to_admin_refusal(const Error& error);
 
-// Limits the topics of one request, because each result lists all configs.
-[[nodiscard]] Outcome<void> check_admin_count(std::size_t topics);
+// Closes the connection if the request names too many topics. Each can cost a list of configs or an audit line.
+template <typename Request>
+[[nodiscard]] bool check_topic_count(const Call<Request>& call) {
+  constexpr std::size_t kTopicsMax = 10'000;
+  std::size_t count = 0;
+  if constexpr (requires { call.request.topics; }) {
+    count = call.request.topics.size();
+  } else if constexpr (requires { call.request.resources; }) {
+    count = call.request.resources.size();
+  } else {
+    count = call.request.topic_names.size();
+  }
+  if (count > kTopicsMax) call.exchange->close("its request names more than " + std::to_string(kTopicsMax) + " topics");
+  return count <= kTopicsMax;
+}
 
 void audit(const Caller& caller, std::string_view action, std::string_view topic, const Outcome<void>& outcome);
 
@@ -52,6 +65,7 @@ void set_outcome(Item& result, const Outcome<void>& outcome) {
 template <typename Request, typename Serve>
 void add_blocking(Dispatcher& dispatcher, const Broker& broker, Serve serve) {
   add_with_topics<Request>(dispatcher, broker, [&broker, serve](Call<Request> call, const TopicSetPtr& topics) {
+    if (!check_topic_count(call)) return;
     broker.run_blocking([&broker, serve, call = std::move(call), topics]() mutable {
       auto response = serve(call, *topics);
       // So that the client's next Produce request sees the change.

@@ -17,6 +17,8 @@ using std::chrono::milliseconds;
 
 constexpr std::string_view kUnlimitedConfig = "9223372036854775807";
 
+constexpr std::string_view kHardBytesConfig = "sluice.retention.hard.bytes";
+
 struct TopicConfig {
   std::string_view name;
   std::string (*get)(const TopicOptions&);
@@ -152,7 +154,7 @@ std::vector<ConfigValue> describe_configs(const TopicOptions& options) {
   for (const TopicConfig& config : kTopicConfigs)
     out.push_back({std::string(config.name), config.get(options), config.is_fixed, config.get(options) == config.get({})});
   for (const auto& [name, value] : kSingleValueConfigs) out.push_back({std::string(name), std::string(value), true});
-  if (options.retention.hard_bytes) out.push_back({"sluice.retention.hard.bytes", std::to_string(*options.retention.hard_bytes), true});
+  if (options.retention.hard_bytes) out.push_back({std::string(kHardBytesConfig), std::to_string(*options.retention.hard_bytes), true});
   return out;
 }
 
@@ -164,6 +166,11 @@ Outcome<void> set_config(TopicOptions& options, std::string_view name, const std
     std::string text = value ? *value : config->get({});
     std::erase(text, ' ');
     if (!config->set(options, text)) return invalid(fmt::format("cannot be `{}`", clean_text(text, 100)));
+    return {};
+  }
+  if (name == kHardBytesConfig) {
+    if (value && parse_number<std::uint64_t>(*value) != options.retention.hard_bytes)
+      return invalid("can be changed only with `sluice topic retention`");
     return {};
   }
   for (const auto& [single, allowed] : kSingleValueConfigs) {

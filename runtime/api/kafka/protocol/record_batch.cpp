@@ -246,8 +246,7 @@ Offset encode_batches(ByteVector& out, Offset from, const client::ReadResult& re
     if (i == read.records.size() && batch.can_cover(read.next - 1)) next = read.next;
     batch.finish(next, options);
   }
-  if (next < read.next)
-    OpenBatch(out, read.next - std::min<std::uint64_t>(read.next - next, INT32_MAX), kNoTimestamp).finish(read.next, options);
+  if (next < read.next) OpenBatch(out, read.next - 1, kNoTimestamp).finish(read.next, options);
   return read.next;
 }
 
