@@ -105,6 +105,9 @@ class Cluster:
 
     def form(self):
         self.configure()
+        self.initialize()
+
+    def initialize(self):
         for node in self.nodes:
             node.cli("cluster", "init")
         self.start()

@@ -9,9 +9,12 @@ import threading
 import time
 
 from tests.integration.cluster.faults import KINDS, Expected, Faults
+from tests.integration.cluster.kafka_workload import KafkaWorkload
 from tests.integration.cluster.machines import isolate
-from tests.integration.cluster.workloads import WORKLOADS
+from tests.integration.cluster.workloads import HttpWorkload
 from tests.support.cluster import Cluster
+
+WORKLOADS = {"http": HttpWorkload, "kafka": KafkaWorkload}
 
 
 def assert_correct(workloads):
@@ -22,7 +25,10 @@ def assert_correct(workloads):
 def run(cluster, options, done):
     rng, kinds = random.Random(options.seed), list(options.kinds)
     workloads = [WORKLOADS[name](cluster, done) for name in options.workloads]
-    cluster.form()
+    cluster.configure()
+    for workload in workloads:
+        workload.configure()
+    cluster.initialize()
     for workload in workloads:
         workload.start()
 
@@ -85,7 +91,7 @@ def main():
     parser.add_argument("--nodes", type=int, choices=(3, 5), default=3)
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
     parser.add_argument("--kinds", nargs="+", choices=KINDS, default=[kind for kind in KINDS if kind != "restart_on_full_disk"])
-    parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=list(WORKLOADS))
+    parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=["http"])
     options = parser.parse_args()
     if options.jobs > 1:
         run_side_by_side(options)

@@ -13,7 +13,9 @@ def sh(command):
 
 
 def isolate(cluster, cleanup):
-    """Gives each node a network namespace on a private bridge, a small file system, and a wall clock in `node.clock`."""
+    """Gives each node a network namespace on a private bridge, a small file system, and a wall clock in `node.clock`.
+
+    A command with the prefix `cluster.client_namespace` reaches all nodes."""
     def namespace(name):
         name = f"sluice-{os.getpid()}-{name}"
         sh(f"ip netns add {name}")
@@ -21,6 +23,8 @@ def isolate(cluster, cleanup):
         return name
     switch = namespace("switch")
     sh(f"ip -n {switch} link add br0 up type bridge")
+    sh(f"ip -n {switch} address add 192.0.2.100/24 dev br0")
+    cluster.client_namespace = ["ip", "netns", "exec", switch]
     for number, node in enumerate(cluster.nodes, 1):
         name = namespace(node.name)
         node.host, node.namespace = f"192.0.2.{number}", ["ip", "netns", "exec", name]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The clients of the cluster fault loop. A new workload subclasses Workload and is added to WORKLOADS."""
+"""The clients of the cluster fault loop. A new workload subclasses Workload and is added to WORKLOADS in fault_loop.py."""
 import abc
 
 from tests.support.cluster import eventually
@@ -15,6 +15,9 @@ class Workload(abc.ABC):
 
     def __init__(self, cluster, done):
         self.cluster, self.done = cluster, done
+
+    def configure(self):  # noqa: B027
+        """May add to the nodes' configuration before they start."""
 
     @abc.abstractmethod
     def start(self):
@@ -72,6 +75,3 @@ class HttpWorkload(Workload):
                 assert len(stored) - producer.count in (0, 1), f"{node.name} has {len(stored)} of {producer.count} acknowledged requests"
         reads = sum(len(reader.partitions_read) for reader in self.readers.values())
         print(f"{sum(producer.count for producer in self.producers)} idempotent requests and {reads} reads got correct responses")
-
-
-WORKLOADS = {"http": HttpWorkload}
