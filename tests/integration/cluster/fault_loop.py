@@ -90,7 +90,7 @@ def main():
     parser.add_argument("--jobs", type=int, default=1, help="clusters that run side by side")
     parser.add_argument("--nodes", type=int, choices=(3, 5), default=3)
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
-    parser.add_argument("--kinds", nargs="+", choices=KINDS, default=[kind for kind in KINDS if kind != "restart_on_full_disk"])
+    parser.add_argument("--kinds", nargs="+", choices=KINDS, default=KINDS)
     parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=["http"])
     options = parser.parse_args()
     if options.jobs > 1:

@@ -112,7 +112,8 @@ class Faults:
         if restart:
             node.kill()
             node.start()
-            eventually(is_reported, "a start on the full disk")
+            # A start releases the reserve, so the disk may no longer count as full.
+            eventually(lambda: self.cluster.check_alive() and node.get("cluster")["quorum"], "a start on the full disk")
         yield Expected(self.rest, connectors=False)
         (node.data / "filler").unlink()
         resize_disk(node, DISK_BYTES)
