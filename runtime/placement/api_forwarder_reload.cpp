@@ -16,7 +16,7 @@ boost::json::object not_reloaded(const char* status, const std::string& why) {
 }
 
 boost::json::object reload_result(const Result<http::Response>& response) {
-  if (!response) return not_reloaded("unreachable", response.error().message() + "; it may still run its previous configuration");
+  if (!response) return not_reloaded("failed", response.error().message() + "; it may still run its previous configuration");
   boost::json::object body = body_of(*response);
   if (response->status == 200) {
     body.erase("dry_run");
@@ -54,11 +54,11 @@ Result<http::Response> ApiForwarder::reload_nodes(const std::string& route, cons
   std::map<std::string, boost::json::object> results{{self_, reload_result(serve(route, request))}};
   for (auto& [name, pending] : peers) results[name] = pending.get();
 
-  // A skipped node is no failure, so that a script that reloads each node keeps working during an upgrade.
+  // A skipped or unreachable node is no failure, so that a script that reloads each node keeps working during an upgrade or an outage.
   bool ok = true;
   boost::json::array nodes;
   for (auto& [name, result] : results) {
-    ok = ok && (result["ok"] == true || result["status"] == "skipped");
+    ok = ok && (result["ok"] == true || result["status"] == "skipped" || result["status"] == "unreachable");
     result["node"] = name;
     nodes.emplace_back(result);
   }

@@ -151,8 +151,9 @@ class Operating(ClusterTest):
         self.assertRegex(n1.cli("reload", code=5), r"(?s)n2:.*invalid edit ignored.*out\.toml:1.*n3:")
         self.assertEqual([metrics(node)['sluice_connector_config_rejected{connector="out"}'] for node in self.nodes], [0, 1, 0])
         n2.kill()
-        eventually(lambda: n1.get("cluster")["members"][1]["state"] == "unreachable", "the loss of n2")
-        self.assertEqual(reload(code=1), {"n1": ["reloaded", "unchanged"], "n2": ["unreachable"], "n3": ["reloaded", "unchanged"]})
+        eventually(lambda: n1.post("reload")["nodes"][1]["status"] == "unreachable", "the loss of n2")
+        self.assertTrue(n1.post("reload")["ok"])
+        self.assertEqual(reload(), {"n1": ["reloaded", "unchanged"], "n2": ["unreachable"], "n3": ["reloaded", "unchanged"]})
         n1.cli("reload", "--local")
 
     def test_the_other_nodes_report_a_connector_that_runs_nowhere(self):
@@ -175,7 +176,7 @@ class Operating(ClusterTest):
 
         # Its node has never announced this one.
         self.cluster.deploy("late", connector("late", "null_sink", "s/t", 'node = "n3"'))
-        n1.cli("reload", code=1)
+        self.assertIn("n3: unreachable", n1.cli("reload"))
         self.assertEqual(metrics(n2)[UNAVAILABLE % "late"], 1)
         self.assertRegex(n2.cli("connector", "list"), r"late +n3 +sink +null_sink +stopped( +\?){5}")
 

@@ -58,7 +58,7 @@ void print_node_reloads(const Console& console, const json::array& nodes) {
 ExitCode reload_exit_code(const json::array& reports) {
   ExitCode code = ExitCode::kOk;
   for (const json::value& report : reports) {
-    if (value_field(report, "status") == "unreachable" || value_field(report, "status") == "failed") return ExitCode::kFailure;
+    if (value_field(report, "status") == "failed") return ExitCode::kFailure;
     for (const json::value& row : array_field(report, "connectors")) {
       if (text_field(row, "action") == "failed") return ExitCode::kFailure;
       if (value_field(row, "error").is_string()) code = ExitCode::kConfigInvalid;
