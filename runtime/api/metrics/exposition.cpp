@@ -131,7 +131,7 @@ void expose_topics(Families& out, const std::vector<client::TopicInfo>& topics) 
   const auto size = out.gauge("sluice_partition_size_bytes", "Bytes of the partition's log files.");
   const auto refused = out.gauge("sluice_partition_refused", "1 if the partition is not served until an operator acts.");
   const auto unavailable =
-      out.gauge("sluice_partition_unavailable", "1 if the partition's files could not be opened and the daemon is retrying.");
+      out.gauge("sluice_partition_unavailable", "1 if this node cannot read the partition now and the daemon is retrying.");
   const auto scrubbed =
       out.counter("sluice_log_scrub_bytes_total", "Bytes of complete segments that the scrub has checked since the start.");
   const auto due = out.gauge("sluice_log_scrub_due_segments", "Complete segments that the scrub has not checked for its interval.");
@@ -142,7 +142,7 @@ void expose_topics(Families& out, const std::vector<client::TopicInfo>& topics) 
   for (const client::TopicInfo& topic : topics) {
     for (const client::PartitionInfo& partition : topic.partitions) {
       const Labels labels{{"topic", client::to_string(topic.name)}, {"partition", std::to_string(partition.index.value())}};
-      const bool tried_again = partition.refused && partition.refused->is(client::Errc::kPartitionUnavailable);
+      const bool tried_again = partition.refused && partition.refused->kind() == ErrorKind::kRetry;
       out.add(refused, labels, partition.refused && !tried_again ? 1 : 0);
       out.add(unavailable, labels, tried_again ? 1 : 0);
       if (partition.refused) continue;

@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "core/client/client.hpp"
+#include "core/node/errc.hpp"
 
 namespace sluice::metrics {
 namespace {
@@ -166,6 +167,18 @@ TEST(Exposition, TellsARefusedPartitionFromOneThatIsTriedAgain) {
   EXPECT_THAT(text, HasSubstr(R"(sluice_partition_refused{topic="main/orders",partition="1"} 0)"));
   EXPECT_THAT(text, HasSubstr(R"(sluice_partition_unavailable{topic="main/orders",partition="1"} 1)"));
   EXPECT_THAT(text, Not(HasSubstr("sluice_partition_next_offset{")));
+}
+
+TEST(Exposition, AReplicaThatIsBehindOrHasNoQuorumIsNotRefused) {
+  for (const node::Errc code : {node::Errc::kReplicaBehind, node::Errc::kNoQuorum}) {
+    client::TopicInfo topic;
+    topic.name = {"main", "orders"};
+    topic.partitions.resize(1);
+    topic.partitions[0].refused = Error(code, "not now");
+    const std::string text = expose({.version = "1", .connectors = {}, .topics = {topic}});
+    EXPECT_THAT(text, HasSubstr(R"(sluice_partition_refused{topic="main/orders",partition="0"} 0)"));
+    EXPECT_THAT(text, HasSubstr(R"(sluice_partition_unavailable{topic="main/orders",partition="0"} 1)"));
+  }
 }
 
 TEST(PluginMetrics, OnlyCountersAreExportedAsCounters) {
