@@ -51,7 +51,12 @@ void PartitionAccess::purge(Completion<PartitionView> done) {
 
 void PartitionAccess::read(const ReadRequest& request, Completion<ReadOutcome> done) {
   // A long poll waits for records to arrive, so it needs no barrier.
-  if (request.wait_max.count() > 0) return host_.read(request, std::move(done));
+  if (request.wait_max.count() > 0) {
+    // None will arrive on a full disk, and an empty result would hide that from a sink.
+    const Result<PartitionView> now = host_.inspect();
+    auto behind = agent_ != nullptr && now && request.from >= now->state->next_offset() ? host_.lacks_space() : std::nullopt;
+    return behind ? done(fail(*std::move(behind))) : host_.read(request, std::move(done));
+  }
   when_current(std::move(done), [request](PartitionHost& host, auto then) { host.read(request, std::move(then)); });
 }
 

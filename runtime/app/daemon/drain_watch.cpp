@@ -21,6 +21,7 @@ Result<bool> has_committed_everything(const store::Store& store, const config::C
   for (const client::TopicName& name : names) {
     SLUICE_TRY(const auto topic, store.topics.describe_topic(name));
     for (const client::PartitionInfo& partition : topic.partitions) {
+      if (partition.refused) return fail(*partition.refused);
       SLUICE_TRY(const auto position, store.offsets.position(partition.ref, sink.key));
       if (!position || position->committed_next < partition.next_offset) return false;
     }

@@ -97,6 +97,12 @@ Result<void> BacklogGuard::inspect(const client::TopicInfo& topic, const std::ve
   watched.bytes_between_checks = limit / kChecksPerLimit;
   watched.unchecked_bytes = 0;
 
+  // A partition that cannot be described may still hold the backlog.
+  const auto is_unavailable = [](const client::PartitionInfo& partition) {
+    return partition.refused && partition.refused->kind() == ErrorKind::kRetry;
+  };
+  if (!watched.conditions.empty() && std::ranges::any_of(topic.partitions, is_unavailable)) return {};
+
   std::map<std::string, std::uint64_t> backlogs;  // by sink, of its worst partition
   for (const client::PartitionInfo& partition : topic.partitions) {
     for (const client::PartitionInfo::Hold& hold : partition.holds) backlogs[hold.group] = std::max(backlogs[hold.group], hold.bytes);
