@@ -33,7 +33,7 @@ APIS = {
     "Heartbeat": (0, 4),
     "IncrementalAlterConfigs": (0, 1),
     "InitProducerId": (0, 4),
-    "JoinGroup": (0, 7),
+    "JoinGroup": (0, 9),
     "LeaveGroup": (0, 4),
     "ListGroups": (0, 4),
     "ListOffsets": (1, 7),

@@ -101,6 +101,22 @@ groups:
         annotations:
           summary: "Retention or a purge deleted undelivered records of {{ $labels.topic }}. The daemon log names the sinks and the limit."
 
+      - alert: SluiceGroupStalled
+        expr: |
+          max without (topic, partition) (
+            min_over_time(sluice_consumer_group_lag_records[15m]) > 0 and changes(sluice_consumer_group_committed_offset[15m]) == 0
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Consumer group {{ $labels.group }} has lag and is not advancing. Run `sluice group describe`."
+
+      - alert: SluiceGroupRecordsExpired
+        expr: sum without (topic, partition) (increase(sluice_consumer_group_expired_records_total[15m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Records were deleted before consumer group {{ $labels.group }} committed them."
+
       - alert: SluiceDiskFull
         expr: sluice_storage_low > 0
         for: 1m

@@ -13,6 +13,7 @@
 #include "core/partition/errc.hpp"
 #include "core/storage/errc.hpp"
 #include "runtime/api/http/errc.hpp"
+#include "runtime/api/kafka/groups/admin/errc.hpp"
 #include "runtime/app/mirror/errc.hpp"
 #include "runtime/app/outcome_codes.hpp"
 #include "runtime/config/loader.hpp"
@@ -47,6 +48,7 @@ std::vector<const ErrorInfo*> collect() {
   append_codes<pipeline::Errc>(out);
   append_codes<definitions::Errc>(out);
   append_codes<http::Errc>(out);
+  append_codes<kafka_api::GroupErrc>(out);
   append_codes<mirror::Errc>(out);
   append_codes<store::kafka::Errc>(out);
   for (const ErrorInfo& info : outcome_codes()) out.push_back(&info);

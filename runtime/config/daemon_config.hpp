@@ -66,6 +66,7 @@ struct KafkaApiConfig {
   bool auto_create_topics = true;
   std::uint32_t default_partitions = 1;
   std::uint32_t connections_max = 0;
+  std::chrono::milliseconds offsets_retention{};
 };
 
 struct DaemonConfig {

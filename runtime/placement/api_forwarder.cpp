@@ -17,6 +17,7 @@ namespace json = boost::json;
 namespace {
 
 constexpr std::chrono::seconds kStatusTimeout{5};
+constexpr std::chrono::seconds kGroupTimeout{20};
 constexpr std::chrono::minutes kActionTimeout{10};  // an audit reads a whole topic; a dead peer ends the wait sooner
 
 bool failed_with(const http::Response& response, pipeline::Errc code) {
@@ -122,6 +123,7 @@ void ApiForwarder::wrap(http::Route& route) {
   if (name == "POST /api/v1/reload") handle = &ApiForwarder::reload_nodes;
   if (name == "GET /metrics") handle = &ApiForwarder::add_metrics;
   if (name.starts_with("DELETE /api/v1/topics/")) handle = &ApiForwarder::delete_topic;
+  if (route.pattern.starts_with("/api/v1/groups")) handle = &ApiForwarder::ask_group_coordinator;
   if (handle == nullptr) return;
   local_[name] = std::exchange(
       route.handler, http::answer_with([this, name, handle](const http::Request& request) { return (this->*handle)(name, request); }));
@@ -266,6 +268,20 @@ Result<http::Response> ApiForwarder::delete_topic(const std::string& route, cons
       return fail(pipeline::Errc::kTopicInUse, fmt::format("topic '{}' is used by connector '{}'", topic, key));
   }
   return serve(route, request);
+}
+
+// Every node but the coordinator refuses the request.
+Result<http::Response> ApiForwarder::ask_group_coordinator(const std::string& route, const http::Request& request) {
+  const auto refused = [](const http::Response& response) {
+    return response.status != 200 && body_of(response)["code"] == "group.not_coordinator";
+  };
+  http::Response response = serve(route, request);
+  const Overview current = overview();
+  for (std::size_t i = 0; i < current.names.size() && refused(response); ++i) {
+    if (!current.nodes[i].reachable || current.names[i] == self_) continue;
+    SLUICE_TRY(response, call(current.names[i], route, request, kGroupTimeout));
+  }
+  return response;
 }
 
 Result<http::Response> ApiForwarder::add_metrics(const std::string& route, const http::Request& request) {

@@ -74,6 +74,7 @@ class ApiForwarder {
   [[nodiscard]] Result<http::Response> merge_status(const std::string& route, const http::Request& request);
   [[nodiscard]] Result<http::Response> list_connectors(const std::string& route, const http::Request& request);
   [[nodiscard]] Result<http::Response> delete_topic(const std::string& route, const http::Request& request);
+  [[nodiscard]] Result<http::Response> ask_group_coordinator(const std::string& route, const http::Request& request);
   [[nodiscard]] Result<http::Response> add_metrics(const std::string& route, const http::Request& request);
   [[nodiscard]] Result<http::Response> show_definition(const std::string& route, const http::Request& request);
   [[nodiscard]] Result<http::Response> reload_nodes(const std::string& route, const http::Request& request);

@@ -99,6 +99,32 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'sluice_consumer_group_lag_records{instance="good",group="busy",partition="0"}', values: '50x40'}
+      - {series: 'sluice_consumer_group_committed_offset{instance="good",group="busy",partition="0"}', values: '0+10x40'}
+      - {series: 'sluice_consumer_group_lag_records{instance="good",group="idle",partition="0"}', values: '0x40'}
+      - {series: 'sluice_consumer_group_committed_offset{instance="good",group="idle",partition="0"}', values: '7x40'}
+      - {series: 'sluice_consumer_group_lag_records{instance="bad",group="a",partition="0"}', values: '50+1x40'}
+      - {series: 'sluice_consumer_group_committed_offset{instance="bad",group="a",partition="0"}', values: '7x40'}
+    alert_rule_test:
+      - alertname: SluiceGroupStalled
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {group: "a", instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "Consumer group a has lag and is not advancing. Run `sluice group describe`."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_consumer_group_expired_records_total{instance="good",group="a",partition="0"}', values: '5x40'}
+      - {series: 'sluice_consumer_group_expired_records_total{instance="bad",group="a",partition="0"}', values: '0x15 9x25'}
+    alert_rule_test:
+      - alertname: SluiceGroupRecordsExpired
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {group: "a", instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "Records were deleted before consumer group a committed them."}
+
+  - interval: 1m
+    input_series:
       - {series: 'sluice_connector_restarts_total{instance="good",connector="a"}', values: '0x10 1x30'}
       - {series: 'sluice_connector_restarts_total{instance="bad",connector="a"}', values: '0+1x40'}
     alert_rule_test:

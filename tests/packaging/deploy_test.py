@@ -71,6 +71,8 @@ class StatefulSet(PrivateRootTest):
 
     def assert_queries_use_exported_metrics(self):
         self.wait_for(lambda: 'outcome="delivered"' in self.metrics())
+        self.wait_for(lambda: self.cli("sluice-0", "group reset readers --topic job/lines --offset earliest --yes").returncode == 0)
+        self.wait_for(lambda: 'group="readers"' in self.metrics())
         exported = {}
         for name, labels in re.findall(r"(?m)^(sluice_\w+)(\{.*\})?", self.metrics()):
             exported.setdefault(name, {("instance", "")}).update(re.findall(r'(\w+)="(.*?)"', labels))

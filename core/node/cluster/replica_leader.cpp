@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The calls of ReplicaAgent that serve clients which find the primary by themselves.
 #include "core/log/errc.hpp"
+#include "core/metadata/topic.hpp"
 #include "core/node/cluster/replica_agent.hpp"
 #include "core/node/errc.hpp"
 
@@ -20,7 +21,7 @@ Result<void> ReplicaAgent::check_leader(std::optional<View> view, bool appends) 
   if (view && *view != host_->view()) return fail(Errc::kNotPrimary, "the request is for another view");
   if (!peers_.health.has_quorum) return fail(Errc::kNoQuorum, fmt::format("{}: this node has no quorum", name_));
   if (!appends) return {};
-  if (!peers_.health.quorum_has_space)
+  if (!peers_.health.quorum_has_space && !name_.starts_with(metadata::kInternalStream))
     return fail(log::Errc::kStorageFull, "too few nodes have free disk space to store new records. See `sluice cluster status`");
   wake();
   return {};

@@ -94,7 +94,9 @@ void PartitionHost::append(AppendRequest request, ProposeDone done) {
   // Before admission, which counts what it admits as begun: a refused one is to be tried again as it was.
   if (auto full = group_.storage_full()) return done(fail(std::move(*full)));
   if (options_.room != nullptr) {
-    if (auto low = options_.room->refuses_messages()) return done(fail(std::move(*low)));
+    // An internal topic stores offsets, which consumers must be able to commit while the disk is low.
+    const bool internal = options_.name.starts_with(metadata::kInternalStream);
+    if (auto low = internal ? options_.room->refuses_operations() : options_.room->refuses_messages()) return done(fail(std::move(*low)));
     if (const std::uint64_t bytes = request.draft.stored_bytes(); !options_.room->claim(bytes))
       return done(fail(options_.room->too_large(bytes)));
   }

@@ -5,6 +5,7 @@
 
 #include "runtime/api/http/access/listen.hpp"
 #include "runtime/api/kafka/connection.hpp"
+#include "runtime/api/kafka/groups/handlers/group_handlers.hpp"
 #include "runtime/api/kafka/handlers/handlers.hpp"
 #include "runtime/api/kafka/handlers/time_search.hpp"
 #include "runtime/api/kafka/handlers/topic_admin.hpp"
@@ -31,7 +32,7 @@ Endpoint to_endpoint(const boost::asio::generic::stream_protocol::endpoint& gene
 
 class Listener::Impl {
  public:
-  Impl(Options options, client::Client& client, client::LeaderClient& log)
+  Impl(Options options, client::Client& client, client::LeaderClient& log, GroupCoordinator& groups)
       : uses_tls_(options.tls),
         connections_max_(options.connections_max),
         broker_{.client = client,
@@ -45,6 +46,7 @@ class Listener::Impl {
     if (!uses_tls_) options.credentials.certificate.reset();
     context_->set_credentials(std::move(options.credentials));
     add_handlers(context_->dispatcher);
+    add_group_handlers(context_->dispatcher, broker_, groups);
     for (std::size_t i = 0; i < options.threads; ++i) loops_.push_back(std::make_shared<EventLoop>(i));
     acceptor_.emplace(loops_.front()->io());
     retry_timer_.emplace(loops_.front()->io());
@@ -174,9 +176,10 @@ Listener::Listener(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 Listener::~Listener() = default;
 
-Result<std::unique_ptr<Listener>> Listener::start(Options options, client::Client& client, client::LeaderClient& log) {
+Result<std::unique_ptr<Listener>> Listener::start(Options options, client::Client& client, client::LeaderClient& log,
+                                                  GroupCoordinator& groups) {
   const std::string address = options.address;
-  auto impl = std::make_unique<Impl>(std::move(options), client, log);
+  auto impl = std::make_unique<Impl>(std::move(options), client, log, groups);
   SLUICE_CHECK(impl->listen(address));
   return std::unique_ptr<Listener>(new Listener(std::move(impl)));
 }

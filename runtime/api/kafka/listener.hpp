@@ -10,6 +10,8 @@
 
 namespace sluice::kafka_api {
 
+class GroupCoordinator;
+
 // Serves the Kafka protocol on one TCP port. Thread-safe. Destroy it before the log closes.
 class Listener {
  public:
@@ -23,8 +25,9 @@ class Listener {
     http::Router router{};            // the HTTP API, for TopicAdmin
   };
 
-  // Binds the port and serves at once. The clients outlive the listener.
-  [[nodiscard]] static Result<std::unique_ptr<Listener>> start(Options options, client::Client& client, client::LeaderClient& log);
+  // Binds the port and serves at once. The clients and the coordinator outlive the listener.
+  [[nodiscard]] static Result<std::unique_ptr<Listener>> start(Options options, client::Client& client, client::LeaderClient& log,
+                                                               GroupCoordinator& groups);
   // Closes all connections. Their clients retry the requests that were in progress.
   ~Listener();
 

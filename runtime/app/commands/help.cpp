@@ -24,7 +24,7 @@ struct CommandGroup {
 constexpr auto kCommandGroups = std::to_array<CommandGroup>({
     {"sluice", "Job commands", "init check run reload mirror"},
     {"sluice", "Connector commands", "top connector why dlq state"},
-    {"sluice", "Data commands", "topic produce consume"},
+    {"sluice", "Data commands", "topic produce consume group"},
     {"sluice", "Development commands", "new plugin preview test"},
     {"sluice", "Maintenance commands", "doctor backup restore cluster migrate log"},
     {"sluice connector", "Status commands", "list status why logs audit"},
@@ -62,6 +62,8 @@ constexpr auto kCommandExamples = std::to_array<CommandExample>({
     {"sluice produce", "shop/orders orders.log --lines"},
     {"sluice consume", "shop/orders --limit 10"},
     {"sluice consume", "shop/orders --offset latest --follow"},
+    {"sluice group describe", "billing"},
+    {"sluice group reset", "billing --offset earliest --yes"},
     {"sluice preview", "orders_out --input sample.ndjson"},
     {"sluice plugin inspect", "http_sink"},
     {"sluice new sink", "acme_store"},

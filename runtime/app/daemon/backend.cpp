@@ -3,6 +3,8 @@
 
 #include "core/client/client.hpp"
 #include "core/client/leader_client.hpp"
+#include "runtime/api/kafka/groups/admin/group_routes.hpp"
+#include "runtime/api/kafka/groups/coordinator.hpp"
 #include "runtime/app/daemon/backup_cut.hpp"
 #include "runtime/app/daemon/progress_lines.hpp"
 #include "runtime/app/daemon/recovery_log.hpp"
@@ -39,7 +41,10 @@ class EmbeddedBackend final : public Backend {
                                         .cluster = placement::cluster::options_of(config_)}));
     log_recovery(node_->recovery(), log_);
     leader_client_.emplace(*node_);
-    return Opened{store::make_native_store(client_.emplace(*node_)), node_->cluster_id()};
+    // Consumers cannot use their groups while the listener is off, so the offsets do not expire then.
+    const auto retention = config_.kafka_api ? config_.kafka_api->offsets_retention : metadata::kRetentionAgeMax;
+    groups_.emplace(client_.emplace(*node_), *leader_client_, kafka_api::GroupLimits{.offsets_retention = retention});
+    return Opened{store::make_native_store(*client_), node_->cluster_id()};
   }
 
   std::unique_ptr<placement::Placer> make_placer(pipeline::Supervisor& supervisor) override {
@@ -50,12 +55,16 @@ class EmbeddedBackend final : public Backend {
   void add_routes(http::Router& router) override {
     placement::cluster::add_upgrade_route(router, *node_);
     add_backup_cut_route(router, *node_);
+    kafka_api::add_group_routes(router, *groups_, *client_);
   }
   Result<std::uint16_t> start_kafka_api(KafkaService& service, http::Router& router) override {
-    return service.start(config_, *client_, *leader_client_, router);
+    return service.start(config_, *client_, *leader_client_, *groups_, router);
   }
   void beat(Heartbeat::Answer answer) override { node_->beat(std::move(answer)); }
-  Result<void> close(std::chrono::nanoseconds timeout) override { return node_ ? node_->close(timeout) : Result<void>(); }
+  Result<void> close(std::chrono::nanoseconds timeout) override {
+    if (groups_) groups_->request_stop();
+    return node_ ? node_->close(timeout) : Result<void>();
+  }
   [[nodiscard]] std::optional<Error> fatal() const override { return node_ ? node_->fatal() : std::nullopt; }
 
  private:
@@ -65,6 +74,7 @@ class EmbeddedBackend final : public Backend {
   std::unique_ptr<node::Node> node_;
   std::optional<client::Client> client_;
   std::optional<client::LeaderClient> leader_client_;
+  std::optional<kafka_api::GroupCoordinator> groups_;
 };
 
 class KafkaBackend final : public Backend {

@@ -141,8 +141,8 @@ class Daemon {
                              .random = system_random(),
                              .reload = [this](bool dry_run) { return reload(dry_run); }});
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
-    forwarder_ = placer_->forward_api(router, *store_);
     backend_->add_routes(router);
+    forwarder_ = placer_->forward_api(router, *store_);
     SLUICE_TRY(const std::uint16_t kafka_port, backend_->start_kafka_api(kafka_, router));
     SLUICE_CHECK(publish_port("kafka.port", kafka_port));
     http::add_whoami_route(router);

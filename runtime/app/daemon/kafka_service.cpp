@@ -29,7 +29,7 @@ KafkaService::KafkaService() = default;
 KafkaService::~KafkaService() = default;
 
 Result<std::uint16_t> KafkaService::start(const config::DaemonConfig& config, client::Client& client, client::LeaderClient& log,
-                                          http::Router& router) {
+                                          kafka_api::GroupCoordinator& groups, http::Router& router) {
   if (!config.kafka_api) return 0;
   const std::lock_guard lock(mutex_);
   SLUICE_TRY(listener_, kafka_api::Listener::start({.address = config.kafka_api->address,
@@ -39,7 +39,7 @@ Result<std::uint16_t> KafkaService::start(const config::DaemonConfig& config, cl
                                                     .broker = broker_options_of(*config.kafka_api),
                                                     .credentials = credentials_,
                                                     .router = router},
-                                                   client, log));
+                                                   client, log, groups));
   router.for_each_route([this](http::Route& route) {
     if (route.pattern != "/metrics") return;
     route.handler = [this, inner = std::move(route.handler)](const http::Request& request) {

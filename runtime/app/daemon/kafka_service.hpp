@@ -13,8 +13,9 @@ class Client;
 class LeaderClient;
 }  // namespace sluice::client
 namespace sluice::kafka_api {
+class GroupCoordinator;
 class Listener;
-}
+}  // namespace sluice::kafka_api
 
 namespace sluice::app {
 
@@ -26,7 +27,7 @@ class KafkaService {
 
   // Does nothing unless the configuration has a listener. Adds its metrics to the router's. Returns the port, or 0.
   [[nodiscard]] Result<std::uint16_t> start(const config::DaemonConfig& config, client::Client& client, client::LeaderClient& log,
-                                            http::Router& router);
+                                            kafka_api::GroupCoordinator& groups, http::Router& router);
   // Call it before the log closes.
   void stop();
   // Call it before start() too.

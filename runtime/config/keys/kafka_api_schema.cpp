@@ -4,6 +4,7 @@
 #include <set>
 
 #include <fmt/format.h>
+#include <sluice/duration.hpp>
 
 #include "runtime/base/host_port.hpp"
 #include "runtime/config/judges.hpp"
@@ -85,6 +86,12 @@ Schema kafka_api_schema() {
            .default_toml = "4096",
            .minimum = 1,
            .maximum = 1'000'000},
+          {.name = "offsets_retention",
+           .kind = Kind::kDuration,
+           .description = "How long a [consumer group](../guides/consumer-groups.md) without members or commits keeps its offsets.",
+           .default_toml = "\"7d\"",
+           .minimum = std::chrono::milliseconds(std::chrono::hours(1)).count(),
+           .maximum = metadata::kRetentionAgeMax.count()},
       }};
 }
 
@@ -95,7 +102,9 @@ std::optional<KafkaApiConfig> read_kafka_api(const DaemonConfig& daemon, const T
       .tls = kafka_api_value<bool>(table, "tls").value_or(daemon.http.tls.has_value()),
       .auto_create_topics = kafka_api_value<bool>(table, "auto_create_topics").value_or(true),
       .default_partitions = static_cast<std::uint32_t>(kafka_api_value<std::int64_t>(table, "default_partitions").value_or(1)),
-      .connections_max = static_cast<std::uint32_t>(kafka_api_value<std::int64_t>(table, "max_connections").value_or(1))};
+      .connections_max = static_cast<std::uint32_t>(kafka_api_value<std::int64_t>(table, "max_connections").value_or(1)),
+      .offsets_retention =
+          parse_duration(kafka_api_value<std::string>(table, "offsets_retention").value_or("")).value_or(std::chrono::days(7))};
   const auto address = split_host_port(api.address);
   if (!address) return std::nullopt;
   if (daemon.cluster) {

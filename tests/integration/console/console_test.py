@@ -79,6 +79,20 @@ class Standalone(BrowserTest):
     def produce(self, topic, *records):
         self.node.request("POST", f"/api/v1/topics/{topic}/records", "\n".join(map(json.dumps, records)))
 
+    def test_consumer_groups_show_their_lag_and_expired_records(self):
+        name = markup("a/group")
+        self.node.create_topic("shop/grouped")
+        self.addCleanup(self.node.request, "DELETE", "/api/v1/topics/shop/grouped", "{}")
+        self.node.post(f"groups/{quote(name, safe='')}/reset", topic="shop/grouped", to="earliest")
+        self.produce("shop/grouped", {"payload": "a"}, {"payload": "b"})
+        self.node.post("topics/shop/grouped/purge")
+        self.produce("shop/grouped", {"payload": "c"})
+        page.go("groups")
+        page.click(name)
+        page.see("Deleted before the group committed them: 2 records")
+        self.assertEqual(page.texts("tbody td")[:7], ["shop/grouped", "none", "0", "0", "3", "1", "2"])
+        self.assertEqual(page.count(".injected"), 0)
+
     def start_form(self, plugin, key, topic):
         page.go("")
         page.click("New connector")

@@ -7,6 +7,7 @@ import { monitor } from './data/monitor.js';
 import { session } from './data/session.js';
 import { clusterPage } from './pages/cluster.js';
 import { connectorPage } from './pages/connector.js';
+import { groupsPage } from './pages/groups.js';
 import { newConnectorPage } from './pages/new_connector.js';
 import { overviewPage } from './pages/overview.js';
 import { recordsPage } from './pages/records.js';
@@ -27,6 +28,7 @@ function createPage([section = '', first, second, ...rest], signal) {
   if (section === '') return overviewPage(signal);
   if (section === 'connectors' && first) return connectorPage(first, second ?? '', signal);
   if (section === 'topics') return second ? recordsPage(`${first}/${second}`, rest, signal) : topicsPage(signal);
+  if (section === 'groups') return groupsPage(first, signal);
   if (section === 'new') return newConnectorPage();
   if (section === 'cluster') return clusterPage(signal);
   return emptyState('Page not found', h('a', { href: '#/' }, 'Go to the overview'));

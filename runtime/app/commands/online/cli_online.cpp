@@ -12,6 +12,7 @@
 #include "runtime/app/commands/mirror/mirror.hpp"
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/app/commands/online/online_definitions.hpp"
+#include "runtime/app/commands/online/online_groups.hpp"
 #include "runtime/app/commands/online/online_reload.hpp"
 #include "runtime/app/commands/online/online_tables.hpp"
 #include "runtime/app/commands/top/activity.hpp"
@@ -216,6 +217,30 @@ void add_record_commands(CLI::App& app, CommandLine& line) {
   command->add_flag("--follow", in.follow, "Keep waiting for new records");
 }
 
+void add_consumer_group_commands(CLI::App& app, CommandLine& line) {
+  CLI::App& parent = add_group(app, "group", "Inspect, reset and delete the consumer groups of Kafka clients");
+  auto& options = line.make<GroupOptions>();
+  const auto add = [&](const char* name, GroupCommand* run, const char* help) {
+    return add_remote_command(parent, line, name, help, [&line, &options, run](const Console& console) -> Result<ExitCode> {
+      SLUICE_TRY(const Remote remote, Remote::find(line.server));
+      return run(console, remote, options);
+    });
+  };
+  add("list", group_list, "List consumer groups with their lag");
+  CLI::App* show = add("describe", group_describe, "Show a group's offsets, lag and members");
+  CLI::App* reset = add("reset", group_reset, "Reset the offsets of a group that has no members; a dry run without --yes");
+  CLI::App* removal = add("delete", group_delete, "Delete a group that has no members; a dry run without --yes");
+  for (CLI::App* command : {show, reset, removal}) command->add_option("GROUP", options.name, "The consumers' group.id")->required();
+  CLI::Option* offset = reset->add_option("--offset", options.target.offset, "Target offset: a number, earliest or latest");
+  reset->add_option("--time", options.target.time, "The first record appended at or after this RFC 3339 time")->excludes(offset);
+  reset->add_option("--topic", options.target.topic, "Reset this topic; default all partitions that have an offset");
+  reset->add_option("--partition", options.target.partition, "Reset only this partition; default all");
+  reset->add_flag("--yes", options.confirmed, "Confirm the reset");
+  removal->add_option("--topic", options.target.topic, "Delete only the offsets of this topic, which no member may subscribe to")
+      ->check([](const std::string& topic) { return topic.empty() ? "the topic name is empty" : ""; });
+  removal->add_flag("--yes", options.confirmed, "Confirm the deletion");
+}
+
 void add_connector_commands(CLI::App& app, CommandLine& line) {
   CLI::App& group = add_group(app, "connector", "Inspect and control connectors");
   add_remote_command(group, line, "list", "List connectors with their state and lag",
@@ -385,6 +410,7 @@ void add_online_commands(CLI::App& app, CommandLine& line) {
   add_topic_commands(app, line);
   add_cluster_commands(app, line);
   add_record_commands(app, line);
+  add_consumer_group_commands(app, line);
   add_connector_commands(app, line);
   add_definition_commands(*app.get_subcommand("connector"), line);
   add_dead_letter_commands(app, line);

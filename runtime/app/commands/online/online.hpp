@@ -106,6 +106,8 @@ struct ConnectorSeek {
   std::string topic;
   std::optional<std::uint32_t> partition;
 };
+// The request body of a seek or of a group's reset.
+[[nodiscard]] Result<boost::json::value> seek_body(const ConnectorSeek& seek);
 [[nodiscard]] Result<ExitCode> connector_seek(const Console& console, const ServerOptions& server, const ConnectorSeek& seek);
 // action: pause, resume, restart.
 [[nodiscard]] Result<ExitCode> connector_action(const Console& console, const ServerOptions& server, const std::string& key,

@@ -277,7 +277,7 @@ Result<ExitCode> connector_action(const Console& console, const ServerOptions& s
   return ExitCode::kOk;
 }
 
-Result<ExitCode> connector_seek(const Console& console, const ServerOptions& server, const ConnectorSeek& seek) {
+Result<json::value> seek_body(const ConnectorSeek& seek) {
   json::object body;
   if (seek.offset == "earliest" || seek.offset == "latest") {
     body["to"] = seek.offset;
@@ -291,6 +291,11 @@ Result<ExitCode> connector_seek(const Console& console, const ServerOptions& ser
   if (!seek.time.empty()) body["time"] = seek.time;
   if (!seek.topic.empty()) body["topic"] = seek.topic;
   if (seek.partition) body["partition"] = *seek.partition;
+  return json::value(std::move(body));
+}
+
+Result<ExitCode> connector_seek(const Console& console, const ServerOptions& server, const ConnectorSeek& seek) {
+  SLUICE_TRY(const json::value body, seek_body(seek));
   SLUICE_TRY(const Remote remote, Remote::find(server));
   SLUICE_TRY(const auto answer, remote.post(connector_target(seek.connector) + "/seek", body));
   console.print_result(answer, fmt::format("{}: offsets reset, state now: {}\n", seek.connector, text_field(answer, "state")));

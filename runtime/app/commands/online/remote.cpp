@@ -128,6 +128,10 @@ Result<json::value> Remote::remove(std::string target) const {
   return fetch_json({.method = "DELETE", .target = std::move(target), .body = "{}"});
 }
 
+Result<json::value> Remote::remove(std::string target, const json::value& body) const {
+  return fetch_json({.method = "DELETE", .target = std::move(target), .body = json::serialize(body)});
+}
+
 Result<std::string> topic_target(std::string_view topic) {
   SLUICE_TRY(const auto name, client::parse_topic_name(topic));
   return fmt::format("/api/v1/topics/{}/{}", http::encode_component(name.stream), http::encode_component(name.topic));

@@ -37,6 +37,7 @@ class Remote {
   [[nodiscard]] Result<boost::json::value> get(std::string target, std::chrono::milliseconds timeout = http::kCallTimeout) const;
   [[nodiscard]] Result<boost::json::value> post(std::string target, const boost::json::value& body) const;
   [[nodiscard]] Result<boost::json::value> remove(std::string target) const;  // DELETE
+  [[nodiscard]] Result<boost::json::value> remove(std::string target, const boost::json::value& body) const;
 
  private:
   explicit Remote(http::Endpoint endpoint) : endpoint_(std::move(endpoint)) {}

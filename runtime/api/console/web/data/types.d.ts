@@ -134,6 +134,33 @@ interface DefinitionChange {
   warnings: string[];
 }
 
+interface ConsumerGroupSummary {
+  name: string;
+  state: string;
+  protocol_type: string | null;
+  protocol: string | null;
+  generation: number;
+  member_count: number;
+  topics: string[];
+  lag_records: Int64;
+  unknown_lag_partitions: number;
+  expired_records: Int64;
+}
+
+interface ConsumerGroup extends ConsumerGroupSummary {
+  members: { member_id: string; instance_id: string | null; client_id: string; host: string }[];
+  partitions: {
+    topic: string;
+    partition: number;
+    committed_offset: Int64 | null;
+    committed_at: string | null;
+    next_offset: Int64 | null;
+    lag_records: Int64 | null;
+    expired_records: Int64;
+    member_id: string | null;
+  }[];
+}
+
 interface ClusterMember {
   name: string;
   address: string;

@@ -48,7 +48,7 @@ export function createShell() {
   return {
     /** @param {HTMLElement} page */
     show(page) {
-      const sections = { '#/': 'Overview', '#/topics': 'Topics', '#/cluster': 'Cluster' };
+      const sections = { '#/': 'Overview', '#/topics': 'Topics', '#/groups': 'Groups', '#/cluster': 'Cluster' };
       const section = `#/${currentPath()[0]}`;
       render(nav, session.isLimited ? navLinks({ '#/topics': 'Topics' }, '#/topics') : navLinks(sections, section in sections ? section : '#/'));
       document.querySelectorAll('dialog').forEach((dialog) => dialog.close());

@@ -26,6 +26,7 @@ struct JoinGroupResponse {
   std::optional<std::string> protocol_type{};
   std::optional<std::string> protocol_name{};
   std::string leader{};
+  bool skip_assignment = false;
   std::string member_id{};
   std::vector<JoinGroupResponseMember> members{};
 
@@ -37,13 +38,14 @@ struct JoinGroupResponse {
     if (version >= 7) visit(self.protocol_type);
     visit(self.protocol_name);
     visit(self.leader);
+    if (version >= 9) visit(self.skip_assignment);
     visit(self.member_id);
     visit(self.members);
   }
 };
 
 struct JoinGroupRequest {
-  static constexpr Api kApi{"JoinGroup", 11, 0, 7, 6};
+  static constexpr Api kApi{"JoinGroup", 11, 0, 9, 6};
   using Response = JoinGroupResponse;
   struct JoinGroupRequestProtocol {
     std::string name{};
@@ -62,6 +64,7 @@ struct JoinGroupRequest {
   std::optional<std::string> group_instance_id{};
   std::string protocol_type{};
   std::vector<JoinGroupRequestProtocol> protocols{};
+  std::optional<std::string> reason{};
 
   template <typename Visit, typename Self>
   static void fields(Visit& visit, Self& self, std::int16_t version) {
@@ -72,6 +75,7 @@ struct JoinGroupRequest {
     if (version >= 5) visit(self.group_instance_id);
     visit(self.protocol_type);
     visit(self.protocols);
+    if (version >= 8) visit(self.reason);
   }
 };
 

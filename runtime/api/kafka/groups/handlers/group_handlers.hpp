@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+namespace sluice::kafka_api {
+
+struct Broker;
+class Dispatcher;
+class GroupCoordinator;
+
+// Registers FindCoordinator and the group and offset requests.
+void add_group_handlers(Dispatcher& dispatcher, Broker& broker, GroupCoordinator& coordinator);
+
+}  // namespace sluice::kafka_api

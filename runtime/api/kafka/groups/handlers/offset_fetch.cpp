@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/api/kafka/groups/handlers/group_service.hpp"
+
+namespace sluice::kafka_api {
+namespace {
+
+using FetchedTopic = OffsetFetchResponse::OffsetFetchResponseTopic;
+using FetchedOffset = FetchedTopic::OffsetFetchResponsePartition;
+
+FetchedOffset no_offset(std::int32_t partition, ErrorCode error) {
+  return {.partition_index = partition, .committed_offset = -1, .metadata = "", .error_code = error};
+}
+
+FetchedOffset stored_offset(std::int32_t partition, const CommittedOffset& value) {
+  return {partition, value.offset, value.leader_epoch, value.metadata, ErrorCode::kNone};
+}
+
+// The offset does not belong to a deleted topic of the same name. A newer incarnation was created after the catalog was read.
+bool applies_to(const CommittedOffset& value, const Topic* topic) {
+  return topic != nullptr && value.incarnation >= topic->stored.incarnation;
+}
+
+std::vector<FetchedTopic> all_offsets(const GroupOffsets& offsets, const TopicSet& topics) {
+  std::vector<FetchedTopic> fetched;
+  for (const auto& [key, value] : offsets) {
+    const auto name = to_kafka_name(key.topic);
+    if (!name || !applies_to(value, topics.find(*name))) continue;
+    if (fetched.empty() || fetched.back().name != *name) fetched.push_back({.name = *name});
+    fetched.back().partitions.push_back(stored_offset(key.partition, value));
+  }
+  return fetched;
+}
+
+// Each partition repeats the group's error, because an offset of -1 without one makes a consumer reset its position.
+std::vector<FetchedTopic> named_offsets(const Call<OffsetFetchRequest>& call, const DescribeResult& result, const TopicSet& topics) {
+  std::vector<FetchedTopic> fetched;
+  std::set<OffsetKey> seen;
+  const GroupOffsets& offsets = result.group.offsets;
+  for (const auto& named : *call.request.topics) {
+    const auto topic = find_topic(topics, *call.caller, http::Role::kReadOnly, named.name);
+    const bool forbidden = !topic && topic.error().code == ErrorCode::kTopicAuthorizationFailed;
+    const ErrorCode error = forbidden ? topic.error().code : to_code(result.error);
+    fetched.push_back({.name = named.name});
+    for (const std::int32_t partition : named.partition_indexes) {
+      const auto stored = topic ? offsets.find({(*topic)->stored.name, partition}) : offsets.end();
+      if (stored == offsets.end() || !applies_to(stored->second, *topic)) {
+        fetched.back().partitions.push_back(no_offset(partition, error));
+      } else if (seen.insert(stored->first).second) {  // repeating a partition must not multiply its metadata
+        fetched.back().partitions.push_back(stored_offset(partition, stored->second));
+      }
+    }
+  }
+  return fetched;
+}
+
+}  // namespace
+
+void handle_offset_fetch(GroupService service, Call<OffsetFetchRequest> call) {
+  with_current_topics(service.broker, std::move(call), [service](Call<OffsetFetchRequest> ready, const TopicSetPtr& topics) {
+    GroupCaller caller = group_caller(ready);
+    service.coordinator.call(
+        &GroupTable::fetch_offsets, std::move(caller), [topics, ready = std::move(ready)](const DescribeResult& result) {
+          ready.respond(
+              {.topics = ready.request.topics ? named_offsets(ready, result, *topics) : all_offsets(result.group.offsets, *topics),
+               .error_code = to_code(result.error)});
+        });
+  });
+}
+
+}  // namespace sluice::kafka_api
