@@ -2,6 +2,7 @@
 #include "core/backup/record_tail.hpp"
 
 #include "core/entry/state_section.hpp"
+#include "core/partition/compacted_prefix.hpp"
 #include "core/partition/op.hpp"
 
 namespace sluice::backup {
@@ -9,6 +10,8 @@ namespace sluice::backup {
 Result<std::optional<entry::EntryDraft>> RecordTail::keep(const entry::EntryView& view) {
   const entry::EntryHeader& header = view.header();
   if (header.kind == entry::EntryKind::kPartitionOp) {
+    // The backup holds the original records of a compaction that ends after the positions.
+    if (is_op(view.body(), partition::CompactionOp::kBlock) || is_op(view.body(), partition::CompactionOp::kPublish)) return std::nullopt;
     SLUICE_TRY(const partition::PartitionOp op, partition::decode_op(view.body()));
     // Later states of this source belong to an epoch that the backup does not have.
     if (const auto* begin = std::get_if<partition::BeginSource>(&op))

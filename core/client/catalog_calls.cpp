@@ -51,6 +51,10 @@ void fill_partition(PartitionInfo& info, Result<node::PartitionView> outcome) {
   info.first_offset = outcome->first_offset;
   info.next_offset = outcome->state->next_offset();
   info.gaps = outcome->state->gaps();
+  const partition::CompactedPrefix& prefix = outcome->state->prefix();
+  const node::CompactionStatus& local = *outcome->compaction;
+  info.compaction = {prefix.end, prefix.records_from(info.first_offset), prefix.passes, prefix.removed, local.progress, local.failures,
+                     local.error};
   info.size_bytes = outcome->size_bytes;
   if (const auto held = node::held_offsets(*outcome->state); !held.empty()) {
     const node::Retained stored{

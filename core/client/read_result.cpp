@@ -2,9 +2,11 @@
 #include "core/client/read_result.hpp"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "core/entry/batch.hpp"
+#include "core/partition/compacted_block.hpp"
 
 namespace sluice::client {
 namespace {
@@ -13,9 +15,31 @@ std::size_t weight_of(const RecordView& record) {
   return (record.key ? record.key->size() : 0) + (record.payload ? record.payload->size() : 0);
 }
 
+Result<ReadResult> from_compacted_prefix(const ReadRequest& request, const node::ReadOutcome& outcome) {
+  ReadResult result{
+      .next = std::max(request.from, outcome.gap_end), .high_watermark = outcome.high_watermark, .compacted_end = outcome.prefix_end};
+  if (!outcome.entries.empty()) {
+    SLUICE_TRY(const partition::DecodedBlock block, partition::decode_block(outcome.entries.front().view.body()));
+    const std::span rest(std::ranges::lower_bound(block.records, request.from, {}, &entry::PositionedRecord::offset), block.records.end());
+    result.owner = block.owner;
+    result.compacted_records = rest.size() + outcome.prefix_records_after;
+    std::uint64_t bytes = 0;
+    for (const entry::PositionedRecord& found : rest) {
+      bytes += weight_of(found.record);
+      const bool full = !result.records.empty() && (result.records.size() >= request.records_max || bytes > request.bytes_max);
+      if (full && !request.whole_entries) break;
+      result.records.push_back({found.offset, found.timestamp, found.record});
+      result.next = found.offset.next();
+    }
+  }
+  result.gap_offsets = result.next - request.from - result.records.size();
+  return result;
+}
+
 }  // namespace
 
 Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome outcome, BatchDecoder& decoder) {
+  if (request.from < outcome.prefix_end) return from_compacted_prefix(request, outcome);
   const auto owner = std::make_shared<std::vector<std::shared_ptr<const void>>>();
   owner->reserve(outcome.entries.size());
   const std::size_t records_max = std::max<std::size_t>(request.records_max, 1);

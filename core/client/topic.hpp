@@ -56,6 +56,17 @@ struct PartitionInfo {
   };
   Scrub scrub{};
   std::vector<partition::OffsetRange> gaps{};  // offsets that hold no record, ascending
+  struct Compaction {
+    Offset end{};               // the offsets below it are compacted, and `gaps` does not list theirs
+    std::uint64_t records = 0;  // between first_offset and `end`
+    std::uint64_t passes = 0;
+    std::uint64_t removed = 0;
+    // The remaining fields describe this node, while it is the partition's primary.
+    std::optional<double> progress{};  // of the running pass, from 0 to 1
+    std::uint64_t failures = 0;
+    std::optional<Error> error{};  // of the last pass, if it failed
+  };
+  Compaction compaction{};
   // See partition::hold_name().
   struct Hold {
     std::string group{};
@@ -84,9 +95,11 @@ struct PartitionInfo {
     return found == holds.end() ? nullptr : &*found;
   }
 
-  // The number of offsets in [from, to) that are not in a gap.
+  // The number of offsets in [from, to) that are not in a gap. An upper bound if the range covers only some of the compacted offsets.
   [[nodiscard]] std::uint64_t records_between(Offset from, Offset to) const {
     if (to <= from) return 0;
+    if (from < compaction.end && first_offset < compaction.end)
+      return std::min(compaction.records, std::min(to, compaction.end) - from) + records_between(compaction.end, to);
     std::uint64_t records = to - from;
     for (const partition::OffsetRange& gap : gaps) records -= std::clamp(gap.to, from, to) - std::clamp(gap.from, from, to);
     return records;

@@ -89,10 +89,13 @@ struct LogRecord {
 
 struct ReadResult {
   std::vector<LogRecord> records{};  // strictly ascending offsets
-  std::uint64_t gap_offsets = 0;     // offsets in [from, next) that a committed Gap entry covers
+  std::uint64_t gap_offsets = 0;     // offsets in [from, next) that hold no record: a Gap entry's, or compacted
   Offset next{};                     // where to go on: everything below was returned or is a gap
   Offset high_watermark{};           // one past the newest committed record at the time of the read
   std::shared_ptr<const void> owner{};
+  // If `from` lies in the compacted part of the partition: where that part ends, and how many records it holds from `from` on.
+  Offset compacted_end{};
+  std::uint64_t compacted_records = 0;
 };
 // What a read found, as it is stored. To be called once, on the thread that wants the records: the shard's has others to serve.
 using UndecodedRead = std::move_only_function<Result<ReadResult>()>;

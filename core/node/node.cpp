@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "core/node/compaction/compaction_queue.hpp"
 #include "core/node/errc.hpp"
 #include "core/node/node_impl.hpp"
 
@@ -66,6 +67,7 @@ Node::Impl::Impl(std::unique_ptr<storage::FileCache> file_cache, NodeOptions nod
   for (std::size_t i = 0; i < count; ++i) {
     shards.push_back(std::make_unique<Shard>(i, *io_threads));
     unsynced.push_back(std::make_shared<log::UnsyncedBudget>());
+    compaction.push_back(std::make_shared<CompactionQueue>(shards.back()->io()));
   }
   if (options.scrub_bytes_per_second == 0) return;
   const std::uint64_t rate = std::max<std::uint64_t>(std::min(options.scrub_bytes_per_second, kScrubRateMax) / count, 1);

@@ -161,6 +161,7 @@ class Node::Impl {
   std::vector<std::unique_ptr<StateWriter>> states;  // of each shard; outlive the hosts, also those in tasks that never run
   std::vector<std::unique_ptr<Shard>> shards;
   std::vector<std::shared_ptr<log::UnsyncedBudget>> unsynced;  // of each shard
+  std::vector<std::shared_ptr<CompactionQueue>> compaction;    // of each shard
   DiskRoom room;                                               // outlives the hosts
   std::shared_ptr<log::PrewriteBudget> prewrite = std::make_shared<log::PrewriteBudget>();
   std::shared_ptr<log::ReadAheadBudget> read_ahead = std::make_shared<log::ReadAheadBudget>();

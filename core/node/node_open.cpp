@@ -150,6 +150,8 @@ void Node::Impl::adopt(const Opening& opening, OpenedPartition opened) {
     host_options.on_notice = options.on_notice;
     host_options.retention_time = [this] { return clock.retention_time(); };
     host_options.use_reserve = [&allowed = slot->may_use_reserve] { allowed = true; };
+    host_options.compaction_queue = compaction[slot->shard->index()];
+    if (slot->agent) host_options.peers_have_space = [agent = slot->agent.get()] { return agent->quorum_has_space(); };
     slot->host = std::make_unique<PartitionHost>(std::move(host_options), std::move(opened.log), std::move(opened.state), *slot->shard,
                                                  clock, start, std::move(opened.peers));
     connect_replica(slot->directory.group, slot->agent, *slot->host);

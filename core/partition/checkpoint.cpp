@@ -10,13 +10,14 @@
 namespace sluice::partition {
 namespace {
 
-constexpr std::uint16_t kCheckpointVersion = 8;
+constexpr std::uint16_t kCheckpointVersion = 9;
 constexpr std::uint16_t kFirstVersionWithClients = 2;
 constexpr std::uint16_t kFirstVersionWithForgotten = 4;
 constexpr std::uint16_t kFirstVersionWithResults = 5;
 constexpr std::uint16_t kFirstVersionWithGaps = 6;
 constexpr std::uint16_t kFirstVersionWithDeferred = 7;
 constexpr std::uint16_t kFirstVersionWithProducers = 8;
+constexpr std::uint16_t kFirstVersionWithPrefix = 9;
 constexpr std::size_t kSourcesMaxOfVersion2 = 64;  // and their names were keys
 
 std::unexpected<Error> malformed_checkpoint(std::string_view what) {
@@ -104,11 +105,13 @@ ByteVector PartitionState::encode_checkpoint() const {
   const bool fits_version_2 =
       sources_.size() <= kSourcesMaxOfVersion2 && std::ranges::all_of(sources_, [](const auto& source) { return is_key(source.first); });
   const bool deferred = deferred_op_ != Op(0);
-  const bool has_producers = producers_.size() != 0;
+  const bool has_prefix = prefix_.passes != 0;
+  const bool has_producers = has_prefix || producers_.size() != 0;
   const bool needs_version_6 = has_producers || deferred || !gaps_.empty() || forgotten_group_epoch_ != Epoch{};
   const bool results = needs_version_6 || clients_.has_results();
   const bool has_forgotten = results || forgotten_epoch_ != Epoch{};
-  writer.put(has_producers     ? kFirstVersionWithProducers
+  writer.put(has_prefix        ? kFirstVersionWithPrefix
+             : has_producers   ? kFirstVersionWithProducers
              : deferred        ? kFirstVersionWithDeferred
              : needs_version_6 ? kFirstVersionWithGaps
              : results         ? kFirstVersionWithResults
@@ -148,6 +151,7 @@ ByteVector PartitionState::encode_checkpoint() const {
     writer.put_sized(deferred_checkpoint_);
   }
   if (has_producers) producers_.encode(writer);
+  if (has_prefix) encode(writer, prefix_);
   return out;
 }
 
@@ -212,6 +216,11 @@ Result<PartitionState> PartitionState::decode_checkpoint(Bytes bytes) {
   }
   if (*version >= kFirstVersionWithProducers) {
     SLUICE_TRY(state.producers_, ProducerTable::decode(reader));
+  }
+  if (*version >= kFirstVersionWithPrefix) {
+    SLUICE_TRY(state.prefix_, decode_prefix(reader));
+    if (state.prefix_.end > state.next_offset_ || state.prefix_.published_op > state.last_op_)
+      return malformed_checkpoint("the compacted prefix lies beyond the partition's end");
   }
   if (!reader.finished()) return malformed_checkpoint("bytes left over at the end");
   return state;

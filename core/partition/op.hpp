@@ -15,8 +15,9 @@
 namespace sluice::partition {
 
 // A reader takes every version up to these and refuses a newer one with both numbers. Version 2 is written for the splits of sources alone,
-// version 3 to forget one, version 4 to move a consumer group, version 5 for a placement or to forget a connector.
-inline constexpr std::uint16_t kOpVersion = 5;
+// version 3 to forget one, version 4 to move a consumer group, version 5 for a placement or to forget a connector,
+// version 6 for the ops of compacted_prefix.hpp.
+inline constexpr std::uint16_t kOpVersion = 6;
 inline constexpr std::uint16_t kEnvelopeVersion = 2;
 
 // Raises the epoch of a consumer group. `start` is used if the group is new here.

@@ -198,6 +198,12 @@ Result<Epoch> PartitionState::apply_body(const entry::EntryView& entry) {
       return Epoch{};
     }
     case entry::EntryKind::kPartitionOp: {
+      if (is_op(entry.body(), CompactionOp::kBlock)) return Epoch{};
+      if (is_op(entry.body(), CompactionOp::kPublish)) {
+        SLUICE_TRY(PublishPrefix op, decode_publish(entry.body()));
+        SLUICE_CHECK(publish(std::move(op)));
+        return Epoch{};
+      }
       SLUICE_TRY(const PartitionOp op, decode_op(entry.body()));
       return apply_op(op);
     }
@@ -245,6 +251,25 @@ void PartitionState::add_gap(OffsetRange gap) {
   gaps_.push_back(gap);
 }
 
+void PartitionState::trim(Offset floor) {
+  floor_offset_ = floor;
+  if (floor >= prefix_.end) prefix_.blocks = {};
+  std::erase_if(gaps_, [&](const OffsetRange& gap) { return gap.to <= std::max(floor, prefix_.end); });
+}
+
+Result<void> PartitionState::publish(PublishPrefix op) {
+  if (op.prefix.end > next_offset_ || (!op.prefix.blocks.empty() && op.prefix.blocks.back().op >= last_op_))
+    return fail(Errc::kBeyondEnd, fmt::format("a compaction up to {} names offsets or blocks beyond the partition's end", op.prefix.end));
+  // A trim during the pass may have released the segments that hold its blocks.
+  if (op.from < floor_offset_ || op.prefix.end < prefix_.end || op.prefix.passes != prefix_.passes + 1)
+    return fail(Errc::kTrimBackwards, fmt::format("the offsets {} to {} changed while they were compacted", op.from, op.prefix.end));
+  prefix_ = std::move(op.prefix);
+  prefix_.published_op = last_op_;
+  prefix_.published_at = last_timestamp_;
+  trim(op.from);
+  return {};
+}
+
 Result<Epoch> PartitionState::apply_op(const PartitionOp& op) {
   SLUICE_CHECK(check(op));
   if (const auto* begin = std::get_if<BeginAssignment>(&op)) {
@@ -272,8 +297,7 @@ Result<Epoch> PartitionState::apply_op(const PartitionOp& op) {
   } else if (const auto* connector = std::get_if<ForgetConnector>(&op)) {
     forget_connector(connector->key);
   } else {
-    floor_offset_ = std::get<Trim>(op).floor;
-    std::erase_if(gaps_, [&](const OffsetRange& gap) { return gap.to <= floor_offset_; });
+    trim(std::get<Trim>(op).floor);
   }
   return Epoch{};
 }

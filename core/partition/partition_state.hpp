@@ -13,6 +13,7 @@
 #include "core/base/result.hpp"
 #include "core/entry/entry.hpp"
 #include "core/partition/client_table.hpp"
+#include "core/partition/compacted_prefix.hpp"
 #include "core/partition/op.hpp"
 #include "core/partition/position.hpp"
 #include "core/partition/producer_table.hpp"
@@ -43,10 +44,11 @@ class PartitionState {
   [[nodiscard]] Epoch forgotten_epoch() const { return forgotten_epoch_; }
   // The highest of all states that were forgotten here; 0: none was.
   [[nodiscard]] std::uint64_t forgotten_sequence() const { return forgotten_sequence_; }
-  // Offsets at or above the floor that hold no record, ascending.
+  // Offsets above the floor and the compacted prefix that hold no record, ascending.
   [[nodiscard]] const std::vector<OffsetRange>& gaps() const { return gaps_; }
   [[nodiscard]] const ClientTable& clients() const { return clients_; }
   [[nodiscard]] const ProducerTable& producers() const { return producers_; }
+  [[nodiscard]] const CompactedPrefix& prefix() const { return prefix_; }
   [[nodiscard]] const GroupPosition* consumer(std::string_view group) const;
   [[nodiscard]] const SourcePosition* source(std::string_view connector) const;
 
@@ -73,6 +75,8 @@ class PartitionState {
   void forget(const ForgetSplit& forget);
   void forget_connector(const std::string& key);
   void add_gap(OffsetRange gap);
+  Result<void> publish(PublishPrefix op);
+  void trim(Offset floor);
 
   Op last_op_;
   U128 last_identity_;
@@ -84,6 +88,7 @@ class PartitionState {
   Epoch forgotten_epoch_;
   std::uint64_t forgotten_sequence_ = 0;
   Epoch forgotten_group_epoch_;  // as forgotten_epoch_, for consumer groups
+  CompactedPrefix prefix_;
   std::vector<OffsetRange> gaps_;
   ClientTable clients_;
   ProducerTable producers_;

@@ -95,6 +95,9 @@ class Replica {
   [[nodiscard]] OpId head() const { return ring_.head_id(); }
   [[nodiscard]] Op held() const { return held_; }
   [[nodiscard]] Op durable() const { return durable_; }
+  // Of the primary: how far a backup has acknowledged the log in this view.
+  [[nodiscard]] Op acknowledged_by(ReplicaIndex backup) const { return acknowledged_.at(backup.value()); }
+  [[nodiscard]] std::size_t replica_count() const { return config_.quorums.count(); }
   [[nodiscard]] LogEpoch epoch() const { return epoch_; }
   [[nodiscard]] bool doubtful() const { return doubtful_to_ > durable_; }
   [[nodiscard]] ReplicaIndex primary() const { return config_.quorums.primary(view_); }

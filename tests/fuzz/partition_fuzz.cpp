@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "core/base/assert.hpp"
+#include "core/partition/compacted_block.hpp"
 #include "core/partition/op.hpp"
 #include "core/partition/partition_state.hpp"
 
@@ -14,7 +15,25 @@ namespace {
 using sluice::Bytes;
 using sluice::partition::PartitionState;
 
+void check_block(Bytes bytes) {
+  const auto block = sluice::partition::decode_block(bytes);
+  if (!block) return;
+  sluice::partition::BlockBuilder builder;
+  for (const auto& record : block->records) builder.add(record).value();
+  const auto again = sluice::partition::decode_block(builder.finish(sluice::entry::Codec::kLz4)).value();
+  SLUICE_ASSERT(again.records.size() == block->records.size() && again.records.back().offset == block->records.back().offset);
+}
+
+void check_publish(Bytes bytes) {
+  const auto publish = sluice::partition::decode_publish(bytes);
+  if (!publish) return;
+  SLUICE_ASSERT(sluice::partition::decode_publish(encode(*publish)).value() == *publish);
+  SLUICE_ASSERT(publish->prefix.records_from(publish->from) <= publish->prefix.records_from({}));
+}
+
 void check_op(Bytes bytes) {
+  check_block(bytes);
+  check_publish(bytes);
   const auto op = sluice::partition::decode_op(bytes);
   if (!op) return;
   SLUICE_ASSERT(sluice::partition::decode_op(sluice::partition::encode(*op)).value() == *op);

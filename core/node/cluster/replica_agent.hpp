@@ -57,6 +57,7 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
   // Returns whether this or an earlier call found the replica normal and caught up.
   bool note_joined();
   [[nodiscard]] ReplicaStatus status() const;
+  [[nodiscard]] bool quorum_has_space() const { return peers_.health.quorum_has_space; }
   [[nodiscard]] const vsr::Replica& replica() const { return host_->replica(); }
 
  private:

@@ -115,7 +115,8 @@ class GroupHost final : private ReplicaLogWriter::Driver {
   // Syncs everything acknowledged so far, if need be with a second sync after the one that runs.
   void flush();
   // Removes the whole segments that hold nothing at or above `floor` and that a checkpoint covers; with others, one that they can have.
-  void drop_before(Offset floor) { remover_.drop_before(floor); }
+  // Entries after `last` stay.
+  void drop_before(Offset floor, Op last = Op(UINT64_MAX)) { remover_.drop_before(floor, last); }
   // Damage that a scrub or a read of the log has met. With others, what is sealed is made whole again from their copies, from now on until
   // it is, or cannot be; then there is a warning.
   void mend(const Error& damage);

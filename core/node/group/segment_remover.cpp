@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/node/group/segment_remover.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -8,29 +9,30 @@
 
 namespace sluice::node {
 
-void SegmentRemover::drop_before(Offset floor) {
+void SegmentRemover::drop_before(Offset floor, Op last) {
   if (driver_.is_silent()) return;
   if (busy_) {
-    next_floor_ = floor;
+    next_ = {floor, last};
     return;
   }
   busy_ = true;
-  if (transfer_ == nullptr) return remove(floor, proposals_.applied());
-  transfer_->offer_below(floor, [this, floor](std::optional<Op> covered) {
-    if (covered) return remove(floor, *covered);
+  if (transfer_ == nullptr) return remove(floor, last, proposals_.applied());
+  transfer_->offer_below(floor, last, [this, floor, last](std::optional<Op> covered) {
+    if (covered) return remove(floor, last, *covered);
     busy_ = false;
   });
 }
 
-void SegmentRemover::remove(Offset floor, Op last) {
-  auto on_removed = [this, floor](const Result<std::size_t>& count) {
+void SegmentRemover::remove(Offset floor, Op last, Op covered) {
+  auto on_removed = [this, floor, last](const Result<std::size_t>& count) {
     busy_ = false;
-    const auto next = std::exchange(next_floor_, std::nullopt);
+    const auto next = std::exchange(next_, std::nullopt);
     // A failed removal is retried after the next checkpoint.
     if (!count) return machine_.on_warning(Error(count.error()).with("while", "removing old segments"));
-    if (next || *count == log::kDropSegmentsMax) drop_before(next.value_or(floor));
+    if (next) return drop_before(next->first, next->second);
+    if (*count == log::kDropSegmentsMax) drop_before(floor, last);
   };
-  log_.drop_before(floor, last, calls_.tracked<std::size_t>(on_removed));
+  log_.drop_before(floor, std::min(last, covered), calls_.tracked<std::size_t>(on_removed));
 }
 
 }  // namespace sluice::node

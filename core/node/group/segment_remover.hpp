@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <utility>
 
 #include "core/log/entry_log.hpp"
 #include "core/node/group/call_tracker.hpp"
@@ -23,10 +24,10 @@ class SegmentRemover {
       : log_(log), machine_(machine), driver_(driver), proposals_(proposals), calls_(calls), transfer_(transfer) {}
 
   // See GroupHost::drop_before().
-  void drop_before(Offset floor);
+  void drop_before(Offset floor, Op last);
 
  private:
-  void remove(Offset floor, Op last);
+  void remove(Offset floor, Op last, Op covered);
 
   log::EntryLog& log_;
   StateMachine& machine_;
@@ -35,7 +36,7 @@ class SegmentRemover {
   CallTracker& calls_;
   StateTransfer* transfer_;
   bool busy_ = false;
-  std::optional<Offset> next_floor_;  // requested while busy
+  std::optional<std::pair<Offset, Op>> next_;  // requested while busy
 };
 
 }  // namespace sluice::node

@@ -17,6 +17,12 @@ constexpr std::size_t kConsumersNamedMax = 8;
 
 std::uint64_t count_records(const partition::PartitionState& state, Offset from, Offset to) {
   if (to <= from) return 0;
+  if (const partition::CompactedPrefix& prefix = state.prefix(); from < prefix.end) {
+    // An upper bound if the range starts or ends inside a block.
+    const std::uint64_t after =
+        to >= prefix.end ? 0 : prefix.records_from(prefix.blocks_from(to - 1).empty() ? to : prefix.blocks_from(to - 1).front().end);
+    return std::min(prefix.records_from(from) - after, std::min(to, prefix.end) - from) + count_records(state, prefix.end, to);
+  }
   std::uint64_t records = to - from;
   for (const partition::OffsetRange& gap : state.gaps()) records -= std::clamp(gap.to, from, to) - std::clamp(gap.from, from, to);
   return records;

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "core/base/mutation.hpp"
+#include "core/node/compaction/compactor.hpp"
 #include "core/node/disk/scrub_pace.hpp"
 #include "core/node/errc.hpp"
 #include "core/partition/epoch.hpp"
@@ -19,6 +20,7 @@ PartitionHost::PartitionHost(Options options, std::unique_ptr<log::EntryLog> log
       shard_(shard),
       clock_(clock),
       state_(std::move(state)),
+      compactor_(make_compactor()),
       group_(std::move(log), *this, clock, start, std::move(peers)) {
   learn_sources();
 }
@@ -39,6 +41,7 @@ void PartitionHost::learn_sources() {
 }
 
 PartitionHost::~PartitionHost() {
+  compactor_->stop();
   fail_waiters(Error(Errc::kStopped, fmt::format("{} is gone", options_.name)));
   if (flush_timer_) shard_.cancel(*flush_timer_);
   look_again(std::nullopt);
@@ -46,10 +49,11 @@ PartitionHost::~PartitionHost() {
 
 PartitionView PartitionHost::view() const {
   return {.state = &state_,
-          .first_offset = std::max(state_.floor_offset(), group_.log().first_offset()),
+          .first_offset = first_offset(),
           .size_bytes = group_.log().size_bytes(),
           .scrub = &scrub_,
           .entries = &group_.log(),
+          .compaction = &compactor_->status(),
           .dates = &dates_,
           .undelivered_deleted = undelivered_deleted_};
 }
@@ -236,6 +240,7 @@ Result<void> PartitionHost::apply(const entry::EntryView& entry) {
   const Offset floor = state_.floor_offset();
   auto applied = state_.apply(entry);
   trimmed_ = trimmed_ || state_.floor_offset() > floor;
+  published_ = published_ || state_.prefix().published_op == entry.header().op;
   return applied;
 }
 
@@ -245,7 +250,9 @@ void PartitionHost::on_commit() {
   wake_waiters();
   schedule_flush();
   if (std::exchange(trimmed_, false) && !group_.leads()) group_.request_checkpoint();
+  if (std::exchange(published_, false)) group_.request_checkpoint();
   apply_retention();
+  compactor_->on_commit();
 }
 
 void PartitionHost::on_warning(const Error& error) {
@@ -260,6 +267,7 @@ void PartitionHost::on_fenced(const Error& error) {
 }
 
 void PartitionHost::close(std::move_only_function<void(Result<void>)> done) {
+  compactor_->stop();
   fail_waiters(Error(Errc::kStopped, fmt::format("{} is closing", options_.name)));
   if (flush_timer_) shard_.cancel(*std::exchange(flush_timer_, std::nullopt));
   look_again(std::nullopt);

@@ -32,6 +32,9 @@
 
 namespace sluice::node {
 
+class CompactionQueue;
+class Compactor;
+
 inline constexpr std::size_t kReadWaitersMax = 1024;            // long polls of one partition
 inline constexpr std::size_t kReadCursorsMax = 16;              // sequential readers of one partition that are remembered
 inline constexpr std::uint64_t kFlushEarlyBytes = 64ULL << 20;  // un-synced ones: then a sync does not wait for the interval
@@ -55,8 +58,20 @@ struct ReadRequest {
   std::chrono::milliseconds wait_max{0};
 };
 struct ReadOutcome {
-  std::vector<entry::SharedEntry> entries;  // messages and gaps, in order; the first may begin before `from`
-  Offset high_watermark;                    // one past the newest committed offset
+  // Batches and gaps in order, or one block of the compacted prefix. The first may begin before `from`.
+  std::vector<entry::SharedEntry> entries;
+  Offset high_watermark;  // one past the newest committed offset
+  Offset gap_end{};       // compaction has left no record between `from` and this offset
+  // Set by a read of the compacted prefix: its end, and the number of records in the blocks after the returned one.
+  Offset prefix_end{};
+  std::uint64_t prefix_records_after = 0;
+};
+
+// What this replica has done as the primary, since it was opened.
+struct CompactionStatus {
+  std::optional<double> progress{};  // of the running pass, from 0 to 1
+  std::uint64_t failures = 0;
+  std::optional<Error> error{};  // of the last pass, if it failed
 };
 
 // A look at a partition, valid inside the call that passes it.
@@ -66,6 +81,7 @@ struct PartitionView {
   std::uint64_t size_bytes;
   const log::ScrubRecord* scrub;
   const log::EntryLog* entries = nullptr;
+  const CompactionStatus* compaction = nullptr;
   Epoch begun{};  // after a numbered op that begins a tenure: of that one, which may be over if the op was sent again
   const FutureDates* dates = nullptr;
   std::uint64_t undelivered_deleted = 0;  // see DeletionReport; since the partition was opened
@@ -86,6 +102,9 @@ class PartitionHost final : public StateMachine {
     std::function<void(Error)> on_damage = {};  // of each damage that a scrub finds, once
     const DiskRoom* room = nullptr;             // what may be written; null: everything
     std::function<void()> on_begins_anew = {};  // as StateMachine::on_begins_anew
+    // Of the shard. Without it, the partition is never compacted.
+    std::shared_ptr<CompactionQueue> compaction_queue = {};
+    std::function<bool()> peers_have_space = {};  // set in a cluster
     // Set in a cluster, where this node may have missed a change of retention. Called before each trim, which then waits for
     // on_retention_confirmed().
     std::function<void()> confirm_retention = {};
@@ -172,6 +191,12 @@ class PartitionHost final : public StateMachine {
   [[nodiscard]] Result<void> admit_forget(const partition::ForgetConnector& forget);
   [[nodiscard]] Result<void> admit_forget(const partition::ForgetSplit& forget);
   void read_now(const ReadRequest& request, Completion<ReadOutcome> done);
+  // partition_prefix.cpp
+  [[nodiscard]] bool lacks_records() const;
+  [[nodiscard]] Offset first_offset() const;
+  void read_prefix(const ReadRequest& request, Completion<ReadOutcome> done);
+  void find_time_in_prefix(TimestampUs at, const partition::PrefixBlock& block, Completion<Offset> done);
+  [[nodiscard]] std::unique_ptr<Compactor> make_compactor();
   void wait_for_records(const ReadRequest& request, Completion<ReadOutcome> done);
   void wake_waiters();
   void fail_waiters(const Error& error);
@@ -216,9 +241,12 @@ class PartitionHost final : public StateMachine {
   bool trimmed_ = false;
   std::map<Offset, TrimCause> own_trims_;  // proposed here and not applied yet, by floor
   std::uint64_t undelivered_deleted_ = 0;
-  Offset released_floor_;              // see on_released()
+  Offset released_floor_;  // see on_released()
+  Op released_op_;
   mutable FutureDates dates_{clock_};  // readers update it too: the clock can go back while nothing is written
-  GroupHost group_;                    // last: its destructor answers what is in flight
+  bool published_ = false;             // a compacted prefix, since the last on_commit()
+  std::unique_ptr<Compactor> compactor_;
+  GroupHost group_;  // last: its destructor answers what is in flight
 };
 
 }  // namespace sluice::node

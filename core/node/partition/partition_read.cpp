@@ -39,22 +39,28 @@ void PartitionHost::read(const ReadRequest& request, Completion<ReadOutcome> don
       done(fail(out_of_range_error(options_.name, request.from, view().first_offset, state_.next_offset())));
     });
   }
+  if (request.from < std::max(state_.prefix().end, group_.log().first_offset()) && lacks_records() && !group_.leads()) {
+    return done(
+        fail(Errc::kReplicaBehind, fmt::format("{}: this replica is still copying the records at offset {}", options_.name, request.from)));
+  }
   if (request.from < next) return read_now(request, std::move(done));
   if (request.wait_max.count() <= 0) return done(ReadOutcome{{}, next});
   wait_for_records(request, std::move(done));
 }
 
 void PartitionHost::read_now(const ReadRequest& request, Completion<ReadOutcome> done) {
+  if (request.from < state_.prefix().end) return read_prefix(request, std::move(done));
   log::ReadRequest from_log{.from = request.from, .up_to = group_.commit(), .bytes_max = request.bytes_max, .cursor = std::nullopt};
   const auto cursor = std::ranges::find(cursors_, request.from, &log::ReadCursor::offset);
   if (cursor != cursors_.end()) from_log.cursor = *cursor;
   const Offset high_watermark = state_.next_offset();
-  auto answer = [this, from = request.from, high_watermark, done = std::move(done)](Result<log::ReadResult> outcome) mutable {
+  auto answer = [this, request, high_watermark, done = std::move(done)](Result<log::ReadResult> outcome) mutable {
     if (!outcome) {
       group_.mend(outcome.error());
       // Retention may have passed the reader between the check and the read.
       if (!outcome.error().is(log::Errc::kOutOfRange)) return done(fail(std::move(outcome).error().with("partition", options_.name)));
-      return done(fail(out_of_range_error(options_.name, from, view().first_offset, state_.next_offset())));
+      if (request.from < state_.prefix().end) return read({request.from, request.bytes_max}, std::move(done));
+      return done(fail(out_of_range_error(options_.name, request.from, view().first_offset, state_.next_offset())));
     }
     remember_cursor(outcome->cursor);
     done(ReadOutcome{std::move(outcome->entries), high_watermark});
@@ -108,9 +114,15 @@ void PartitionHost::fail_waiters(const Error& error) {
 
 void PartitionHost::offset_for_time(TimestampUs at, Completion<Offset> done) {
   if (auto open = check_open(); !open) return done(fail(std::move(open).error()));
-  auto answer = [this, done = std::move(done)](Result<Offset> outcome) mutable {
+  if (lacks_records() && !group_.leads())
+    return done(fail(Errc::kReplicaBehind, fmt::format("{}: this replica is still copying its oldest records", options_.name)));
+  const auto blocks = state_.prefix().blocks_from(first_offset());
+  const auto block = std::ranges::lower_bound(blocks, at, {}, &partition::PrefixBlock::last_timestamp);
+  if (block != blocks.end()) return find_time_in_prefix(at, *block, std::move(done));
+  auto answer = [this, at, published = state_.prefix().published_op, done = std::move(done)](Result<Offset> outcome) mutable {
+    if (published != state_.prefix().published_op) return offset_for_time(at, std::move(done));
     if (!outcome) return done(fail(std::move(outcome).error().with("partition", options_.name)));
-    done(std::max(*outcome, view().first_offset));
+    done(std::max({*outcome, first_offset(), state_.prefix().end}));
   };
   group_.log().offset_for_time(at, group_.commit(), group_.tracked<Offset>(std::move(answer)));
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/node/compaction/compactor.hpp"
 #include "core/node/partition/deletion_report.hpp"
 #include "core/node/partition/partition_host.hpp"
 #include "core/partition/errc.hpp"
@@ -23,13 +24,17 @@ void PartitionHost::resume_retention() {
   const auto whole = group_.log().sealed_segments();
   const bool is_trimmed = !whole.empty() && whole.front().next_offset <= state_.floor_offset();
   if (is_trimmed && whole.front().last_op > group_.log().checkpoint_op()) group_.request_checkpoint();
+  if (state_.prefix().published_op > group_.log().checkpoint_op()) group_.request_checkpoint();
   retention_due_ = true;
   apply_retention();
+  compactor_->look();
 }
 
 void PartitionHost::set_options(const metadata::TopicOptions& options) {
   options_.topic = options;
+  compactor_->cancel();  // the pass was planned with the old options
   set_retention(options.retention);
+  compactor_->look();
 }
 
 void PartitionHost::set_retention(const metadata::RetentionOptions& retention) {
@@ -39,6 +44,7 @@ void PartitionHost::set_retention(const metadata::RetentionOptions& retention) {
 }
 
 void PartitionHost::on_retention_confirmed(bool confirmed) {
+  if (compactor_->on_confirmed(confirmed)) return;
   trimming_ = false;
   if (group_.closing()) return;
   if (!confirmed) return look_again(kRetentionLookMin);
@@ -63,20 +69,27 @@ Retained PartitionHost::retained(TimestampUs now) const {
 }
 
 void PartitionHost::apply_retention(bool confirmed) {
-  if (!retention_due_ || trimming_ || group_.closing() || group_.fenced()) return;
+  if (!retention_due_ || trimming_ || compactor_->is_running() || group_.closing() || group_.fenced()) return;
   // The primary decides. This replica may be the next one, and nothing may be written by then.
   if (!group_.leads()) {
     if (!retention_timer_) look_again(kRetentionLookMax);
     return;
   }
   retention_due_ = false;
+  // Records that a repair has lost. Backups cannot tell them from records that they have yet to copy.
+  if (options_.confirm_retention && lacks_records()) return trim({.floor = first_offset()});
+  if (options_.topic.cleanup == metadata::Cleanup::kCompact) return;
   const metadata::RetentionOptions& options = options_.topic.retention;
   const std::uint64_t size = group_.log().size_bytes();
   const auto exceeds = [&](const std::optional<std::uint64_t>& limit) { return limit && size > *limit; };
   if (!options.age && !exceeds(options.bytes) && !exceeds(options.hard_bytes)) return;
   watch_dates();
   const TimestampUs now = options_.retention_time ? options_.retention_time() : clock_.wall();
-  const RetentionVerdict verdict = judge_retention(options, retained(now), now);
+  Retained stored = with_blocks(retained(now), state_.prefix());
+  for (auto& block : stored.whole) {
+    if (block.next_offset <= state_.prefix().end) block.last_timestamp = dates_.arrival(block.next_offset, block.last_timestamp, now);
+  }
+  const RetentionVerdict verdict = judge_retention(options, stored, now);
   look_again(verdict.look_again);
   if (verdict.floor <= state_.floor_offset()) return;
   if (unblock_log()) return look_again(kRetentionLookMin);
@@ -118,6 +131,7 @@ void PartitionHost::purge(Completion<PartitionView> done, Clock::Monotonic asked
     return;
   }
   if (auto full = group_.storage_full()) return done(fail(std::move(*full)));
+  compactor_->cancel();  // or it would copy purged records into the next segment
   // Records that are on their way were sent before it: they go too.
   auto draft = entry::EntryDraft::operation(entry::EntryKind::kPartitionOp, encode(partition::Trim{group_.next_offset()}));
   if (!draft) return done(fail(std::move(draft).error()));
@@ -154,6 +168,7 @@ void PartitionHost::on_released(Op last) {
   for (const log::EntryLog::SegmentInfo& segment : group_.log().sealed_segments()) {
     if (segment.last_op <= last) released_floor_ = std::max(released_floor_, segment.next_offset);
   }
+  released_op_ = std::max(released_op_, last);
   unblock_log();
   drop_segments();
 }
@@ -169,7 +184,11 @@ void PartitionHost::look_again(std::optional<std::chrono::nanoseconds> in) {
 }
 
 void PartitionHost::drop_segments() {
-  if (const Offset floor = std::max(state_.floor_offset(), released_floor_); floor > Offset(0)) group_.drop_before(floor);
+  // A restart or a backup must find the list of blocks wherever it does not find the original records.
+  const bool is_covered = state_.prefix().published_op <= group_.log().checkpoint_op();
+  const Released released = released_by(state_.prefix(), state_.floor_offset());
+  if (is_covered && released.offset > Offset(0)) group_.drop_before(released.offset, released.op);
+  if (released_floor_ > Offset(0) && released_op_ >= group_.log().first_op()) group_.drop_before(released_floor_, released_op_);
 }
 
 }  // namespace sluice::node

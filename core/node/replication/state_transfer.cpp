@@ -45,10 +45,10 @@ void StateTransfer::keep(const entry::EntryHeader& last) {
 }
 
 // A checkpoint holds no records, so a peer that installs one must skip only records that retention has released.
-void StateTransfer::offer_below(Offset floor, std::move_only_function<void(std::optional<Op>)> done) {
+void StateTransfer::offer_below(Offset floor, Op op_max, std::move_only_function<void(std::optional<Op>)> done) {
   Op last = offered_[0].last.op;
   for (const log::EntryLog::SegmentInfo& segment : log_.sealed_segments()) {
-    if (segment.next_offset > floor || segment.last_op > log_.checkpoint_op()) break;
+    if (segment.next_offset > floor || segment.last_op > std::min(op_max, log_.checkpoint_op())) break;
     if (files_.kept().contains(segment.last_op)) last = std::max(last, segment.last_op);
   }
   if (last == offered_[0].last.op) return done(last);

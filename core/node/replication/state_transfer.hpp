@@ -24,9 +24,9 @@ class StateTransfer {
 
   // Called before each entry is applied. Keeps a checkpoint if the entry starts a segment.
   void before_apply(const entry::EntryHeader& next);
-  // Offers the newest kept checkpoint that covers only offsets below `floor`. `done` gets the op up to which segments may be deleted, or
-  // nothing after a failure. It may run inside the call.
-  void offer_below(Offset floor, std::move_only_function<void(std::optional<Op>)> done);
+  // Offers the newest kept checkpoint that covers only offsets below `floor` and ops up to `op_max`. `done` gets the op up to which
+  // segments may be deleted, or nothing after a failure. It may run inside the call.
+  void offer_below(Offset floor, Op op_max, std::move_only_function<void(std::optional<Op>)> done);
   void serve(const vsr::ServingChunks& request);
 
   // Adds a received chunk. The replica is told the result once the last one is stored.

@@ -94,6 +94,17 @@ json::object source_json(const pipeline::SourceStatus& source) {
   return out;
 }
 
+json::object compaction_json(const client::PartitionInfo::Compaction& compaction) {
+  json::object out;
+  out["end_offset"] = compaction.end.value();
+  out["passes"] = compaction.passes;
+  out["removed_records"] = compaction.removed;
+  out["progress"] = compaction.progress ? json::value(*compaction.progress) : json::value(nullptr);
+  out["failures"] = compaction.failures;
+  out["error"] = compaction.error ? json::value(compaction.error->to_string()) : json::value(nullptr);
+  return out;
+}
+
 json::object scrub_json(const client::PartitionInfo::Scrub& scrub) {
   json::object out;
   out["bytes"] = scrub.bytes;
@@ -221,6 +232,8 @@ json::object topic_json(const client::TopicInfo& topic) {
     json::array& consumers = row["consumers"].emplace_array();
     for (const auto& consumer : partition.consumers)
       consumers.push_back(json::object{{"name", consumer.group}, {"committed_next", consumer.committed_next.value()}});
+    if (topic.options.cleanup != metadata::Cleanup::kDelete || partition.compaction.passes != 0)
+      row["compaction"] = compaction_json(partition.compaction);
     partitions.push_back(std::move(row));
   }
   out["partitions"] = std::move(partitions);

@@ -125,6 +125,26 @@ void expose_sinks(Families& out, const std::vector<ConnectorStatus>& connectors)
   }
 }
 
+void expose_compaction(Families& out, const std::vector<client::TopicInfo>& topics) {
+  const auto end = out.gauge("sluice_compaction_end_offset", "The offsets below it are compacted.");
+  const auto passes = out.counter("sluice_compaction_passes_total", "Finished compaction passes of the partition.");
+  const auto removed = out.counter("sluice_compaction_removed_records_total", "Records that compaction has removed from the partition.");
+  const auto failures = out.counter("sluice_compaction_failures_total", "Compaction passes that failed on this node.");
+  const auto failing = out.gauge("sluice_compaction_failing", "1 if the last compaction pass on this node failed.");
+  for (const client::TopicInfo& topic : topics) {
+    if (topic.options.cleanup == metadata::Cleanup::kDelete) continue;
+    for (const client::PartitionInfo& partition : topic.partitions) {
+      if (partition.refused) continue;
+      const Labels labels{{"topic", client::to_string(topic.name)}, {"partition", std::to_string(partition.index.value())}};
+      out.add(end, labels, partition.compaction.end.value());
+      out.add(passes, labels, partition.compaction.passes);
+      out.add(removed, labels, partition.compaction.removed);
+      out.add(failures, labels, partition.compaction.failures);
+      out.add(failing, labels, partition.compaction.error ? 1 : 0);
+    }
+  }
+}
+
 void expose_topics(Families& out, const std::vector<client::TopicInfo>& topics) {
   const auto first = out.gauge("sluice_partition_first_offset", "The earliest offset that may be read.");
   const auto next = out.gauge("sluice_partition_next_offset", "One past the newest committed record.");
@@ -177,6 +197,7 @@ std::string expose(const Snapshot& snapshot) {
   expose_sources(out, snapshot.connectors);
   expose_sinks(out, snapshot.connectors);
   expose_topics(out, snapshot.topics);
+  expose_compaction(out, snapshot.topics);
   return out.text();
 }
 

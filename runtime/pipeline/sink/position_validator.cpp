@@ -112,6 +112,7 @@ Result<bool> PositionValidator::never_had_any(const plugin::Assignment& part, Of
   SLUICE_TRY(const std::set<Offset> dead_lettered, dead_letters_of(part));
   // Of records that came again after a seek there may be older letters.
   std::uint64_t letters_left = position.accounting.dead_lettered;
+  std::uint64_t gaps = 0;
   for (Offset at = std::max(sink_next, position.start_offset); at < part.committed_next;) {
     const auto read = session_.store().reader.read(part.ref, {.from = at});
     if (!read && read.error().is(client::Errc::kOutOfRange)) {
@@ -128,8 +129,10 @@ Result<bool> PositionValidator::never_had_any(const plugin::Assignment& part, Of
       continue;
     }
     if (!read) return fail(read.error());
+    if (at < read->compacted_end) gaps += std::min(read->next, part.committed_next) - at;
     for (const client::LogRecord& record : read->records) {
       if (record.offset >= part.committed_next) break;
+      if (at < read->compacted_end) --gaps;
       if (!dead_lettered.contains(record.offset) || letters_left == 0) return false;
       --letters_left;
     }
@@ -137,7 +140,8 @@ Result<bool> PositionValidator::never_had_any(const plugin::Assignment& part, Of
       return fail(sluice::Errc::kInternal, fmt::format("a read at offset {}, below a committed one, found nothing", at));
     at = read->next;
   }
-  return true;
+  // Compaction may have removed records, such as tombstones, that the destination had and has lost.
+  return gaps <= position.accounting.gap + letters_left;
 }
 
 }  // namespace sluice::pipeline

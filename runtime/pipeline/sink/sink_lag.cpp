@@ -25,6 +25,15 @@ double seconds_since_arrival(const client::PartitionInfo& partition, Offset offs
   return arrival == partition.arrivals.end() ? 0.0 : std::chrono::duration<double>(arrival->age).count();
 }
 
+// Only a read can tell how many records compaction has left after an offset.
+std::uint64_t count_records(const store::Store& store, const client::PartitionInfo& partition, Offset from, Offset to) {
+  if (from >= partition.first_offset && from < partition.compaction.end) {
+    const auto found = store.reader.read(partition.ref, client::ReadRequest{.from = from, .records_max = 1, .bytes_max = 1});
+    if (found && from < found->compacted_end) return found->compacted_records + partition.records_between(found->compacted_end, to);
+  }
+  return partition.records_between(from, to);
+}
+
 // Of that partition; null if the sink never had it. A worker that has not begun since somebody moved the sink shows where it was before.
 PartitionStatus* find_or_add(const store::Store& store, const std::string& key, const client::TopicName& topic,
                              const client::PartitionInfo& partition, ConnectorStatus& status) {
@@ -72,7 +81,7 @@ void show_lag(const store::Store& store, const config::ConnectorConfig& config, 
       const bool is_mirror = partition.hold_of(config.key) != nullptr || !status.tables.empty();
       if (is_mirror && shown->accounting.expired > 0) status.conditions.push_back(expired_changes(config.key, *shown, status.since));
       shown->high_watermark = std::max({shown->high_watermark, partition.next_offset, shown->committed_next});
-      shown->lag_records = partition.records_between(shown->committed_next, shown->high_watermark);
+      shown->lag_records = count_records(store, partition, shown->committed_next, shown->high_watermark);
       if (shown->lag_records == 0) shown->oldest_at.reset();
       // The worker knows only an upper bound of the age, which is good enough while it is small.
       if (shown->lag_records != 0 && (!shown->oldest_at || shown->lag_seconds > 1)) {

@@ -52,6 +52,11 @@ Result<Scanned> scan(const store::Store& store, client::PartitionRef partition, 
   return out;
 }
 
+// True also if the first compaction ends during the audit, or if the topic is no longer compacted.
+bool may_have_compacted(const store::Store& store, const client::TopicInfo& topic, const client::PartitionInfo& partition) {
+  return topic.options.cleanup != metadata::Cleanup::kDelete || partition.compaction.passes != 0 || store.topics.is_compacted(topic.name);
+}
+
 std::string judge(const AuditRow& row, bool dead_letters_complete, bool compacted) {
   const std::uint64_t covered = row.committed_next - row.start_offset;
   if (row.committed.sum() != covered) {
@@ -102,7 +107,7 @@ Result<AuditRow> audit_partition(const store::Store& store, const config::Connec
     row.dead_letters_found =
         static_cast<std::uint64_t>(std::distance(offsets.lower_bound(row.start_offset), offsets.lower_bound(row.committed_next)));
   }
-  row.finding = judge(row, buried.complete, store.topics.is_compacted(topic.name));
+  row.finding = judge(row, buried.complete, may_have_compacted(store, topic, partition));
   row.consistent = row.finding.empty();
   return row;
 }
@@ -116,7 +121,7 @@ Result<DeadLetterOffsets> find_dead_letters(const store::Store& store, const std
   if (!topic) return fail(topic.error());
   const client::PartitionInfo& partition = topic->partitions.front();
   if (partition.refused) return fail(*partition.refused);
-  found.complete = partition.first_offset == Offset(0);
+  found.complete = partition.first_offset == Offset(0) && !may_have_compacted(store, *topic, partition);
   const auto keep = [&](const client::LogRecord& record) {
     const auto letter = decode_dead_letter(record.record);
     if (!letter || !letter->reason.from_sink) return;
@@ -178,6 +183,7 @@ Result<SourceStates> newest_source_states(const store::Store& store, const confi
 Result<std::vector<AuditRow>> audit_source(const store::Store& store, const config::ConnectorConfig& config, const std::stop_token& stop) {
   SLUICE_TRY(const SourceStates states, newest_source_states(store, config));
   std::vector<AuditRow> rows;
+  std::uint64_t logged = 0;
   SLUICE_TRY(const auto names, source_topics(store, config));
   for (const client::TopicName& name : names) {
     SLUICE_TRY(const auto topic, store.topics.describe_topic(name));
@@ -196,6 +202,7 @@ Result<std::vector<AuditRow>> audit_source(const store::Store& store, const conf
         row.log_records = counts.records;
         row.log_gaps = counts.gaps;
         row.log_trimmed += counts.trimmed;
+        if (may_have_compacted(store, topic, partition)) logged += counts.gaps;
       }
       rows.push_back(std::move(row));
     }
@@ -208,7 +215,6 @@ Result<std::vector<AuditRow>> audit_source(const store::Store& store, const conf
     in += state.in;
     first.committed += state.accounting;
   }
-  std::uint64_t logged = 0;
   for (const AuditRow& row : rows) logged += row.log_records + row.log_trimmed;
   if (in != first.committed.sum()) {
     first.finding = fmt::format("the source read {} records, but its outcome counts add up to {}", in, first.committed.sum());

@@ -99,6 +99,11 @@ class Migration {
     }
     for (const client::PartitionInfo& part : topic.partitions) {
       if (part.refused) return fail(*part.refused);
+      if (part.compaction.end > part.first_offset) {
+        return fail(kafka::Errc::kSetup, fmt::format("{} has been compacted, and Kafka cannot store its records at their offsets; copy "
+                                                     "them with kafka_sink, then delete or purge the topic",
+                                                     name));
+      }
       SLUICE_TRY(const auto state, state_of(part.ref));
       for (const auto& [source, position] : state.sources()) keys_.emplace(partition::key_of(source));
       fingerprint_ += part.next_offset.value();

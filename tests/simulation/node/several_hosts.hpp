@@ -61,6 +61,7 @@ class SeveralHosts : public ::testing::Test {
                                       .quorums = *vsr::Quorums::of(kReplicas),
                                       .nonce = place.started,
                                       .jitter_seed = at,
+                                      .member_since = place.member_since,
                                       .always_synced = true});
     ASSERT_TRUE(opened.has_value()) << opened.error().to_string();
     const Op applied = opened->found.applied();
@@ -79,6 +80,14 @@ class SeveralHosts : public ::testing::Test {
     place.queue.drop();
     place.machine.process_crash();
   }
+  // Of a replica that was killed.
+  void replace_disk(std::uint8_t at) {
+    machine(at).restore(SimStorage().snapshot());
+    places_[at]->member_since = Op(incarnation_.value() + 1);
+  }
+  [[nodiscard]] bool is_up(std::uint8_t at) const { return places_[at]->host != nullptr; }
+  [[nodiscard]] SimStorage& machine(std::uint8_t at) { return places_[at]->machine; }
+  [[nodiscard]] SimIoQueue& queue(std::uint8_t at) { return places_[at]->queue; }
   void pass(std::chrono::milliseconds time) {
     for (; time.count() > 0; --time) pass_millisecond();
   }
@@ -121,6 +130,7 @@ class SeveralHosts : public ::testing::Test {
     std::optional<node::StateWriter> states;
     std::multimap<Clock::Monotonic, std::move_only_function<void()>> timers;
     std::uint64_t started = 0;
+    Op member_since;
     std::unique_ptr<Host> host;
   };
 

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <optional>
+#include <span>
 #include <system_error>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -10,6 +13,8 @@
 #include <boost/json.hpp>
 
 #include "core/log/read/segment_dump.hpp"
+#include "core/partition/compacted_block.hpp"
+#include "core/partition/compacted_prefix.hpp"
 #include "core/storage/posix_storage.hpp"
 #include "runtime/api/http/record_json.hpp"
 #include "runtime/app/commands/offline/log_place.hpp"
@@ -111,20 +116,64 @@ void print_segment(const Console& console, const fs::path& file, const log::Dump
   console.print(json::serialize(out) + "\n");
 }
 
+// Visits the partition ops in the given segments. The dump itself reports unreadable files.
+void visit_ops(std::span<const fs::path> segments, const std::function<void(const entry::EntryView&)>& visit) {
+  for (const fs::path& file : segments) {
+    std::ignore = log::dump_segment(storage::posix_storage(), file.string(), [&](const log::DumpedEntry& dumped) {
+      if (dumped.view.header().kind == entry::EntryKind::kPartitionOp) visit(dumped.view);
+      return true;
+    });
+  }
+}
+
+// Prints the records that survived a partition's last compaction, which precede its batches in offset order. Advances `from` past them.
+Result<void> print_compacted(const Console& console, std::span<const fs::path> segments, Offset& from) {
+  partition::CompactedPrefix prefix;
+  visit_ops(segments, [&](const entry::EntryView& op) {
+    if (!partition::is_op(op.body(), partition::CompactionOp::kPublish)) return;
+    if (auto publish = partition::decode_publish(op.body())) prefix = std::move(publish->prefix);
+  });
+  const auto blocks = prefix.blocks_from(from);
+  const Offset first = std::exchange(from, std::max(from, prefix.end));
+  if (blocks.empty()) return {};
+  std::size_t printed = 0;
+  visit_ops(segments, [&](const entry::EntryView& op) {
+    if (!std::ranges::binary_search(blocks, op.header().op, {}, &partition::PrefixBlock::op)) return;
+    const auto block = partition::decode_block(op.body());
+    if (!block) return;
+    ++printed;
+    for (const entry::PositionedRecord& found : block->records) {
+      if (found.offset >= first) console.print(http::record_to_json(found.record) + "\n");
+    }
+  });
+  if (printed == blocks.size()) return {};
+  return fail(Errc::kNotFound, fmt::format("{}: {} of {} blocks of compacted records are corrupt or deleted",
+                                           segments.front().parent_path().string(), blocks.size() - printed, blocks.size()));
+}
+
 }  // namespace
 
 Result<ExitCode> log_dump(const Console& console, const LogDump& dump) {
   SLUICE_TRY(const auto lock, lock_directory_of(dump.path));
   SLUICE_TRY(const auto segments, segments_under(dump.path));
   bool sound = true;
-  for (const fs::path& file : segments) {
+  Offset from;
+  for (auto at = segments.begin(), directory_end = at; at != segments.end(); ++at) {
+    const fs::path& file = *at;
+    if (dump.records && at == directory_end) {
+      directory_end = std::find_if(at, segments.end(), [&](const fs::path& next) { return next.parent_path() != file.parent_path(); });
+      from = Offset(dump.from_offset);
+      const auto printed = print_compacted(console, {at, directory_end}, from);
+      if (!printed) console.report(printed.error());
+      sound = sound && printed.has_value();
+    }
     auto result = log::dump_segment(storage::posix_storage(), file.string(), [&](const log::DumpedEntry& dumped) {
       if (!dump.records) {
         print_entry(console, dumped);
         return true;
       }
-      const auto printed = log::visit_records(dumped.view, Offset(dump.from_offset),
-                                              [&](const RecordView& record) { console.print(http::record_to_json(record) + "\n"); });
+      const auto printed =
+          log::visit_records(dumped.view, from, [&](const RecordView& record) { console.print(http::record_to_json(record) + "\n"); });
       if (!printed) console.report(printed.error());
       sound = sound && printed.has_value();
       return true;

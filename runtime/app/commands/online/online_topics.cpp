@@ -53,6 +53,24 @@ std::string damage_in(const json::value& topic) {
   return out;
 }
 
+// Empty for a topic that was never compacted.
+std::string compaction_in(const json::value& topic) {
+  Table table({"PARTITION", "COMPACTED TO", "PASSES", "REMOVED", "COMPACTION"});
+  bool any = false;
+  for (const json::value& partition : array_field(topic, "partitions")) {
+    const json::value& compaction = value_field(partition, "compaction");
+    if (compaction.is_null()) continue;
+    any = true;
+    std::string state = "idle";
+    if (const json::value& done = value_field(compaction, "progress"); done.is_number())
+      state = fmt::format("running, {:.0f}%", 100 * done.to_number<double>());
+    if (!value_field(compaction, "error").is_null()) state = "failed, will retry: " + text_field(compaction, "error");
+    table.add({text_field(partition, "partition"), text_field(compaction, "end_offset"), text_field(compaction, "passes"),
+               text_field(compaction, "removed_records"), state});
+  }
+  return any ? "\n" + table.text() : "";
+}
+
 std::size_t damaged_segments(const json::value& partition) {
   return array_field(value_field(partition, "scrub"), "damage").size();
 }
@@ -119,6 +137,7 @@ void print_topic(const Console& console, const json::value& topic) {
   }
   console.print("\n" + table.text());
   print_topic_consumers(console, topic);
+  console.print(compaction_in(topic));
   if (const std::string damage = damage_in(topic); !damage.empty()) {
     console.print("\ncorrupt segments; `sluice explain log.scrub_damage` says what to do\n" + damage);
   }
