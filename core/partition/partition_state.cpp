@@ -260,13 +260,14 @@ void PartitionState::trim(Offset floor) {
 Result<void> PartitionState::publish(PublishPrefix op) {
   if (op.prefix.end > next_offset_ || (!op.prefix.blocks.empty() && op.prefix.blocks.back().op >= last_op_))
     return fail(Errc::kBeyondEnd, fmt::format("a compaction up to {} names offsets or blocks beyond the partition's end", op.prefix.end));
-  // A trim during the pass may have released the segments that hold its blocks.
-  if (op.from < floor_offset_ || op.prefix.end < prefix_.end || op.prefix.passes != prefix_.passes + 1)
+  // A trim that reached the end of the pass may have released the segments that hold its blocks.
+  const bool overtaken = op.from < floor_offset_ && floor_offset_ >= op.prefix.end;
+  if (overtaken || op.prefix.end < prefix_.end || op.prefix.passes != prefix_.passes + 1)
     return fail(Errc::kTrimBackwards, fmt::format("the offsets {} to {} changed while they were compacted", op.from, op.prefix.end));
   prefix_ = std::move(op.prefix);
   prefix_.published_op = last_op_;
   prefix_.published_at = last_timestamp_;
-  trim(op.from);
+  trim(std::max(op.from, floor_offset_));
   return {};
 }
 

@@ -65,7 +65,9 @@ CompactionVerdict judge_compaction(const metadata::TopicOptions& options, const 
   const bool has_expired_tombstone = prefix.end > partition.floor && prefix.first_tombstone < verdict.tombstones_end;
   const TimestampUs oldest = partition.whole.empty() ? candidate.active_since : partition.whole.front().last_timestamp;
   const bool has_waited = has_elapsed(idle_pass_interval(options, prefix_bytes), prefix.passes == 0 ? oldest : prefix.published_at, now);
-  if (freed_bytes >= due_bytes || (has_waited && (verdict.end > released.offset || has_expired_tombstone))) {
+  // Behind a slow sink, each copy stays on disk until the sink has passed it.
+  const bool pays = verdict.end == partition.next || freed_bytes >= prefix_bytes;
+  if (freed_bytes >= due_bytes || (has_waited && pays && (verdict.end > released.offset || has_expired_tombstone))) {
     verdict.action = CompactionVerdict::Action::kCompact;
   } else if (active_bytes >= due_bytes && (partition.whole.empty() || partition.whole.back().next_offset <= verdict.end)) {
     verdict.action = CompactionVerdict::Action::kRoll;

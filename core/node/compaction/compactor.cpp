@@ -255,6 +255,7 @@ void Compactor::publish() {
   group().propose(*std::move(draft), /*must_sync=*/true, run_->lifetime.guard([this](Result<Proposed> outcome) {
     if (!outcome) return end(fail(std::move(outcome).error()));
     status_.error.reset();
+    abandoned_bytes_ = run_->written_bytes = 0;
     retry_delay_ = kCompactionIntervalMin;
     end({});
   }));
@@ -264,6 +265,7 @@ void Compactor::end(const Result<void>& outcome) {
   // A pass that loses its primary, or that a trim overtakes, has not failed.
   const bool failed =
       !outcome && may_write() && !outcome.error().is(partition::Errc::kTrimBackwards) && !outcome.error().is(Errc::kOutOfRange);
+  if (run_) abandoned_bytes_ += run_->written_bytes;
   run_.reset();
   status_.progress.reset();
   if (failed) {

@@ -47,6 +47,9 @@ class Compactor {
   [[nodiscard]] bool is_running() const { return run_ != nullptr; }
   [[nodiscard]] const CompactionStatus& status() const { return status_; }
 
+  // The size of the blocks that unfinished passes wrote since the last complete one.
+  [[nodiscard]] std::uint64_t abandoned_bytes() const { return abandoned_bytes_; }
+
  private:
   struct Run;
 
@@ -70,6 +73,7 @@ class Compactor {
   std::unique_ptr<Run> run_;
   CompactionStatus status_;
   std::uint64_t looked_at_bytes_ = 0;
+  std::uint64_t abandoned_bytes_ = 0;
   Clock::Monotonic retry_at_{};
   std::chrono::seconds retry_delay_ = kCompactionIntervalMin;
   bool has_timer_ = false;

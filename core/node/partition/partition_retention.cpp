@@ -86,6 +86,7 @@ void PartitionHost::apply_retention(bool confirmed) {
   watch_dates();
   const TimestampUs now = options_.retention_time ? options_.retention_time() : clock_.wall();
   Retained stored = with_blocks(retained(now), state_.prefix());
+  if (options_.topic.cleanup != metadata::Cleanup::kDelete) stored.size_bytes -= std::min(stored.size_bytes, compactor_->abandoned_bytes());
   for (auto& block : stored.whole) {
     if (block.next_offset <= state_.prefix().end) block.last_timestamp = dates_.arrival(block.next_offset, block.last_timestamp, now);
   }

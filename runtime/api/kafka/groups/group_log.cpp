@@ -19,7 +19,9 @@ client::TopicOptions group_topic_options() {
 }
 
 Result<std::vector<metadata::Topic>> catalog_topics(client::LeaderClient& leader) {
-  return client::Answer<std::vector<metadata::Topic>>::wait(kGroupCatalogTimeout, [&](auto done) { leader.topics(std::move(done)); });
+  const auto ask = [&](auto done) { leader.topics(std::nullopt, std::move(done)); };
+  SLUICE_TRY(client::CatalogTopics catalog, client::Answer<client::CatalogTopics>::wait(kGroupCatalogTimeout, ask));
+  return *std::move(catalog.topics);
 }
 
 }  // namespace

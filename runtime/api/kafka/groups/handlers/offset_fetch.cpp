@@ -12,7 +12,8 @@ FetchedOffset no_offset(std::int32_t partition, ErrorCode error) {
 }
 
 FetchedOffset stored_offset(std::int32_t partition, const CommittedOffset& value) {
-  return {partition, value.offset, value.leader_epoch, value.metadata, ErrorCode::kNone};
+  // A restore lowers the leader epochs. With the stored one, the Java consumer would ignore all metadata as stale.
+  return {partition, value.offset, /*committed_leader_epoch=*/-1, value.metadata, ErrorCode::kNone};
 }
 
 // The offset does not belong to a deleted topic of the same name. A newer incarnation was created after the catalog was read.

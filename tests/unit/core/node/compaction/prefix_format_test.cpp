@@ -56,8 +56,14 @@ TEST_F(PrefixInState, SurvivesACheckpoint) {
   EXPECT_EQ(PartitionState::decode_checkpoint(state_.encode_checkpoint()).value(), state_);
 }
 
-TEST_F(PrefixInState, IsRejectedAfterATrim) {
+TEST_F(PrefixInState, KeepsTheFloorOfATrimDuringThePass) {
   ASSERT_TRUE(apply(encode(PartitionOp(Trim{Offset(1)}))).has_value());
+  EXPECT_TRUE(apply(encode(publish_)).has_value());
+  EXPECT_EQ(state_.floor_offset(), Offset(1));
+}
+
+TEST_F(PrefixInState, IsRejectedAfterATrimToItsEnd) {
+  ASSERT_TRUE(apply(encode(PartitionOp(Trim{publish_.prefix.end}))).has_value());
   EXPECT_TRUE(apply(encode(publish_)).error().is(Errc::kTrimBackwards));
   EXPECT_EQ(state_.prefix(), CompactedPrefix{});
 }
