@@ -3,6 +3,7 @@
 #include <boost/json.hpp>
 
 #include "core/log/repair/repair.hpp"
+#include "core/node/disk/data_directory.hpp"
 #include "core/storage/posix_storage.hpp"
 #include "runtime/app/commands/offline/log_place.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
@@ -51,6 +52,13 @@ Result<ExitCode> log_repair(const Console& console, const LogJudging& judging) {
   }
   const log::LogOptions& options = place.logs.front();
   SLUICE_TRY(const log::RepairPlan plan, log::plan_repair(storage::posix_storage(), options));
+  // As the primary, a repaired replica would make the others delete their intact copies of what it has lost.
+  const auto data_dir = std::filesystem::path(options.directory).parent_path().parent_path();
+  if (std::error_code ignored; plan.refusal && !plan.only_marker && std::filesystem::exists(data_dir / node::kMemberFileName, ignored)) {
+    return fail(Errc::kInvalidArgument, fmt::format("{} belongs to a cluster member, and a repair would discard records. Start the node to "
+                                                    "copy them from its peers; if no peer has them, run `sluice cluster recover` first",
+                                                    options.directory));
+  }
   const bool done = judging.carry_out && plan.refusal;
   if (done) SLUICE_CHECK(log::carry_out(storage::posix_storage(), options, plan));
   console.print(console.json() ? json::serialize(to_json(options.directory, plan, done)) + "\n" : to_text(options.directory, plan, done));
