@@ -54,12 +54,12 @@ TEST(PartitionOp, RefusesEveryTruncationAndAnExtraByte) {
 
 TEST(PartitionOp, RefusesANewerVersionNamingBoth) {
   ByteVector bytes = encode(kEveryOp.front());
-  store_le<std::uint16_t>(bytes.data(), 6);
+  store_le<std::uint16_t>(bytes.data(), 7);
   const auto refused = decode_op(bytes);
   ASSERT_FALSE(refused.has_value());
   EXPECT_TRUE(refused.error().is(Errc::kTooNew));
-  EXPECT_NE(refused.error().message().find("version 6"), std::string::npos);
-  EXPECT_NE(refused.error().message().find("up to 5"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("version 7"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("up to 6"), std::string::npos);
 }
 
 // The worked example of docs/internals/partition-format.md.
