@@ -44,6 +44,7 @@ class Backups(ClusterTest):
         n1, n2, n3 = self.nodes
         self.cluster.deploy("gen", generator("gen", 1, "rate = 200"))
         self.cluster.deploy("drain", connector("drain", "null_sink", "s/gen"))
+        self.cluster.deploy("done", connector("done", "null_sink", "s/purged"))
         self.cluster.deploy("hook", connector("hook", "http_sink", "s/empty", config=f'url = "${{file:{n1.root}/url}}"'))
         n1.write("url", f"http://127.0.0.1:{self.serve_cut({})}/{SECRET}")
         for node in self.nodes:
@@ -51,9 +52,12 @@ class Backups(ClusterTest):
             node.cli("cluster", "init")
         self.cluster.start()
         eventually(lambda: n1.post("cluster/upgrade"), "the upgrade")
-        n1.create_topic("s/t", partitions=PARTITIONS)
-        n1.create_topic("s/purged")
+        n1.create_topic("s/t")
+        eventually(lambda: len(n1.get("topics/s/t")["partitions"]) == PARTITIONS or not n1.post("topics/s/t/partitions", total=PARTITIONS),
+                   "the added partitions")
+        eventually(lambda: n1.status("done")["state"] == "running", "the sink")
         n1.produce("s/purged", ["gone", "too"])
+        eventually(lambda: n1.delivered("done") == 2, "the delivery before the purge")
         eventually(lambda: n1.post("topics/s/purged/purge"), "the purge")
         n1.write("stored.toml", connector("stored", "null_sink", "s/t"))
         eventually(lambda: "stored" in n1.output("connector", "apply", "stored.toml") and n1.get("definitions/stored"), "the definition")
@@ -110,14 +114,18 @@ class Backups(ClusterTest):
         eventually(lambda: n3.delivered("stored") == len(stored), "the stored connector")
         eventually(lambda: n3.status("hook")["state"] == "paused", "the paused connector")
         self.assertEqual((n1.produce("s/purged", ["new"]), n1.produce("s/empty", ["new"])), (2, 0))
+        eventually(lambda: n1.delivered("done") == 3, "the sink to continue from its offset")
 
-        # The restored logs can rebuild a member, which can be backed up in turn.
+        # The restored logs can rebuild a member, which can be backed up in turn, also during an election.
         n3.kill()
         n3.wipe()
         n3.cli("cluster", "join")
         self.cluster.start()
-        again = self.standalone_from(self.back_up(n3, "rebuilt"))
-        self.assertEqual(all_payloads(again, "s/t"), all_payloads(n1, "s/t"))
+        expected = all_payloads(n1, "s/t")
+        primaries = [self.cluster.primary(f"s/t/{index}") for index in range(PARTITIONS)]
+        next((node for node in primaries if node is not n3), n1).kill()
+        again = self.standalone_from(self.back_up(n3, "during_an_election"))
+        self.assertEqual(all_payloads(again, "s/t"), expected)
         self.assertEqual(again.payloads("s/purged"), ["new"])
 
     def test_uncommitted_entries_are_never_backed_up(self):
