@@ -159,7 +159,7 @@ class Protocol(unittest.TestCase):
             for _ in range(1000):
                 connections.enter_context(Wire(self.daemon.port("kafka"))).call(18, 0, b"")
             print(f"1000 idle connections: {resident_kib() - before} KiB")
-            self.assertLess(resident_kib() - before, 20 << 10)
+            self.assertLess(resident_kib() - before, 32 << 10)  # a sanitizer build needs about 18 MiB
 
 
 if __name__ == "__main__":

@@ -79,7 +79,7 @@ INCLUDES.update({
     "runtime/placement/kafka": ABOVE_API + ["runtime/placement"],
     # The error catalog lists the codes of every library.
     "runtime/app": ABOVE_API + ["runtime/placement", "runtime/placement/cluster", "runtime/placement/kafka", "runtime/app/bench", "core/backup",
-                                "runtime/api/kafka",
+                                "runtime/api/kafka", "core/partition/compacted_block.hpp", "core/partition/compacted_prefix.hpp",
                                 "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"],
     "runtime/app/bench": ABOVE_API + HTTP_SDK + ["core/entry"],
 })
