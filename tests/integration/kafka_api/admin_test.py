@@ -72,11 +72,11 @@ class Topics(unittest.TestCase):
         self.daemon.cli("reload")
         wait_for(lambda: self.daemon.serving(["drain"]), "the sink")
         self.assertEqual(result(self.admin.delete_topics(["s.t"])).code(), KafkaError.POLICY_VIOLATION)
-        self.assertEqual(set(self.admin.list_topics(timeout=60).topics), {"s.t"})
+        self.assertEqual(set(self.admin.list_topics(timeout=60).topics), {"s.t", "dlq.dlq.drain"})
         (self.daemon.root / "connectors.d/drain.toml").unlink()
         self.daemon.cli("reload")
         self.assertIsNone(result(self.admin.delete_topics(["s.t"])))
-        self.assertEqual(self.admin.list_topics(timeout=60).topics, {})
+        self.assertEqual(set(self.admin.list_topics(timeout=60).topics), {"dlq.dlq.drain"})
         self.assertIn("DeleteTopics s.t", self.daemon.log())
 
 

@@ -52,7 +52,7 @@ class Records(unittest.TestCase):
     def test_kcat_reads_a_source_and_feeds_a_sink(self):
         self.daemon.write("in.log", "one\ntwo\n")
         self.daemon.deploy("tail", connector("tail", "file_source", "logs/in", config='paths = ["../in.log"]'))
-        self.daemon.deploy("out", connector("out", "file_sink", "logs/out", config='path = "../out.log"'))
+        self.daemon.deploy("out", connector("out", "file_sink", "logs/out", config='path = "../out.log"\nformat = "raw"'))
         self.daemon.cli("reload")
         wait_for(lambda: self.daemon.serving(["tail", "out"]), "the connectors")
         self.assertEqual(kcat(self.servers, "-C", "-t", "logs.in", "-c", "2"), "one\ntwo\n")
