@@ -57,9 +57,17 @@ void fill_partition(PartitionInfo& info, Result<node::PartitionView> outcome) {
                      local.error};
   info.size_bytes = outcome->size_bytes;
   if (const auto held = node::held_offsets(*outcome->state); !held.empty()) {
-    const node::Retained stored{
-        .whole = outcome->entries->sealed_segments(), .size_bytes = info.size_bytes, .floor = info.first_offset, .next = info.next_offset};
-    for (const auto& [group, offset] : held) info.holds.push_back({group, node::bytes_from(stored, offset)});
+    const auto without_gaps = [&](Offset offset) {
+      std::uint64_t missing = 0;
+      for (const partition::OffsetRange& gap : info.gaps) missing += std::min(gap.to, offset) - std::min(gap.from, offset);
+      return offset - missing;
+    };
+    node::Retained stored{.whole = outcome->entries->sealed_segments(),
+                          .size_bytes = info.size_bytes,
+                          .floor = without_gaps(info.first_offset),
+                          .next = without_gaps(info.next_offset)};
+    for (auto& segment : stored.whole) segment.next_offset = without_gaps(segment.next_offset);
+    for (const auto& [group, offset] : held) info.holds.push_back({group, node::bytes_from(stored, without_gaps(offset))});
   }
   for (const auto& [group, position] : outcome->state->consumers()) info.consumers.push_back({group, position.committed_next});
   info.undelivered_deleted = outcome->undelivered_deleted;
@@ -138,18 +146,17 @@ Result<void> Client::Impl::inherit_consumers(const TopicInfo& topic) {
   if (first.refused) return fail(*first.refused);
   return Answer<void>::wait(kOperationDeadline, [&](auto done) {
     const auto operations = std::make_shared<TopicOperations>(std::move(done));
-    std::vector<std::pair<PartitionRef, partition::BeginAssignment>> missing;
+    std::vector<std::pair<PartitionRef, partition::RegisterGroup>> missing;
     for (const PartitionInfo& partition : topic.partitions) {
       if (!partition.is_added) continue;
       for (const PartitionInfo::Consumer& consumer : first.consumers) {
-        // A second assignment would fence a consumer that has already found the partition.
         if (std::ranges::count(partition.consumers, consumer.group, &PartitionInfo::Consumer::group) == 0)
-          missing.push_back({partition.ref, {consumer.group, partition.first_offset}});
+          missing.push_back({partition.ref, {consumer.group}});
       }
     }
     operations->waiting += missing.size();
-    for (auto& [ref, begin] : missing) {
-      propose(ref, std::move(begin),
+    for (auto& [ref, group] : missing) {
+      propose(ref, std::move(group),
               [operations](auto outcome) { operations->count_down(outcome ? Result<void>() : fail(std::move(outcome).error())); });
     }
     operations->count_down({});

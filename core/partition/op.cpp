@@ -17,7 +17,8 @@ enum class OpKind : std::uint16_t {
   kStoreState = 5,
   kForgetSplit = 6,
   kSeekGroup = 7,
-  kForgetConnector = 8
+  kForgetConnector = 8,
+  kRegisterGroup = 11  // CompactionOp has 9 and 10
 };
 
 constexpr std::uint16_t kFirstVersionWithPlacement = 5;
@@ -63,6 +64,7 @@ std::uint16_t version_for(const PartitionOp& op) {
   if (const auto* envelope = std::get_if<StateEnvelope>(&op)) return version_for(envelope->state.connector);
   if (std::holds_alternative<ForgetSplit>(op)) return 3;
   if (std::holds_alternative<SeekGroup>(op)) return 4;
+  if (std::holds_alternative<RegisterGroup>(op)) return 6;
   return 1;
 }
 
@@ -130,6 +132,10 @@ ByteVector encode(const PartitionOp& op) {
                    put_kind(OpKind::kForgetConnector);
                    writer.put_sized(forget.key);
                  },
+                 [&](const RegisterGroup& added) {
+                   put_kind(OpKind::kRegisterGroup);
+                   writer.put_sized(added.group);
+                 },
              },
              op);
   if (const Epoch placement = placement_of(op); placement != Epoch{}) writer.put(placement.value());
@@ -191,6 +197,9 @@ Result<PartitionOp> decode_op(Bytes bytes) {
     }
     case OpKind::kForgetConnector:
       if (auto key = get_op_text(reader)) op = ForgetConnector{*std::move(key)};
+      break;
+    case OpKind::kRegisterGroup:
+      if (auto group = get_op_text(reader)) op = RegisterGroup{*std::move(group)};
       break;
     default:
       return malformed_op(fmt::format("kind {} does not exist in version {}", *kind, *version));

@@ -16,7 +16,7 @@ namespace sluice::partition {
 
 // A reader takes every version up to these and refuses a newer one with both numbers. Version 2 is written for the splits of sources alone,
 // version 3 to forget one, version 4 to move a consumer group, version 5 for a placement or to forget a connector,
-// version 6 for the ops of compacted_prefix.hpp.
+// version 6 to register a consumer group and for the ops of compacted_prefix.hpp.
 inline constexpr std::uint16_t kOpVersion = 6;
 inline constexpr std::uint16_t kEnvelopeVersion = 2;
 
@@ -39,6 +39,11 @@ struct SeekGroup {
   std::string group{};
   Offset to{};
   friend bool operator==(const SeekGroup&, const SeekGroup&) = default;
+};
+// Adds a consumer group at the partition's floor. A known group keeps its position and its epoch, so its owner is not fenced.
+struct RegisterGroup {
+  std::string group{};
+  friend bool operator==(const RegisterGroup&, const RegisterGroup&) = default;
 };
 // Raises the epoch of a source.
 struct BeginSource {
@@ -69,7 +74,8 @@ struct StateEnvelope {
   SourceState state{};
   friend bool operator==(const StateEnvelope&, const StateEnvelope&) = default;
 };
-using PartitionOp = std::variant<BeginAssignment, CommitOffset, BeginSource, Trim, StateEnvelope, ForgetSplit, SeekGroup, ForgetConnector>;
+using PartitionOp =
+    std::variant<BeginAssignment, CommitOffset, BeginSource, Trim, StateEnvelope, ForgetSplit, SeekGroup, ForgetConnector, RegisterGroup>;
 
 [[nodiscard]] ByteVector encode(const PartitionOp& op);
 // Checks shape and version, not meaning: apply does that.

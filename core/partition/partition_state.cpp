@@ -110,6 +110,7 @@ Result<void> PartitionState::check(const PartitionOp& op) const {
     SLUICE_CHECK(check_name("consumer group", seek->group, kMemberNameMax));
     return check_place(seek->group, seek->to);
   }
+  if (const auto* added = std::get_if<RegisterGroup>(&op)) return check(SeekGroup{added->group, floor_offset_});
   if (const auto* commit = std::get_if<CommitOffset>(&op)) return check_commit(*commit);
   if (const auto* begin = std::get_if<BeginSource>(&op)) {
     SLUICE_CHECK(check_name("source", begin->connector, kSourceNameMax));
@@ -283,6 +284,8 @@ Result<Epoch> PartitionState::apply_op(const PartitionOp& op) {
     position = {.epoch = position.epoch.next(), .start_offset = seek->to, .committed_next = seek->to};
     return position.epoch;
   }
+  if (const auto* added = std::get_if<RegisterGroup>(&op))
+    return consumers_.contains(added->group) ? Epoch{} : apply_op(SeekGroup{added->group, floor_offset_});
   if (const auto* begin = std::get_if<BeginSource>(&op)) {
     const auto [source, added] = sources_.try_emplace(begin->connector, SourcePosition{.epoch = forgotten_epoch_});
     return source->second.epoch = next_epoch(source->second.epoch, begin->placement);

@@ -63,6 +63,9 @@ Result<std::vector<std::string>> review_topic_change(store::RecordReader& reader
     for (const ConsumerLag& lag : consumer_lags(topic)) {
       if (lag.records > 0) warnings.push_back(fmt::format("Consumer {} has {} uncommitted record(s).", lag.group, lag.records));
     }
+    if (topic.options.partitions == 1)
+      warnings.emplace_back(
+          "A source that spreads a batch over partitions, such as postgres_source or s3_source, can repeat it after a crash.");
     warnings.emplace_back("Running connectors of this topic restart.");
   }
   if (!topic_has_records(topic) || wanted.cleanup == topic.options.cleanup) return warnings;

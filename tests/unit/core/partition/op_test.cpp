@@ -25,6 +25,7 @@ const std::vector<PartitionOp> kEveryOp{
     BeginAssignment{"orders", Offset(5), Epoch(9)},
     BeginSource{"in/a", Epoch(9)},
     ForgetConnector{"orders"},
+    RegisterGroup{"orders"},
 };
 
 // The worked example of docs/internals/partition-format.md.

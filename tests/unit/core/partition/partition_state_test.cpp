@@ -87,6 +87,18 @@ TEST(PartitionState, ASeekBeginsAnewAndFencesWhoeverServedTheGroup) {
   EXPECT_EQ(*history.state.consumer("new"), (GroupPosition{Epoch(1), Offset(10), Offset(10), {}}));
 }
 
+TEST(PartitionState, RegistersAGroupWithoutFencingItsOwner) {
+  PartitionHistory history;
+  ASSERT_TRUE(history.messages(10));
+  ASSERT_TRUE(history.op(Trim{Offset(2)}));
+  ASSERT_TRUE(history.op(BeginAssignment{"running", Offset(5), Epoch(7)}));
+  const GroupPosition before = *history.state.consumer("running");
+  ASSERT_TRUE(history.op(RegisterGroup{"running"}));
+  EXPECT_EQ(*history.state.consumer("running"), before);
+  ASSERT_TRUE(history.op(RegisterGroup{"stopped"}));
+  EXPECT_EQ(*history.state.consumer("stopped"), (GroupPosition{Epoch(1), Offset(2), Offset(2), {}}));
+}
+
 TEST(PartitionState, RefusesACommitOfAnOlderOrUnknownEpoch) {
   PartitionHistory history;
   ASSERT_TRUE(history.messages(10));
