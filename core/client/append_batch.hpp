@@ -35,6 +35,8 @@ class AppendBatch {
   void set_fence(std::string source, Epoch epoch) { fence_.emplace(std::move(source), epoch); }
   // A batch with the same identity and the same records is stored once, however often it is appended. It carries records.
   void set_request(RequestId request) { request_ = request; }
+  // Overrides the topic's codec. A repeated request matches its first attempt only if both use the same codec.
+  void set_codec(entry::Codec codec) { codec_ = codec; }
   void reserve(std::size_t bytes) { builder_.reserve(bytes); }
 
   [[nodiscard]] std::uint32_t count() const { return builder_.count(); }
@@ -56,6 +58,7 @@ class AppendBatch {
   std::optional<partition::StateEnvelope> state_;
   std::optional<std::pair<std::string, Epoch>> fence_;
   std::optional<RequestId> request_;
+  std::optional<entry::Codec> codec_;
 };
 
 }  // namespace sluice::client

@@ -46,7 +46,8 @@ void Client::append(PartitionRef partition, AppendBatch batch, Completion<Append
   } else if (batch.fence_) {
     claim = node::SourceClaim{.connector = std::move(batch.fence_->first), .epoch = batch.fence_->second, .fence_only = true};
   }
-  auto draft = std::move(batch.builder_).finish(section ? std::optional<Bytes>(*section) : std::nullopt, compression(partition));
+  auto draft = std::move(batch.builder_)
+                   .finish(section ? std::optional<Bytes>(*section) : std::nullopt, batch.codec_.value_or(compression(partition)));
   if (!draft) return done(fail(std::move(draft).error()));
   if (batch.request_) draft->set_request(batch.request_->client, batch.request_->number);
   impl_->node.append(partition.group, {*std::move(draft), std::move(claim)},

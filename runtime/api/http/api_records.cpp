@@ -114,13 +114,14 @@ Result<Batches> read_batches(Api& api, const client::TopicInfo& topic, const Req
 }
 
 std::future<Result<client::AppendResult>> send(Api& api, client::PartitionRef partition, const std::vector<Record>& records,
-                                               std::optional<client::RequestId> id) {
+                                               std::optional<client::RequestId> id, std::optional<entry::Codec> codec = {}) {
   const auto answer = std::make_shared<std::promise<Result<client::AppendResult>>>();
   auto done = [answer](Result<client::AppendResult> stored) { answer->set_value(std::move(stored)); };
   if (id) {
     // An entry of its own, since it has its own number.
     client::AppendBatch batch;
     batch.set_request(*id);
+    if (codec) batch.set_codec(*codec);
     for (const Record& record : records) {
       if (auto added = batch.add(record.view()); !added) {
         done(fail(std::move(added).error()));
@@ -166,6 +167,12 @@ Result<Response> produce_records(Api& api, const Request& request) {
   const auto deadline = std::chrono::steady_clock::now() + client::kOperationDeadline;
   for (auto& [index, answer] : answers) {
     auto result = await(answer, deadline, request.stop);
+    // The log compares compressed bytes, and the topic's codec may have changed since the first attempt.
+    for (const auto codec : {entry::Codec::kLz4, entry::Codec::kZstd, entry::Codec::kNone}) {
+      if (result || !result.error().is(client::Errc::kRequestReuse)) break;
+      answer = send(api, topic.partitions[index].ref, batches.at(index), id, codec);
+      result = await(answer, deadline, request.stop);
+    }
     if (!result) {
       // An unknown outcome takes precedence: any other error would suggest that sending again is safe.
       if (!failure || pipeline::outcome_is_unknown(result.error()))

@@ -68,6 +68,29 @@ class TopicChanges(unittest.TestCase):
         wait_for(lambda: [row["committed_next"] for row in daemon.status("fresh")["partitions"]] == [0, 1], "the new sink")
         self.assertEqual(daemon.delivered("fresh"), 0)
 
+    def test_the_lag_of_a_paused_sink_includes_new_partitions(self):
+        daemon = self.start(out=connector("out", "null_sink", "s/t"))
+        daemon.cli("connector", "pause", "out")
+        wait_for(lambda: daemon.status("out")["state"] == "paused", "the pause")
+        self.assertIn("can repeat it after a crash", daemon.cli("topic", "add-partitions", "s/t", "--total", "2", "--yes"))
+        self.produce("s/t", {"payload": "a", "partition": 0}, {"payload": "b", "partition": 1})
+        self.assertEqual([row["lag_records"] for row in daemon.status("out")["partitions"]], [1, 1])
+        daemon.cli("connector", "resume", "out")
+        wait_for(lambda: daemon.delivered("out") == 2, "both records")
+
+    def test_a_retry_is_recognized_after_the_codec_changed(self):
+        def send(letter):
+            return daemon.request("POST", f"topics/s/t/records?partition=0&producer={'a' * 32}&request=1", json.dumps({"payload": letter * 9000}))
+        daemon = self.start()
+        daemon.post("topics", name="s/t", compression="zstd")
+        first = send("x")
+        for codec in "lz4", "none":
+            daemon.post("topics/s/t/options", compression=codec)
+            self.assertEqual(send("x"), first)
+        with self.assertRaisesRegex(ApiError, "different records"):
+            send("y")
+        self.assertEqual(len(self.records("s/t")), 1)
+
     def test_follow_reads_new_partitions(self):
         daemon = self.start()
         daemon.post("topics", name="s/t", partitions=2)
