@@ -15,6 +15,27 @@ constexpr std::size_t kTrimOpBytesMax = 64;  // spares decoding large source sta
 constexpr std::chrono::milliseconds kPurgePoll{100};
 constexpr auto kPurgePatience = 3 * log::kFullRetryInterval;
 
+// The size at which the compacted prefix of `stored` alone takes `bytes`.
+std::uint64_t limit_for_prefix(std::uint64_t bytes, const Retained& stored, Offset prefix_end) {
+  std::uint64_t rest = stored.size_bytes;
+  for (const auto& block : stored.whole) {
+    if (block.next_offset <= std::max(prefix_end, stored.floor)) rest -= std::min(rest, block.bytes);
+  }
+  return std::min(bytes, stored.size_bytes) + rest;
+}
+
+// A reader at the start of a gap has missed nothing, so a gap stays until a record after it goes, unless that would keep older records.
+Offset before_trailing_gaps(Offset floor, const std::vector<partition::OffsetRange>& gaps, const log::EntryLog& entries) {
+  for (std::size_t left = gaps.size(); left > 0; --left) {
+    const partition::OffsetRange& gap = gaps[left - 1];
+    if (gap.to != floor) continue;
+    if (gap.from == entries.first_offset() ||
+        std::ranges::count(entries.sealed_segments(), gap.from, &log::EntryLog::SegmentInfo::next_offset) != 0)
+      floor = gap.from;
+  }
+  return floor;
+}
+
 }  // namespace
 
 void PartitionHost::resume_retention() {
@@ -79,7 +100,7 @@ void PartitionHost::apply_retention(bool confirmed) {
   // Records that a repair has lost. Backups cannot tell them from records that they have yet to copy.
   if (options_.confirm_retention && lacks_records()) return trim({.floor = first_offset()});
   if (options_.topic.cleanup == metadata::Cleanup::kCompact) return;
-  const metadata::RetentionOptions& options = options_.topic.retention;
+  metadata::RetentionOptions options = options_.topic.retention;
   const std::uint64_t size = group_.log().size_bytes();
   const auto exceeds = [&](const std::optional<std::uint64_t>& limit) { return limit && size > *limit; };
   if (!options.age && !exceeds(options.bytes) && !exceeds(options.hard_bytes)) return;
@@ -90,7 +111,11 @@ void PartitionHost::apply_retention(bool confirmed) {
   for (auto& block : stored.whole) {
     if (block.next_offset <= state_.prefix().end) block.last_timestamp = dates_.arrival(block.next_offset, block.last_timestamp, now);
   }
-  const RetentionVerdict verdict = judge_retention(options, stored, now);
+  // Superseded records and unpublished copies must not push out live keys. Compaction removes them, unless it is failing.
+  if (options.bytes && options_.topic.cleanup != metadata::Cleanup::kDelete && !compactor_->status().error)
+    options.bytes = limit_for_prefix(*options.bytes, stored, state_.prefix().end);
+  RetentionVerdict verdict = judge_retention(options, stored, now);
+  verdict.floor = before_trailing_gaps(verdict.floor, state_.gaps(), group_.log());
   look_again(verdict.look_again);
   if (verdict.floor <= state_.floor_offset()) return;
   if (unblock_log()) return look_again(kRetentionLookMin);

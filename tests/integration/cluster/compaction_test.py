@@ -4,6 +4,7 @@ import json
 import os
 import random
 import shutil
+import subprocess
 import unittest
 
 from tests.support.cluster import ClusterTest, eventually
@@ -41,6 +42,10 @@ def disk_bytes(node):
         return disk_bytes(node)
 
 
+def log_command(node, *words):
+    return subprocess.check_output([f"{BUILD}/bin/sluice", "log", *words, node.data], text=True)
+
+
 def await_records(node, count):
     eventually(lambda: partition(node)["records"] == count, f"compaction down to {count} records")
 
@@ -54,7 +59,6 @@ class CompactedCluster(ClusterTest):
         n1, n2, n3 = self.nodes
         n1.cli("cluster", "upgrade", "--yes")
         n1.create_topic("s/t", cleanup="compact")
-        group = partition(n1)["group"]
 
         def overwrite(node, mebibytes):
             for _ in range(mebibytes):
@@ -71,7 +75,7 @@ class CompactedCluster(ClusterTest):
 
         for _ in range(2):
             overwrite(n1, 20)
-            primary = self.cluster.primary(group)
+            primary = self.cluster.primary("s/t/0")
             primary.kill()
             overwrite(self.cluster.others(primary)[0], 5)
             self.cluster.start()
@@ -94,7 +98,12 @@ class CompactedCluster(ClusterTest):
         n3.cli("cluster", "grow")
         for node in (n1, n2):
             shutil.rmtree(node.data)
-            node.cli("cluster", "join")
+            shutil.copytree(n3.data, node.data)
+            node.cli("cluster", "grow")
+        self.cluster.start()
+        n1.kill()
+        n1.wipe()
+        n1.cli("cluster", "join")
         self.cluster.start()
         check()
 
@@ -112,7 +121,7 @@ class CompactedTopic(unittest.TestCase):
         await_records(node, 3)
         self.assertEqual(consume(node), before[1:4])
         for offset in range(7):
-            self.assertEqual(consume(node, "--offset", offset), before[max(offset, 1):4])
+            self.assertEqual(consume(node, "--offset", str(offset)), before[max(offset, 1):4])
         self.assertEqual(json.loads(node.request("GET", "/api/v1/topics/s/t/records?limit=1&time=2001-01-01T00:00:00Z")), before[1])
         self.assertRegex(node.cli("topic", "describe", "s/t"), r"COMPACTED TO.*\n0 +6 +\d+ +3 +idle")
         metrics = node.request("GET", "/metrics")
@@ -129,13 +138,13 @@ class CompactedTopic(unittest.TestCase):
         eventually(lambda: node.status("drain")["state"] == "paused", "the pause")
         produce(node, [("a", str(i)) for i in range(100)] + [("gone", None)])
         await_records(node, 3)
-        self.assertEqual(node.status("drain")["lag_records"], 2)
+        self.assertEqual(node.status("drain")["partitions"][0]["lag_records"], 2)
         node.kill()
         node.start()
         node.cli("connector", "resume", "drain")
         eventually(lambda: node.delivered("drain") == 5, "the last value and the tombstone")
         await_records(node, 2)
-        self.assertEqual(node.status("drain")["lag_records"], 0)
+        self.assertEqual(node.status("drain")["partitions"][0]["lag_records"], 0)
         self.assertTrue(node.get("connectors/drain/audit")["consistent"])
 
     def test_backup_and_offline_commands_see_the_surviving_records(self):
@@ -145,8 +154,8 @@ class CompactedTopic(unittest.TestCase):
         expected = consume(node)
         node.cli("backup", node.root / "backup")
         node.stop()
-        node.cli("log", "verify", node.data)
-        dumped = [json.loads(line) for line in node.cli("log", "dump", node.data, "--records").splitlines()]
+        log_command(node, "verify")
+        dumped = [json.loads(line) for line in log_command(node, "dump", "--records").splitlines()]
         self.assertEqual([record["payload"] for record in dumped], [record["payload"] for record in expected])
         shutil.rmtree(node.data)
         node.cli("restore", node.root / "backup")

@@ -216,7 +216,7 @@ TEST_F(CompactedHosts, IgnoreRetentionUnlessTheTopicAlsoDeletes) {
   for (int i = 0; i < 80; ++i) put(fmt::format("key {}", i));
   settle();
   EXPECT_EQ(offsets(primary()).size(), 80U);
-  topic_.retention = {.bytes = view().size_bytes - 5000};
+  topic_.retention = {.bytes = view().state->prefix().bytes_from(Offset(0)) - 5000};
   topic_.cleanup = metadata::Cleanup::kCompactAndDelete;
   configure();
   run(Ms(500));
@@ -224,6 +224,21 @@ TEST_F(CompactedHosts, IgnoreRetentionUnlessTheTopicAlsoDeletes) {
   EXPECT_THAT(left.size(), testing::AllOf(testing::Gt(0U), testing::Lt(80U)));
   EXPECT_EQ(left.size(), 80 - view().first_offset.value());
   EXPECT_EQ(read(primary(), Offset(0)).error().code(), "node.out_of_range");
+}
+
+TEST_F(CompactedHosts, KeepLiveKeysBelowTheSizeLimitWhenAFailoverAbandonsAPass) {
+  topic_.compression = entry::Codec::kNone;
+  start_all();
+  for (int i = 0; i < 80; ++i) put(fmt::format("key {}", i));
+  settle();
+  topic_.retention = {.bytes = view().size_bytes + 1000};
+  topic_.cleanup = metadata::Cleanup::kCompactAndDelete;
+  configure();
+  while (view().compaction->progress.value_or(0) <= 0.5) overwrite(1);
+  kill(primary());
+  overwrite(5);
+  settle();
+  EXPECT_EQ(offsets(primary()), survivors());
 }
 
 TEST_F(CompactedHosts, ExpireAnOldKeyAmongKeysThatAreOverwritten) {
