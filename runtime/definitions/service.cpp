@@ -2,6 +2,7 @@
 #include "runtime/definitions/service.hpp"
 
 #include <algorithm>
+#include <functional>
 
 #include <fmt/format.h>
 
@@ -45,6 +46,16 @@ Result<Version> find_version(const std::string& key, const History& history, std
     return fail(Errc::kNotFound, fmt::format("connector '{}' has only version {}", key, history.active_number()));
   return fail(Errc::kNotFound, fmt::format("connector '{}' has no version {}; it has versions {} to {}", key, number,
                                            history.versions.back().number, history.active_number()));
+}
+
+// `masked` has the shape of `real`.
+bool hides_a_literal(const boost::json::value& real, const boost::json::value& masked) {
+  if (real == masked) return false;
+  if (real.is_object())
+    return std::ranges::any_of(real.get_object(),
+                               [&](const auto& member) { return hides_a_literal(member.value(), masked.at(member.key())); });
+  if (real.is_array() && masked.is_array()) return !std::ranges::equal(real.get_array(), masked.get_array(), std::not_fn(hides_a_literal));
+  return !real.is_string() || !std::string_view(real.get_string()).contains("${");
 }
 
 }  // namespace
@@ -176,6 +187,11 @@ Result<Applied> Service::add_version(Document document, History history, const W
   const std::vector<config::Finding> findings = check(document);
   SLUICE_CHECK(require_valid(findings));
   for (const config::Finding& finding : findings) applied.warnings.push_back(config::to_string(finding));
+  if (hides_a_literal(document.values, mask_secrets(document, options_.schemas))) {
+    applied.warnings.emplace_back(
+        "the definition has a literal secret, which the data directory and its backups store unencrypted; use a ${file:PATH} or "
+        "${env:NAME} reference");
+  }
   if (!unchanged) {
     applied.action = history.versions.empty() ? "created" : "updated";
     history.managed_by = write.writer;

@@ -93,6 +93,11 @@ class Lifecycle(StandaloneTest):
         self.assertEqual(shown["input_key_format"], keys | {"token": "***", "proxy": f"http://***@{self.host}"})
         self.assertEqual(put(self.node, shown)["action"], "unchanged")
 
+    def test_a_literal_secret_gets_a_warning(self):
+        for value, warns in ("hunter2-literal", True), ("${env:TEST_OPEN}", False), ("Bearer ${env:TEST_OPEN}", False):
+            applied = put(self.node, definition("warned", "http_sink", url=f"http://{self.host}/", headers={"Authorization": value}))
+            self.assertEqual(any("backups store unencrypted" in text for text in applied["warnings"]), warns, value)
+
     def test_masked_secrets_are_hidden_and_keep_their_values(self):
         node = self.node
         steps = [{"type": "hash", "fields": [name], "secret": f"hunter2-hash-secret-{name}"} for name in "ab"]
