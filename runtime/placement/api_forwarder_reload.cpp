@@ -51,8 +51,10 @@ Result<http::Response> ApiForwarder::reload_nodes(const std::string& route, cons
       return reload_result(call_peer(current.names[i], {route, forwarded}, kPeerReloadTimeout));
     });
   }
-  std::map<std::string, boost::json::object> results{{self_, reload_result(serve(route, request))}};
+  Result<http::Response> own = serve(route, request);
+  std::map<std::string, boost::json::object> results{{self_, reload_result(own)}};
   for (auto& [name, pending] : peers) results[name] = pending.get();
+  if (!own || own->status != 200) return own;  // a client of release 0.1 does not read `nodes`
 
   // A skipped or unreachable node is no failure, so that a script that reloads each node keeps working during an upgrade or an outage.
   bool ok = true;

@@ -42,7 +42,7 @@ std::string find_incomplete_file(const std::vector<config::ReferencedFile>& curr
   for (const config::ReferencedFile& file : current) {
     if (!file.setting.ends_with("_file")) continue;
     const auto old = std::ranges::find(before, file.setting, &config::ReferencedFile::setting);
-    if (old == before.end() || old->version.empty()) continue;
+    if (old == before.end() || old->version.empty() || old->path != file.path) continue;
     const std::string text = text_of(file);
     if (*old != file && (text.empty() || count_markers(text, "-----BEGIN ") != count_markers(text, "-----END ")))
       return fmt::format("`{}`: {} is missing, unreadable, empty or truncated", file.setting, file.path);
