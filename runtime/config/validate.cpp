@@ -86,7 +86,8 @@ class Validation {
     std::string hint = did_you_mean(member.key, names);
     if (hint.empty()) {
       for (const Schema& sibling : schema.members) {
-        if (sibling.find(member.key) != nullptr) hint = fmt::format("; it belongs in `[{}]`", member_path(path, sibling.name));
+        if (sibling.find(member.key) != nullptr)
+          hint += fmt::format("{} `[{}]`", hint.empty() ? "; it belongs in" : " or", member_path(path, sibling.name));
       }
     }
     if (hint.empty()) hint = names.empty() ? "; no keys are known here" : fmt::format("; known here: {}", fmt::join(names, ", "));
