@@ -80,7 +80,7 @@ class OnlineTest(DaemonTest):
         self.ok("topic", "create", "t/old", "--partitions", "2")
         self.ok("produce", "t/old", "--lines", stdin=b"1\n2\n")
         self.assertIn("has 2 partition(s) with 2 record(s)", self.ok("topic", "delete", "t/old"))
-        self.assertEqual(self.daemon.run_json("topic", "delete", "t/old", "--yes"), {"name": "t/old", "records": 2, "done": True})
+        self.assertEqual(self.daemon.run_json("topic", "delete", "t/old", "--yes"), {"name": "t/old", "records": 2, "done": True, "used_by": []})
         for arguments, reason in ((("t/old", "--yes"), "topic_not_found"), (("demo/random", "--yes"), "topic_in_use")):
             code, _, err = self.daemon.run("topic", "delete", *arguments)
             self.assertEqual(code, 1)

@@ -6,6 +6,7 @@ import resource
 import struct
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.support.command_line import BUILD, main
@@ -103,6 +104,22 @@ class Protocol(unittest.TestCase):
             self.wire.send_fetch("t", offset, wait_ms=10, epoch=epoch)
             self.assertEqual(self.wire.receive_fetch()[::2], (expected, b""), offset)
         self.wire.send_fetch("t", 2, wait_ms=55000)  # the daemon stops while this waits
+
+    def test_producers_beyond_the_memory_limit_wait_and_a_fetch_is_capped(self):
+        body = produce_body("t", one(b"v" * (1 << 20)))
+
+        def flood(wire):
+            for _ in range(8):
+                wire.send(0, 7, body)
+            return [wire.receive().only_partition("hq") for _ in range(8)]
+        with ThreadPoolExecutor(12) as pool:
+            results = list(pool.map(flood, [self.connect() for _ in range(12)]))
+        self.assertEqual(results, [sorted(own) for own in results])
+        self.assertEqual(sorted(result for own in results for result in own), [(0, offset) for offset in range(96)])
+        for limit, mebibytes in (1, 1), (2**31 - 1, 7):
+            self.wire.send_fetch("t", 0, wait_ms=55000, min_bytes=limit, max_bytes=limit)
+            error, end, data = self.wire.receive_fetch()
+            self.assertEqual((error, end, len(data) >> 20), (0, 96, mebibytes))
 
     def test_fetch_waits_as_long_as_it_is_asked_to(self):
         begin = time.monotonic()

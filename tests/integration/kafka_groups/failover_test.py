@@ -61,6 +61,7 @@ class Failover(unittest.TestCase):
             coordinator = self.on_coordinator(self.nodes, lambda wire: wire.commit("manual", "shop.orders", 7) == 0)
             generations = {eventually(lambda node=node: node.get("groups/billing"), "the group")["generation"] for node in self.nodes}
 
+            before = [(it.rebalances, list(it.revoked)) for it in members]
             coordinator.kill()
             survivors = self.cluster.others(coordinator)
             self.on_coordinator(survivors, lambda wire: self.check_offset(wire, 7))
@@ -68,7 +69,7 @@ class Failover(unittest.TestCase):
                 eventually(lambda partition=partition: survivors[0].produce("shop/orders", ["a"], partition) is not None, "a write")
             poll_until(members, lambda: all(it.values for it in members), "the records")
             self.assertEqual([it.commit() for it in members], [[], []])
-            self.assertEqual([(it.rebalances, it.revoked) for it in members], [(1, [])] * 2)
+            self.assertEqual([(it.rebalances, it.revoked) for it in members], before)
             for node in survivors:
                 group = node.get("groups/billing")
                 self.assertEqual((group["state"], {group["generation"]}, group["unknown_lag_partitions"]), ("Stable", generations, 0))
