@@ -4,6 +4,7 @@ import json
 import re
 
 from tests.support.connector_files import toml
+from tests.support.kafka_listener import LISTENER
 
 UNCHANGED = "__debezium_unavailable_value"
 TABLE = {"connector": "capture", "origin": "o", "id": "1", "schema": "public", "name": "items", "phase": "streaming"}
@@ -77,6 +78,23 @@ class TrackedMirrorTests(Conditions):
         settings = self.create_mirror()
         self.connect(settings)
         self.deliver([event(commit, "u", 1, n=commit, big="old") for commit in (5, 5, 6, 7)])
+        self.check_recreated_topic(settings)
+
+    def test_mirror_keeps_its_order_across_the_offset_gap_of_a_restore(self):
+        settings = self.create_mirror()
+        self.connect(settings)
+        self.deliver([event(5, "c", 1, n=5, big="old")])
+        self.daemon.stop()
+        self.daemon.write("sluice.toml", self.daemon.read("sluice.toml") + LISTENER)
+        self.daemon.command("restore", "--in-place")
+        self.daemon.start()
+        for commit in 6, 7:
+            self.daemon.produce([event(commit, "u", 1, n=commit, big="old")])
+            self.wait(lambda commit=commit: self.mirrored() == {1: (commit, "old")}, "an event after the gap")
+            self.restart_daemon()
+        self.check_recreated_topic(settings)
+
+    def check_recreated_topic(self, settings):
         self.daemon.define(self.name, self.plugin, settings, "enabled = false", topics='topic = "other"')
         self.daemon.command("topic", "delete", "test/data", "--yes")
         self.daemon.command("topic", "create", "test/data")

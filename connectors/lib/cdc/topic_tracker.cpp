@@ -16,6 +16,8 @@ namespace {
 
 constexpr std::size_t kRepeatRangesMax = 64;
 constexpr std::size_t kRejectedRowsMax = 1000;
+constexpr std::uint64_t kRebaseDistance = 1ULL << 40;  // more records than any partition holds
+constexpr std::uint64_t kRebaseMargin = 1ULL << 24;    // keeps the order of this many earlier records, for a seek
 constexpr const char* kDroppedCode = "mirror.dropped";
 
 std::uint64_t stored_number(JsonValue value) {
@@ -75,6 +77,7 @@ void TopicTracker::decode(std::string_view stored) {
   root["applied"].append_json(applied);
   applied_ = AppliedChanges::from_json(applied);
   for (const JsonValue range : root["repeats"]) repeats_.emplace_back(stored_number(range["first"]), stored_number(range["end"]));
+  for (const JsonValue base : root["rebased"]) rebased_.emplace(stored_number(base["offset"]), stored_number(base["version"]));
   for (const JsonValue row : root["rejected"]) rejected_.emplace(row.key(), stored_number(row));
   for (const JsonValue table : root["emptied_until"]) emptied_until_.emplace(table.key(), stored_number(table));
 }
@@ -87,6 +90,7 @@ std::string TopicTracker::encode() const {
   };
   const auto range = [](std::uint64_t first, std::uint64_t end) { return fmt::format(R"({{"first":{},"end":{}}})", first, end); };
   const auto offset = [](const std::string& name, std::uint64_t at) { return fmt::format("{}:{}", json_quote(name), at); };
+  const auto base = [](std::uint64_t at, std::uint64_t version) { return fmt::format(R"({{"offset":{},"version":{}}})", at, version); };
   const auto owner = [](const std::string& target, const std::string& table) { return json_quote(target) + ':' + json_quote(table); };
   const auto problem = [](const ProblemKey& key, const Problem& found) {
     return fmt::format(R"({{"table":{},"code":{},"text":{},"found_us":{},"offset":{}}})", json_quote(key.first), json_quote(key.second),
@@ -95,10 +99,27 @@ std::string TopicTracker::encode() const {
   const std::string retried =
       retried_ ? fmt::format(R"({{"offset":{},"table":{}}})", retried_->first, json_quote(retried_->second)) : "null";
   return fmt::format(R"({{"log":{},"source":{},"first_version":{},"next_offset":{},"applied":{},"repeats":[{}],"emptied_until":{{{}}},)"
-                     R"("owners":{{{}}},"problems":[{}],"retried":{},"rejected":{{{}}}}})",
+                     R"("owners":{{{}}},"problems":[{}],"retried":{},"rejected":{{{}}},"rebased":[{}]}})",
                      json_quote(log_.identity), json_quote(source_), first_version_, next_offset_, applied_.to_json(),
                      join(repeats_, range), join(emptied_until_, offset), join(owners_, owner), join(problems_, problem), retried,
-                     join(rejected_, offset));
+                     join(rejected_, offset), join(rebased_, base));
+}
+
+std::uint64_t TopicTracker::version_of(std::uint64_t offset) const {
+  std::uint64_t version = first_version_ + 2 * offset;
+  for (const auto& [from, base] : rebased_) {
+    if (offset < from) return std::min(version, base - 2);
+    version = base + 2 * (offset - from);
+  }
+  return version;
+}
+
+void TopicTracker::note_offset(std::uint64_t offset) {
+  const std::uint64_t last_base = rebased_.empty() ? 0 : rebased_.rbegin()->first;
+  if (offset < std::max(last_base, next_offset_) + kRebaseDistance) return;
+  const std::uint64_t unused = version_of(std::max(last_base, next_offset_)) + 4 * kRebaseMargin;
+  rebased_.emplace(offset - kRebaseMargin, std::max(unused, static_cast<std::uint64_t>(context_.wall_us()) * 1000));
+  changed_ = true;
 }
 
 void TopicTracker::save(const std::function<void(const std::string&)>& store) {

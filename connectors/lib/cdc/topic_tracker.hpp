@@ -80,7 +80,9 @@ class TopicTracker {
   [[nodiscard]] std::string owner_of(const std::string& target) const;
 
   // Orders the partition's records, and places them after those of an earlier topic or checkpoint. The next number is unused.
-  [[nodiscard]] std::uint64_t version_of(std::uint64_t offset) const { return first_version_ + 2 * offset; }
+  [[nodiscard]] std::uint64_t version_of(std::uint64_t offset) const;
+  // Call before version_of. Keeps the offset gap of a restore from moving the versions ahead of the clock.
+  void note_offset(std::uint64_t offset);
 
   [[nodiscard]] const TrackedLog& log() const { return log_; }
   // False for a new tracker, for that of an earlier topic, and after a change.
@@ -106,7 +108,8 @@ class TopicTracker {
   const Context& context_;
   TrackedLog log_;
   std::uint64_t first_version_ = 0;
-  std::uint64_t next_offset_ = 0;  // applied_ covers the offsets below it
+  std::map<std::uint64_t, std::uint64_t> rebased_;  // the version at an offset shortly before the end of each gap
+  std::uint64_t next_offset_ = 0;                   // applied_ covers the offsets below it
   AppliedChanges applied_;
   std::vector<std::pair<std::uint64_t, std::uint64_t>> repeats_;  // half-open ranges of offsets
   std::map<std::string, std::uint64_t> emptied_until_;

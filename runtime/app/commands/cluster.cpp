@@ -9,6 +9,7 @@
 #include "core/log/recovery/verify.hpp"
 #include "core/node/cluster/reconfigure.hpp"
 #include "core/storage/posix_storage.hpp"
+#include "runtime/app/commands/offline/kafka_offsets.hpp"
 #include "runtime/app/commands/offline/log_place.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/table.hpp"
@@ -21,7 +22,8 @@
 namespace sluice::app {
 namespace {
 
-Result<std::string> recover_member(const std::string& data_dir, const std::string& runtime_dir, bool confirmed) {
+Result<std::string> recover_member(const config::DaemonConfig& daemon, const std::string& runtime_dir, bool confirmed) {
+  const std::string data_dir = daemon.data_dir;
   SLUICE_TRY(node::LogViews views, node::read_log_views(storage::posix_storage(), data_dir));
   SLUICE_TRY(const LogsAt place, logs_at(data_dir, runtime_dir));
   // If the catalog is unreadable, its own row says why.
@@ -47,8 +49,9 @@ Result<std::string> recover_member(const std::string& data_dir, const std::strin
            "Nothing was changed. Stop all other nodes for good, then repeat with --accept-loss.";
   }
   SLUICE_CHECK(node::leave_cluster(storage::posix_storage(), data_dir));
-  return table.text() +
-         "\nThis is now a standalone node with a new cluster id.\nRemove [cluster] and start it, or run `sluice cluster grow` to form a "
+  SLUICE_TRY(const std::string gap_note, protect_kafka_offsets(daemon));
+  return table.text() + "\n" + gap_note +
+         "This is now a standalone node with a new cluster id.\nRemove [cluster] and start it, or run `sluice cluster grow` to form a "
          "new cluster.\nEmpty the data directories of the other nodes before you start them again.";
 }
 
@@ -63,7 +66,7 @@ Result<std::string> run_member_action(MemberAction action, const config::DaemonC
   storage::Storage& storage = storage::posix_storage();
   const std::string data_dir = daemon.data_dir;
   const std::string runtime_dir = daemon.runtime_dir.empty() ? default_runtime_dir() : daemon.runtime_dir.string();
-  if (action == MemberAction::kRecover) return recover_member(data_dir, runtime_dir, confirmed);
+  if (action == MemberAction::kRecover) return recover_member(daemon, runtime_dir, confirmed);
   const auto options = placement::cluster::options_of(daemon);
   if (!options) return fail(config::Errc::kInvalid, fmt::format("{} needs a [cluster] table with 3 or 5 members", daemon.file.string()));
   SLUICE_CHECK(bus::validate(options->bus));

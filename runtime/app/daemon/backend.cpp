@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/daemon/backend.hpp"
 
+#include "core/backup/offset_gap.hpp"
 #include "core/client/client.hpp"
 #include "core/client/leader_client.hpp"
 #include "runtime/api/kafka/groups/admin/group_routes.hpp"
@@ -25,6 +26,7 @@ class EmbeddedBackend final : public Backend {
   EmbeddedBackend(const config::DaemonConfig& config, Hooks hooks) : config_(config), hooks_(std::move(hooks)) {}
 
   Result<Opened> open() override {
+    if (config_.kafka_api) SLUICE_CHECK(backup::check_offset_gaps_complete(storage::posix_storage(), config_.data_dir));
     const ProgressLines lines(hooks_.progress, log_);
     SLUICE_TRY(node_, node::Node::open({.data_dir = config_.data_dir.string(),
                                         .runtime_dir = config_.runtime_dir.empty() ? default_runtime_dir() : config_.runtime_dir.string(),

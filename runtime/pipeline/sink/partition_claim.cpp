@@ -135,7 +135,7 @@ Result<RedriveClaim> claim_dead_letters(SinkSession& session, std::optional<Offs
   claim.redrive_end = end;
   const Offset first = std::clamp(partition.first_offset, claim.position.committed_next, end);
   const auto skipped = static_cast<std::uint64_t>(std::distance(claim.replaced.lower_bound(first), claim.replaced.lower_bound(end)));
-  return RedriveClaim{std::move(claim), (end - first) - skipped};
+  return RedriveClaim{std::move(claim), partition.records_between(first, end) - skipped};
 }
 
 }  // namespace sluice::pipeline

@@ -112,6 +112,10 @@ Result<bool> PositionValidator::never_had_any(const plugin::Assignment& part, Of
   SLUICE_TRY(const std::set<Offset> dead_lettered, dead_letters_of(part));
   // Of records that came again after a seek there may be older letters.
   std::uint64_t letters_left = position.accounting.dead_lettered;
+  // The gap of a restore would excuse any later loss, so it counts only for a range that is long enough to contain it.
+  constexpr std::uint64_t kRestoreGapMin = 1ULL << 32;
+  const bool has_gap_elsewhere = position.accounting.gap >= kRestoreGapMin && sink_next + kRestoreGapMin > part.committed_next;
+  const std::uint64_t gaps_max = has_gap_elsewhere ? 0 : position.accounting.gap;
   std::uint64_t gaps = 0;
   for (Offset at = std::max(sink_next, position.start_offset); at < part.committed_next;) {
     const auto read = session_.store().reader.read(part.ref, {.from = at});
@@ -123,7 +127,7 @@ Result<bool> PositionValidator::never_had_any(const plugin::Assignment& part, Of
       const Offset end = std::min(first, part.committed_next);
       const auto letters_there =
           std::min(letters_left, static_cast<std::uint64_t>(std::distance(dead_lettered.lower_bound(at), dead_lettered.lower_bound(end))));
-      if (end - at > position.accounting.expired + position.accounting.gap + letters_there) return false;
+      if (end - at > position.accounting.expired + gaps_max + letters_there) return false;
       letters_left -= letters_there;
       at = end;
       continue;
@@ -141,7 +145,7 @@ Result<bool> PositionValidator::never_had_any(const plugin::Assignment& part, Of
     at = read->next;
   }
   // Compaction may have removed records, such as tombstones, that the destination had and has lost.
-  return gaps <= position.accounting.gap + letters_left;
+  return gaps <= gaps_max + letters_left;
 }
 
 }  // namespace sluice::pipeline

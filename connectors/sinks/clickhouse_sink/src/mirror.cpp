@@ -54,6 +54,7 @@ std::size_t Mirror::decode(Partition batches, cdc::TopicTracker& tracker, bool o
   std::size_t count = 0;
   for (const QueuedBatch* queued : batches) {
     for (const Record record : queued->batch) {
+      if (!record.is_redriven()) tracker.note_offset(record.offset());
       Change common{.record = count++, .offset = record.offset(), .version = tracker.version_of(record.offset())};
       common.redriven = record.is_redriven();
       const ChangeEvent* event = nullptr;
@@ -97,12 +98,13 @@ void Mirror::decode_event(const Batch& batch, const Record& record, const Change
 // The event keeps its original version, so it cannot replace a later change of its row.
 bool Mirror::place_dead_letter(const Record& record, Change& common) {
   const sluice_origin& origin = *record.abi().origin;
-  const cdc::TopicTracker original = checkpoints_.load(cdc::TrackedLog::of(context_, origin));
+  cdc::TopicTracker original = checkpoints_.load(cdc::TrackedLog::of(context_, origin));
   if (!original.is_saved()) {
     throw RecordError("clickhouse.rejected",
                       "the event's topic or checkpoint was replaced, so its order among the row's changes is unknown",
                       {.hint = "request a snapshot instead of retrying this dead letter"});
   }
+  original.note_offset(origin.offset);  // a transform may have kept every record after a gap from the sink
   common.version = original.version_of(origin.offset);
   return origin.offset >= original.emptied_until(common.table);
 }

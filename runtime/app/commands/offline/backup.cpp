@@ -13,6 +13,7 @@
 #include "core/node/cluster/reconfigure.hpp"
 #include "core/storage/posix_storage.hpp"
 #include "runtime/api/http/errc.hpp"
+#include "runtime/app/commands/offline/kafka_offsets.hpp"
 #include "runtime/app/commands/online/remote.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/app/daemon/backup_cut.hpp"
@@ -133,13 +134,16 @@ Result<ExitCode> restore_backup(const Console& console, const BackupOptions& opt
   SLUICE_TRY(const std::optional<node::MemberSeat> seat, seat_to_restore(daemon, options.in_place));
   SLUICE_TRY(const std::string data_dir, resolved_directory(daemon.data_dir));
   U128 cluster_id;
+  std::string gap_note;
   if (options.in_place) {
     SLUICE_TRY(cluster_id, backup::restore_in_place(storage::posix_storage(), system_random(), data_dir));
+    SLUICE_TRY(gap_note, protect_kafka_offsets(daemon));
     if (console.json()) console.print_json(boost::json::object{{"path", data_dir}, {"cluster_id", to_hex(cluster_id)}});
   } else {
     SLUICE_TRY(const std::string source, resolved_directory(options.directory));
     SLUICE_CHECK(require_outside(data_dir, source));
     SLUICE_TRY(const backup::Summary summary, backup::restore(storage::posix_storage(), system_clock(), system_random(), source, data_dir));
+    SLUICE_TRY(gap_note, protect_kafka_offsets(daemon));
     if (seat) SLUICE_CHECK(make_first_member(daemon, data_dir, *seat));
     print_backup_summary(console, "restored", data_dir, summary);
     cluster_id = summary.cluster_id;
@@ -152,9 +156,9 @@ Result<ExitCode> restore_backup(const Console& console, const BackupOptions& opt
                                         printable(data_dir))
                                   : "Start the daemon. ";
     console.print(
-        fmt::format("The new cluster id is {}, so all dedup keys are new.\n{}Connectors resume from the restored offsets "
+        fmt::format("The new cluster id is {}, so all dedup keys are new.\n{}{}Connectors resume from the restored offsets "
                     "and may deliver some records again.\n",
-                    to_hex(cluster_id), next));
+                    to_hex(cluster_id), gap_note, next));
   }
   return ExitCode::kOk;
 }

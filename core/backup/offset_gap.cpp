@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "core/backup/offset_gap.hpp"
+
+#include <algorithm>
+
+#include "core/client/answer.hpp"
+#include "core/node/node.hpp"
+
+namespace sluice::backup {
+namespace {
+
+constexpr const char* kGapsPendingName = "gaps.pending";
+constexpr std::chrono::minutes kOffsetGapTimeout{5};
+constexpr std::uint64_t kOffsetGapFallback = 1ULL << 40;  // for a log that is ahead of the clock
+
+Result<void> append_offset_gap(node::Node& node, GroupId group, Offset now) {
+  const Result<Offset> end = client::Answer<Offset>::wait(kOffsetGapTimeout, [&](auto done) {
+    node.inspect(group, [done = std::move(done)](const Result<node::PartitionView>& view) mutable {
+      done(view ? Result<Offset>(view->state->next_offset()) : fail(view.error()));
+    });
+  });
+  if (!end) return fail(end.error());
+  const Offset next = now > *end ? now : *end + kOffsetGapFallback;
+  SLUICE_CHECK(client::Answer<node::Proposed>::wait(
+      kOffsetGapTimeout, [&](auto done) { node.append(group, {entry::EntryDraft::gap(next)}, std::move(done)); }));
+  return {};
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> skip_used_offsets(storage::Storage& storage, const Clock& clock, const std::string& data_dir) {
+  SLUICE_CHECK(storage::replace_file(storage, data_dir, kGapsPendingName, as_bytes(std::string_view("An unfinished restore.\n"))));
+  SLUICE_TRY(const auto node, node::Node::open({.data_dir = data_dir, .verify_sealed = false, .storage = &storage, .clock = &clock}));
+  const Offset now(static_cast<std::uint64_t>(std::max<std::int64_t>(clock.wall().value(), 0)));
+  std::vector<std::string> offline;
+  for (const node::PartitionRecovery& partition : node->recovery().partitions) {
+    if (partition.topic.stream == metadata::kInternalStream) continue;
+    if (partition.refused) {
+      offline.push_back(partition.directory);
+    } else {
+      SLUICE_CHECK(append_offset_gap(*node, partition.group, now));
+    }
+  }
+  SLUICE_CHECK(node->close(kOffsetGapTimeout));
+  SLUICE_CHECK(storage.remove(data_dir + "/" + kGapsPendingName));
+  SLUICE_CHECK(storage.sync_directory(data_dir));
+  return offline;
+}
+
+Result<void> check_offset_gaps_complete(storage::Storage& storage, const std::string& data_dir) {
+  if (!storage.open(data_dir + "/" + kGapsPendingName, storage::OpenMode::kRead)) return {};
+  return fail(
+      Errc::kInvalidArgument,
+      "the restore or recovery of " + data_dir +
+          " was interrupted, so Kafka consumers could skip new records. Finish it with `sluice restore --in-place`, without [cluster]");
+}
+
+}  // namespace sluice::backup
