@@ -163,15 +163,17 @@ Result<void> Client::Impl::inherit_consumers(const TopicInfo& topic) {
   });
 }
 
-Result<TopicInfo> Client::configure_topic(const TopicName& name, const TopicOptions& options) {
+Result<TopicInfo> Client::configure_topic(const TopicName& name, const TopicOptions& options, const std::optional<TopicOptions>& base) {
   SLUICE_CHECK(metadata::validate(options));
+  const Result<void> changed = Answer<void>::wait(
+      kOperationDeadline, [&](auto done) { impl_->node.propose(metadata::ConfigureTopic{name, options, base}, std::move(done)); });
+  if (changed) return describe_topic(name);
+  if (!changed.error().is(metadata::Errc::kFeatureLevel)) return fail(changed.error());
+  // Retention can change at every feature level.
   SLUICE_TRY(TopicInfo topic, describe_topic(name));
-  SLUICE_CHECK(metadata::check_changeable(topic.options, options));
   topic.options.retention = options.retention;
-  if (topic.options == options) return set_retention(name, options.retention);  // works at every feature level
-  SLUICE_CHECK(Answer<void>::wait(kOperationDeadline,
-                                  [&](auto done) { impl_->node.propose(metadata::ConfigureTopic{name, options}, std::move(done)); }));
-  return describe_topic(name);
+  if (topic.options != options) return fail(changed.error());
+  return set_retention(name, options.retention);
 }
 
 std::optional<KeyLayout> Client::key_layout(PartitionRef partition) const {

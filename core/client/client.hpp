@@ -37,7 +37,9 @@ class Client {
   [[nodiscard]] Result<TopicInfo> add_partitions(const TopicName& name, std::uint32_t total);
   // Replaces the options, durably. Open partitions apply them at once. Start from those of describe_topic(): see
   // metadata::check_changeable(). A change of anything but retention needs feature level 2.
-  [[nodiscard]] Result<TopicInfo> configure_topic(const TopicName& name, const TopicOptions& options);
+  // With `base`, the options that the caller started from, concurrent changes of other options survive at feature level 2.
+  [[nodiscard]] Result<TopicInfo> configure_topic(const TopicName& name, const TopicOptions& options,
+                                                  const std::optional<TopicOptions>& base = {});
   // Everything appended so far goes from every partition, whatever retention and consumers say; offsets go on. Answers what is there then.
   // Each partition is purged durably or not at all, also by a crash; if it fails for one, others may be purged: call it again. Nothing is
   // purged while a partition is not served: its error.

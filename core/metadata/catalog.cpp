@@ -72,8 +72,10 @@ Result<void> Catalog::check(const Command& command) const {
                         [&](const AddPartitions& add) { return check_add(add); },
                         [&](const ConfigureTopic& configure) -> Result<void> {
                           SLUICE_CHECK(check_topic(configure.name));
-                          SLUICE_CHECK(validate(configure.options));
-                          return check_changeable(topics_.at(configure.name).options, configure.options);
+                          const TopicOptions& current = topics_.at(configure.name).options;
+                          const TopicOptions merged = merge_options(current, configure.base.value_or(current), configure.options);
+                          SLUICE_CHECK(validate(merged));
+                          return check_changeable(current, merged);
                         },
                         [](const RetiredCommand&) { return Result<void>(); },
                         [&](const StoreDefinition& store) { return stored_.check(store); },
@@ -145,7 +147,8 @@ Result<Change> Catalog::apply(Op op, const Command& command) {
                  },
                  [&](const AddPartitions& add) { change.extended = apply_add(add); },
                  [&](const ConfigureTopic& configure) {
-                   topics_.at(configure.name).options = configure.options;
+                   TopicOptions& current = topics_.at(configure.name).options;
+                   current = merge_options(current, configure.base.value_or(current), configure.options);
                    change.options_changed = true;
                  },
                  [](const RetiredCommand&) {},

@@ -174,7 +174,9 @@ Result<Command> decode_topic_command(CommandKind kind, ByteReader& reader) {
   }
   if (kind == CommandKind::kConfigureTopic) {
     SLUICE_TRY(const TopicOptions changed, decode_topic_options(reader));
-    return ConfigureTopic{std::move(name), changed};
+    if (reader.finished()) return ConfigureTopic{std::move(name), changed};
+    SLUICE_TRY(const TopicOptions base, decode_topic_options(reader));
+    return ConfigureTopic{std::move(name), changed, base};
   }
   const auto view = reader.get<std::uint32_t>();
   if (kind == CommandKind::kAddPartitions) {
@@ -372,6 +374,7 @@ ByteVector encode(const Command& command) {
                  [&](const ConfigureTopic& configure) {
                    encode(writer, configure.name);
                    encode(writer, configure.options);
+                   if (configure.base) encode(writer, *configure.base);
                  },
                  [&](const RaiseFeatureLevel& raise) { writer.put(std::to_underlying(raise.level)); },
              },

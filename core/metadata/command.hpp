@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <variant>
 
@@ -43,6 +44,7 @@ struct AddPartitions {
 struct ConfigureTopic {
   TopicName name;
   TopicOptions options;
+  std::optional<TopicOptions> base{};  // if set, only the options that differ from it are replaced
   friend bool operator==(const ConfigureTopic&, const ConfigureTopic&) = default;
 };
 struct SetPaused {

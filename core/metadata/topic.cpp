@@ -94,6 +94,18 @@ std::string_view to_string(Partitioner partitioner) {
   return kPartitionerNames.at(std::to_underlying(partitioner));
 }
 
+TopicOptions merge_options(TopicOptions current, const TopicOptions& base, const TopicOptions& wanted) {
+  const auto merge = [](auto& out, const auto& before, const auto& after, auto... fields) {
+    ((out.*fields = after.*fields == before.*fields ? out.*fields : after.*fields), ...);
+  };
+  merge(current, base, wanted, &TopicOptions::partitions, &TopicOptions::enforce_fsync, &TopicOptions::flush_interval,
+        &TopicOptions::segment_bytes, &TopicOptions::index_sync, &TopicOptions::compression, &TopicOptions::cleanup,
+        &TopicOptions::tombstone_age, &TopicOptions::timestamp_type, &TopicOptions::partitioner, &TopicOptions::batch_bytes_max);
+  merge(current.retention, base.retention, wanted.retention, &RetentionOptions::bytes, &RetentionOptions::wait_for_consumers,
+        &RetentionOptions::hard_bytes, &RetentionOptions::age);
+  return current;
+}
+
 Result<void> check_changeable(const TopicOptions& current, const TopicOptions& wanted) {
   std::vector<std::string_view> fixed;
   if (wanted.partitions != current.partitions) fixed.emplace_back("partitions (use `sluice topic add-partitions`)");

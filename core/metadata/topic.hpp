@@ -129,6 +129,8 @@ struct Topic {
 // Fails with metadata.invalid_option, and names them, if `wanted` differs in options that cannot change on an existing topic:
 // partitions, enforce_fsync, segment_bytes and index_sync.
 [[nodiscard]] Result<void> check_changeable(const TopicOptions& current, const TopicOptions& wanted);
+// Returns `current` with the options in which `wanted` differs from `base`, so that a concurrent change of another option survives.
+[[nodiscard]] TopicOptions merge_options(TopicOptions current, const TopicOptions& base, const TopicOptions& wanted);
 // Whether release 0.1 refuses this name.
 [[nodiscard]] bool is_extended(const TopicName& name);
 // The name of the first option that release 0.1 lacks and that does not have its default, or an empty string.

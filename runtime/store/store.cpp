@@ -15,7 +15,7 @@ Result<client::TopicInfo> TopicAdmin::add_partitions(const client::TopicName&, s
   return fail(sluice::Errc::kInvalidArgument, "this back end cannot add partitions; use the back end's own tools");
 }
 
-Result<client::TopicInfo> TopicAdmin::configure_topic(const client::TopicName&, const client::TopicOptions&) {
+Result<client::TopicInfo> TopicAdmin::configure_topic(const client::TopicName&, const client::TopicOptions&, const client::TopicOptions&) {
   return fail(sluice::Errc::kInvalidArgument, "this back end cannot change a topic's options; use the back end's own tools");
 }
 

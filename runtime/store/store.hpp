@@ -33,7 +33,8 @@ class TopicAdmin {
   [[nodiscard]] virtual Result<client::TopicInfo> set_retention(const client::TopicName& name, const client::RetentionOptions& retention);
   // As those of client::Client. The defaults fail with base.invalid_argument.
   [[nodiscard]] virtual Result<client::TopicInfo> add_partitions(const client::TopicName& name, std::uint32_t total);
-  [[nodiscard]] virtual Result<client::TopicInfo> configure_topic(const client::TopicName& name, const client::TopicOptions& options);
+  [[nodiscard]] virtual Result<client::TopicInfo> configure_topic(const client::TopicName& name, const client::TopicOptions& options,
+                                                                  const client::TopicOptions& base);
   // Removes all records. Offsets are not reused.
   [[nodiscard]] virtual Result<client::TopicInfo> purge_topic(const client::TopicName& name) = 0;
   // Errors: kTopicNotFound.

@@ -98,9 +98,10 @@ Result<Response> add_partitions(Api& api, const Request& request) {
   }
   return change_topic(api, body, topic, wanted, [&](const client::TopicName& name) {
     auto added = api.store.topics.add_partitions(name, wanted.partitions);
-    // The request may be repeated.
-    const bool had_them = !added && added.error().code() == "metadata.invalid_option" && wanted == topic.options;
-    return had_them ? Result<client::TopicInfo>(topic) : added;
+    if (added || added.error().code() != "metadata.invalid_option") return added;
+    // The request may be repeated, also while the first one is in progress.
+    const auto now = api.store.topics.describe_topic(name);
+    return now && now->options.partitions == wanted.partitions ? now : added;
   });
 }
 
@@ -115,7 +116,7 @@ Result<Response> configure_topic(Api& api, const Request& request) {
   SLUICE_CHECK(metadata::check_changeable(topic.options, wanted));
   SLUICE_CHECK(metadata::validate(wanted.retention));
   return change_topic(api, body, topic, wanted,
-                      [&](const client::TopicName& name) { return api.store.topics.configure_topic(name, wanted); });
+                      [&](const client::TopicName& name) { return api.store.topics.configure_topic(name, wanted, topic.options); });
 }
 
 Result<Response> purge_topic(Api& api, const Request& request) {
@@ -137,7 +138,8 @@ Result<Response> set_retention(Api& api, const Request& request) {
   if (body.empty()) return fail(Errc::kBadRequest, "nothing to change; give at least one retention setting");
   SLUICE_TRY(const auto before, api.store.topics.describe_topic(topic_parameter(request)));
   SLUICE_TRY(const auto wanted, with_option_fields(before.options, body));
-  SLUICE_TRY(const auto topic, api.store.topics.set_retention(before.name, wanted.retention));
+  SLUICE_CHECK(metadata::validate(wanted.retention));
+  SLUICE_TRY(const auto topic, api.store.topics.configure_topic(before.name, wanted, before.options));
   return json_response(topic_json(topic));
 }
 

@@ -120,21 +120,20 @@ Result<client::TopicInfo> Topics::add_partitions(const client::TopicName& name, 
   return describe_topic(name);
 }
 
-Result<client::TopicInfo> Topics::configure_topic(const client::TopicName& name, const client::TopicOptions& options) {
+Result<client::TopicInfo> Topics::configure_topic(const client::TopicName& name, const client::TopicOptions& options,
+                                                  const client::TopicOptions& base) {
   SLUICE_TRY(const std::string topic, kafka_name(name));
   SLUICE_CHECK(internal_.meta().sync());
-  SLUICE_TRY(const client::TopicInfo before, describe_topic(name));
-  SLUICE_CHECK(metadata::check_changeable(before.options, options));
-  if (options.flush_interval != before.options.flush_interval) return fail(Errc::kSetup, "a Kafka topic has no flush_interval");
+  SLUICE_CHECK(metadata::check_changeable(base, options));
+  if (options.flush_interval != base.flush_interval) return fail(Errc::kSetup, "a Kafka topic has no flush_interval");
   SLUICE_TRY(const Properties retention, retention_settings(options.retention));
-  SLUICE_TRY(const Properties former_retention, retention_settings(before.options.retention));
-  Properties changes = changed_settings(policy_settings(options), policy_settings(before.options));
+  SLUICE_TRY(const Properties former_retention, retention_settings(base.retention));
+  Properties changes = changed_settings(policy_settings(options), policy_settings(base));
   changes.merge(changed_settings(retention, former_retention));
   if (!changes.empty()) SLUICE_CHECK(internal_.admin().change_settings(topic, changes));
   changes.merge(settings_of(topic));
   cache_settings(topic, std::move(changes));
-  if (options.partitioner != before.options.partitioner)
-    SLUICE_CHECK(store_extras(topic, {options.partitioner, extras_of(topic).first_added}));
+  if (options.partitioner != base.partitioner) SLUICE_CHECK(store_extras(topic, {options.partitioner, extras_of(topic).first_added}));
   return describe_topic(name);
 }
 

@@ -42,7 +42,8 @@ class Topics final : public TopicAdmin {
   Result<std::vector<client::TopicInfo>> list_topics() override;
   Result<client::TopicInfo> set_retention(const client::TopicName& name, const client::RetentionOptions& retention) override;
   Result<client::TopicInfo> add_partitions(const client::TopicName& name, std::uint32_t total) override;
-  Result<client::TopicInfo> configure_topic(const client::TopicName& name, const client::TopicOptions& options) override;
+  Result<client::TopicInfo> configure_topic(const client::TopicName& name, const client::TopicOptions& options,
+                                            const client::TopicOptions& base) override;
   std::optional<client::KeyLayout> key_layout(PartitionRef partition) override;
   bool is_compacted(const client::TopicName& name) override;
 

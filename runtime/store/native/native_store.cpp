@@ -38,9 +38,10 @@ class NativeStore final : public TopicAdmin,
     SLUICE_CHECK(metadata::check_not_internal(name));
     return client_.add_partitions(name, total);
   }
-  Result<client::TopicInfo> configure_topic(const client::TopicName& name, const client::TopicOptions& options) override {
+  Result<client::TopicInfo> configure_topic(const client::TopicName& name, const client::TopicOptions& options,
+                                            const client::TopicOptions& base) override {
     SLUICE_CHECK(metadata::check_not_internal(name));
-    return client_.configure_topic(name, options);
+    return client_.configure_topic(name, options, base);
   }
   Result<client::TopicInfo> purge_topic(const client::TopicName& name) override {
     SLUICE_CHECK(metadata::check_not_internal(name));

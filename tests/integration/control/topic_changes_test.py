@@ -3,6 +3,7 @@
 import json
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector, connector_file
@@ -141,6 +142,16 @@ class TopicChanges(unittest.TestCase):
         daemon.kill()
         self.assertEqual(daemon.start().get("topics/s/t")["options"], options)
         self.assertRegex(daemon.cli("topic", "describe", "s/t"), r"tombstone age:? +1h")
+
+    def test_concurrent_changes_all_take_effect(self):
+        daemon = self.start()
+        daemon.post("topics", name="s/t")
+        for n in range(2, 6):
+            changes = [("retention", {"retention_bytes": n}), ("options", {"tombstone_age_ms": n}), *[("partitions", {"total": n})] * 2]
+            with ThreadPoolExecutor(len(changes)) as pool:
+                list(pool.map(lambda change: daemon.post(f"topics/s/t/{change[0]}", **change[1]), changes))
+            options = daemon.get("topics/s/t")["options"]
+            self.assertEqual((options["retention"]["bytes"], options["tombstone_age_ms"], options["partitions"]), (n, n, n))
 
     def test_edited_options_of_an_existing_topic_are_named(self):
         def sink(key, options):

@@ -65,7 +65,7 @@ Outcome<void> alter_resource(const Broker& broker, const Call<Request>& call, co
   if (valid) valid = metadata::check_changeable(current->options, options);
   if (!valid) return refuse(ErrorCode::kInvalidConfig, valid.error().message());
   if (call.request.validate_only) return {};
-  const auto changed = broker.client.configure_topic(current->name, options);
+  const auto changed = broker.client.configure_topic(current->name, options, current->options);
   if (!changed) return std::unexpected(to_admin_refusal(changed.error()));
   return {};
 }

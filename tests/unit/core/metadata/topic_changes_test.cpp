@@ -61,6 +61,17 @@ TEST_F(TopicChanges, AddedPartitionsHaveTheOpAndViewOfTheirOwnCommand) {
     EXPECT_TRUE(apply(AddPartitions{name_, total, View(6)}).error().is(Errc::kInvalidOption)) << total;
 }
 
+TEST_F(TopicChanges, ChangesFromTheSameBaseKeepEachOther) {
+  const TopicOptions base;
+  ASSERT_TRUE(apply(RaiseFeatureLevel{}));
+  ASSERT_TRUE(apply(CreateTopic{name_, base, View(0)}));
+  ASSERT_TRUE(apply(AddPartitions{name_, 2, View(0)}));
+  ASSERT_TRUE(apply(ConfigureTopic{name_, {.retention = {.bytes = 10}}, base}));
+  ASSERT_TRUE(apply(ConfigureTopic{name_, {.batch_bytes_max = 1000}, base}));
+  EXPECT_FALSE(apply(ConfigureTopic{name_, {.retention = {.hard_bytes = 5}}, base}));
+  EXPECT_EQ(catalog_.find(name_)->options, (TopicOptions{.partitions = 2, .retention = {.bytes = 10}, .batch_bytes_max = 1000}));
+}
+
 TEST_F(TopicChanges, FixedOptionsAreRefusedByName) {
   ASSERT_TRUE(apply(RaiseFeatureLevel{}));
   ASSERT_TRUE(apply(CreateTopic{name_, {}, View(0)}));
