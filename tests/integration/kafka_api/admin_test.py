@@ -71,6 +71,8 @@ class Topics(unittest.TestCase):
         self.daemon.deploy("drain", connector("drain", "null_sink", "s/t"))
         self.daemon.cli("reload")
         wait_for(lambda: self.daemon.serving(["drain"]), "the sink")
+        refusal = result(self.admin.create_partitions([NewPartitions("dlq.dlq.drain", 2)], validate_only=True))
+        self.assertEqual(refusal.code(), KafkaError.POLICY_VIOLATION)
         self.assertEqual(result(self.admin.delete_topics(["s.t"])).code(), KafkaError.POLICY_VIOLATION)
         self.assertEqual(set(self.admin.list_topics(timeout=60).topics), {"s.t", "dlq.dlq.drain"})
         (self.daemon.root / "connectors.d/drain.toml").unlink()

@@ -19,7 +19,7 @@ void add_create_partitions(Dispatcher& dispatcher, Broker& broker, const TopicAd
                             fmt::format("the topic has {} partitions; the new count must be higher, and at most {}", current,
                                         client::kPartitionsMax));
             }
-            return call.request.validate_only ? Outcome<void>() : admin.add_partitions(topic->stored.name, wanted.count);
+            return admin.add_partitions(topic->stored.name, wanted.count, call.request.validate_only);
           });
       set_outcome(response.results.emplace_back(wanted.name), outcome);
       if (!call.request.validate_only) audit(*call.caller, "CreatePartitions", wanted.name, outcome);

@@ -22,8 +22,8 @@ Outcome<void> TopicAdmin::delete_topic(const client::TopicName& name) const {
   return call("DELETE", name, "", "{}");
 }
 
-Outcome<void> TopicAdmin::add_partitions(const client::TopicName& name, std::int32_t total) const {
-  return call("POST", name, "partitions", fmt::format(R"({{"total":{}}})", total));
+Outcome<void> TopicAdmin::add_partitions(const client::TopicName& name, std::int32_t total, bool dry_run) const {
+  return call("POST", name, "partitions", fmt::format(R"({{"total":{},"dry_run":{}}})", total, dry_run));
 }
 
 Outcome<void> TopicAdmin::call(std::string method, const client::TopicName& name, std::string_view action, std::string body) const {

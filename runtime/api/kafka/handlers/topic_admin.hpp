@@ -14,7 +14,7 @@ class TopicAdmin {
   TopicAdmin(http::Router router, std::stop_token stop) : router_(std::move(router)), stop_(std::move(stop)) {}
 
   [[nodiscard]] Outcome<void> delete_topic(const client::TopicName& name) const;
-  [[nodiscard]] Outcome<void> add_partitions(const client::TopicName& name, std::int32_t total) const;
+  [[nodiscard]] Outcome<void> add_partitions(const client::TopicName& name, std::int32_t total, bool dry_run) const;
 
  private:
   [[nodiscard]] Outcome<void> call(std::string method, const client::TopicName& name, std::string_view action, std::string body) const;
