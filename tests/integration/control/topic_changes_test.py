@@ -116,6 +116,14 @@ class TopicChanges(unittest.TestCase):
         self.produce("s/t", {"payload": "{}", "headers": [{"name": "postgres.generation", "value": "1"}]})
         self.assert_refused("change events", "topics/s/t/partitions", total=2)
 
+    def test_compaction_names_moved_keys_and_ignored_retention(self):
+        daemon = self.start()
+        daemon.post("topics", name="s/t")
+        self.produce("s/t", {"key": "k", "payload": "v"})
+        daemon.post("topics/s/t/partitions", total=2)
+        self.assertIn("keeps its old value", daemon.cli("topic", "configure", "s/t", "--cleanup", "compact", "--yes"))
+        self.assertIn("have no effect", daemon.cli("topic", "retention", "s/t", "--age", "1h"))
+
     def test_murmur2_places_keys_as_the_java_client_does(self):
         daemon = self.start(gen=connector_file("gen", "random_source", 'topic = "gen"\npartitions = 10\npartitioner = "murmur2"',
                                                'transforms = [{ type = "set_key", template = "thingäöüÄÖÜ" }]', count=20))

@@ -69,6 +69,10 @@ Result<std::vector<std::string>> review_topic_change(store::RecordReader& reader
     warnings.emplace_back("Running connectors of this topic restart.");
   }
   if (!topic_has_records(topic) || wanted.cleanup == topic.options.cleanup) return warnings;
+  if (topic.options.cleanup == client::Cleanup::kDelete && topic.partitions.back().is_added) {
+    warnings.emplace_back(
+        "Partitions were added to this topic. A key that moved keeps its old value in its old partition, even after a tombstone.");
+  }
   if (topic.options.cleanup == client::Cleanup::kDelete)
     warnings.emplace_back("Compaction deletes all but the last record of each key, including existing records.");
   const client::RetentionOptions& retention = wanted.retention;

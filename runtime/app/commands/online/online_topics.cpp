@@ -136,6 +136,8 @@ void print_topic(const Console& console, const json::value& topic) {
                std::to_string(damaged_segments(partition)), text_field(partition, "refused")});
   }
   console.print("\n" + table.text());
+  if (text_field(options, "cleanup") == "compact" && (ages || hard_bytes != 0 || !value_field(retention, "bytes").is_null()))
+    console.print("\nThe retention limits have no effect with cleanup = compact. To apply them, set `--cleanup compact,delete`.\n");
   print_topic_consumers(console, topic);
   console.print(compaction_in(topic));
   if (const std::string damage = damage_in(topic); !damage.empty()) {
