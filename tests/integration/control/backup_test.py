@@ -227,6 +227,13 @@ class Copies(BackupCase):
             file.write(b"X")
         self.refused(f"{segment} is corrupt", "backup", self.backup)
 
+    def test_a_restore_names_a_topic_whose_records_can_expire(self):
+        self.daemon.cli("topic", "create", "s/aged", "--age", "7d")
+        self.daemon.cli("backup", self.backup)
+        self.daemon.stop()
+        shutil.rmtree(self.daemon.data)
+        self.assertIn("1 topic(s), such as s/aged", self.daemon.cli("restore", self.backup))
+
     def test_a_backup_that_lost_any_one_file_is_refused(self):
         self.daemon.run_json("topic", "create", "s/long", "--segment-bytes", str(1 << 20), "--compression", "none")
         for letter in "abcde":

@@ -2,7 +2,9 @@
 #include "runtime/app/commands/offline/backup.hpp"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <condition_variable>
 #include <mutex>
 
@@ -10,6 +12,7 @@
 #include <boost/json.hpp>
 
 #include "core/backup/backup.hpp"
+#include "core/backup/catalog_reader.hpp"
 #include "core/node/cluster/reconfigure.hpp"
 #include "core/storage/posix_storage.hpp"
 #include "runtime/api/http/errc.hpp"
@@ -102,6 +105,27 @@ Result<std::optional<node::MemberSeat>> seat_to_restore(const config::DaemonConf
   return cluster->seat();
 }
 
+void warn_about_expiry(const Console& console, const std::string& data_dir) {
+  const auto catalog = backup::read_catalog(storage::posix_storage(), data_dir);
+  if (!catalog) return;
+  const auto expires = [](const auto& item) {
+    return item.second.options.retention.age && item.second.options.cleanup != metadata::Cleanup::kCompact;
+  };
+  const auto first = std::ranges::find_if(catalog->topics(), expires);
+  if (first == catalog->topics().end()) return;
+  console.warn(
+      fmt::format("warning: {} topic(s), such as {}, have a retention age, which deletes expired records at the first start. "
+                  "`sluice log dump --records` reads them from the backup",
+                  std::ranges::count_if(catalog->topics(), expires), metadata::to_string(first->first)));
+}
+
+void warn_about_owner(const Console& console, const std::string& data_dir) {
+  struct stat status{};
+  if (::geteuid() != 0 || ::stat(data_dir.c_str(), &status) != 0 || status.st_uid == 0) return;
+  console.warn(fmt::format("warning: the restored files belong to root. Run `chown -R {}:{} {}` before you start the daemon", status.st_uid,
+                           status.st_gid, printable(data_dir)));
+}
+
 Result<void> make_first_member(const config::DaemonConfig& daemon, const std::string& data_dir, const node::MemberSeat& seat) {
   const std::string runtime_dir = daemon.runtime_dir.empty() ? default_runtime_dir() : daemon.runtime_dir.string();
   auto grown = node::grow_member(storage::posix_storage(), data_dir, runtime_dir, seat);
@@ -143,6 +167,8 @@ Result<ExitCode> restore_backup(const Console& console, const BackupOptions& opt
     SLUICE_TRY(const std::string source, resolved_directory(options.directory));
     SLUICE_CHECK(require_outside(data_dir, source));
     SLUICE_TRY(const backup::Summary summary, backup::restore(storage::posix_storage(), system_clock(), system_random(), source, data_dir));
+    warn_about_expiry(console, data_dir);
+    warn_about_owner(console, data_dir);
     SLUICE_TRY(gap_note, protect_kafka_offsets(daemon));
     if (seat) SLUICE_CHECK(make_first_member(daemon, data_dir, *seat));
     print_backup_summary(console, "restored", data_dir, summary);
