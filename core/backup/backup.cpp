@@ -53,7 +53,7 @@ Result<Source> open_source(storage::Storage& storage, const std::string& path, S
     if (!has_name(names, kOrigin)) return fail(Errc::kInvalidArgument, path + " is neither a data directory nor a complete backup");
     source.kind = SourceKind::kBackup;
     SLUICE_TRY(source.cluster_id, node::read_cluster_id(storage, path + "/" + kOrigin));
-    SLUICE_CHECK(check_manifest(storage, path));
+    SLUICE_CHECK(check_manifest(storage, path, source.cluster_id));
     return source;
   }
   if (auto lock = storage.lock(path + "/LOCK")) {
@@ -92,6 +92,7 @@ Result<storage::LockPtr> claim_target(storage::Storage& storage, const std::stri
 }
 
 Result<void> remove_partial_copy(storage::Storage& storage, const std::string& target) {
+  SLUICE_CHECK(remove_flat_directory(storage, target + "/" + kOrigin));
   SLUICE_TRY(const auto names, storage.list(target + "/groups"));
   for (const std::string& name : names) SLUICE_CHECK(remove_flat_directory(storage, fmt::format("{}/groups/{}", target, name)));
   SLUICE_CHECK(storage.remove_directory(target + "/groups"));
@@ -100,21 +101,24 @@ Result<void> remove_partial_copy(storage::Storage& storage, const std::string& t
 
 enum class TargetKind : std::uint8_t { kBackup, kDataDirectory };
 
+Result<void> seal_backup(storage::Storage& storage, const std::string& target, U128 cluster_id) {
+  SLUICE_TRY(const std::string manifest, write_manifest(storage, target, cluster_id));
+  return write_format(storage, target + "/" + kOrigin, cluster_id, manifest);
+}
+
 Result<Summary> fill_target(storage::Storage& storage, const std::string& target, TargetKind kind, U128 cluster_id,
                             const std::function<Result<Summary>()>& copy_groups) {
   SLUICE_TRY(const storage::LockPtr lock, claim_target(storage, target));
   auto summary = copy_groups();
+  if (summary && kind == TargetKind::kBackup) {
+    if (auto sealed = seal_backup(storage, target, cluster_id); !sealed) summary = fail(std::move(sealed).error());
+  }
   if (!summary) {
     if (!remove_partial_copy(storage, target)) summary.error().with("partial copy left in", target);
     return summary;
   }
   summary->cluster_id = cluster_id;
-  if (kind == TargetKind::kBackup) {
-    SLUICE_TRY(const std::string manifest, write_manifest(storage, target));
-    SLUICE_CHECK(write_format(storage, target + "/" + kOrigin, cluster_id, manifest));
-  } else {
-    SLUICE_CHECK(write_format(storage, target, cluster_id));
-  }
+  if (kind == TargetKind::kDataDirectory) SLUICE_CHECK(write_format(storage, target, cluster_id));
   SLUICE_CHECK(storage.remove(target + "/" + kIncomplete));
   SLUICE_CHECK(storage.sync_directory(target));
   return summary;

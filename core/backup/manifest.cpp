@@ -14,8 +14,10 @@ namespace {
 constexpr const char* kManifestName = "manifest";
 constexpr std::uint64_t kManifestBytesMax = 1ULL << 30;
 
-std::string manifest_checksum_line(Bytes manifest) {
-  return fmt::format("manifest = {}\n", to_hex(xxh3_128(manifest)));
+// Covers the cluster id too, which has no other checksum.
+std::string manifest_checksum_line(Bytes manifest, U128 cluster_id) {
+  const std::string covered = fmt::format("{}{}", to_hex(cluster_id), as_text(manifest));
+  return fmt::format("manifest = {}\n", to_hex(xxh3_128(as_bytes(covered))));
 }
 
 Result<std::string> manifest_line(storage::Storage& storage, const std::string& backup, std::string_view name) {
@@ -30,7 +32,7 @@ std::unexpected<Error> incomplete_backup(const std::string& backup, std::string_
 
 }  // namespace
 
-Result<std::string> write_manifest(storage::Storage& storage, const std::string& backup) {
+Result<std::string> write_manifest(storage::Storage& storage, const std::string& backup, U128 cluster_id) {
   std::string text;
   SLUICE_TRY(const auto groups, storage.list(backup + "/groups"));
   for (const std::string& group : groups) {
@@ -43,16 +45,17 @@ Result<std::string> write_manifest(storage::Storage& storage, const std::string&
   const std::string origin = backup + "/" + kOrigin;
   SLUICE_CHECK(storage.make_directories(origin));
   SLUICE_CHECK(storage::replace_file(storage, origin, kManifestName, as_bytes(text)));
-  return manifest_checksum_line(as_bytes(text));
+  return manifest_checksum_line(as_bytes(text), cluster_id);
 }
 
-Result<void> check_manifest(storage::Storage& storage, const std::string& backup) {
+Result<void> check_manifest(storage::Storage& storage, const std::string& backup, U128 cluster_id) {
   SLUICE_TRY(const ByteVector format, storage::read_file(storage, fmt::format("{}/{}/format", backup, kOrigin), kManifestBytesMax));
   const std::string manifest_path = fmt::format("{}/{}", kOrigin, kManifestName);
   const auto manifest = storage::read_file(storage, fmt::format("{}/{}", backup, manifest_path), kManifestBytesMax);
   if (!manifest && !storage::is_absent(manifest.error())) return fail(manifest.error());
   if (!manifest) return as_text(format).contains("\nmanifest = ") ? incomplete_backup(backup, manifest_path, "is missing") : Result<void>();
-  if (!as_text(format).contains(manifest_checksum_line(*manifest))) return incomplete_backup(backup, manifest_path, "is corrupt");
+  if (!as_text(format).contains(manifest_checksum_line(*manifest, cluster_id)))
+    return incomplete_backup(backup, manifest_path, "or the file `format` beside it is corrupt");
   for (std::string_view rest = as_text(*manifest); !rest.empty();) {
     const std::string_view line = rest.substr(0, rest.find('\n'));
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "core/base/checksum.hpp"
 #include "core/base/result.hpp"
 #include "core/storage/storage.hpp"
 
@@ -13,8 +14,8 @@ namespace sluice::backup {
 inline constexpr const char* kOrigin = "origin";
 
 // Lists the files under <backup>/groups in the manifest. Returns the line for `format` that holds the manifest's checksum. Blocks.
-[[nodiscard]] Result<std::string> write_manifest(storage::Storage& storage, const std::string& backup);
+[[nodiscard]] Result<std::string> write_manifest(storage::Storage& storage, const std::string& backup, U128 cluster_id);
 // Checks that every listed file has its size. Passes if `format` names no manifest, as in backups of release 0.1. Blocks.
-[[nodiscard]] Result<void> check_manifest(storage::Storage& storage, const std::string& backup);
+[[nodiscard]] Result<void> check_manifest(storage::Storage& storage, const std::string& backup, U128 cluster_id);
 
 }  // namespace sluice::backup

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`sluice backup` and `sluice restore` with a real daemon and file_sink."""
 import json
+import re
 import shutil
 import signal
 import subprocess
@@ -266,6 +267,7 @@ class Copies(BackupCase):
             "no-partition": lambda log: shutil.rmtree(log.parent),
             "no-manifest": lambda log: (log.parents[2] / "origin/manifest").unlink(),
             "short-manifest": lambda log: (log.parents[2] / "origin/manifest").write_text(""),
+            "other-id": lambda log: (file := log.parents[2] / "origin/format").write_text(re.sub("[0-9a-f]{32}", "1" * 32, file.read_text(), count=1)),
             "unfinished": lambda log: shutil.rmtree(log.parents[2] / "origin"),
         }
         for name, damage in damages.items():
