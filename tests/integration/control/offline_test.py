@@ -215,7 +215,7 @@ class OfflineTest(unittest.TestCase):
         records = [json.loads(line) for line in daemon.run("consume", "demo/t", "--json")[1].splitlines()]
         self.assertEqual([r["payload"] for r in records[broken["base_offset"] + 1:]], payloads)
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
-        code, out, _ = run("log", "repair", log)
+        code, out, _ = run("log", "repair", log + "/")
         self.assertEqual(code, 0)
         self.assertIn("nothing to repair", out)
 

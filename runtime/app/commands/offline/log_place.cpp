@@ -22,7 +22,7 @@ constexpr const char* kGroupsFolder = "groups";
 
 // The group directories of a data directory, or the one that is named.
 Result<std::vector<fs::path>> groups_under(const fs::path& path) {
-  const fs::path place = fs::absolute(path).lexically_normal();
+  const fs::path place = (fs::absolute(path) / "").lexically_normal().parent_path();  // without a trailing slash
   if (node::parse_group_directory(place.filename().string())) return std::vector<fs::path>{place};
   std::vector<fs::path> out;
   std::error_code error;
