@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::size_t kFetchBytesMax = 8U << 20;  // of one response, unless its only record is larger
 constexpr std::chrono::milliseconds kFetchWaitMax = std::chrono::minutes(1);
+// On a batch without records, kafka-python 2.0 (version 4) throws, and kafka-go (version 10) restarts at offset 1.
+constexpr std::int16_t kEmptyBatchVersionMin = 11;
 
 bool has_fetched_partitions(const TopicSet& topics, const FetchRequest& request) {
   return std::ranges::all_of(request.topics, [&](const auto& wanted) {
@@ -57,6 +59,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     Offset from;
     std::size_t bytes_max = 0;
     ByteVector records{};
+    bool skipped_gap = false;  // `from` has moved past offsets without records
     // A shard writes these two.
     Result<client::OffsetBounds> bounds{};
     std::optional<Result<client::UndecodedRead>> read{};
@@ -147,18 +150,38 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   }
 
   void encode_reads() {
-    for (Part& part : std::span(parts_).subspan(first_read_, next_part_ - first_read_)) {
-      if (is_full_) part.read.reset();
+    for (std::size_t i = first_read_, end = next_part_; i < end; ++i) {
+      Part& part = parts_[i];
+      if (is_full_ || i > next_part_) part.read.reset();
       if (!part.read) continue;
       const Result<client::ReadResult> read = *part.read ? (**part.read)() : fail(part.read->error());
       part.read.reset();
-      if (read) {
+      if (read && read->records.empty() && read->next > part.from) {
+        skip_gap(part, *read);
+        // Read again from this part on: some clients cross a gap only if the response has a record after it.
+        if (part.from < part.bounds->next) next_part_ = i;
+      } else if (read) {
         encode(part, *read);
       } else if (part.records.empty()) {
         set_error(*part.out, to_refusal(read.error()).code);
       }
     }
     read_some();
+  }
+
+  // A gap does not count towards min_bytes. KafkaJS ignores an empty batch, and would fetch it in a busy loop.
+  void skip_gap(Part& part, const client::ReadResult& read) {
+    part.from = read.next;
+    part.bounds->next = std::max(part.bounds->next, read.high_watermark);
+    part.skipped_gap = true;
+    has_news_ = true;
+  }
+
+  // Adds an empty batch that moves the consumer to the end of a gap with no records after it.
+  void encode_gap(Part& part) const {
+    if (!part.skipped_gap || !part.records.empty() || part.out->error_code != ErrorCode::kNone) return;
+    if (call_.version < kEmptyBatchVersionMin) return;
+    part.from = encode_batches(part.records, part.from - 1, {.next = part.from}, {.leader_epoch = leader_epoch(part.view)});
   }
 
   void encode(Part& part, const client::ReadResult& read) {
@@ -194,7 +217,10 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 
   void respond() {
     if (!std::exchange(watcher_, nullptr)) return;
-    for (Part& part : parts_) part.out->records = part.records;
+    for (Part& part : parts_) {
+      encode_gap(part);
+      part.out->records = part.records;
+    }
     call_.respond(response_, bytes_ + parts_.size() * kBytesPerPartition);
   }
 
