@@ -52,6 +52,8 @@ class Routes(ClusterTest):
             self.assertEqual(send(api, "POST /api/v1/connectors/drain/pause", ADMIN).body["node"], "n2")
         self.assertRegex(node.log(), r"admin: POST /api/v1/connectors/drain/pause by 127\.0\.0\.1:\d+ with key 'ops': 200")
         self.assertRegex(node.log(), r"admin: DELETE /api/v1/topics/s/unused by \S+ with key 'viewer': 403")
+        audited = set(re.findall(r"admin: (\S+ \S+) by \S+ with key 'ops'", node.log()))
+        self.assertEqual([route for route in routes if not route.startswith("GET") and route.format_map(PARAMETERS) not in audited], [APPEND])
         self.assertIn("invalid API key from 127.0.0.1", node.log())
         self.assertNotRegex(node.log(), f"{ADMIN}|{VIEWER}|{WRONG}")
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Moving and rebalancing connectors, one reload for all nodes, and what the nodes report about each other's connectors."""
+"""Moving and rebalancing connectors, one reload for all nodes, what the nodes report about each other's connectors, and repairs."""
 import collections
 import json
 import re
@@ -186,6 +186,24 @@ class Operating(ClusterTest):
         samples = metrics(n1)
         self.assertLess(time.monotonic() - started, 10, "Prometheus gives up after 10 s")
         self.assertEqual([samples[name] for name in ("sluice_cluster_quorum", UNAVAILABLE % "drain", "sluice_storage_low")], [0, 1, 0])
+
+    def test_log_repair_refuses_on_a_member_which_copies_the_records_from_its_peers(self):
+        self.form()
+        self.nodes[0].create_topic("s/t", compression="none")
+        payloads = ["first", "to be corrupted", "last"]
+        for payload in payloads:
+            self.nodes[0].produce("s/t", [payload])
+        self.assert_everywhere("s/t", payloads)
+        node = self.cluster.primary("s/t/0")
+        node.stop()
+        segment = next(path for path in node.data.glob("groups/*/*.log") if b"to be corrupted" in path.read_bytes())
+        corrupt = segment.read_bytes().replace(b"to be corrupted", b"TO BE CORRUPTED")
+        segment.write_bytes(corrupt)
+        for words in [], ["--yes"]:
+            self.assertIn("belongs to a cluster member", node.cli("log", "repair", segment.parent, *words, code=1))
+        self.assertEqual(segment.read_bytes(), corrupt)
+        self.cluster.start()
+        self.assert_everywhere("s/t", payloads)
 
 
 if __name__ == "__main__":

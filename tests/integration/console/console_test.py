@@ -440,6 +440,10 @@ class Standalone(BrowserTest):
         self.assertEqual((page.count("tbody tr"), page.count("[role=alert]")), (1, 0))
         page.click("team/visible")
         page.see("for the team")
+        page.click("Produce…")
+        page.fill("payload", "from the team")
+        page.click("Produce")
+        page.see("Appended offset 1")
         page.go("cluster")
         page.see("limited to the topics of its streams")
 

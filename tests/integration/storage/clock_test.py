@@ -34,6 +34,7 @@ class Standalone(unittest.TestCase):
         self.assertEqual(daemon.log().count("s/t/0: the clock is 365 days behind the newest entry"), 1)
         self.assertAlmostEqual(metric(daemon, "sluice_partition_clock_behind_seconds" + PARTITION), 365 * DAY, delta=600)
         self.assertRegex(daemon.output("doctor"), r"clock +warning .*365 days behind.*recreate the topic")
+        self.assertEqual([problem["code"] for problem in daemon.get("problems")["problems"]], ["log.clock_behind"])
         daemon.cli("backup", daemon.root / "copy")
         daemon.cli("topic", "retention", "s/t", "--age", "1s", "--wait-for-consumers", "false")
         eventually(lambda: first_offset(daemon) == 2, "retention")

@@ -153,6 +153,26 @@ class Member(ClusterTest):
         self.cluster.await_health()
         self.assertEqual(small.records("s/t"), first.records("s/t"))
 
+    def test_a_sink_leaves_a_full_member_and_a_pinned_sink_resumes_when_there_is_space(self):
+        first, _, small = self.nodes
+        for key, top in ("movable", ""), ("pinned", 'node = "n3"'):
+            self.cluster.deploy(key, connector(key, "null_sink", "s/t", top))
+        mount_small_disk(self, small)
+        self.cluster.form()
+        eventually(lambda: first.post("connectors/movable/move", node="n3"), "the move")
+        eventually(lambda: first.serving(["movable", "pinned"]), "the sinks")
+        eventually(lambda: first.post("topics/s/t/options", compression="none"), "the codec")
+        occupy(small)
+        eventually(lambda: "the disk of node 'n3' is full" in problems(first), "the problem")
+        for _ in range(3):
+            eventually(lambda: append(first, RECORD), "a write")
+        eventually(lambda: "the disk of this node is full" in str(first.status("pinned")["last_error"]), "the pinned sink's error")
+        count = len(eventually(lambda: first.records("s/t"), "the records"))
+        eventually(lambda: self.cluster.owner("movable") is not small and first.delivered("movable") == count, "a delivery on another node")
+        self.assertIs(self.cluster.owner("pinned"), small)
+        (small.data / "other").unlink()
+        eventually(lambda: first.delivered("pinned") == count, "the pinned sink")
+
     def test_writes_continue_when_another_program_fills_the_disk_of_the_primary(self):
         for node in self.nodes:
             mount_small_disk(self, node)
