@@ -123,7 +123,7 @@ class CompactedTopic(unittest.TestCase):
         for offset in range(7):
             self.assertEqual(consume(node, "--offset", str(offset)), before[max(offset, 1):4])
         self.assertEqual(json.loads(node.request("GET", "/api/v1/topics/s/t/records?limit=1&time=2001-01-01T00:00:00Z")), before[1])
-        self.assertRegex(node.cli("topic", "describe", "s/t"), r"COMPACTED TO.*\n0 +6 +\d+ +3 +idle")
+        self.assertRegex(node.cli("topic", "describe", "s/t"), r"COMPACTED TO.*\n +0 +6 +\d+ +3 +idle")
         metrics = node.request("GET", "/metrics")
         parse_metrics(metrics)
         self.assertRegex(metrics, r"sluice_compaction_removed_records_total\{.*\} 3\n")
