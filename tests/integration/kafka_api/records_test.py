@@ -4,12 +4,13 @@ import random
 import unittest
 
 from confluent_kafka import TIMESTAMP_LOG_APPEND_TIME, Consumer, KafkaError, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector
 from tests.support.daemon import Daemon
 from tests.support.kafka_listener import LISTENER, bootstrap, kcat
+from tests.support.kafka_wire import Wire
 from tests.support.waiting import wait_for
 
 
@@ -105,6 +106,20 @@ class Records(unittest.TestCase):
         self.produce("wide", [{"value": b"%05d" % number * 400, "partition": number % 20} for number in range(200)])
         limits = {"max.partition.fetch.bytes": 100, "fetch.max.bytes": 1000, "message.max.bytes": 1000}
         self.assertEqual(sorted(int(message.value()[:5]) for message in self.consume("wide", 200, 20, **limits)), list(range(200)))
+
+    def test_a_fetch_in_a_gap_gives_an_older_client_no_empty_batch(self):
+        """On an empty batch, kafka-go restarts at offset 1 and kafka-python 2.0 throws."""
+        self.create("gap", cleanup_policy="compact", delete_retention_ms="0")
+        self.produce("gap", [{"key": b"a", "value": b"before"}, {"key": b"b", "value": None}])
+        wait_for(lambda: self.daemon.get("topics/kafka/gap")["partitions"][0]["records"] == 1, "the removal of the tombstone")
+        topic = ConfigResource("topic", "gap", {"cleanup.policy": "delete"})  # another pass would move the gap into a block
+        self.admin.alter_configs([topic])[topic].result()
+        wire = self.enterContext(Wire(self.daemon.port("kafka")))
+        wire.send_fetch("gap", 1)
+        self.assertEqual(wire.receive_fetch(), (0, 2, b""))
+        self.produce("gap", [{"key": b"c", "value": b"after"}])
+        wire.send_fetch("gap", 1)
+        self.assertIn(b"after", wire.receive_fetch()[2])
 
     def test_refusals_reach_the_producer_and_the_metrics(self):
         self.create("strict", cleanup_policy="compact", max_message_bytes="2000")
