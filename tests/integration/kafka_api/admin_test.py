@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Topic administration by Kafka clients, and the listener's configuration."""
+import struct
 import unittest
 
 from confluent_kafka import KafkaError, KafkaException
@@ -9,6 +10,7 @@ from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector
 from tests.support.daemon import Daemon
 from tests.support.kafka_listener import LISTENER, bootstrap
+from tests.support.kafka_wire import Wire, string
 from tests.support.waiting import wait_for
 
 
@@ -62,6 +64,22 @@ class Topics(unittest.TestCase):
         self.assertIsNone(result(self.admin.alter_configs([ConfigResource("topic", "t", before)])))
         self.assertEqual(self.configs("t"), before)
         self.assertEqual(before["sluice.retention.hard.bytes"], str(1 << 32))
+
+    def test_a_described_config_has_its_type(self):
+        self.daemon.post("topics", name="kafka/t")
+        wire = self.enterContext(Wire(self.daemon.port("kafka")))
+        for name, code in {"remote.storage.enable": 1, "compression.type": 2, "segment.bytes": 3, "retention.bytes": 5, "cleanup.policy": 7}.items():
+            response = wire.call(32, 3, struct.pack(">ib", 1, 2) + string("t") + struct.pack(">i", 1) + string(name) + bytes(2))
+            self.assertEqual(response.rest[-3], code, name)  # only the length of the documentation follows
+
+    def test_a_topic_is_deleted_by_its_id(self):
+        self.daemon.post("topics", name="kafka/t")
+        wire = self.enterContext(Wire(self.daemon.port("kafka")))
+        topic_id = wire.call(3, 12, bytes(5)).rest.split(b"\2\0\0\2t")[1][:16]  # follows the topic count, error code and name
+        for code in 0, 100:  # UNKNOWN_TOPIC_ID
+            response = wire.call(20, 6, b"\0\2\0" + topic_id + struct.pack(">bib", 0, 60000, 0))
+            self.assertIn(topic_id + struct.pack(">h", code), response.rest)
+        self.assertEqual(self.admin.list_topics(timeout=60).topics, {})
 
     def test_partitions_are_added_and_a_topic_in_use_is_not_deleted(self):
         self.assertIsNone(result(self.admin.create_topics([NewTopic("s.t", 1, 1)])))
