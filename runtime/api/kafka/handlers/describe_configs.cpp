@@ -7,6 +7,17 @@
 namespace sluice::kafka_api {
 namespace {
 
+enum class KafkaConfigType : std::int8_t { kBoolean = 1, kString = 2, kInt = 3, kLong = 5, kList = 7 };
+
+// The type that Kafka declares for the config.
+KafkaConfigType config_type_of(std::string_view name) {
+  if (name.ends_with(".enable")) return KafkaConfigType::kBoolean;
+  if (name.ends_with(".type")) return KafkaConfigType::kString;
+  if (name.ends_with(".policy")) return KafkaConfigType::kList;
+  const bool is_long = name.ends_with(".ms") || name.contains("retention.") || name == "flush.messages";
+  return is_long ? KafkaConfigType::kLong : KafkaConfigType::kInt;
+}
+
 std::vector<ConfigValue> broker_configs(const Broker& broker) {
   const client::Members members = broker.log.members();
   return {{"auto.create.topics.enable", broker.options.auto_create_topics ? "true" : "false", true},
@@ -40,8 +51,9 @@ DescribeConfigsResponse describe_resources(const Broker& broker, const Call<Desc
     }
     const auto& keys = resource.configuration_keys;
     for (const ConfigValue& config : *configs) {
-      if (!keys || keys->empty() || std::ranges::find(*keys, config.name) != keys->end())
-        result.configs.push_back({config.name, config.value, config.read_only, config.source()});
+      if (keys && !keys->empty() && std::ranges::find(*keys, config.name) == keys->end()) continue;
+      result.configs.push_back({config.name, config.value, config.read_only, config.source()});
+      result.configs.back().config_type = static_cast<std::int8_t>(config_type_of(config.name));
     }
   }
   return response;
