@@ -25,7 +25,7 @@ APIS = {
     "CreateTopics": (2, 7),
     "DeleteGroups": (0, 2),
     "DeleteRecords": (0, 2),
-    "DeleteTopics": (1, 5),
+    "DeleteTopics": (1, 6),
     "DescribeConfigs": (1, 4),
     "DescribeGroups": (0, 5),
     "Fetch": (4, 12),

@@ -33,13 +33,9 @@ template <typename Request>
 [[nodiscard]] bool check_topic_count(const Call<Request>& call) {
   constexpr std::size_t kTopicsMax = 10'000;
   std::size_t count = 0;
-  if constexpr (requires { call.request.topics; }) {
-    count = call.request.topics.size();
-  } else if constexpr (requires { call.request.resources; }) {
-    count = call.request.resources.size();
-  } else {
-    count = call.request.topic_names.size();
-  }
+  if constexpr (requires { call.request.topics; }) count += call.request.topics.size();
+  if constexpr (requires { call.request.resources; }) count += call.request.resources.size();
+  if constexpr (requires { call.request.topic_names; }) count += call.request.topic_names.size();
   if (count > kTopicsMax) call.exchange->close("its request names more than " + std::to_string(kTopicsMax) + " topics");
   return count <= kTopicsMax;
 }

@@ -9,13 +9,15 @@ namespace sluice::kafka_api {
 
 struct DeleteTopicsResponse {
   struct DeletableTopicResult {
-    std::string name{};
+    std::optional<std::string> name{};
+    Uuid topic_id{};
     ErrorCode error_code{};
     std::optional<std::string> error_message{};
 
     template <typename Visit, typename Self>
     static void fields(Visit& visit, Self& self, std::int16_t version) {
       visit(self.name);
+      if (version >= 6) visit(self.topic_id);
       visit(self.error_code);
       if (version >= 5) visit(self.error_message);
     }
@@ -31,14 +33,26 @@ struct DeleteTopicsResponse {
 };
 
 struct DeleteTopicsRequest {
-  static constexpr Api kApi{"DeleteTopics", 20, 1, 5, 4};
+  static constexpr Api kApi{"DeleteTopics", 20, 1, 6, 4};
   using Response = DeleteTopicsResponse;
+  struct DeleteTopicState {
+    std::optional<std::string> name{};
+    Uuid topic_id{};
+
+    template <typename Visit, typename Self>
+    static void fields(Visit& visit, Self& self, std::int16_t version) {
+      if (version >= 6) visit(self.name);
+      if (version >= 6) visit(self.topic_id);
+    }
+  };
+  std::vector<DeleteTopicState> topics{};
   std::vector<std::string> topic_names{};
   std::int32_t timeout_ms{};
 
   template <typename Visit, typename Self>
-  static void fields(Visit& visit, Self& self, std::int16_t /*version*/) {
-    visit(self.topic_names);
+  static void fields(Visit& visit, Self& self, std::int16_t version) {
+    if (version >= 6) visit(self.topics);
+    if (version <= 5) visit(self.topic_names);
     visit(self.timeout_ms);
   }
 };
