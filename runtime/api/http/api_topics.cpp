@@ -10,6 +10,7 @@
 #include "runtime/api/http/status_json.hpp"
 #include "runtime/api/http/topics/options_json.hpp"
 #include "runtime/api/http/topics/topic_changes.hpp"
+#include "runtime/base/logging.hpp"
 #include "runtime/definitions/service.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/topic_set.hpp"
@@ -149,6 +150,11 @@ Result<Response> delete_topic(Api& api, const Request& request) {
   SLUICE_TRY(const auto topic, api.store.topics.describe_topic(topic_parameter(request)));
   SLUICE_CHECK(api.supervisor.check_unused(topic.name));
   SLUICE_CHECK(api.store.topics.delete_topic(topic.name));
+  for (const ConsumerLag& lag : consumer_lags(topic)) {
+    if (lag.records == 0) continue;
+    logging::Logger().warn("node.records_deleted: {} was deleted with {} records that were not delivered to '{}'",
+                           client::to_string(topic.name), lag.records, lag.group);
+  }
   return json_response(topic_json(topic));
 }
 

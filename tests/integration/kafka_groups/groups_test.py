@@ -58,6 +58,11 @@ class GroupTest(unittest.TestCase):
 
 
 class Clients(GroupTest):
+    def test_the_lag_of_a_stopped_group_is_unknown_in_an_added_partition(self):
+        self.assertEqual(self.wire().commit(self.group, self.kafka_topic, 0), 0)
+        self.daemon.post(f"topics/{self.topic}/partitions", total=3)
+        self.assertEqual([(row["partition"], row["lag_records"]) for row in self.describe()["partitions"]], [(0, 0), (2, None)])
+
     def test_members_share_partitions_and_hand_over_their_offsets(self):
         first, second = members = [self.member(), self.member()]
         poll_until(members, lambda: len(first.partitions()) == len(second.partitions()) == 1, "one partition each")

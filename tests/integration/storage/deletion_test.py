@@ -45,6 +45,15 @@ class Deletion(unittest.TestCase):
             self.assertEqual(metric(self.daemon, COUNTER), first - 1, cause)
             self.assertRegex(self.daemon.log(), cause + r" deleted \d+ records below offset \d+; not delivered: \d+ to 'out'")
 
+    def test_deleting_a_topic_names_the_records_of_a_removed_sink(self):
+        self.add_sink()
+        pause(self.daemon, "out")
+        append(self.daemon)
+        (self.daemon.root / "connectors.d/out.toml").unlink()
+        self.daemon.cli("reload")
+        self.daemon.cli("topic", "delete", "s/t", "--yes")
+        self.daemon.wait_for_log("s/t was deleted with 1 records that were not delivered to 'out'")
+
     def test_the_hard_limit_counts_records_without_any_consumer(self):
         first = self.delete("retention.hard_bytes", "retention", "s/t", "--hard-bytes", "2MiB")
         self.assertEqual(metric(self.daemon, COUNTER), first)

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/api/kafka/groups/admin/group_lag.hpp"
 
+#include <set>
+
 #include "runtime/api/kafka/groups/state/consumer_protocol.hpp"
 
 namespace sluice::kafka_api {
@@ -31,6 +33,14 @@ std::map<OffsetKey, PartitionLag> partition_lags(const GroupSnapshot& group, con
   for (const auto& [key, committed] : group.offsets) {
     if (committed.offset < 0) continue;  // clients commit -1 to remove an offset
     if (PartitionLag* lag = add(key, committed.incarnation)) lag->committed = &committed;
+  }
+  // A group without members has not seen the partitions that were added since it stopped.
+  std::set<client::TopicName> read;
+  for (const auto& [key, lag] : lags) read.insert(key.topic);
+  for (const client::TopicName& name : read) {
+    for (const client::PartitionInfo& partition : topics.at(name).partitions) {
+      if (partition.is_added) add({name, narrow<std::int32_t>(partition.index.value())}, std::nullopt);
+    }
   }
   for (const auto& [id, member] : group.membership.members) {
     for (const OffsetKey& key : assigned_partitions(group.membership.protocol_type, member)) {
