@@ -19,7 +19,7 @@ constexpr std::chrono::seconds kPassTimeout{15};
 struct CatalogMark {
   Op op{};
   std::uint64_t hash = 0;
-  metadata::FeatureLevel level{};
+  metadata::FeatureLevel level = metadata::FeatureLevel::kInitial;
   std::set<node::GroupDirectory> partitions{};
   std::set<GroupId> internal{};  // their records are positions, such as the offsets of consumer groups
 };

@@ -207,8 +207,8 @@ bool Compactor::waits_for_a_backup() const {
   if (room != nullptr && room->level() != RoomLevel::kEnough) return false;
   if (partition_.clock.monotonic() >= run_->wait_until || group().log().size_bytes() >= run_->wait_bytes_max) return false;
   const vsr::Replica& replica = group().replica();
-  for (std::uint8_t index = 0; index < replica.replica_count(); ++index) {
-    const vsr::ReplicaIndex backup(index);
+  for (std::size_t index = 0; index < replica.replica_count(); ++index) {
+    const vsr::ReplicaIndex backup(narrow<std::uint8_t>(index));
     if (backup != replica.primary() && replica.acknowledged_by(backup) < run_->roll) return true;
   }
   return false;

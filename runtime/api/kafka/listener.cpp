@@ -60,7 +60,7 @@ class Listener::Impl {
     stop_.request_stop();
     loops_.front()->post([this] {
       boost::system::error_code ignored;
-      acceptor_->close(ignored);
+      std::ignore = acceptor_->close(ignored);
       retry_timer_->cancel();
     });
     for (const auto& loop : loops_) loop->stop();

@@ -41,7 +41,7 @@ class FileCollector {
     if (const auto* table = value.if_object()) {
       for (const auto& member : *table) {
         const std::string key(member.key());
-        if (key != "fields") add_settings(member.value(), setting.empty() ? key : setting + "." + key, directory);
+        if (key != "fields") add_settings(member.value(), member_path(setting, key), directory);
       }
     } else if (const auto* items = value.if_array()) {
       for (std::size_t i = 0; i < items->size(); ++i) add_settings((*items)[i], item_path(setting, i), directory);

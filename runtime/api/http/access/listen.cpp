@@ -34,12 +34,12 @@ Result<tcp::endpoint> listen_endpoint(std::string_view table, const std::string&
 Result<void> bind_port(Acceptor& acceptor, std::string_view table, const std::string& address, bool loopback_only) {
   SLUICE_TRY(const tcp::endpoint endpoint, listen_endpoint(table, address, loopback_only));
   boost::system::error_code error;
-  acceptor.open(endpoint.protocol(), error);
-  if (!error) acceptor.set_option(Acceptor::reuse_address(true), error);
+  std::ignore = acceptor.open(endpoint.protocol(), error);
+  if (!error) std::ignore = acceptor.set_option(Acceptor::reuse_address(true), error);
   // Accepted sockets inherit this. TLS writes a response in several records, which must not wait for each other's ACK.
-  if (!error) acceptor.set_option(tcp::no_delay(true), error);
-  if (!error) acceptor.bind(endpoint, error);
-  if (!error) acceptor.listen(kListenBacklog, error);
+  if (!error) std::ignore = acceptor.set_option(tcp::no_delay(true), error);
+  if (!error) std::ignore = acceptor.bind(endpoint, error);
+  if (!error) std::ignore = acceptor.listen(kListenBacklog, error);
   if (error == boost::asio::error::address_in_use)
     return fail(Errc::kAddressInUse, fmt::format("{} is in use by another process", address));
   if (error) return fail(errno_error(error.value(), fmt::format("cannot listen on {}", address)));

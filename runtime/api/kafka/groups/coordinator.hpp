@@ -20,6 +20,7 @@ class GroupCoordinator {
   // Calls a method of the table, or replies with kNotCoordinator, kLoadInProgress or kCoordinatorNotAvailable. The reply runs inside this
   // call or on the coordinator's thread. Does not block.
   template <typename Parameter, typename T>
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved into the methods that take it by value
   void call(void (GroupTable::*method)(Parameter, GroupReply<T>), std::remove_cvref_t<Parameter> argument,
             std::type_identity_t<GroupReply<T>> reply) {
     std::unique_lock lock(mutex_);

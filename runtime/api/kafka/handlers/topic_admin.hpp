@@ -59,7 +59,7 @@ void set_outcome(Item& result, const Outcome<void>& outcome) {
 
 // Adds a handler whose `serve(const Call<Request>&, const TopicSet&)` may block, and returns the response.
 template <typename Request, typename Serve>
-void add_blocking(Dispatcher& dispatcher, const Broker& broker, Serve serve) {
+void add_blocking(Dispatcher& dispatcher, const Broker& broker, const Serve& serve) {
   add_with_topics<Request>(dispatcher, broker, [&broker, serve](Call<Request> call, const TopicSetPtr& topics) {
     if (!check_topic_count(call)) return;
     broker.run_blocking([&broker, serve, call = std::move(call), topics]() mutable {

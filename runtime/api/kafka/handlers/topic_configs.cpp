@@ -151,6 +151,7 @@ TopicOptions default_topic_options(const BrokerOptions& options) {
 
 std::vector<ConfigValue> describe_configs(const TopicOptions& options) {
   std::vector<ConfigValue> out;
+  out.reserve(std::size(kTopicConfigs) + std::size(kSingleValueConfigs) + 1);
   for (const TopicConfig& config : kTopicConfigs)
     out.push_back({std::string(config.name), config.get(options), config.is_fixed, config.get(options) == config.get({})});
   for (const auto& [name, value] : kSingleValueConfigs) out.push_back({std::string(name), std::string(value), true});

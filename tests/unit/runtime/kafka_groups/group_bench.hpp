@@ -75,6 +75,7 @@ struct GroupBench {
 
   // The slot is filled when the reply comes.
   template <typename Parameter, typename T>
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved into the methods that take it by value
   Slot<T> start(void (GroupTable::*method)(Parameter, GroupReply<T>), std::remove_cvref_t<Parameter> call) {
     const auto slot = std::make_shared<std::optional<T>>();
     ((*table).*method)(std::forward<Parameter>(call), [slot](T result) { *slot = std::move(result); });

@@ -74,7 +74,7 @@ class GroupSimulation {
 
   // Calls `use` with a successful result, unless the consumer has stopped waiting for it.
   template <typename T, typename Use>
-  GroupReply<T> expect(Consumer& consumer, Use use) {
+  GroupReply<T> expect(Consumer& consumer, const Use& use) {
     ++unanswered_;
     return [this, &consumer, use, request = consumer.awaited = ++requests_](const T& result) {
       --unanswered_;
