@@ -190,11 +190,14 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
                                 .at_least_one = bytes_ == 0,
                                 .log_append_time = part.log_append_time,
                                 .leader_epoch = leader_epoch(part.view)};
+    std::size_t decoded = 0;
+    for (const client::LogRecord& record : read.records) decoded += entry::frame_bytes(record.record);
+    if (before == 0) part.records.reserve(std::min(decoded, options.bytes_max));
     const Offset next = encode_batches(part.records, part.from, read, options);
     bytes_ += part.records.size() - before;
     part.bounds->next = std::max(part.bounds->next, read.high_watermark);
     has_news_ = has_news_ || next != part.from;
-    for (const client::LogRecord& record : read.records) decoded_bytes_ += entry::frame_bytes(record.record);
+    decoded_bytes_ += decoded;
     const bool was_cut = next < read.next;
     is_full_ = is_full_ || (was_cut && options.bytes_max < part.bytes_max) || bytes_ >= bytes_max_ || decoded_bytes_ >= kDecodedBytesMax;
     is_due_ = is_due_ || was_cut || is_full_;
