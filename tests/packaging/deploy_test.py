@@ -73,7 +73,7 @@ class StatefulSet(PrivateRootTest):
         self.wait_for(lambda: 'outcome="delivered"' in self.metrics())
         self.wait_for(lambda: self.cli("sluice-0", "group reset readers --topic job/lines --offset earliest --yes").returncode == 0)
         self.wait_for(lambda: 'group="readers"' in self.metrics())
-        exported = {}
+        exported = {"sluice_backend_up": {("instance", "")}}  # only on the Kafka back end, where Compat.kafka_surface checks it
         for name, labels in re.findall(r"(?m)^(sluice_\w+)(\{.*\})?", self.metrics()):
             exported.setdefault(name, {("instance", "")}).update(re.findall(r'(\w+)="(.*?)"', labels))
         for query in [*PANEL_QUERIES, *(alert["expr"] for alert in ALERTS), *(variable["query"] for variable in DASHBOARD["templating"]["list"])]:
