@@ -180,7 +180,8 @@ class Backups(ClusterTest):
     def test_no_position_is_ahead_of_the_records(self):
         """Stretches the time between the two passes of a cut, which normally is a few milliseconds."""
         n1 = self.nodes[0]
-        self.cluster.deploy("one", generator("one", 1, "rate = 100"))
+        # Pinned, because a source that moves between the passes repeats its later records.
+        self.cluster.deploy("one", 'node = "n2"\n' + generator("one", 1, "rate = 100"))
         self.cluster.deploy("many", generator("many", 3, "rate = 100"))
         self.cluster.deploy("drain", connector("drain", "null_sink", "s/one"))
         self.cluster.form()
