@@ -25,3 +25,7 @@ build_preset() {
   # .ci/run may be building this preset in the background.
   (flock 9 && cmake --preset "$preset" -DSLUICE_ALL_CONNECTORS=ON && cmake --build --preset "$preset" --target "$@") 9>"build/$preset.lock"
 }
+# slow_tests: prints tests/slow_tests as one regular expression for ctest.
+slow_tests() {
+  echo "^($(grep -v '^#' tests/slow_tests | paste -sd '|'))\$"
+}
