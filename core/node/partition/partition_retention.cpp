@@ -16,10 +16,10 @@ constexpr std::chrono::milliseconds kPurgePoll{100};
 constexpr auto kPurgePatience = 3 * log::kFullRetryInterval;
 
 // The size at which the compacted prefix of `stored` alone takes `bytes`.
-std::uint64_t limit_for_prefix(std::uint64_t bytes, const Retained& stored, Offset prefix_end) {
-  std::uint64_t rest = stored.size_bytes;
+std::uint64_t limit_for_prefix(std::uint64_t bytes, const Retained& stored, const partition::CompactedPrefix& prefix) {
+  std::uint64_t rest = stored.size_bytes - std::min(stored.size_bytes, prefix.bytes_from(stored.floor));
   for (const auto& block : stored.whole) {
-    if (block.next_offset <= std::max(prefix_end, stored.floor)) rest -= std::min(rest, block.bytes);
+    if (block.next_offset <= stored.floor) rest -= std::min(rest, block.bytes);
   }
   return std::min(bytes, stored.size_bytes) + rest;
 }
@@ -113,7 +113,7 @@ void PartitionHost::apply_retention(bool confirmed) {
   }
   // Superseded records and unpublished copies must not push out live keys. Compaction removes them, unless it is failing.
   if (options.bytes && options_.topic.cleanup != metadata::Cleanup::kDelete && !compactor_->status().error)
-    options.bytes = limit_for_prefix(*options.bytes, stored, state_.prefix().end);
+    options.bytes = limit_for_prefix(*options.bytes, stored, state_.prefix());
   RetentionVerdict verdict = judge_retention(options, stored, now);
   verdict.floor = before_trailing_gaps(verdict.floor, state_.gaps(), group_.log());
   look_again(verdict.look_again);

@@ -231,7 +231,7 @@ TEST_F(CompactedHosts, KeepLiveKeysBelowTheSizeLimitWhenAFailoverAbandonsAPass) 
   start_all();
   for (int i = 0; i < 80; ++i) put(fmt::format("key {}", i));
   settle();
-  topic_.retention = {.bytes = view().size_bytes + 1000};
+  topic_.retention = {.bytes = prefix().bytes_from(Offset(0)) + 1000};
   topic_.cleanup = metadata::Cleanup::kCompactAndDelete;
   configure();
   while (view().compaction->progress.value_or(0) <= 0.5) overwrite(1);
