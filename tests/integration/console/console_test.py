@@ -288,6 +288,7 @@ class Standalone(BrowserTest):
         page.go("topics/web/search")
         for offset, fields in enumerate([{"payload": text, "headers": "trace: a: b"}, {"key_kind": "text", "payload_kind": "null"}]):
             page.click("Produce…")
+            page.see("Produce to web/search")  # the page behind the dialog has a partition field too
             for name, value in {"partition": "1", **fields}.items():
                 page.fill(name, value)
             page.click("Produce")
