@@ -30,6 +30,10 @@ class Server(server.Server):
     def command(self):
         return [installed("debian-clickhouse-server/usr/sbin/clickhouse-server", "clickhouse"), f"--config-file={self.directory}/config.xml"]
 
+    def probe(self):
+        super().probe()
+        self.query("SELECT 1")  # the native port opens after the HTTP port
+
     def query(self, text, stdin=""):
         return run("clickhouse-client", "--host=127.0.0.1", f"--port={self.native_port}", "--password", PASSWORD, "--query", text, stdin=stdin)
 
