@@ -10,12 +10,12 @@ target=${SLUICE_PREVIOUS_BUILD:-${XDG_CACHE_HOME:-$HOME/.cache}/sluice/release-$
 
 if [[ -z ${SLUICE_PREVIOUS_BUILD:-} && ! -d $target ]]; then
   git cat-file -e "$release" || { echo "The upgrade test needs commit $release. Run \`git fetch --unshallow\`." >&2; exit 1; }
-  scripts/setup.sh --build >&2
   mkdir -p "$(dirname "$target")"
   staging=$(mktemp -d "$target.XXXXXX")
   trap 'rm -rf "$staging"' EXIT
   git archive "$release" | tar --extract --directory "$staging"
   cd "$staging"
+  scripts/setup.sh --build >&2 # that release has its own dependencies
   cmake --preset release >&2
   cmake --build --preset release --target sluice sluice-plugin-host random_source null_sink >&2
   mkdir kept
