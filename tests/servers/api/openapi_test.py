@@ -15,6 +15,7 @@ from tests.support.access import ADMIN, add_http, make_keys, operations, plain, 
 from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import main
 from tests.support.connector_files import connector
+from tests.support.kafka_listener import LISTENER
 
 HERE = Path(__file__).resolve().parent
 VENV = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sluice/schemathesis")
@@ -28,13 +29,18 @@ import jsonschema_rs  # noqa: E402
 SEED = os.environ.get("SLUICE_SEED") or str(random.getrandbits(31))
 
 SINK = {"key": "made", "type": "sink", "plugin": "null_sink", "streams": [{"stream": "s", "topic": "t"}]}
-PATH_VALUES = {"key": "picky", "stream": "s", "topic": "t", "offset": 0, "version": 1, "folder": "ui", "file": "main.js"}
+PATH_VALUES = {"key": "picky", "stream": "s", "topic": "t", "offset": 0, "version": 1, "folder": "ui", "file": "main.js", "group": "readers"}
 # Random requests rarely succeed for these operations. Each row has an operationId, path values and a body; they run in this order.
 SCRIPT = [
     ("getConsoleModule", {"file": "dom.js"}, None),
     ("createTopic", {}, {"name": "s/new"}),
     ("appendRecords", {"topic": "new"}, {"payload_base64": "/w==", "headers": [{"name": "a", "value": "b"}]}),
     ("readRecords", {"topic": "new"}, None),
+    ("searchRecords", {"query": "?text=JSON"}, None),
+    ("addPartitions", {"topic": "new"}, {"total": 2}),
+    ("configureTopic", {"topic": "new"}, {"compression": "zstd"}),
+    ("resetGroup", {}, {"topic": "s/t", "to": "earliest"}),
+    *((name, {}, None) for name in ("listGroups", "describeGroup", "deleteGroup")),
     ("setRetention", {"topic": "new"}, {"retention_age_ms": 60000}),
     *((name, {"topic": "new"}, {}) for name in ("purgeTopic", "deleteTopic")),
     ("validateDefinition", {}, {"definition": "key = 1"}),
@@ -73,6 +79,7 @@ class OpenApi(ClusterTest):
         """Runs a source, a sink with dead letters and a sink that retries."""
         node = self.nodes[0]
         add_http(node, make_keys(node))
+        node.write("sluice.toml", node.read("sluice.toml") + LISTENER)
         node.deploy("numbers", connector("numbers", "random_source", "s/t", config="count = 3"))
         node.deploy("picky", connector("picky", "null_sink", "s/t", top='input_format = "json"'))
         node.deploy("stuck", connector("stuck", "http_sink", "s/t", config='url = "http://127.0.0.1:1/"'))
@@ -94,7 +101,7 @@ class OpenApi(ClusterTest):
             with self.subTest(name), plain(node) as api:
                 if body is not None:
                     validate(operation["requestBody"]["content"]["application/json"]["schema"], body)
-                reply = send(api, route.format_map(PATH_VALUES | values), ADMIN, None if body is None else json.dumps(body))
+                reply = send(api, route.format_map(PATH_VALUES | values) + values.get("query", ""), ADMIN, None if body is None else json.dumps(body))
                 self.assertIn(reply.status, (200, 201), reply.body)
                 (content,) = operation["responses"][str(reply.status)]["content"].values()
                 validate(content["schema"], reply.body)
@@ -123,6 +130,7 @@ class OpenApi(ClusterTest):
         (node.root / "openapi.json").write_text(json.dumps(strict_document(node)))
         done = subprocess.run([PROGRAM, "--config-file", HERE / "schemathesis.toml", "run", "openapi.json", "--url", f"http://127.0.0.1:{node.port()}",
                                "--seed", SEED, "--max-examples", os.environ.get("SLUICE_EXAMPLES", "5"), "--no-shrink",
+                               "--exclude-operation-id", "addPartitions",  # it would add thousands; SCRIPT covers it
                                "--phases", "coverage,fuzzing"], cwd=node.root, env={"API_KEY": ADMIN}, check=False)
         self.assertEqual(done.returncode, 0, f"repeat with SLUICE_SEED={SEED}")
 
