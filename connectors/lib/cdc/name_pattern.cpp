@@ -7,23 +7,24 @@
 
 namespace sluice::cdc {
 
-std::optional<NamePattern> NamePattern::parse(std::string_view text) {
+std::optional<NamePattern> NamePattern::parse(std::string_view text, Syntax syntax) {
+  const char mark = syntax == Syntax::kMysql ? '`' : '"';
   NamePattern pattern;
   pattern.globs_.emplace_back();
   bool quoted = false;
   for (std::size_t i = 0; i < text.size(); ++i) {
     const char c = text[i];
     std::string& glob = pattern.globs_.back();
-    if (c == '"' && !(quoted && text.substr(i).starts_with("\"\""))) {
+    if (c == mark && !(quoted && text.substr(i + 1).starts_with(mark))) {
       quoted = !quoted;
     } else if (quoted || c == '[' || c == '\\') {
       glob.append({'\\', c});
-      if (c == '"') ++i;
+      if (c == mark) ++i;
     } else if (c == '.') {
       pattern.globs_.emplace_back();
     } else if (c != ' ') {
       pattern.has_wildcard_ = pattern.has_wildcard_ || c == '*' || c == '?';
-      glob += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+      glob += syntax == Syntax::kStandard && c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
     }
   }
   if (quoted || std::ranges::any_of(pattern.globs_, &std::string::empty)) return std::nullopt;

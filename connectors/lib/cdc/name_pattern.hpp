@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -13,8 +14,11 @@ namespace sluice::cdc {
 // folded to lower case.
 class NamePattern {
  public:
+  // kMysql quotes with backticks and keeps the case.
+  enum class Syntax : std::uint8_t { kStandard, kMysql };
+
   // Nothing if a part is empty or a quote is not closed.
-  [[nodiscard]] static std::optional<NamePattern> parse(std::string_view text);
+  [[nodiscard]] static std::optional<NamePattern> parse(std::string_view text, Syntax syntax = Syntax::kStandard);
 
   [[nodiscard]] std::size_t size() const { return globs_.size(); }
   [[nodiscard]] bool has_wildcard() const { return has_wildcard_; }

@@ -14,6 +14,8 @@ namespace sluice::cdc {
 inline constexpr std::string_view kTableHeader = "sluice.table";
 inline constexpr std::string_view kMarkerHeader = "sluice.marker";
 inline constexpr std::string_view kPartHeader = "sluice.part";
+// Begins the type of a MySQL column in kColumnsHeader. Its base type is the PostgreSQL type that has the same values.
+inline constexpr std::string_view kMysqlTypePrefix = "mysql:";
 
 enum class Phase : std::uint8_t {
   kStreaming,  // the events so far describe the whole table
@@ -38,7 +40,7 @@ struct TableInfo {
   bool atomic = false;                        // the event takes effect at the next commit marker
   std::int64_t fork = 0;                      // after a failover: the commit position at which the new server's history begins
 
-  [[nodiscard]] std::string label() const { return schema + '.' + name; }
+  [[nodiscard]] std::string label() const { return schema.empty() ? name : schema + '.' + name; }
   [[nodiscard]] std::string encode() const;
   // Throws RecordError.
   [[nodiscard]] static TableInfo decode(std::string_view text);

@@ -12,23 +12,6 @@ namespace {
 
 // Lower OIDs are the same on every server.
 constexpr Oid kFirstUnstableOid = 10000;
-constexpr std::size_t kDateLength = 10;
-
-void append_value(ColumnType type, std::string_view text, std::string& out) {
-  // False for NaN, infinity and dates BC.
-  const bool ordinary = !text.empty() && text.back() >= '0' && text.back() <= '9';
-  if (type == ColumnType::kBool) {
-    out += text == "t" ? "true" : "false";
-  } else if (ordinary && (type == ColumnType::kInteger || type == ColumnType::kFloat)) {
-    out += text;
-  } else if (ordinary && (type == ColumnType::kTimestamp || type == ColumnType::kTimestampTz) && text.find(' ') == kDateLength) {
-    const bool utc = text.ends_with("+00");
-    if (utc) text.remove_suffix(3);
-    out.append("\"").append(text.substr(0, kDateLength)).append("T").append(text.substr(kDateLength + 1)).append(utc ? "Z\"" : "\"");
-  } else {
-    append_json_string(text, out);
-  }
-}
 
 // The header's items for the built-in type under a domain or an array of domains. Empty for other types.
 std::string base_type_items(Connection& catalog, Oid type) {
@@ -44,9 +27,7 @@ std::string base_type_items(Connection& catalog, Oid type) {
   return base.empty() ? "" : fmt::format(",{},{}", base.view(0, 0), base.view(0, 1));
 }
 
-}  // namespace
-
-RowFormat::RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog) {
+std::string columns_header(const std::vector<SourceColumn>& columns, Connection& catalog) {
   std::string entries;
   for (const SourceColumn& column : columns) {
     std::string type = std::to_string(column.type);
@@ -56,41 +37,14 @@ RowFormat::RowFormat(const std::vector<SourceColumn>& columns, Connection& catal
       const Rows name = catalog.query("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1", {type});
       type = cdc::json_quote(name.empty() ? "text" : name.view(0, 0));
     }
-    labels_.push_back(cdc::json_quote(column.name) + ':');
-    append_item(entries, fmt::format("{}[{},{},{:d}{}]", labels_.back(), type, column.modifier, column.key, base), ",");
-    has_key_ = has_key_ || column.key;
+    append_item(entries, fmt::format("{}:[{},{},{:d}{}]", cdc::json_quote(column.name), type, column.modifier, column.key, base), ",");
   }
-  header_ = fmt::format("{{{}}}", entries);
-  columns_ = describe_columns(header_);
+  return fmt::format("{{{}}}", entries);
 }
 
-std::optional<std::string> RowFormat::key(const Tuple& row) const {
-  if (!has_key_) return std::nullopt;
-  std::string out;
-  append_key(row, out);
-  return out;
-}
+}  // namespace
 
-void RowFormat::append_object(const Tuple& row, bool key_only, std::string& out) const {
-  out += '{';
-  for (std::size_t i = 0; i < columns_.size(); ++i) {
-    if (key_only && !columns_[i].key) continue;
-    if (out.back() != '{') out += ',';
-    out += labels_[i];
-    switch (row.at(i).kind) {
-      case Cell::Kind::kNull:
-        out += "null";
-        break;
-      case Cell::Kind::kUnchanged:
-        append_json_string(cdc::kUnavailableValue, out);
-        break;
-      case Cell::Kind::kText:
-        append_value(columns_[i].type, row[i].text, out);
-        break;
-    }
-  }
-  out += '}';
-}
+RowFormat::RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog) : RowJson(columns_header(columns, catalog)) {}
 
 std::vector<SourceColumn> result_columns(const Rows& result) {
   std::vector<SourceColumn> columns;

@@ -9,7 +9,7 @@
 
 #include <sluice/change_event.hpp>
 
-#include "connectors/lib/cdc/cell.hpp"
+#include "connectors/lib/cdc/row_json.hpp"
 #include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/postgres/connection.hpp"
 
@@ -31,26 +31,10 @@ struct SourceColumn {
 };
 
 // Encodes the rows of one table or query as JSON objects, without loss.
-class RowFormat {
+class RowFormat : public cdc::RowJson {
  public:
   // Uses `catalog` to look up the names of user-defined types.
   RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog);
-
-  void append_row(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/false, out); }
-  void append_key(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/true, out); }
-  // Nothing if the table has no key.
-  [[nodiscard]] std::optional<std::string> key(const Tuple& row) const;
-  [[nodiscard]] const std::vector<ColumnDescription>& columns() const { return columns_; }
-  // The value of cdc::kColumnsHeader.
-  [[nodiscard]] const std::string& header() const { return header_; }
-
- private:
-  void append_object(const Tuple& row, bool key_only, std::string& out) const;
-
-  std::vector<ColumnDescription> columns_;
-  std::vector<std::string> labels_;  // "name":
-  std::string header_;
-  bool has_key_ = false;
 };
 
 [[nodiscard]] std::vector<SourceColumn> result_columns(const Rows& result);

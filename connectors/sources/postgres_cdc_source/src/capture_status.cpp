@@ -7,13 +7,6 @@
 #include <fmt/format.h>
 
 namespace sluice::postgres {
-namespace {
-
-auto status_fields(const TableStatus& s) {
-  return std::tie(s.state, s.rows_done, s.rows_total, s.lag_ms, s.text, s.hint);
-}
-
-}  // namespace
 
 TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& conditions) const {
   const auto found = view.observation.tables.find(oid);
@@ -87,27 +80,7 @@ void CaptureStatus::show(const View& view) {
     const std::string name = entry.find('.') == std::string::npos ? "public." + entry : entry;
     tables.try_emplace(name, TableStatus{.name = name, .state = "held", .text = problem.text, .hint = problem.hint});
   }
-  for (const auto& [key, condition] : conditions_) {
-    if (!conditions.contains(key)) context_.clear_condition(key.first, key.second);
-  }
-  for (const auto& [key, condition] : conditions) {
-    if (const auto shown = conditions_.find(key); shown != conditions_.end() && shown->second.text == condition.text) continue;
-    context_.set_condition(condition);
-  }
-  for (const auto& [name, status] : tables_) {
-    if (!tables.contains(name)) context_.remove_table(name);
-  }
-  for (const auto& [name, status] : tables) {
-    const auto shown = tables_.find(name);
-    if (shown == tables_.end() || status_fields(shown->second) != status_fields(status)) context_.set_table(status);
-  }
-  conditions_ = std::move(conditions);
-  tables_ = std::move(tables);
-}
-
-std::string CaptureStatus::state_of(const std::string& label) const {
-  const auto found = tables_.find(label);
-  return found == tables_.end() ? "" : found->second.state;
+  board_.show(std::move(conditions), std::move(tables));
 }
 
 }  // namespace sluice::postgres

@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "connectors/lib/cdc/status_board.hpp"
 #include "snapshot/snapshots.hpp"
 
 namespace sluice::postgres {
@@ -20,21 +21,19 @@ class CaptureStatus {
     std::map<Oid, std::int64_t> lags_ms = {};  // of the tables that have had changes lately
   };
 
-  CaptureStatus(const CdcConfig& config, const Context& context) : config_(config), context_(context) {}
+  CaptureStatus(const CdcConfig& config, const Context& context) : config_(config), board_(context) {}
 
   void show(const View& view);
   // Empty if the table is not shown.
-  [[nodiscard]] std::string state_of(const std::string& label) const;
+  [[nodiscard]] std::string state_of(const std::string& label) const { return board_.state_of(label); }
 
  private:
-  using Conditions = std::map<std::pair<std::string, std::string>, Condition>;
+  using Conditions = cdc::StatusBoard::Conditions;
 
   [[nodiscard]] TableStatus describe(const View& view, Oid oid, Conditions& conditions) const;
 
   const CdcConfig& config_;
-  const Context& context_;
-  Conditions conditions_;
-  std::map<std::string, TableStatus> tables_;
+  cdc::StatusBoard board_;
 };
 
 }  // namespace sluice::postgres

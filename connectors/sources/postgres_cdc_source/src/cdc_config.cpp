@@ -3,38 +3,24 @@
 
 #include <fmt/format.h>
 
-#include <sluice/topic_name.hpp>
-
 #include "connectors/lib/cdc/name_pattern.hpp"
 
 namespace sluice::postgres {
 
 void CdcConfig::bind(Binding<CdcConfig>& b) {
-  using namespace std::chrono_literals;
   bind_connection(b);
-  b.optional("tables", &CdcConfig::tables, {},
-             "Tables to capture, written as in SQL or as patterns such as `public.*`. They are added to the publication, which is created "
-             "if missing. Empty captures every table of an existing publication.");
-  b.optional("exclude_tables", &CdcConfig::exclude_tables, {}, "Tables or patterns that are not captured.");
-  b.optional("exclude_columns", &CdcConfig::exclude_columns, {},
-             "Columns that are left out of every event, such as `public.users.password` or `*.*.secret_*`.");
+  b.optional<std::vector<std::string>>(
+      "tables", &CdcConfig::tables, {},
+      "Tables to capture, written as in SQL or as patterns such as `public.*`. They are added to the publication, which is created "
+      "if missing. Empty captures every table of an existing publication.");
+  b.optional<std::vector<std::string>>("exclude_tables", &CdcConfig::exclude_tables, {}, "Tables or patterns that are not captured.");
+  b.optional<std::vector<std::string>>("exclude_columns", &CdcConfig::exclude_columns, {},
+                                       "Columns that are left out of every event, such as `public.users.password` or `*.*.secret_*`.");
   b.optional("publication", &CdcConfig::publication, "", "Publication name. Defaults to `sluice_` plus the connector key.");
   b.optional("slot", &CdcConfig::slot, "", "Replication slot name, with the same default. Changing it starts over with a new snapshot.");
-  b.optional("topic_prefix", &CdcConfig::topic_prefix, "", "Text before `schema.table` in topic names.");
   b.optional("failover_slot", &CdcConfig::failover_slot, false, "Let standbys synchronize the slot, on PostgreSQL 17 and later.");
-  b.optional("whole_transactions", &CdcConfig::whole_transactions, false,
-             "Write all tables to the connector's own topic, with commit markers, so that a sink can apply whole transactions.");
-  b.optional("large_events", &CdcConfig::large_events, LargeEvents::kHold,
-             "For an event above `max_record_bytes`: report its table as held, or split it into parts that the SQL sinks join.");
-  b.optional("snapshot", &CdcConfig::snapshot, true,
-             "Read a table's existing rows, and read them again after a change that the WAL lacks.");
   b.optional("snapshot_readers", &CdcConfig::snapshot_readers, 2, {1, 16}, "Connections that read snapshots in parallel.");
-  b.optional("snapshot_chunk_rows", &CdcConfig::snapshot_chunk_rows, 10'000, {1, 100'000}, "Maximum rows per snapshot query.");
-  b.optional("tombstones", &CdcConfig::tombstones, true, "Follow each delete event with a tombstone, for Kafka log compaction.");
-  b.optional("truncate_events", &CdcConfig::truncate_events, true,
-             "Emit an event for TRUNCATE and before a table's snapshot, and the table markers. A mirror needs them.");
-  b.optional("idle_interval", &CdcConfig::idle_interval, 10s, {10ms, 1h},
-             "How often to advance an idle slot and look for new tables and migrations.");
+  bind_capture(b);
 }
 
 void CdcConfig::validate() const {
@@ -55,9 +41,7 @@ void CdcConfig::validate() const {
     throw ConfigError("/slot", "a slot name has at most 63 lower-case letters, digits and underscores");
   }
   if (!publication.empty() && !is_identifier(publication)) throw ConfigError("/publication", "a publication name has at most 63 bytes");
-  if (!topic_prefix.empty() && !is_topic_name(topic_prefix)) {
-    throw ConfigError("/topic_prefix", "use letters, digits, '.', '_' and '-', and start with a letter or digit");
-  }
+  validate_capture();
 }
 
 void CdcConfig::set_default_names(std::string_view connector_key) {

@@ -6,26 +6,16 @@
 #include <sluice/utf8.hpp>
 
 #include "catalog/catalog.hpp"
+#include "connectors/lib/cdc/large_event.hpp"
 
 namespace sluice::postgres {
 namespace {
-
-constexpr std::uint64_t kDefaultRecordBytesMax = 8U << 20U;
-constexpr std::size_t kPartBytesMax = 1U << 20U;
-constexpr std::size_t kSplitEventBytesMax = 512U << 20U;
-constexpr std::size_t kHeaderOverheadBytes = 48;  // generous enough to cover the part header too
 
 cdc::Phase phase_of(const TableState* table) {
   using Step = TableState::Step;
   if (table == nullptr || table->step == Step::kWaiting) return cdc::Phase::kPending;
   if (table->step != Step::kStreaming && table->reload) return cdc::Phase::kReload;
   return table->has_work() || table->trouble ? cdc::Phase::kSnapshot : cdc::Phase::kStreaming;
-}
-
-std::size_t header_bytes(const cdc::Headers& headers) {
-  std::size_t bytes = 0;
-  for (const auto& [name, value] : headers) bytes += name.size() + value.size() + kHeaderOverheadBytes;
-  return bytes;
 }
 
 }  // namespace
@@ -167,33 +157,13 @@ void EventWriter::push_delete(const TableLayout& table, cdc::Event event) {
 }
 
 void EventWriter::push(const TableLayout& table, cdc::Event event) {
-  const std::string& payload = *event.payload;
-  const auto row_name = [&] { return event.key && is_utf8(*event.key) ? "the row " + *event.key : "a row"; };
-  if (checks_text_ && !is_utf8(payload)) {
-    return report(table.name, "postgres.invalid_text", row_name() + " has text that is not UTF-8",
+  if (checks_text_ && !is_utf8(*event.payload)) {
+    return report(table.name, "postgres.invalid_text", cdc::row_name(event) + " has text that is not UTF-8",
                   "Correct the value or exclude its column.");
   }
-  const std::uint64_t limit = record_bytes_max_ == 0 ? kDefaultRecordBytesMax : record_bytes_max_;
-  const std::size_t overhead = (event.key ? event.key->size() : 0) + header_bytes(event.destination->headers) + header_bytes(event.headers);
-  if (overhead + payload.size() <= limit) return outbox_.push(std::move(event), state_);
-  const bool splittable = overhead < limit && payload.size() <= kSplitEventBytesMax;
-  if (config_.large_events != LargeEvents::kSplit || !splittable) {
-    return report(table.name, "postgres.large_event",
-                  fmt::format("{} makes an event of {} bytes, above the limit of {}", row_name(), overhead + payload.size(),
-                              payload.size() > kSplitEventBytesMax ? kSplitEventBytesMax : limit),
-                  splittable ? R"(Set `large_events = "split"`, or exclude the large column.)" : "Exclude the large column.");
-  }
-  const std::size_t size = std::min<std::size_t>(limit - overhead, kPartBytesMax);
-  for (cdc::Part part{.count = static_cast<std::int64_t>((payload.size() + size - 1) / size)}; part.index < part.count; ++part.index) {
-    cdc::Event slice{.destination = event.destination,
-                     .key = event.key,
-                     .payload = payload.substr(static_cast<std::size_t>(part.index) * size, size),
-                     .timestamp_us = event.timestamp_us,
-                     .headers = event.headers,
-                     .format = Format::kRaw};
-    slice.headers.emplace_back(cdc::kPartHeader, part.encode());
-    outbox_.push(std::move(slice), state_);
-  }
+  const auto refusal = cdc::fit_event(std::move(event), record_bytes_max_, config_.large_events,
+                                      [this](cdc::Event&& record) { outbox_.push(std::move(record), state_); });
+  if (refusal) report(table.name, "postgres.large_event", refusal->cause, refusal->cure);
 }
 
 void EventWriter::report(const TableName& table, std::string code, std::string_view cause, std::string_view cure) {

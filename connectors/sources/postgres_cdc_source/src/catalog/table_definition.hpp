@@ -9,20 +9,14 @@
 #include <vector>
 
 #include "cdc_config.hpp"
+#include "connectors/lib/cdc/problem.hpp"
 #include "connectors/lib/postgres/row_format.hpp"
 
 namespace sluice::postgres {
 
 using Numbers = std::vector<std::int64_t>;
 
-struct Problem {
-  std::string code = {};  // empty if there is none
-  std::string text = {};
-  std::string hint = {};
-
-  explicit operator bool() const { return !code.empty(); }
-  friend bool operator==(const Problem&, const Problem&) = default;
-};
+using cdc::Problem;
 
 struct TableName {
   Oid oid = 0;

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/cdc/large_event.hpp"
+
+#include <fmt/format.h>
+#include <sluice/utf8.hpp>
+
+#include "connectors/lib/cdc/table_info.hpp"
+
+namespace sluice::cdc {
+namespace {
+
+constexpr std::uint64_t kDefaultRecordBytesMax = 8U << 20U;
+constexpr std::size_t kPartBytesMax = 1U << 20U;
+constexpr std::size_t kSplitEventBytesMax = 512U << 20U;
+constexpr std::size_t kHeaderOverheadBytes = 48;  // generous enough to cover the part header too
+
+std::size_t header_bytes(const Headers& headers) {
+  std::size_t bytes = 0;
+  for (const auto& [name, value] : headers) bytes += name.size() + value.size() + kHeaderOverheadBytes;
+  return bytes;
+}
+
+}  // namespace
+
+std::string row_name(const Event& event) {
+  return event.key && is_utf8(*event.key) ? "the row " + *event.key : "a row";
+}
+
+std::optional<Refusal> fit_event(Event&& event, std::uint64_t record_bytes_max, LargeEvents policy,
+                                 const std::function<void(Event&&)>& push) {
+  const std::string& payload = *event.payload;
+  const std::uint64_t limit = record_bytes_max == 0 ? kDefaultRecordBytesMax : record_bytes_max;
+  const std::size_t overhead = (event.key ? event.key->size() : 0) + header_bytes(event.destination->headers) + header_bytes(event.headers);
+  if (overhead + payload.size() <= limit) {
+    push(std::move(event));
+    return std::nullopt;
+  }
+  const bool splittable = overhead < limit && payload.size() <= kSplitEventBytesMax;
+  if (policy != LargeEvents::kSplit || !splittable) {
+    return Refusal{fmt::format("{} makes an event of {} bytes, above the limit of {}", row_name(event), overhead + payload.size(),
+                               payload.size() > kSplitEventBytesMax ? kSplitEventBytesMax : limit),
+                   splittable ? R"(Set `large_events = "split"`, or exclude the large column.)" : "Exclude the large column."};
+  }
+  const std::size_t size = std::min<std::size_t>(limit - overhead, kPartBytesMax);
+  for (Part part{.count = static_cast<std::int64_t>((payload.size() + size - 1) / size)}; part.index < part.count; ++part.index) {
+    Event slice{.destination = event.destination,
+                .key = event.key,
+                .payload = payload.substr(static_cast<std::size_t>(part.index) * size, size),
+                .timestamp_us = event.timestamp_us,
+                .headers = event.headers,
+                .format = Format::kRaw};
+    slice.headers.emplace_back(kPartHeader, part.encode());
+    push(std::move(slice));
+  }
+  return std::nullopt;
+}
+
+}  // namespace sluice::cdc

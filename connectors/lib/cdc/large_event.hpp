@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "connectors/lib/cdc/capture_settings.hpp"
+#include "connectors/lib/cdc/outbox.hpp"
+
+namespace sluice::cdc {
+
+struct Refusal {
+  std::string cause;
+  std::string cure;
+};
+
+// Passes the event to `push`, in parts if it is too large and `policy` allows that. `record_bytes_max` is 0 if the host gave no limit.
+[[nodiscard]] std::optional<Refusal> fit_event(Event&& event, std::uint64_t record_bytes_max, LargeEvents policy,
+                                               const std::function<void(Event&&)>& push);
+// Names the event's row in a message.
+[[nodiscard]] std::string row_name(const Event& event);
+
+}  // namespace sluice::cdc

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/cdc/row_json.hpp"
+
+#include "connectors/lib/cdc/table_info.hpp"
+
+namespace sluice::cdc {
+namespace {
+
+constexpr std::size_t kDateLength = 10;
+
+void append_value(ColumnType type, std::string_view text, std::string& out) {
+  // False for NaN, infinity and dates BC.
+  const bool ordinary = !text.empty() && text.back() >= '0' && text.back() <= '9';
+  if (type == ColumnType::kBool) {
+    out += text == "t" ? "true" : "false";
+  } else if (ordinary && (type == ColumnType::kInteger || type == ColumnType::kFloat)) {
+    out += text;
+  } else if (ordinary && (type == ColumnType::kTimestamp || type == ColumnType::kTimestampTz) && text.find(' ') == kDateLength) {
+    const bool utc = text.ends_with("+00");
+    if (utc) text.remove_suffix(3);
+    out.append("\"").append(text.substr(0, kDateLength)).append("T").append(text.substr(kDateLength + 1)).append(utc ? "Z\"" : "\"");
+  } else {
+    append_json_string(text, out);
+  }
+}
+
+}  // namespace
+
+RowJson::RowJson(std::string header) : columns_(describe_columns(header)), header_(std::move(header)) {
+  for (const ColumnDescription& column : columns_) {
+    labels_.push_back(json_quote(column.name) + ':');
+    has_key_ = has_key_ || column.key;
+  }
+}
+
+std::optional<std::string> RowJson::key(const Tuple& row) const {
+  if (!has_key_) return std::nullopt;
+  std::string out;
+  append_key(row, out);
+  return out;
+}
+
+void RowJson::append_object(const Tuple& row, bool key_only, std::string& out) const {
+  out += '{';
+  for (std::size_t i = 0; i < columns_.size(); ++i) {
+    if (key_only && !columns_[i].key) continue;
+    if (out.back() != '{') out += ',';
+    out += labels_[i];
+    switch (row.at(i).kind) {
+      case Cell::Kind::kNull:
+        out += "null";
+        break;
+      case Cell::Kind::kUnchanged:
+        append_json_string(kUnavailableValue, out);
+        break;
+      case Cell::Kind::kText:
+        append_value(columns_[i].type, row[i].text, out);
+        break;
+    }
+  }
+  out += '}';
+}
+
+}  // namespace sluice::cdc

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <sluice/change_event.hpp>
+
+#include "connectors/lib/cdc/cell.hpp"
+
+namespace sluice::cdc {
+
+// Encodes rows as JSON objects, without loss. The values are in PostgreSQL's text format.
+class RowJson {
+ public:
+  explicit RowJson(std::string header);
+
+  void append_row(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/false, out); }
+  void append_key(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/true, out); }
+  // Nothing if the table has no key.
+  [[nodiscard]] std::optional<std::string> key(const Tuple& row) const;
+  [[nodiscard]] const std::vector<ColumnDescription>& columns() const { return columns_; }
+  // The value of kColumnsHeader.
+  [[nodiscard]] const std::string& header() const { return header_; }
+
+ private:
+  void append_object(const Tuple& row, bool key_only, std::string& out) const;
+
+  std::vector<ColumnDescription> columns_;
+  std::vector<std::string> labels_;  // "name":
+  std::string header_;
+  bool has_key_ = false;
+};
+
+}  // namespace sluice::cdc

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/cdc/status_board.hpp"
+
+#include <tuple>
+
+namespace sluice::cdc {
+namespace {
+
+auto status_fields(const TableStatus& s) {
+  return std::tie(s.state, s.rows_done, s.rows_total, s.lag_ms, s.text, s.hint);
+}
+
+}  // namespace
+
+void StatusBoard::show(Conditions conditions, Tables tables) {
+  for (const auto& [key, condition] : conditions_) {
+    if (!conditions.contains(key)) context_.clear_condition(key.first, key.second);
+  }
+  for (const auto& [key, condition] : conditions) {
+    if (const auto shown = conditions_.find(key); shown != conditions_.end() && shown->second.text == condition.text) continue;
+    context_.set_condition(condition);
+  }
+  for (const auto& [name, status] : tables_) {
+    if (!tables.contains(name)) context_.remove_table(name);
+  }
+  for (const auto& [name, status] : tables) {
+    const auto shown = tables_.find(name);
+    if (shown == tables_.end() || status_fields(shown->second) != status_fields(status)) context_.set_table(status);
+  }
+  conditions_ = std::move(conditions);
+  tables_ = std::move(tables);
+}
+
+std::string StatusBoard::state_of(const std::string& label) const {
+  const auto found = tables_.find(label);
+  return found == tables_.end() ? "" : found->second.state;
+}
+
+}  // namespace sluice::cdc
