@@ -45,6 +45,11 @@ ColumnType postgres_column_type(std::string_view oid) {
   return found == kTypes.end() ? kOther : found->second;
 }
 
+ColumnType column_type(std::string_view native, std::string_view base) {
+  if (native == "mysql:bigint unsigned") return ColumnType::kInteger;
+  return postgres_column_type(native.starts_with("mysql:") ? base : native);
+}
+
 }  // namespace
 
 std::vector<ColumnDescription> describe_columns(std::string_view source_columns) {
@@ -55,7 +60,7 @@ std::vector<ColumnDescription> describe_columns(std::string_view source_columns)
     for (const JsonValue item : entry) items.push_back(item);
     items.resize(5);
     columns.push_back({.name = std::string(entry.key()),
-                       .type = postgres_column_type(items[0].text()),
+                       .type = column_type(items[0].text(), items[3].text()),
                        .key = items[2].as_int64() == 1,
                        .native_type = std::string(items[0].text()),
                        .native_modifier = std::string(items[1].text()),

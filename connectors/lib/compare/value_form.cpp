@@ -10,6 +10,8 @@
 #include <sluice/json_document.hpp>
 #include <sluice/outcome.hpp>
 
+#include "connectors/lib/sql/text.hpp"
+
 namespace sluice::compare {
 namespace {
 
@@ -81,6 +83,7 @@ void append_float(std::string_view text, std::string& out) {
 }
 
 void append_time(std::string_view text, std::string& out) {
+  if (sql::is_zero_date(text)) text = "-infinity";
   const std::string_view era = text.ends_with(" BC") ? " BC" : "";
   text.remove_suffix(era.size());
   if (text.ends_with('Z')) text.remove_suffix(1);
@@ -160,6 +163,7 @@ CommonForm common_form(const Column& source, const Column& target) {
     return {source.form == Form::kPadded && !source.key ? Form::kPadded : Form::kText, true};
   }
   if (source.form == Form::kBool && target.form == Form::kNumber) return {Form::kBool, true};
+  if (source.form == Form::kNumber && target.form == Form::kBool) return {Form::kBool, true};
   if (is_numeric(source.form) && is_numeric(target.form)) return {source.form, false};
   return {};
 }

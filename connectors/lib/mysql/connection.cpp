@@ -60,13 +60,18 @@ Connection::Connection(const ConnectionConfig& settings, const Context& context,
                          settings.database.c_str(), settings.port, nullptr, CLIENT_FOUND_ROWS) == nullptr) {
     throw_error();
   }
-  interrupt_.emplace(context.stop(), mysql_get_socket(handle_.get()));
+  interrupt_.emplace(context.stop(), std::ref(socket_.emplace(mysql_get_socket(handle_.get()))));
   // A server can ignore the character set of the handshake.
   query(
       "SET NAMES utf8mb4, sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00', "
-      "autocommit = 1, completion_type = 0, sql_safe_updates = 0, wait_timeout = " +
+      "autocommit = 1, completion_type = 0, sql_safe_updates = 0, sql_select_limit = 18446744073709551615, wait_timeout = " +
       std::to_string(kIdleSeconds));
   max_statement_bytes_ = std::stoull(query("SELECT @@max_allowed_packet").at(0).at(0)) - kPacketOverhead;
+}
+
+// Freeing an open cursor would read all its remaining rows.
+Connection::~Connection() {
+  if (cursor_) interrupt();
 }
 
 void Connection::set_options(const ConnectionConfig& settings) {
@@ -132,20 +137,52 @@ bool Connection::needs_larger_packets() {
 }
 
 void Connection::stream(std::string_view sql, const std::function<void(Values)>& receive) {
+  open_cursor(sql);
+  for (Values row = next_row(); !row.empty(); row = next_row()) receive(row);
+}
+
+void Connection::open_cursor(std::string_view sql) {
   context_.throw_if_cancelled();
   const CancellableCall call(context_);
+  cursor_.reset();
   if (mysql_real_query(handle_.get(), sql.data(), sql.size()) != 0) throw_error();
-  const std::unique_ptr<MYSQL_RES, void (*)(MYSQL_RES*)> result(mysql_use_result(handle_.get()), mysql_free_result);
-  if (!result) throw_error();
-  std::vector<std::optional<std::string_view>> values(mysql_num_fields(result.get()));
-  while (MYSQL_ROW cells = mysql_fetch_row(result.get())) {
-    const auto* lengths = mysql_fetch_lengths(result.get());
-    for (std::size_t i = 0; i < values.size(); ++i) {
-      values[i] = cells[i] != nullptr ? std::optional(std::string_view(cells[i], lengths[i])) : std::nullopt;
-    }
-    receive(values);
+  cursor_.reset(mysql_use_result(handle_.get()));
+  if (!cursor_) throw_error();
+  row_.resize(mysql_num_fields(cursor_.get()));
+}
+
+Connection::Values Connection::next_row() {
+  const CancellableCall call(context_);
+  MYSQL_ROW cells = mysql_fetch_row(cursor_.get());
+  if (cells == nullptr) {
+    cursor_.reset();
+    if (mysql_errno(handle_.get()) != 0) throw_error();
+    return {};
   }
-  if (mysql_errno(handle_.get()) != 0) throw_error();
+  const auto* lengths = mysql_fetch_lengths(cursor_.get());
+  for (std::size_t i = 0; i < row_.size(); ++i)
+    row_[i] = cells[i] != nullptr ? std::optional(std::string_view(cells[i], lengths[i])) : std::nullopt;
+  return row_;
+}
+
+// `methods` is in the library's public header, but is not documented.
+void Connection::send_command(std::uint8_t command, std::string_view body) {
+  const CancellableCall call(context_);
+  if (handle_->methods->db_command(handle_.get(), static_cast<enum_server_command>(command), body.data(), body.size(), 1, nullptr) != 0)
+    throw_error();
+}
+
+std::string_view Connection::read_packet() {
+  const CancellableCall call(context_);
+  const auto size = mysql_net_read_packet(handle_.get());
+  if (static_cast<std::uint32_t>(size) == UINT32_MAX) throw_error();
+  return {reinterpret_cast<const char*>(handle_->net.read_pos), size};
+}
+
+std::string Connection::server_identity() {
+  return query(is_mariadb() ? "SELECT MD5(CONCAT_WS(' ', @@hostname, @@port, @@datadir, @@global.server_id))" : "SELECT @@server_uuid")
+      .at(0)
+      .at(0);
 }
 
 void Connection::append_literal(std::string_view text, std::string& sql) const {

@@ -78,12 +78,32 @@ class Connection {
   using ErrorFilter = bool (*)(unsigned code, std::string_view sqlstate);
 
   Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault = nullptr);
+  Connection(const Connection&) = delete;
+  Connection& operator=(const Connection&) = delete;
+  ~Connection();
 
   // Throws RecordError if the statement is too large or `is_record_fault` accepts the error, and ConnectorError otherwise.
   Rows query(std::string_view sql);
   // Passes each row of a SELECT to `receive` without storing the result.
   using Values = std::span<std::optional<std::string_view>>;
   void stream(std::string_view sql, const std::function<void(Values)>& receive);
+  // Starts a SELECT whose rows next_row returns. The connection takes no other statement until the last row has been read.
+  void open_cursor(std::string_view sql);
+  // Empty after the last row. Valid until the next call.
+  [[nodiscard]] Values next_row();
+
+  // Sends a protocol command that the client library has no function for. read_packet returns the responses, each valid until the next
+  // call.
+  void send_command(std::uint8_t command, std::string_view body);
+  [[nodiscard]] std::string_view read_packet();
+  // Makes the current call and all later ones fail. Any thread may call it.
+  void interrupt() const { (*socket_)(); }
+
+  [[nodiscard]] bool is_mariadb() const { return mariadb_connection(handle_.get()) != 0; }
+  // The server's collation that compares bytes and does not pad.
+  [[nodiscard]] std::string_view exact_collation() const { return is_mariadb() ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin"; }
+  // Differs between any two running servers.
+  [[nodiscard]] std::string server_identity();
   [[nodiscard]] std::uint64_t matched_rows() const { return mysql_affected_rows(handle_.get()); }
   [[nodiscard]] std::size_t max_statement_bytes() const { return max_statement_bytes_; }
   // Whether a statement has been too large and the server's limit has been raised since. Only a new connection gets that limit.
@@ -96,6 +116,7 @@ class Connection {
  private:
   struct Close {
     void operator()(MYSQL* handle) const { mysql_close(handle); }
+    void operator()(MYSQL_RES* result) const { mysql_free_result(result); }
   };
 
   // With TLS the library blocks without calling its wait callback, and it mishandles writes to a non-blocking socket.
@@ -117,7 +138,10 @@ class Connection {
   const Context& context_;
   const ErrorFilter is_record_fault_;
   std::unique_ptr<MYSQL, Close> handle_;
-  std::optional<std::stop_callback<Interrupt>> interrupt_;
+  std::optional<Interrupt> socket_;
+  std::optional<std::stop_callback<std::reference_wrapper<Interrupt>>> interrupt_;
+  std::unique_ptr<MYSQL_RES, Close> cursor_;
+  std::vector<std::optional<std::string_view>> row_;
   std::size_t max_statement_bytes_ = SIZE_MAX;
   bool refused_statement_ = false;
 };

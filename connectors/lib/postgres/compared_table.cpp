@@ -106,6 +106,7 @@ bool is_value_error(const SqlError& error) {
 ComparedTable::ComparedTable(Connection& sql, Options options) : sql_(sql), options_(std::move(options)) {
   // A row security policy must fail the read instead of hiding rows.
   sql_.query("SET row_security = off; SET lock_timeout = '10s'; SET jit = off");
+  if (options_.schema.empty()) options_.schema = sql_.query("SELECT coalesce(current_schema(), 'public')").text(0, 0);
   const Rows table = sql_.query(R"(
       SELECT c.oid, relkind = 'r', has_table_privilege(c.oid, 'SELECT'), getdatabaseencoding() = 'UTF8',
         (SELECT coalesce(sum(greatest(reltuples, 0)), 0)::bigint FROM pg_class

@@ -30,4 +30,11 @@ inline void append_hex(std::string_view bytes, std::string& out) {
   return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
 }
 
+inline constexpr std::string_view kZeroDate = "0000-00-00";
+
+// MySQL's zero value of DATE, DATETIME and TIMESTAMP. PostgreSQL's -infinity stands for it.
+[[nodiscard]] constexpr bool is_zero_date(std::string_view text) {
+  return text.starts_with(kZeroDate) && text.find_first_of("123456789") == std::string_view::npos;
+}
+
 }  // namespace sluice::sql

@@ -114,7 +114,13 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
   const bool only_staged =
       staged && change != nullptr && (change->is_snapshot_row || std::ranges::none_of(source.columns, &TrackedColumn::key));
   const bool live = !table.frozen && !only_staged;
-  if (live || staged) follow(table, source, /*refills=*/false);
+  // A MySQL source may not know the columns of a table at its TRUNCATE.
+  if (source.columns.empty() && !info.has_column_ids) {
+    if (target_.inspect(table.target).identity.empty()) return;
+    target_.check_is_not_source(table.target, info);
+  } else if (live || staged) {
+    follow(table, source, /*refills=*/false);
+  }
   if (change == nullptr || (change->operation == ChangeOperation::kTruncate && !settings_.apply_truncates)) return;
   change->row_may_be_missing = info.phase != Phase::kStreaming || !table.incomplete.empty();
   if (live && staged) {

@@ -29,9 +29,8 @@ std::string shorten(std::string name) {
 ChangeWriter::ChangeWriter(Connection& sql, const Settings& settings, const Context& context)
     : sql_(sql), settings_(settings), context_(context) {
   if (settings.mode != Mode::kCdc) return;
-  const auto facts = sql.query("SELECT VERSION() LIKE '%MariaDB%', @@lower_case_table_names").at(0);
-  exact_collation_ = facts.at(0) == "1" ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin";
-  folds_names_ = facts.at(1) != "0";
+  exact_collation_ = sql.exact_collation();
+  folds_names_ = sql.query("SELECT @@lower_case_table_names").at(0).at(0) != "0";
 }
 
 const Table& ChangeWriter::table(std::string_view name) {

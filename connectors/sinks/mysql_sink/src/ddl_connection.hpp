@@ -7,7 +7,7 @@
 #include <string>
 
 #include "settings.hpp"
-#include "table.hpp"
+#include "value.hpp"
 
 namespace sluice::mysql_sink {
 

@@ -21,6 +21,7 @@ constexpr int kRetryLockWaitSeconds = 1;
 MirrorTables::MirrorTables(Connection& sql, const Settings& settings, const Context& context, ChangeWriter& writer)
     : sql_(sql), settings_(settings), context_(context), writer_(writer) {
   if (settings.mode != Mode::kCdc) return;
+  database_ = fmt::format("[{}/{}]", sql.server_identity(), sql.query("SELECT DATABASE()").at(0).at(0));
   // The tables of a mirror advance independently, and the source has its own events for cascaded changes.
   sql.query("SET foreign_key_checks = 0");
   // A transaction must see the tables that DdlConnection creates. A binary log of statements does not allow READ COMMITTED.
@@ -149,6 +150,14 @@ void MirrorTables::warn_about_triggers(const std::string& table) {
 bool MirrorTables::is_empty(const TargetName& target) {
   writer_.flush();
   return sql_.query(fmt::format("SELECT 1 FROM {} LIMIT 1", quote_name(target.table))).empty();
+}
+
+void MirrorTables::check_is_not_source(const TargetName& target, const cdc::TableInfo& info) {
+  if (info.publication.find(database_) == std::string::npos || (!settings_.table.empty() && target.table != info.name)) return;
+  throw ConfigError(
+      "/database",
+      fmt::format("refusing to write database {}: the source captures its table {}", quote_name(settings_.database), quote_name(info.name)),
+      "Point the sink at a database that the source does not capture.");
 }
 
 std::string MirrorTables::follow(const sql::SchemaChange& change) {

@@ -34,7 +34,7 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] TargetName target_of(std::string_view schema, std::string_view table) override;
   [[nodiscard]] sql::TargetState inspect(const TargetName& target) override;
   [[nodiscard]] bool is_empty(const TargetName& target) override;
-  void check_is_not_source(const TargetName& /*target*/, const cdc::TableInfo& /*info*/) override {}  // the source is PostgreSQL
+  void check_is_not_source(const TargetName& target, const cdc::TableInfo& info) override;
 
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;
   void rename(const TargetName& from, const TargetName& to) override;
@@ -54,6 +54,7 @@ class MirrorTables final : public sql::MirrorTarget {
   ChangeWriter& writer_;
   DdlConnection ddl_{sql_, settings_, context_};
   Staging staging_{sql_, ddl_, writer_, context_};
+  std::string database_;  // as a source would name it in TableInfo::publication
   int lock_wait_seconds_ = 0;
   std::map<std::string, std::string> revisions_;
 };

@@ -67,6 +67,7 @@ void RowWriter::append_where(const Table& table, const RowChange& change, std::s
     std::string value;
     append_value(sql_, change, cell, value);
     if (kind == ColumnKind::kFloat) value = fmt::format("CAST({} AS FLOAT)", value);
+    if (table.definition(cell.column->name)->type.base == "json") value = fmt::format("CAST({} AS JSON)", value);
     if (kind == ColumnKind::kChar) value = fmt::format("RTRIM({})", value);
     statement += fmt::format(" {} {} <=> {}", &cell == change.match.data() ? "WHERE" : "AND", cell.column->quoted, value);
     // The column's collation may equate different rows.

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "table.hpp"
+#include "value.hpp"
 
 namespace sluice::mysql_sink {
 

@@ -8,7 +8,7 @@
 
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "settings.hpp"
-#include "table.hpp"
+#include "value.hpp"
 
 namespace sluice::mysql_sink {
 

@@ -87,7 +87,10 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   RowChange* const change = decoder_.decode(record, topic, applied);
   if (change == nullptr || (change->operation == ChangeOperation::kTruncate && !settings_.apply_truncates)) return;
   if (mirrors) {
-    table = &writer_.table(writer_.target_name(change->schema, change->table));
+    const TargetName target = mirror_.target_of(change->schema, change->table);
+    if (const std::string_view header = header_or_empty(record, cdc::kTableHeader); !header.empty())
+      mirror_.check_is_not_source(target, cdc::TableInfo::decode(header));
+    table = &writer_.table(target.table);
     change->row_may_be_missing = cdc::row_may_be_missing(record);
   }
   writer_.prepare(*table, *change);

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "table.hpp"
+#include "value.hpp"
 
 namespace sluice::mysql_sink {
 

@@ -8,6 +8,9 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/cdc/table_info.hpp"
+#include "connectors/lib/mysql/column_type.hpp"
+
 namespace sluice::mysql_sink {
 namespace {
 
@@ -56,11 +59,23 @@ std::string decimal_type(int modifier) {
   return digits > kDecimalDigitsMax || scale > kDecimalScaleMax ? "" : fmt::format("decimal({},{})", digits, scale);
 }
 
+// The name is rebuilt from its parts, because it comes from a record.
+std::string same_mysql_type(std::string_view name, bool key) {
+  const auto type = mysql::ColumnType::parse(name);
+  const std::string& base = type.base;
+  if (type.integer_bits() != 0) return base + (type.is_unsigned ? " unsigned" : "");
+  if (base == "year" || (base == "geometry" && !key)) return base;
+  const bool is_short_binary = (base == "binary" || base == "varbinary") && type.length > 0 && type.length <= kFixedKeyBytesMax;
+  if (base != "datetime" && base != "timestamp" && base != "time" && base != "bit" && !is_short_binary) return "";
+  return type.length == 0 ? base : fmt::format("{}({})", base, type.length);
+}
+
 // Empty for the types that are stored as strings.
 std::string fixed_type(const SourceType& type) {
   static const std::map<SourceType::Family, std::string_view> kTypes = {
       {kBool, "tinyint(1)"}, {kSmallint, "smallint"},   {kInteger, "int"}, {kBigint, "bigint"},         {kReal, "float"},
       {kDouble, "double"},   {kMoney, "decimal(19,2)"}, {kDate, "date"},   {kTimestamp, "datetime(6)"}, {kTime, "time(6)"}};
+  if (!type.own_type.empty()) return type.own_type;
   if (const auto found = kTypes.find(type.family); found != kTypes.end()) return std::string(found->second);
   return type.family == kNumeric ? decimal_type(type.modifier) : "";
 }
@@ -113,6 +128,8 @@ SourceType SourceType::of(const sql::TrackedColumn& column) {
   if (!is_domain && column.type.find("._") != std::string::npos) return {.family = kUserArray};
   SourceType type = built_in_type(number_or(is_domain ? column.base_type : column.type, 0));
   type.modifier = number_or(is_domain ? column.base_modifier : column.modifier, -1);
+  if (column.type.starts_with(cdc::kMysqlTypePrefix))
+    type.own_type = same_mysql_type(column.type.substr(cdc::kMysqlTypePrefix.size()), column.key);
   return type;
 }
 
@@ -131,6 +148,8 @@ std::string define_type(std::string_view type, bool key, std::string_view collat
   std::string definition(type);
   for (char& c : definition) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
   if (type == kLongText || type.starts_with("varchar")) definition.append(" COLLATE ").append(collation);
+  // Without explicit_defaults_for_timestamp, the server would replace NULL by the current time.
+  if (!key && type.starts_with("timestamp")) definition += " NULL";
   return key ? definition + " NOT NULL" : definition;
 }
 

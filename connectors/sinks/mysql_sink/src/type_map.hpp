@@ -38,6 +38,7 @@ struct SourceType {
   Family family = Family::kOther;
   int modifier = -1;
   ArrayElement element = ArrayElement::kString;
+  std::string own_type = {};  // for a column of a MySQL source, if the target can have the same type
 
   [[nodiscard]] static SourceType of(const sql::TrackedColumn& column);
 };

@@ -10,7 +10,7 @@
 #include <sluice/utf8.hpp>
 
 #include "connectors/lib/sql/binary_values.hpp"
-#include "table.hpp"
+#include "value.hpp"
 
 namespace sluice::mysql_sink {
 namespace {

@@ -143,6 +143,7 @@ bool ValueFit::convert(const Pair& pair, Field& field) {
   if (kind == ColumnKind::kNumber || kind == ColumnKind::kFloat) return convert_number(pair, field);
   if (kind == ColumnKind::kDateTime || type.base == "date" || type.base == "time") return convert_time(pair, field);
   if (family == Family::kBool) replace(field, text == "t" ? "1" : "0");
+  if (type.base == "year" && text == "0") replace(field, "0000");  // '0' means 2000
   // The server also accepts another case, and the number of a label.
   if (type.base == "enum") return type.name.find(sql::quote(text, '\'')) != std::string::npos;
   return !pair.key || family != Family::kText;

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "table.hpp"
 #include "type_map.hpp"
+#include "value.hpp"
 
 namespace sluice::mysql_sink {
 

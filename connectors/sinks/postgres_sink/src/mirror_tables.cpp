@@ -94,6 +94,7 @@ std::string MirrorTables::cure(const OutcomeError& error) const {
   if (response == nullptr) return "";
   const std::string user = quote(PQuser(sql_.get()));
   if (response->sqlstate() == "55P03") return "End the transaction that has locked the target table.";
+  if (response->sqlstate() == "22008") return "Correct the date at the source, or change the column to text at the target.";
   if (response->sqlstate() != "42501") return "";
   return std::string_view(error.what()).find("row-level") != std::string_view::npos
              ? fmt::format("Run ALTER ROLE {} BYPASSRLS on the target.", user)

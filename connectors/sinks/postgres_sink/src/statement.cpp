@@ -44,6 +44,7 @@ std::string_view bytes_as_text(std::string_view bytes, ColumnKind kind, std::str
 
 std::string_view field_as_text(const Field& field, ColumnKind target, bool is_text, std::string& scratch) {
   const JsonKind kind = field.value.kind();
+  if (target == ColumnKind::kDateTime && is_text && sql::is_zero_date(field.value.text())) return "-infinity";
   // A key that is one converted value is bytea text already.
   if (kind == JsonKind::kMissing && is_text && !field.is_payload && sql::is_bytea_text(field.bytes)) return field.bytes;
   if (kind == JsonKind::kMissing) return bytes_as_text(field.bytes, target, scratch);

@@ -12,6 +12,7 @@ namespace {
 
 ColumnKind kind_of(std::string_view output_function) {
   if (output_function == "json_out" || output_function == "jsonb_out") return ColumnKind::kJson;
+  if (output_function == "date_out" || output_function.starts_with("timestamp")) return ColumnKind::kDateTime;
   if (output_function == "byteaout") return ColumnKind::kBinary;
   return output_function == "array_out" ? ColumnKind::kArray : ColumnKind::kOther;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "compared_table.hpp"
+#include "connectors/lib/mysql/compared_table.hpp"
 
 #include <mysqld_error.h>
 
@@ -12,12 +12,10 @@
 
 #include <fmt/format.h>
 
-#include "change_writer.hpp"
-#include "connectors/lib/compare/actions.hpp"
+#include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/compare/arguments.hpp"
-#include "mysql_sink.hpp"
 
-namespace sluice::mysql_sink {
+namespace sluice::mysql {
 namespace {
 
 using compare::Form;
@@ -48,23 +46,16 @@ bool is_number_literal(std::string_view text) {
   return error == std::errc() && end == text.data() + text.size() && std::isfinite(value);
 }
 
-}  // namespace
-
-std::string MysqlSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
-  if (config.mode != Mode::kCdc) compare::reject_request("the sink is not a mirror; it needs `mode = \"cdc\"`");
-  Connection sql(config, context);
-  // MySQL caches AUTO_INCREMENT in information_schema. MariaDB skips the comment.
+// MySQL caches AUTO_INCREMENT in information_schema. MariaDB skips the comment.
+Connection& with_fresh_statistics(Connection& sql) {
   sql.query("SET lock_wait_timeout = 10 /*!80003 , information_schema_stats_expiry = 0 */");
-  ChangeWriter names(sql, config, context);
-  const auto open = [&](const std::string& schema, const std::string& name) {
-    return std::make_unique<ComparedTable>(sql, names.target_name(schema, config.table.empty() ? name : config.table),
-                                           names.exact_collation());
-  };
-  return compare::act_on_target(context, request, open, /*shared=*/!config.apply_truncates);
+  return sql;
 }
 
-ComparedTable::ComparedTable(Connection& sql, std::string name, std::string_view exact_collation)
-    : sql_(sql), name_(std::move(name)), exact_collation_(exact_collation), table_(sql, name_) {}
+}  // namespace
+
+ComparedTable::ComparedTable(Connection& sql, std::string name, ColumnFilter hides)
+    : sql_(with_fresh_statistics(sql)), name_(std::move(name)), hides_(std::move(hides)), table_(sql, name_, mysql::Table::Use::kRead) {}
 
 std::uint64_t ComparedTable::estimated_rows() const {
   const auto rows =
@@ -77,14 +68,16 @@ std::vector<compare::Column> ComparedTable::columns() const {
   std::vector<compare::Column> columns;
   columns.reserve(table_.definitions().size());
   for (const auto& [lower_name, target] : table_.definitions()) {
-    columns.push_back({.name = target.column.name, .form = own_form(target), .type = target.type.name});
+    if (hides_ && hides_(target.column.name)) continue;
+    columns.push_back(
+        {.name = target.column.name, .form = own_form(target), .type = std::string(cdc::kMysqlTypePrefix) + target.type.name});
   }
   return columns;
 }
 
 std::optional<compare::Column> ComparedTable::column_for(const compare::Column& source) const {
   const Definition* const target = table_.definition(source.name);
-  if (target == nullptr) return std::nullopt;
+  if (target == nullptr || (hides_ && hides_(target->column.name))) return std::nullopt;
   // A type of the same name in another database may still write its values differently.
   compare::Column column{.name = source.name, .form = own_form(*target), .type = "MySQL's " + target->type.name};
   const bool holds_any_text = column.form == Form::kBytes || column.form == Form::kJson;
@@ -108,7 +101,7 @@ std::optional<compare::KeyIndex> ComparedTable::find_index(const std::vector<std
       index.columns.push_back(*named);
       const bool is_integer = part->type.integer_bits() != 0;
       sql::append_item(index.order, is_integer ? "integer" : "bytes");
-      order_is_known = order_is_known && (is_integer || (part->type.base == "varchar" && part->collation == exact_collation_));
+      order_is_known = order_is_known && (is_integer || (part->type.base == "varchar" && part->collation == sql_.exact_collation()));
     }
     if (!order_is_known) index.order.clear();
     if (index.columns.size() == parts.size() && parts.size() == key.size()) return index;
@@ -125,7 +118,7 @@ std::string ComparedTable::value_of(const compare::Column& column) const {
   if (column.form == Form::kBytes) return shortened(fmt::format("CONCAT({}, LOWER(HEX({})))", sql_.literal("\\x"), name), name);
   if (column.form != Form::kText && column.form != Form::kPadded) {
     // The server prints only six digits of a FLOAT.
-    return name + (target.type.base == "float" ? " + 0e0" : target.type.base == "bit" ? " + 0" : "");
+    return name + (target.type.base == "float" || target.type.base == "double" ? " + 0e0" : target.type.base == "bit" ? " + 0" : "");
   }
   std::string text = target.column.kind == ColumnKind::kBinary ? name : fmt::format("CONVERT({} USING utf8mb4)", name);
   if (target.type.base == "bit") text = fmt::format("LPAD(BIN({}), {}, '0')", name, target.type.length);
@@ -151,6 +144,7 @@ std::optional<std::string> ComparedTable::literal_of(const KeyPart& part, const 
   const std::string& value = key.at(part.position);
   // The server compares a number with a string as doubles.
   if (part.target->column.kind == ColumnKind::kNumber) return is_number_literal(value) ? std::optional(value) : std::nullopt;
+  if (part.form == Form::kTime && value == "-infinity") return sql_.literal(sql::kZeroDate);
   if (part.form != Form::kBytes) return sql_.literal(value);
   const bool is_hex =
       value.starts_with("\\x") && value.size() % 2 == 0 && value.find_first_not_of("0123456789abcdef", 2) == std::string::npos;
@@ -215,7 +209,7 @@ bool ComparedTable::find_rows(std::span<const compare::Key> keys, const compare:
   }
   try {
     read("WHERE " + alternatives, visit);
-  } catch (const mysql::ServerError& error) {
+  } catch (const ServerError& error) {
     // A character that the column's character set lacks, or an impossible date.
     if (error.number() != ER_CANT_AGGREGATE_2COLLATIONS && error.number() != ER_WRONG_VALUE) throw;
     return false;
@@ -253,4 +247,4 @@ compare::SequenceChange ComparedTable::advance(const compare::Sequence& source) 
   return change;
 }
 
-}  // namespace sluice::mysql_sink
+}  // namespace sluice::mysql

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "table.hpp"
+#include "connectors/lib/mysql/table.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-namespace sluice::mysql_sink {
+namespace sluice::mysql {
 namespace {
 
 ColumnKind kind_of(std::string_view type) {
@@ -15,7 +15,7 @@ ColumnKind kind_of(std::string_view type) {
   if (type == "bit") return ColumnKind::kBit;
   if (type == "char") return ColumnKind::kChar;
   if (type == "varchar" || type.ends_with("text")) return ColumnKind::kText;
-  if (type.ends_with("binary") || type.ends_with("blob")) return ColumnKind::kBinary;
+  if (type.ends_with("binary") || type.ends_with("blob") || is_geometry(type) || type == "vector") return ColumnKind::kBinary;
   return type == "datetime" || type == "timestamp" ? ColumnKind::kDateTime : ColumnKind::kOther;
 }
 
@@ -27,7 +27,7 @@ std::string lower_case(std::string_view name) {
   return out;
 }
 
-Table::Table(Connection& sql, std::string_view name) : quoted_(quote_name(name)) {
+Table::Table(Connection& sql, std::string_view name, Use use) : quoted_(quote_name(name)) {
   const std::string create = sql.query("SHOW CREATE TABLE " + quoted_).at(0).at(1);
   // Field, Type, Collation, Null, Key, Default, Extra
   for (const auto& row : sql.query("SHOW FULL COLUMNS FROM " + quoted_)) {
@@ -48,6 +48,7 @@ Table::Table(Connection& sql, std::string_view name) : quoted_(quote_name(name))
   for (const auto& row : sql.query("SHOW INDEX FROM " + quoted_ + " WHERE Non_unique = 0")) {
     unique_indexes_[row.at(2)].insert(row.at(7).empty() ? find(row.at(4)) : nullptr);
   }
+  if (use == Use::kRead) return;
   const auto transactional = sql.query(
       "SELECT 1 FROM information_schema.tables JOIN information_schema.engines USING (engine) "
       "WHERE transactions = 'YES' AND table_schema = DATABASE() AND table_name = " +
@@ -96,4 +97,4 @@ void Table::require_unique(const Key& key) const {
   throw ConnectorError("mysql.setup", fmt::format("table {} has no unique index on ({})", quoted_, names), {.hint = "Add the index."});
 }
 
-}  // namespace sluice::mysql_sink
+}  // namespace sluice::mysql

@@ -6,15 +6,17 @@
 #include <vector>
 
 #include "connectors/lib/compare/table.hpp"
-#include "table.hpp"
+#include "connectors/lib/mysql/table.hpp"
 
-namespace sluice::mysql_sink {
+namespace sluice::mysql {
 
-// A target table, for `sluice mirror`. The server has no row versions, and cannot resume the scan of a table without a key.
+// A source or target table, for `sluice mirror`. The server has no row versions, and cannot resume the scan of a table without a key.
 class ComparedTable final : public compare::Table {
  public:
-  // `exact_collation` compares bytes and does not pad.
-  ComparedTable(Connection& sql, std::string name, std::string_view exact_collation);
+  using ColumnFilter = std::function<bool(const std::string& name)>;
+
+  // The table is in the current database of `sql`.
+  ComparedTable(Connection& sql, std::string name, ColumnFilter hides = {});
 
   [[nodiscard]] std::string name() const override { return name_; }
   [[nodiscard]] std::uint64_t estimated_rows() const override;
@@ -33,7 +35,7 @@ class ComparedTable final : public compare::Table {
   [[nodiscard]] compare::SequenceChange advance(const compare::Sequence& source) override;
 
  private:
-  using Definition = mysql_sink::Table::Definition;
+  using Definition = mysql::Table::Definition;
   struct KeyPart {
     std::size_t position;  // in a compare::Key
     const Definition* target;
@@ -49,11 +51,11 @@ class ComparedTable final : public compare::Table {
 
   Connection& sql_;
   std::string name_;
-  std::string exact_collation_;
-  mysql_sink::Table table_;
+  ColumnFilter hides_;
+  mysql::Table table_;
   std::string select_list_;
   std::vector<std::size_t> float_positions_;
   std::vector<KeyPart> key_parts_;
 };
 
-}  // namespace sluice::mysql_sink
+}  // namespace sluice::mysql

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "column_type.hpp"
+#include "connectors/lib/mysql/column_type.hpp"
 
 #include <charconv>
 #include <map>
 
-namespace sluice::mysql_sink {
+namespace sluice::mysql {
 
 ColumnType ColumnType::parse(std::string_view text) {
   static const std::map<std::string_view, std::int64_t> kBytes = {{"tinytext", 0xFF}, {"text", 0xFFFF}, {"mediumtext", 0xFFFFFF},
@@ -19,6 +19,8 @@ ColumnType ColumnType::parse(std::string_view text) {
   read_after('(', type.length);
   read_after(',', type.scale);
   if (const auto bytes = kBytes.find(type.base); bytes != kBytes.end()) type.length = bytes->second;
+  if (type.base == "year") type.name = type.base;
+  if (type.base == "vector") type.length *= static_cast<std::int64_t>(sizeof(float));
   if (type.integer_bits() != 0 && text != "tinyint(1)") type.name = type.base + (type.is_unsigned ? " unsigned" : "");
   return type;
 }
@@ -30,4 +32,8 @@ unsigned ColumnType::integer_bits() const {
   return bits == kBits.end() ? 0 : bits->second;
 }
 
-}  // namespace sluice::mysql_sink
+bool is_geometry(std::string_view base) {
+  return base.starts_with("geom") || base.ends_with("point") || base.ends_with("linestring") || base.ends_with("polygon");
+}
+
+}  // namespace sluice::mysql

@@ -6,14 +6,13 @@
 #include <string>
 #include <string_view>
 
-#include "column_type.hpp"
+#include "connectors/lib/mysql/column_type.hpp"
 #include "connectors/lib/mysql/connection.hpp"
 #include "connectors/lib/sql/record_decoder.hpp"
 
-namespace sluice::mysql_sink {
+namespace sluice::mysql {
 
-using mysql::Connection, mysql::quote_name, mysql::reject_record;
-using sql::Column, sql::ColumnKind, sql::Field, sql::RowChange;
+using sql::Column, sql::ColumnKind;
 
 // The definition of a table, as the server reports it.
 class Table {
@@ -29,8 +28,10 @@ class Table {
   };
   using Definitions = std::map<std::string, Definition, std::less<>>;  // by lower-case name
 
-  // Throws ConnectorError if the table is missing or not transactional.
-  Table(Connection& sql, std::string_view name);
+  enum class Use : std::uint8_t { kWrite, kRead };
+
+  // Throws ConnectorError if the table is missing, or is to be written and is not transactional.
+  Table(Connection& sql, std::string_view name, Use use = Use::kWrite);
   Table(const Table&) = delete;
   Table& operator=(const Table&) = delete;
 
@@ -59,7 +60,4 @@ class Table {
 
 [[nodiscard]] std::string lower_case(std::string_view name);
 
-// Appends a field of `change` as a literal that suits its column. Throws RecordError.
-void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql);
-
-}  // namespace sluice::mysql_sink
+}  // namespace sluice::mysql

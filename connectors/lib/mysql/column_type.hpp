@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace sluice::mysql_sink {
+namespace sluice::mysql {
 
 // The type of a target column.
 struct ColumnType {
@@ -21,4 +21,7 @@ struct ColumnType {
   [[nodiscard]] unsigned integer_bits() const;
 };
 
-}  // namespace sluice::mysql_sink
+// `base` is a ColumnType::base.
+[[nodiscard]] bool is_geometry(std::string_view base);
+
+}  // namespace sluice::mysql

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "connectors/lib/mysql/table.hpp"
+
+namespace sluice::mysql_sink {
+
+using mysql::ColumnType, mysql::Connection, mysql::lower_case, mysql::quote_name, mysql::reject_record, mysql::Table;
+using sql::Column, sql::ColumnKind, sql::Field, sql::RowChange;
+
+// Appends a field of `change` as a literal that suits its column. Throws RecordError.
+void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql);
+
+}  // namespace sluice::mysql_sink
