@@ -57,11 +57,8 @@ void fill_partition(PartitionInfo& info, Result<node::PartitionView> outcome) {
                      local.error};
   info.size_bytes = outcome->size_bytes;
   if (const auto held = node::held_offsets(*outcome->state); !held.empty()) {
-    const auto without_gaps = [&](Offset offset) {
-      std::uint64_t missing = 0;
-      for (const partition::OffsetRange& gap : info.gaps) missing += std::min(gap.to, offset) - std::min(gap.from, offset);
-      return offset - missing;
-    };
+    const PartitionInfo uncompacted{.gaps = info.gaps};
+    const auto without_gaps = [&](Offset offset) { return Offset(uncompacted.records_between(Offset(0), offset)); };
     node::Retained stored{.whole = outcome->entries->sealed_segments(),
                           .size_bytes = info.size_bytes,
                           .floor = without_gaps(info.first_offset),
@@ -168,12 +165,13 @@ Result<TopicInfo> Client::configure_topic(const TopicName& name, const TopicOpti
   const Result<void> changed = Answer<void>::wait(
       kOperationDeadline, [&](auto done) { impl_->node.propose(metadata::ConfigureTopic{name, options, base}, std::move(done)); });
   if (changed) return describe_topic(name);
-  if (!changed.error().is(metadata::Errc::kFeatureLevel)) return fail(changed.error());
-  // Retention can change at every feature level.
+  if (!changed.error().is(metadata::Errc::kFeatureLevel) && !changed.error().is(metadata::Errc::kTooNew)) return fail(changed.error());
+  // Retention can also change without a base at feature level 1, and under a primary of release 0.1, which cannot merge.
   SLUICE_TRY(TopicInfo topic, describe_topic(name));
-  topic.options.retention = options.retention;
-  if (topic.options != options) return fail(changed.error());
-  return set_retention(name, options.retention);
+  const TopicOptions merged = metadata::merge_options(topic.options, base.value_or(topic.options), options);
+  topic.options.retention = merged.retention;
+  if (topic.options != merged) return fail(changed.error());
+  return set_retention(name, merged.retention);
 }
 
 std::optional<KeyLayout> Client::key_layout(PartitionRef partition) const {

@@ -37,6 +37,7 @@ void Node::Impl::raise_when_primary() {
 }
 
 Result<void> Node::Impl::check_forwardable(const metadata::Command& command) const {
+  if (changes_only_retention(command)) return {};  // a primary of release 0.1 responds with metadata.too_new
   // The local catalog may lag. A node that requires a level has no link to an older release, so it leaves the decision to the primary.
   const metadata::FeatureLevel known = std::max(feature_level.load(), initial_level_);
   if (metadata::check_level(command, known)) return {};

@@ -12,6 +12,14 @@
 
 namespace sluice::node {
 
+bool changes_only_retention(const metadata::Command& command) {
+  const auto* change = std::get_if<metadata::ConfigureTopic>(&command);
+  if (change == nullptr || !change->base) return false;
+  metadata::TopicOptions options = *change->base;
+  options.retention = change->options.retention;
+  return options == change->options;
+}
+
 CatalogHost::CatalogHost(Options options, std::unique_ptr<log::EntryLog> log, metadata::Catalog catalog, const Clock& clock,
                          const GroupStart& start, std::unique_ptr<GroupPeers> peers)
     : options_(std::move(options)),
@@ -30,6 +38,15 @@ bool CatalogHost::awaits_initial_level() const {
   return catalog_.applied() == Op(0) && options_.initial_level > catalog_.feature_level();
 }
 
+metadata::SetRetention CatalogHost::merge_retention(const metadata::ConfigureTopic& change) const {
+  const metadata::Topic* topic = catalog_.find(change.name);
+  metadata::TopicOptions newest = topic != nullptr ? topic->options : change.options;
+  for (const metadata::SetRetention& proposed : retention_in_flight_) {
+    if (proposed.name == change.name) newest.retention = proposed.retention;
+  }
+  return {change.name, metadata::merge_options(newest, change.base.value_or(newest), change.options).retention};
+}
+
 void CatalogHost::propose(metadata::Command command, Done done) {
   // What others have committed may be missing in the catalog here, and the view is that of another one.
   if (!group_.leads()) return done(fail(group_.refusal()));
@@ -40,6 +57,8 @@ void CatalogHost::propose(metadata::Command command, Done done) {
                      propose(std::move(command), std::move(done));
                    });
   }
+  if (catalog_.feature_level() < metadata::FeatureLevel::kNegotiated && changes_only_retention(command))
+    command = merge_retention(std::get<metadata::ConfigureTopic>(command));
   if (auto* add = std::get_if<metadata::AddPartitions>(&command)) add->created_view = group_.view();
   done = group_.confirming_refusals(std::move(done));
   if (auto* create = std::get_if<metadata::CreateTopic>(&command)) create->created_view = group_.view();
@@ -56,6 +75,13 @@ void CatalogHost::propose(metadata::Command command, Done done) {
   }
   auto draft = entry::EntryDraft::operation(entry::EntryKind::kCatalogCommand, encode(command));
   if (!draft) return done(fail(std::move(draft).error()));
+  if (const auto* set = std::get_if<metadata::SetRetention>(&command)) {
+    retention_in_flight_.push_back(*set);
+    done = [this, proposed = *set, done = std::move(done)](Result<metadata::Change> outcome) mutable {
+      retention_in_flight_.erase(std::ranges::find(retention_in_flight_, proposed));
+      done(std::move(outcome));
+    };
+  }
   ++in_flight_;
   group_.propose(*std::move(draft), true, [this, done = std::move(done)](Result<Proposed> outcome) mutable {
     --in_flight_;

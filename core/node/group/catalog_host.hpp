@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include "core/base/clock.hpp"
 #include "core/base/result.hpp"
@@ -16,6 +17,9 @@
 namespace sluice::node {
 
 inline constexpr std::size_t kCatalogCommandsMax = 1024;  // in flight
+
+// Whether the command is a ConfigureTopic that differs from its base only in retention. The primary accepts it at every feature level.
+[[nodiscard]] bool changes_only_retention(const metadata::Command& command);
 
 // The metadata group: its log and the catalog. Its checkpoint witnesses the directories of the partitions it knows, so none is written
 // while one of them is still being made. Everything runs on the shard of group 0. Destroy as a PartitionHost.
@@ -68,11 +72,15 @@ class CatalogHost final : public StateMachine {
   }
   void tell_change();
   void publish_level() const;
+  // Feature level 1 can log only a whole retention, so the primary merges the change into the newest one that it has proposed.
+  [[nodiscard]] metadata::SetRetention merge_retention(const metadata::ConfigureTopic& change) const;
 
   Options options_;
   metadata::Catalog catalog_;
   metadata::Change last_change_;
   std::size_t in_flight_ = 0;
+  std::vector<metadata::SetRetention> retention_in_flight_;  // oldest first
+
   Op changed_;  // the newest change to a topic; at the start, whatever was newest
   Op told_;
   Op reconciled_;

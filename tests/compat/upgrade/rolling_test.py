@@ -88,6 +88,16 @@ class RollingUpgrade(ClusterTest):
         for node in self.cluster.others(None):
             eventually(lambda node=node: node.get("cluster")["feature_level"] == level, f"level {level} on {node.name}")
 
+    def test_retention_changes_whichever_release_leads_the_catalog(self):
+        self.form(OLD)
+        for size, upgraded in enumerate(self.nodes[::-1], 1):
+            upgraded.stop()
+            self.install(upgraded, NEW)
+            self.cluster.start()
+            eventually(lambda node=upgraded, size=size: node.post("topics/s/t/retention", retention_bytes=size), "the change")
+            for node in self.nodes:
+                eventually(lambda node=node, size=size: node.get("topics/s/t")["options"]["retention"]["bytes"] == size, "the new limit")
+
     def test_upgrade_under_load(self):
         n1, n2, n3 = self.nodes
         self.form(OLD)

@@ -2,6 +2,7 @@
 import json
 import shutil
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.support.cluster import ClusterTest, eventually
@@ -47,6 +48,22 @@ class Membership(ClusterTest):
         for node in self.nodes:
             self.assertEqual(node.get("cluster")["feature_level"], 2)
             self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 2, 0]))
+
+    def test_concurrent_retention_changes_all_take_effect_at_level_one(self):
+        n1 = self.nodes[0]
+        self.form_at_level_one()
+        n1.create_topic("s/kept")
+
+        def change(node, field, value):
+            eventually(lambda: node.post("topics/s/kept/retention", **{field: value}), "the change")
+        for n in range(1, 21):
+            wanted = {"retention_bytes": n, "retention_age_ms": n * 1000, "hard_bytes": n << 32}
+            with ThreadPoolExecutor(len(wanted)) as pool:
+                list(pool.map(change, self.nodes, wanted, wanted.values()))
+            change(n1, "wait_for_consumers", n % 2 == 0)  # n1 has now applied the other changes
+            retention = n1.get("topics/s/kept")["options"]["retention"]
+            self.assertEqual([retention[name] for name in ("bytes", "age_ms", "hard_bytes")], list(wanted.values()))
+        self.assertIn("needs feature level 2", n1.cli("topic", "configure", "s/kept", "--compression", "zstd", code=1))
 
     def test_feature_level_needs_every_member(self):
         n1, _, n3 = self.nodes
