@@ -116,12 +116,15 @@ class TopicChanges(unittest.TestCase):
         self.produce("s/t", {"payload": "{}", "headers": [{"name": "postgres.generation", "value": "1"}]})
         self.assert_refused("change events", "topics/s/t/partitions", total=2)
 
-    def test_compaction_names_moved_keys_and_ignored_retention(self):
+    def test_compaction_refuses_moved_keys_and_names_ignored_retention(self):
         daemon = self.start()
         daemon.post("topics", name="s/t")
         self.produce("s/t", {"key": "k", "payload": "v"})
         daemon.post("topics/s/t/partitions", total=2)
-        self.assertIn("keeps its old value", daemon.cli("topic", "configure", "s/t", "--cleanup", "compact", "--yes"))
+        for cleanup in "compact", "compact,delete":
+            self.assert_refused("would keep its old value", "topics/s/t/options", cleanup=cleanup)
+        daemon.post("topics/s/t/purge")
+        daemon.cli("topic", "configure", "s/t", "--cleanup", "compact")
         self.assertIn("have no effect", daemon.cli("topic", "retention", "s/t", "--age", "1h"))
 
     def test_murmur2_places_keys_as_the_java_client_does(self):

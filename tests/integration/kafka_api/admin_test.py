@@ -58,6 +58,15 @@ class Topics(unittest.TestCase):
         self.assertIsNone(result(self.admin.create_topics([NewTopic("u", 1, 1)], validate_only=True)))
         self.assertEqual(set(self.admin.list_topics(timeout=60).topics), {"t"})
 
+    def test_compaction_is_refused_after_keys_moved(self):
+        self.daemon.post("topics", name="kafka/t")
+        self.daemon.post("topics/kafka/t/records", key="k", payload="v")
+        self.daemon.post("topics/kafka/t/partitions", total=2)
+        error = result(self.admin.alter_configs([ConfigResource("topic", "t", {"cleanup.policy": "compact"})]))
+        self.assertEqual(error.code(), KafkaError.INVALID_CONFIG)
+        self.assertIn("would keep its old value", error.str())
+        self.assertEqual(self.configs("t")["cleanup.policy"], "delete")
+
     def test_described_configs_can_be_written_back(self):
         self.daemon.post("topics", name="kafka/t", hard_bytes=1 << 32, retention_age_ms=60000)
         before = self.configs("t")

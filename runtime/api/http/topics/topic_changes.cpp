@@ -11,8 +11,9 @@ namespace sluice::http {
 namespace {
 
 bool topic_has_records(const client::TopicInfo& topic) {
-  return std::ranges::any_of(topic.partitions,
-                             [](const auto& partition) { return partition.refused || partition.next_offset > partition.first_offset; });
+  return std::ranges::any_of(topic.partitions, [](const auto& partition) {
+    return partition.refused || partition.records_between(partition.first_offset, partition.next_offset) > 0;
+  });
 }
 
 // The CDC source writes to partition 0 and places retention holds. On Kafka, which has no holds, the oldest record tells.
@@ -52,8 +53,18 @@ std::vector<ConsumerLag> consumer_lags(const client::TopicInfo& topic) {
   return lags;
 }
 
+Result<void> check_compaction_may_start(const client::TopicInfo& topic, const client::TopicOptions& wanted) {
+  const bool starts = topic.options.cleanup == client::Cleanup::kDelete && wanted.cleanup != client::Cleanup::kDelete;
+  if (!starts || !topic.partitions.back().is_added || !topic_has_records(topic)) return {};
+  return fail(sluice::Errc::kInvalidArgument,
+              fmt::format("cannot compact {}: partitions were added to it, and a key that moved would keep its old value in its old "
+                          "partition, even after a tombstone. Use a new compacted topic, or empty this one with `sluice topic purge`",
+                          client::to_string(topic.name)));
+}
+
 Result<std::vector<std::string>> review_topic_change(store::RecordReader& reader, const client::TopicInfo& topic,
                                                      const client::TopicOptions& wanted) {
+  SLUICE_CHECK(check_compaction_may_start(topic, wanted));
   std::vector<std::string> warnings;
   if (wanted.partitions > 1 && client::KeyLayout::of(wanted) != client::KeyLayout::of(topic.options)) {
     SLUICE_CHECK(check_keys_may_move(reader, topic, wanted));
@@ -69,10 +80,6 @@ Result<std::vector<std::string>> review_topic_change(store::RecordReader& reader
     warnings.emplace_back("Running connectors of this topic restart.");
   }
   if (!topic_has_records(topic) || wanted.cleanup == topic.options.cleanup) return warnings;
-  if (topic.options.cleanup == client::Cleanup::kDelete && topic.partitions.back().is_added) {
-    warnings.emplace_back(
-        "Partitions were added to this topic. A key that moved keeps its old value in its old partition, even after a tombstone.");
-  }
   if (topic.options.cleanup == client::Cleanup::kDelete)
     warnings.emplace_back("Compaction deletes all but the last record of each key, including existing records.");
   const client::RetentionOptions& retention = wanted.retention;

@@ -13,6 +13,9 @@ namespace sluice::http {
 [[nodiscard]] Result<std::vector<std::string>> review_topic_change(store::RecordReader& reader, const client::TopicInfo& topic,
                                                                    const client::TopicOptions& wanted);
 
+// The part of review_topic_change() that refuses to compact records whose keys may have moved to added partitions.
+[[nodiscard]] Result<void> check_compaction_may_start(const client::TopicInfo& topic, const client::TopicOptions& wanted);
+
 // The records that a consumer group has not committed, over all partitions in which it has a position.
 struct ConsumerLag {
   std::string group;

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <mutex>
 
+#include "runtime/api/http/topics/topic_changes.hpp"
 #include "runtime/api/kafka/handlers/handlers.hpp"
 #include "runtime/api/kafka/handlers/topic_admin.hpp"
 #include "runtime/api/kafka/handlers/topic_configs.hpp"
@@ -63,6 +64,7 @@ Outcome<void> alter_resource(const Broker& broker, const Call<Request>& call, co
   if (auto edited = edit_options(options, resource); !edited) return edited;
   auto valid = metadata::validate(options);
   if (valid) valid = metadata::check_changeable(current->options, options);
+  if (valid) valid = http::check_compaction_may_start(*current, options);
   if (!valid) return refuse(ErrorCode::kInvalidConfig, valid.error().message());
   if (call.request.validate_only) return {};
   const auto changed = broker.client.configure_topic(current->name, options, current->options);
