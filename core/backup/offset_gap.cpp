@@ -2,6 +2,10 @@
 #include "core/backup/offset_gap.hpp"
 
 #include <algorithm>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "core/client/answer.hpp"
 #include "core/node/node.hpp"
@@ -28,7 +32,7 @@ Result<void> append_offset_gap(node::Node& node, GroupId group, Offset now) {
 
 }  // namespace
 
-Result<std::vector<std::string>> skip_used_offsets(storage::Storage& storage, const Clock& clock, const std::string& data_dir) {
+Result<void> skip_used_offsets(storage::Storage& storage, const Clock& clock, const std::string& data_dir) {
   SLUICE_CHECK(storage::replace_file(storage, data_dir, kGapsPendingName, as_bytes(std::string_view("An unfinished restore.\n"))));
   SLUICE_TRY(const auto node, node::Node::open({.data_dir = data_dir, .verify_sealed = false, .storage = &storage, .clock = &clock}));
   const Offset now(static_cast<std::uint64_t>(std::max<std::int64_t>(clock.wall().value(), 0)));
@@ -36,15 +40,20 @@ Result<std::vector<std::string>> skip_used_offsets(storage::Storage& storage, co
   for (const node::PartitionRecovery& partition : node->recovery().partitions) {
     if (partition.topic.stream == metadata::kInternalStream) continue;
     if (partition.refused) {
-      offline.push_back(partition.directory);
+      offline.push_back(fmt::format("{} (topic {})", partition.directory, metadata::to_string(partition.topic)));
     } else {
       SLUICE_CHECK(append_offset_gap(*node, partition.group, now));
     }
   }
   SLUICE_CHECK(node->close(kOffsetGapTimeout));
+  if (!offline.empty()) {
+    return fail(Errc::kInvalidArgument,
+                fmt::format("cannot append an offset gap to {} offline partition(s): {}. Run `sluice log repair` on each, or start the "
+                            "daemon without [kafka_api] and delete the topic",
+                            offline.size(), fmt::join(offline, ", ")));
+  }
   SLUICE_CHECK(storage.remove(data_dir + "/" + kGapsPendingName));
-  SLUICE_CHECK(storage.sync_directory(data_dir));
-  return offline;
+  return storage.sync_directory(data_dir);
 }
 
 Result<void> check_offset_gaps_complete(storage::Storage& storage, const std::string& data_dir) {
@@ -52,7 +61,7 @@ Result<void> check_offset_gaps_complete(storage::Storage& storage, const std::st
   return fail(
       Errc::kInvalidArgument,
       "the restore or recovery of " + data_dir +
-          " was interrupted, so Kafka consumers could skip new records. Finish it with `sluice restore --in-place`, without [cluster]");
+          " is incomplete, so Kafka consumers could skip new records. Finish it with `sluice restore --in-place`, without [cluster]");
 }
 
 }  // namespace sluice::backup

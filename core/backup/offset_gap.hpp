@@ -2,7 +2,6 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "core/base/clock.hpp"
 #include "core/base/result.hpp"
@@ -11,9 +10,8 @@
 namespace sluice::backup {
 
 // Appends a gap to every partition of a stopped standalone node, so that new records get no offset that was used before a restore.
-// Returns the directories of the partitions that are offline and got no gap. Safe to repeat. Blocks. See ADR 45.
-[[nodiscard]] Result<std::vector<std::string>> skip_used_offsets(storage::Storage& storage, const Clock& clock,
-                                                                 const std::string& data_dir);
+// Fails if a partition is offline, after the others got their gaps. Safe to repeat. Blocks. See ADR 45.
+[[nodiscard]] Result<void> skip_used_offsets(storage::Storage& storage, const Clock& clock, const std::string& data_dir);
 
 // Fails if skip_used_offsets() began on this directory and did not finish.
 [[nodiscard]] Result<void> check_offset_gaps_complete(storage::Storage& storage, const std::string& data_dir);

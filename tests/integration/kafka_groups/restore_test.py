@@ -75,6 +75,40 @@ class Restore(unittest.TestCase):
         group = eventually(lambda: node.get("groups/billing"), "the group")
         self.assertEqual((group["lag_records"], group["expired_records"]), (0, 0))
 
+    def restore_with_an_offline_partition(self):
+        """Returns the partition's directory."""
+        node = self.node
+        self.start_alone()
+        for payload in "kept", "damaged", "later":
+            node.produce("shop/orders", [payload])
+        node.stop()
+        segment = next(path for path in node.data.glob("groups/*/*.log") if b"damaged" in path.read_bytes())
+        segment.write_bytes(segment.read_bytes().replace(b"damaged", b"DAMAGED"))
+        for words in [], ["--json"]:
+            self.assertIn(f"{segment.parent} (topic shop/orders)", node.cli("restore", "--in-place", *words, code=1))
+        return segment.parent
+
+    def test_a_restore_is_incomplete_until_an_offline_partition_has_its_gap(self):
+        node = self.node
+        node.cli("log", "repair", self.restore_with_an_offline_partition(), "--yes")
+        self.assertIn("Finish it with `sluice restore --in-place`", node.output("run"))
+        node.cli("restore", "--in-place")
+        self.start_alone()
+        node.produce("shop/orders", ["new"])
+        self.assertEqual(self.read_from(1 << 40), ["new"])
+
+    def test_a_restore_finishes_after_the_offline_topic_is_deleted(self):
+        node = self.node
+        self.restore_with_an_offline_partition()
+        with_listener = node.read("sluice.toml")
+        node.configure([])
+        node.start()
+        eventually(lambda: node.run("topic", "delete", "shop/orders", "--yes")[0] == 0, "the deletion")
+        node.stop()
+        node.write("sluice.toml", with_listener)
+        self.assertIn("after a gap", node.cli("restore", "--in-place"))
+        self.start_alone()
+
     def test_the_gap_does_not_excuse_a_destination_that_lost_records(self):
         node, out = self.node, self.node.root / "out"
         out.mkdir()
