@@ -2,7 +2,9 @@
 """Tests of a sink that mirrors tables with the tracker of connectors/lib/cdc."""
 import json
 import re
+import subprocess
 
+from tests.support.clock import WallClock
 from tests.support.connector_files import toml
 from tests.support.kafka_listener import LISTENER
 
@@ -92,6 +94,21 @@ class TrackedMirrorTests(Conditions):
             self.daemon.produce([event(commit, "u", 1, n=commit, big="old")])
             self.wait(lambda commit=commit: self.mirrored() == {1: (commit, "old")}, "an event after the gap")
             self.restart_daemon()
+        self.check_recreated_topic(settings)
+
+    def test_mirror_applies_a_recreated_topic_after_replaying_two_restore_gaps(self):
+        daemon, settings = self.daemon, self.create_mirror()
+        daemon.write("sluice.toml", daemon.read("sluice.toml") + LISTENER)
+        clock = WallClock(daemon)
+        for commit, days_ago in (5, 10), (6, 0):
+            daemon.stop()
+            clock.set(-days_ago * 86400)
+            subprocess.run([*daemon.prefix, *daemon.command_line("restore", "--in-place")], check=True, stdout=subprocess.DEVNULL)
+            clock.set(0)
+            daemon.start()
+            daemon.produce([event(commit, "u", 1, n=commit, big="old")])
+        self.connect(settings)
+        self.wait(lambda: self.mirrored() == {1: (6, "old")}, "the event after the second gap")
         self.check_recreated_topic(settings)
 
     def check_recreated_topic(self, settings):

@@ -16,8 +16,8 @@ namespace {
 
 constexpr std::size_t kRepeatRangesMax = 64;
 constexpr std::size_t kRejectedRowsMax = 1000;
-constexpr std::uint64_t kRebaseDistance = 1ULL << 40;  // more records than any partition holds
-constexpr std::uint64_t kRebaseMargin = 1ULL << 24;    // keeps the order of this many earlier records, for a seek
+constexpr std::uint64_t kRestoredOffsetMin = 1ULL << 40;  // more records than any partition holds
+constexpr std::uint64_t kRebaseMargin = 1ULL << 24;       // keeps the order of this many earlier records, for a seek
 constexpr const char* kDroppedCode = "mirror.dropped";
 
 std::uint64_t stored_number(JsonValue value) {
@@ -115,10 +115,12 @@ std::uint64_t TopicTracker::version_of(std::uint64_t offset) const {
 }
 
 void TopicTracker::note_offset(std::uint64_t offset) {
-  const std::uint64_t last_base = rebased_.empty() ? 0 : rebased_.rbegin()->first;
-  if (offset < std::max(last_base, next_offset_) + kRebaseDistance) return;
-  const std::uint64_t unused = version_of(std::max(last_base, next_offset_)) + 4 * kRebaseMargin;
-  rebased_.emplace(offset - kRebaseMargin, std::max(unused, static_cast<std::uint64_t>(context_.wall_us()) * 1000));
+  const std::uint64_t known = std::max(rebased_.empty() ? 0 : rebased_.rbegin()->first, next_offset_);
+  if (offset < known + kRebaseMargin) return;
+  // The gap between two restores can have any size, so a jump is rebased whenever that lowers its version.
+  const std::uint64_t base = std::max(version_of(known) + 4 * kRebaseMargin, static_cast<std::uint64_t>(context_.wall_us()) * 1000);
+  if (offset >= kRestoredOffsetMin && version_of(offset) > base + 2 * kRebaseMargin) rebased_.emplace(offset - kRebaseMargin, base);
+  next_offset_ = offset;  // events without a position do not advance it, and must not add up to a jump
   changed_ = true;
 }
 
