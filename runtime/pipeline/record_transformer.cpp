@@ -12,6 +12,7 @@
 #include "runtime/config/transforms/transform_config.hpp"
 #include "runtime/pipeline/sink/lane.hpp"
 #include "runtime/pipeline/transforms/transform_status.hpp"
+#include "runtime/transform/changes/outbox_update.hpp"
 
 namespace sluice::pipeline {
 namespace {
@@ -46,7 +47,15 @@ Result<void> add_part(const transform::Output& output, std::string_view topic, s
 
 // postgres_sink drops a change event whose source position it has seen, so it would drop all but one copy.
 bool has_cdc_position(const transform::Output& output) {
-  return output.record.headers.find("postgres.generation") && as_text(output.record.payload.value_or(Bytes{})).contains("\"commit_lsn\"");
+  const std::string_view payload = as_text(output.record.payload.value_or(Bytes{}));
+  if (output.record.headers.find("sluice.position"))
+    return payload.contains("\"op\"") && (payload.contains("\"after\"") || payload.contains("\"before\""));
+  return output.record.headers.find("postgres.generation") && payload.contains("\"commit_lsn\"");
+}
+
+bool is_outbox_update(const transform::Transformed& result) {
+  if (result.failure) return result.failure->error.message() == transform::kOutboxUpdate;
+  return !result.tolerated.empty() && result.tolerated.back().error.message() == transform::kOutboxUpdate;
 }
 
 void log_raised(const config::ConnectorConfig& config, const std::vector<plugin::Condition>& raised) {
@@ -61,7 +70,7 @@ RecordOutputs check_outputs(const transform::Transformed& result, std::string_vi
   if (result.outputs.size() > 1 && std::ranges::count_if(result.outputs, has_cdc_position) > 1) {
     const Error error(sluice::Errc::kInvalidArgument,
                       "several change events have the same source position and would be dropped as duplicates; use unwrap_envelope first, "
-                      "or delete the field source.commit_lsn");
+                      "or delete the field source.commit_lsn or $headers.sluice.position");
     return failed_outputs("output of the transforms", error, config);
   }
   RecordOutputs out;
@@ -107,7 +116,7 @@ Result<std::vector<SharedOutputs>> RecordTransformer::run(std::span<const Record
     // A connector that stops at a failed record has not lost it.
     const bool lost = outputs.failure ? config_.failure.record != config::Disposition::kStop
                                       : std::ranges::any_of(result.tolerated, &transform::ToleratedFailure::dropped);
-    if (lost || !outputs.failure) LostChanges::observe(records[results.size()], lost, changes);
+    if (lost || !outputs.failure) LostChanges::observe(records[results.size()], lost && !is_outbox_update(result), changes);
     if (!result.tolerated.empty()) log_raised(config_, status_->steps.note(result.tolerated, clock_.wall()));
     results.push_back(std::make_shared<const RecordOutputs>(std::move(outputs)));
   };

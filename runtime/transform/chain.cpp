@@ -151,10 +151,12 @@ class PlannedChain final : public Chain {
       event.value = **value;
       event.tombstone = event.value.is(Kind::kNull) && plan_.decoder->null_is_tombstone();
     }
-    if (const auto keyed = plan_.keys.decode(event, arena_); !keyed) {
+    const bool detects_key = plan_.connect != nullptr && !plan_.keys.decoder;
+    if (const auto keyed = detects_key ? plan_.connect->convert_key(event, arena_) : plan_.keys.decode(event, arena_); !keyed) {
       result_of(event).failure = Failure{"input_key_format", keyed.error()};
       return;
     }
+    if (plan_.connect != nullptr && plan_.marks_database_text) plan_.connect->describe_change(event, arena_);
     events_.push_back(event);
   }
 
@@ -245,7 +247,7 @@ class PlannedChain final : public Chain {
     encoding_ = "output_format";
     SLUICE_CHECK(drop_schema_header(plan_.decoder.get(), record, output_arena_));
     SLUICE_CHECK(drop_schema_header(plan_.encoder.get(), record, output_arena_));
-    if (plan_.marks_database_text) SLUICE_CHECK(mark_database_text(record, output_arena_));
+    if (plan_.marks_database_text && !event.outbox_message) SLUICE_CHECK(mark_database_text(record, output_arena_));
     if (event.tombstone) {
       record.payload.reset();
     } else if (event.modified || !plan_.keeps_unmodified) {

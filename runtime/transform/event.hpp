@@ -13,9 +13,10 @@ struct Event {
   Value value{};
   Value loaded_metadata{};  // null until metadata() is called
   bool tombstone = false;
-  bool builtin_input = false;  // decoded as auto, json, text or raw
-  bool modified = false;       // a step may have changed the payload
-  bool unwrapped = false;      // the payload is the row of a change event
+  bool builtin_input = false;   // decoded as auto, json, text or raw
+  bool modified = false;        // a step may have changed the payload
+  bool unwrapped = false;       // the payload is the row of a change event
+  bool outbox_message = false;  // the payload is an application's message, and no longer a row
 
   // The object {key, headers, timestamp, topic}. Header names may repeat in it.
   Value& metadata(Arena& arena);

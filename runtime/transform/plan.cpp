@@ -70,7 +70,7 @@ Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& c
     return std::unexpected(ConfigError{pointer, R"(a transform needs a "type", such as "filter" or "jq")"});
   Options options(table, pointer);
   plan.stages.push_back(Stage::read(options, plan.stages.size(), chain));
-  plan.routes = plan.routes || options.text("type") == "route" || may_write_topic(table);
+  plan.routes = plan.routes || plan.stages.back().markers == MarkerRule::kRoute || may_write_topic(table);
   return options.finish();
 }
 
@@ -101,6 +101,7 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   }
   if (const auto finished = root.finish(); !finished) return std::unexpected(finished.error());
   plan.decoder = std::move(input.codec);
+  plan.connect = dynamic_cast<ConnectCodec*>(plan.decoder.get());
   plan.encoder = std::move(output.codec);
   plan.builtin_input = make_builtin_codec(input.type) != nullptr;
   plan.keeps_unmodified = plan.builtin_input && output.type == "auto";

@@ -2,6 +2,7 @@
 // The compiled configuration of a chain.
 #pragma once
 
+#include "runtime/transform/changes/connect_codec.hpp"
 #include "runtime/transform/key_formats.hpp"
 #include "runtime/transform/stage.hpp"
 
@@ -10,6 +11,7 @@ namespace sluice::transform {
 struct Plan {
   Arena configuration{};  // codecs and steps point into it
   std::unique_ptr<Codec> decoder{};
+  ConnectCodec* connect = nullptr;  // the decoder, if it reads connect_json
   std::vector<Stage> stages{};
   std::unique_ptr<Codec> encoder{};
   KeyFormats keys{};

@@ -48,7 +48,7 @@ Stage Stage::read(Options& options, std::size_t index, const ChainOptions& chain
   const std::size_t condition_paths = options.watches().size();
   stage.step = make_step(type, options, chain);
   if (stage.step && needs_unchanged_guard(options, type)) stage.step = guard_unchanged(std::move(stage.step));
-  if (type == "route") stage.markers = MarkerRule::kRoute;
+  if (type == "route" || type == "route_outbox") stage.markers = MarkerRule::kRoute;
   if (type == "unwrap_envelope") stage.markers = MarkerRule::kDrop;
   stage.on_error = read_failure_rule(options, type);
   stage.hides = hides_data(type) && type != "keep_fields";

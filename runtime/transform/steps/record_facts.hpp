@@ -15,6 +15,7 @@ namespace sluice::transform {
 
 // A Debezium-style envelope, its unwrapped row, or anything made from an event of postgres_cdc_source.
 [[nodiscard]] inline bool is_change_event(const Event& event) {
+  if (event.outbox_message) return false;
   const Value* const wrapped = event.value.find("schema") != nullptr ? event.value.find("payload") : nullptr;
   const Value& envelope = wrapped != nullptr ? *wrapped : event.value;
   if (envelope.find("op") != nullptr && (envelope.find("after") != nullptr || envelope.find("before") != nullptr)) return true;

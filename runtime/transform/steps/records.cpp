@@ -10,6 +10,16 @@
 namespace sluice::transform {
 namespace {
 
+// Tells the database sinks that the row has lost the schema which its values need. They show a warning.
+void mark_encoded_values(Event& event, Arena& arena) {
+  const std::string_view text = as_text(event.source->payload.value_or(Bytes()));
+  if (!text.contains("\"io.debezium.time.") && !text.contains("\"org.apache.kafka.connect.data.") && !text.contains(R"("type":"bytes")"))
+    return;
+  Value* const headers = event.metadata(arena).find("headers");
+  if (headers != nullptr && headers->is(Kind::kObject) && headers->find("sluice.values") == nullptr)
+    headers->append(arena, "sluice.values", Value::string("connect_encoded"));
+}
+
 // Unwraps Debezium-style change events: {op, before, after}, with or without Kafka Connect's {schema, payload} wrapper.
 struct EnvelopeUnwrapper {
   std::string_view deletes;
@@ -17,6 +27,7 @@ struct EnvelopeUnwrapper {
 
   Result<void> operator()(Event& event, Arena& arena, Events& out) const {
     if (const Value* const payload = event.value.find("payload"); payload != nullptr && event.value.find("schema") != nullptr) {
+      mark_encoded_values(event, arena);
       event.value = *payload;
       event.tombstone = event.value.is(Kind::kNull);
     }

@@ -83,6 +83,7 @@ StepTypes record_steps();
 StepTypes parser_steps();
 StepTypes selection_steps();
 StepTypes lookup_steps();
+StepTypes outbox_steps();
 StepTypes jq_steps();
 // All of the above.
 [[nodiscard]] const StepTypes& step_types();

@@ -14,3 +14,6 @@ endforeach()
 
 sluice_python_test(Formats.registry registry_test.py)
 set_tests_properties(Formats.registry PROPERTIES LABELS "integration" TIMEOUT 300)
+
+sluice_python_test(Formats.debezium debezium_test.py)
+set_tests_properties(Formats.debezium PROPERTIES LABELS "integration" TIMEOUT 300)
