@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <charconv>
 #include <set>
 
 #include <sluice/change_event.hpp>
 #include <sluice/outcome.hpp>
 
+#include "debezium_records.hpp"
 #include "unavailable_value.hpp"
 
 namespace sluice {
@@ -26,7 +28,38 @@ bool is_unavailable_column(JsonValue value) {
   return members == 1;
 }
 
+// A record of Debezium that changes no row. `m` is a message of pg_logical_emit_message.
+bool changes_no_row(JsonValue payload) {
+  if (payload["op"].exists()) return payload["op"].text() == "m" && payload["message"].exists();
+  std::size_t members = 0;
+  for (auto member = payload.begin(); member != payload.end(); ++member) ++members;
+  return detail::is_debezium_metadata(members, [&](std::string_view name) { return payload[name].exists(); });
+}
+
+// GENERATION COMMIT INDEX
+std::optional<ChangePosition> parse_position_header(std::string_view text) {
+  ChangePosition position;
+  for (std::int64_t* const number : {&position.index, &position.commit}) {
+    const std::size_t space = text.rfind(' ');
+    if (space == std::string_view::npos) return std::nullopt;
+    const auto [end, error] = std::from_chars(text.data() + space + 1, text.data() + text.size(), *number);
+    if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+    text = text.substr(0, space);
+  }
+  position.generation = text;
+  return position;
+}
+
+// Sluice's sources keep both halves of a key change in one partition. Kafka may not; kafka_source adds "@TOPIC/PARTITION" to the
+// generation. In Debezium's envelope, the other key is usable once the format connect_json has converted it.
+bool has_whole_key_changes(const Record& record, const ChangeEvent& event) {
+  if (!event.source_columns.empty()) return true;
+  return event.position && event.position->generation.find('@') == std::string_view::npos &&
+         !header_or_empty(record, "sluice.columns").empty();
+}
+
 std::optional<ChangePosition> read_position(const Record& record, JsonValue source) {
+  if (const std::string_view header = header_or_empty(record, "sluice.position"); !header.empty()) return parse_position_header(header);
   const std::string_view generation = header_or_empty(record, cdc::kGenerationHeader);
   const auto commit = source["commit_lsn"].as_int64();
   const auto index = source["index"].as_int64();
@@ -121,6 +154,7 @@ const ChangeEvent* ChangeEventReader::read(const Record& record, AppliedChanges*
   const JsonValue source = event_.envelope["source"];
   const std::string_view op = event_.envelope["op"].text();
   if (op.size() != 1 || op.find_first_of("crudt") != 0) {
+    if (changes_no_row(event_.envelope)) return nullptr;
     throw RecordError(error_code_, "the payload is not a change event: `op` must be c, r, u, d or t");
   }
   const auto& position = event_.position = read_position(record, source);
@@ -128,10 +162,10 @@ const ChangeEvent* ChangeEventReader::read(const Record& record, AppliedChanges*
   const bool ordered = applied != nullptr && position && !record.is_redriven();
   if (ordered && !applied->advance(position->generation, position->commit, position->index)) return nullptr;
   event_.source_columns = header_or_empty(record, cdc::kColumnsHeader);
-  // Only postgres_cdc_source keeps both halves of a key change in one partition.
-  const bool merge = key_changes_ == KeyChanges::kUpdate && !event_.source_columns.empty();
+  const bool merge = key_changes_ == KeyChanges::kUpdate && has_whole_key_changes(record, event_);
   if (merge && op == "d" && !header_or_empty(record, cdc::kNewKeyHeader).empty()) return nullptr;
-  const std::string_view old_key = merge ? header_or_empty(record, cdc::kOldKeyHeader) : std::string_view();
+  // A sink that has itself paired the halves of a key change sets sluice.moved_from.
+  const std::string_view old_key = header_or_empty(record, merge ? cdc::kOldKeyHeader : "sluice.moved_from");
   event_.schema = source["schema"].text();
   event_.table = source["table"].text();
   event_.values.clear();

@@ -13,6 +13,7 @@ RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, A
   key_object_ = {};
   change_.has_postgres_text = header_or_empty(record, "sluice.values") == "postgres_text";
   if (settings_.mode == Mode::kCdc) return decode_event(record, applied);
+  encoding_.check_row(record);
   change_.table = table_or(topic);
   change_.source_columns = header_or_empty(record, cdc::kColumnsHeader);
   change_.operation = settings_.mode == Mode::kInsert ? ChangeOperation::kInsert : ChangeOperation::kUpsert;
@@ -32,6 +33,7 @@ RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, A
 RowChange* RecordDecoder::decode_event(const Record& record, AppliedChanges& applied) {
   const ChangeEvent* const event = events_.read(record, &applied);
   if (event == nullptr) return nullptr;
+  encoding_.check(record, *event);
   change_.operation = event->operation;
   change_.schema = event->schema;
   change_.table = table_or(event->table);
@@ -41,7 +43,9 @@ RowChange* RecordDecoder::decode_event(const Record& record, AppliedChanges& app
   change_.is_snapshot_row = event->is_snapshot_row;
   change_.is_partial = event->is_partial;
   change_.row_may_be_missing = false;
-  change_.source_columns = event->source_columns;
+  change_.source_columns = event->source_columns.empty() ? header_or_empty(record, cdc::kConnectColumnsHeader) : event->source_columns;
+  change_.is_debezium = event->source_columns.empty() && !change_.source_columns.empty();
+  if (change_.is_debezium) debezium_tables_.note(*event, change_.source_columns);
   for (const JsonValue member : event->values) change_.values.push_back({.name = member.key(), .value = member});
   for (const JsonValue member : event->match) change_.match.push_back({.name = member.key(), .value = member});
   return &change_;

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "connectors/lib/cdc/encoding_check.hpp"
+#include "connectors/lib/sql/debezium_tables.hpp"
 #include "connectors/lib/sql/session.hpp"
 #include "connectors/lib/sql/sink_settings.hpp"
 
@@ -45,14 +47,19 @@ struct RowChange {
   bool is_partial = false;          // `values` lacks columns that did not change
   bool row_may_be_missing = false;  // an update or delete that finds no row is not an error
   bool has_postgres_text = false;   // an input format has written its strings as a PostgreSQL source would
+  bool is_debezium = false;         // `source_columns` comes from the schema of a Debezium event
   std::string_view source_columns;  // input for describe_columns; empty unless a database source wrote the record
 };
 
 // Decodes records according to the sink's mode. Throws RecordError.
 class RecordDecoder {
  public:
-  RecordDecoder(const Dialect& dialect, const SinkSettings& settings)
-      : dialect_(dialect), settings_(settings), events_(std::string(dialect.record_error)) {}
+  RecordDecoder(const Dialect& dialect, const SinkSettings& settings, const Context& context)
+      : dialect_(dialect),
+        settings_(settings),
+        events_(std::string(dialect.record_error)),
+        encoding_(context, cdc::EncodingCheck::Reaction::kStop),
+        debezium_tables_(settings, context) {}
 
   // The configured table, or else `fallback`.
   [[nodiscard]] std::string_view table_or(std::string_view fallback) const { return settings_.table_or(fallback); }
@@ -68,6 +75,8 @@ class RecordDecoder {
   const Dialect dialect_;
   const SinkSettings& settings_;
   ChangeEventReader events_;
+  cdc::EncodingCheck encoding_;
+  DebeziumTables debezium_tables_;
   JsonDocument payload_;
   JsonDocument key_;
   JsonValue key_object_;  // parsed at its first use

@@ -10,6 +10,11 @@
 
 namespace sluice::sql {
 
+// Thrown by Session::apply after it has rolled the transaction back, to run DDL. The session is still usable.
+struct RepeatTransaction : ConnectorError {
+  using ConnectorError::ConnectorError;
+};
+
 inline constexpr std::string_view kSeekHint = "Use `sluice connector seek` to go back to the lower offset, then restart the connector.";
 
 // The constants in which databases differ.

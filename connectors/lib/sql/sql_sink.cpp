@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "connectors/lib/sql/moved_row.hpp"
+
 namespace sluice::sql {
 
 std::unique_ptr<Session> SqlSink::take_session(std::string_view statement) {
@@ -73,7 +75,15 @@ void SqlSink::revoke(std::span<const Assignment> parts) {
 
 void SqlSink::write(const Batch& batch, WriteResult& result) {
   const std::scoped_lock lock(mutex_);
-  write_in_transactions(batch, result, std::bind_front(&SqlSink::transact, this));
+  write_in_transactions(batch, result, [this](const Batch& records, std::uint32_t begin, std::uint32_t end, bool first_attempt) {
+    while (true) {
+      try {
+        return transact(records, begin, end, first_attempt);
+      } catch (const RepeatTransaction&) {
+        if (context_.cancelled()) throw;
+      }
+    }
+  });
 }
 
 std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt) {
@@ -88,13 +98,18 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
   Progress progress = offsets.lock(*session);
   std::optional<Outcome> fault;
   try {
+    MovedRow moved;
     for (std::uint32_t i = begin; i < end; ++i) {
       if (batch[i].offset() < progress.next_offset) continue;
-      session->apply(batch[i], tables_.table_or_topic(batch, batch[i]), progress.applied, first_attempt);
+      const Record record = settings_.mode == Mode::kCdc ? moved.next(batch, i, end) : batch[i];
+      session->apply(record, tables_.table_or_topic(batch, record), progress.applied, first_attempt);
     }
     session->flush();
     progress.next_offset = std::max(progress.next_offset, batch[end - 1].offset() + 1);
     offsets.commit(*session, progress);  // a deferred constraint fails here
+  } catch (const RepeatTransaction&) {
+    session_ = std::move(session);
+    throw;
   } catch (const RecordError& error) {
     fault = error.outcome();
   } catch (const ConnectorError& error) {

@@ -19,7 +19,7 @@ namespace sluice::sql {
 class Mirror {
  public:
   Mirror(const Dialect& dialect, const SinkSettings& settings, const Context& context)
-      : dialect_(dialect), settings_(settings), context_(context), decoder_(dialect, settings), status_(context) {}
+      : dialect_(dialect), settings_(settings), context_(context), decoder_(dialect, settings, context), status_(context) {}
 
   // Prepares the tracking tables and shows the stored state of the partitions' tables.
   void assign(Session& sql, std::span<const Assignment> parts);

@@ -79,6 +79,7 @@ std::size_t Mirror::decode(Partition batches, cdc::TopicTracker& tracker, bool o
 }
 
 void Mirror::decode_event(const Batch& batch, const Record& record, const ChangeEvent& event, cdc::TopicTracker& tracker, Change& common) {
+  encoding_.check(record, event);
   common.table = tracker.table_of(record, &event);
   const bool truncates = event.operation == ChangeOperation::kTruncate;
   if (record.is_redriven()) {

@@ -10,6 +10,7 @@
 #include "catalog.hpp"
 #include "change.hpp"
 #include "checkpoints.hpp"
+#include "connectors/lib/cdc/encoding_check.hpp"
 #include "queued_batch.hpp"
 
 namespace sluice::clickhouse_sink {
@@ -53,6 +54,7 @@ class Mirror {
   Server& server_;
   Catalog catalog_;
   Checkpoints checkpoints_;
+  cdc::EncodingCheck encoding_{context_, cdc::EncodingCheck::Reaction::kWarn};
   ChangeEventReader reader_{"clickhouse.rejected"};
   std::map<std::string, Tracked> trackers_;
   // Of the partition being written.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "elasticsearch_sink.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -208,6 +209,7 @@ void ElasticsearchSink::encode_document(const Batch& batch, const Record& record
 void ElasticsearchSink::encode_change(const Batch& batch, const Record& record, cdc::TopicTracker& tracker, std::string& out) {
   const ChangeEvent* event = changes_.read(record);
   if (!tracker.admit(record, event) || event == nullptr) return;
+  encoding_.check(record, *event);
   select_index(batch, record);
   refuse_checkpoint_index(settings_, index_);
   claim_index(table_of_index_, index_, std::string("table ").append(event->schema).append(".").append(event->table));
@@ -231,6 +233,14 @@ void ElasticsearchSink::encode_change(const Batch& batch, const Record& record, 
         "elasticsearch.incomplete_document");
   }
   begin_item(merge ? "update" : "index", out);
+  const bool has_document = merge && std::ranges::count(event->values, JsonKind::kObject, &JsonValue::kind) > 0;
+  if (has_document && header_or_empty(record, "sluice.values") == "postgres_text") {
+    // The server merges objects, so a JSON column would keep the members that the update has removed.
+    out += R"json({"scripted_upsert":true,"upsert":{},"script":{"source":"ctx._source.putAll(params.row)","params":{"row":)json";
+    append_object(event->values, out);
+    out += "}}}\n";
+    return;
+  }
   if (merge) out += kMergePrefix;
   append_object(event->values, out);
   out += merge ? "}\n" : "\n";

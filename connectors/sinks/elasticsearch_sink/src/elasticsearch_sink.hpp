@@ -13,6 +13,7 @@
 
 #include "bulk_api.hpp"
 #include "checkpoints.hpp"
+#include "connectors/lib/cdc/encoding_check.hpp"
 
 namespace sluice::elasticsearch_sink {
 
@@ -52,6 +53,7 @@ class ElasticsearchSink : public Sink {
   NameTemplate index_template_;
   NameTemplate id_template_;
   PayloadObject payload_;
+  cdc::EncodingCheck encoding_{context_, cdc::EncodingCheck::Reaction::kWarn};
   ChangeEventReader changes_{"elasticsearch.rejected", KeyChanges::kDeleteAndInsert};
   std::map<std::string, std::string> table_of_index_;
   BulkBody body_;

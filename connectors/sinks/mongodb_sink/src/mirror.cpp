@@ -55,6 +55,7 @@ void Mirror::apply(const Record& record) {
   applied_before_ = applied_;
   const ChangeEvent* const event = reader_.read(record, &applied_);
   if (event == nullptr) return;
+  encoding_.check(record, *event);
   const bool is_new = tracker_.note_position(record, *event);
   trackers_.save(tracker_);
   select_collection(record, *event);
@@ -78,6 +79,11 @@ void Mirror::apply(const Record& record) {
   } else if (event->changes_key) {
     change_key(record, *event);
   } else {
+    if (event->is_partial && event->expect_new && event->source_columns.empty()) {
+      tracker_.mark_incomplete(tracker_.table_of(record, event),
+                               "a document lacks TOAST columns after a change of its primary key. REPLICA IDENTITY FULL prevents that");
+      trackers_.save(tracker_);
+    }
     const Action whole = event->expect_new ? Action::kInsert : Action::kReplace;
     writer_.add(*collection_, event->operation == ChangeOperation::kUpdate ? Action::kMerge : whole,
                 with_fields(id_of(event->match), event->values, dates_));
@@ -158,6 +164,8 @@ void Mirror::change_key(const Record& record, const ChangeEvent& event) {
   Document moved = with_fields(id_of(key_fields), event.values, dates_);
   std::set<std::string_view> unchanged;
   for (const JsonValue name : event.envelope["unchanged"]) unchanged.insert(name.text());
+  for (const JsonValue column : event.envelope["after"]) unchanged.insert(column.key());
+  for (const JsonValue column : event.values) unchanged.erase(column.key());
   // During a snapshot the old document may be missing, and the source reads the moved row again.
   if (cdc::row_may_be_missing(record)) unchanged.clear();
   if (!unchanged.empty()) {

@@ -7,6 +7,7 @@
 #include <sluice/change_event.hpp>
 
 #include "bulk_writer.hpp"
+#include "connectors/lib/cdc/encoding_check.hpp"
 #include "trackers.hpp"
 
 namespace sluice::mongodb_sink {
@@ -47,6 +48,7 @@ class Mirror {
   BulkWriter& writer_;
   Trackers trackers_;
   cdc::TopicTracker tracker_;
+  cdc::EncodingCheck encoding_{context_, cdc::EncodingCheck::Reaction::kWarn};
   ChangeEventReader reader_{"mongodb.record"};
   const Collection* collection_ = nullptr;
   DatePaths dates_;

@@ -90,6 +90,8 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
     const TargetName target = mirror_.target_of(change->schema, change->table);
     if (const std::string_view header = header_or_empty(record, cdc::kTableHeader); !header.empty())
       mirror_.check_is_not_source(target, cdc::TableInfo::decode(header));
+    if (settings_.create_tables && change->operation == ChangeOperation::kTruncate && !debezium_.exists(target.table)) return;
+    if (settings_.create_tables && change->is_debezium) debezium_.adapt(target.table, *change);
     table = &writer_.table(target.table);
     change->row_may_be_missing = cdc::row_may_be_missing(record);
   }

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "change_writer.hpp"
+#include "debezium_ddl.hpp"
 #include "mirror_tables.hpp"
 #include "settings.hpp"
 
@@ -44,9 +45,10 @@ class SinkSession final : public sql::Session {
   const Settings& settings_;
   const Context& context_;
   Connection sql_;
-  sql::RecordDecoder decoder_{kDialect, settings_};
+  sql::RecordDecoder decoder_{kDialect, settings_, context_};
   ChangeWriter writer_{sql_, settings_, context_};
   MirrorTables mirror_{sql_, settings_, context_, writer_};
+  DebeziumDdl debezium_{sql_, settings_, writer_};
   std::uint64_t tables_expire_ns_ = 0;  // definitions are read again from time to time, to see added columns
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <deque>
 #include <map>
 #include <string>
 #include <unordered_map>
@@ -45,6 +46,7 @@ class ChangeWriter {
   std::string shape_;
   Tuple row_;
   std::vector<std::string> scratch_;
+  std::deque<std::string> fitted_;
 };
 
 }  // namespace sluice::postgres

@@ -41,7 +41,7 @@ class SinkSession final : public sql::Session {
 
   const SinkConfig& config_;
   Connection sql_;
-  sql::RecordDecoder decoder_{kDialect, config_};
+  sql::RecordDecoder decoder_;
   ChangeWriter writer_;
   MirrorTables mirror_;
   std::vector<std::string> key_;  // of the current record

@@ -40,6 +40,9 @@ Message::Message(const rd_kafka_message_t& from, Position& in, bool metadata_hea
     std::size_t size = 0;
     while (rd_kafka_header_get_all(list, headers.size(), &name, &data, &size) == RD_KAFKA_RESP_ERR_NO_ERROR) {
       headers.emplace_back(name, std::string_view(static_cast<const char*>(data), size));
+      // Sinks drop a change whose position is not above the last of its generation. Kafka keeps that order only within a partition.
+      if (auto& [header, text] = headers.back(); header == "sluice.position")
+        text.insert(std::min(text.find(' '), text.size()), '@' + in.topic + '/' + std::to_string(in.partition));
     }
   } else if (error != RD_KAFKA_RESP_ERR__NOENT) {
     throw ConnectorError("kafka.failed", "cannot decode the headers at offset " + std::to_string(offset) + " of " + in.topic +

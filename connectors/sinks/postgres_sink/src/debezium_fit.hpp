@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <deque>
+#include <string>
+
+#include "target_table.hpp"
+
+namespace sluice::postgres {
+
+// Fits the values of a Debezium event to the target's columns. The event does not show the exact source types, so each value is checked.
+// Replaced values point into `texts`. Throws ConnectorError if a column would round a value.
+void fit_debezium_values(const TargetTable& table, bool allow_rounding, RowChange& change, std::deque<std::string>& texts);
+
+}  // namespace sluice::postgres
