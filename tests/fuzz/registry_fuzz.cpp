@@ -3,7 +3,8 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "runtime/transform/format/connect_json.hpp"
+#include "runtime/transform/format/connect/connect_json.hpp"
+#include "runtime/transform/format/connect/debezium_columns.hpp"
 #include "runtime/transform/format/framing.hpp"
 #include "runtime/transform/format/subject.hpp"
 #include "runtime/transform/json.hpp"
@@ -17,6 +18,10 @@ void fuzz_connect_json(std::string_view input) {
   const std::string json = to_json(decode_connect_json(input, arena));
   const auto parsed = sluice::transform::parse_json(json, arena);
   if (!parsed && !parsed.error().is(sluice::Errc::kLimit)) std::abort();
+  for (const DebeziumSource source : {DebeziumSource::kOther, DebeziumSource::kMysql}) {
+    const std::string columns = describe_debezium_columns(member(from_json(input, arena), "schema"), {}, source);
+    if (!sluice::transform::parse_json(columns, arena) && !arena.over_limit()) std::abort();
+  }
 }
 
 void fuzz_frame(std::string_view input, bool in_header, bool has_indexes) {

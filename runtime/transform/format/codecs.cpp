@@ -5,7 +5,7 @@
 #include <sluice/abi/record.h>
 
 #include "runtime/transform/format/avro/avro.hpp"
-#include "runtime/transform/format/connect_json.hpp"
+#include "runtime/transform/format/connect/connect_json.hpp"
 #include "runtime/transform/format/csv_codec.hpp"
 #include "runtime/transform/format/flatbuffers.hpp"
 #include "runtime/transform/format/framing.hpp"

@@ -13,7 +13,7 @@
 
 #include <sluice/base64.hpp>
 
-#include "runtime/transform/format/connect_types.hpp"
+#include "runtime/transform/format/connect/connect_types.hpp"
 #include "runtime/transform/format/protobuf_values.hpp"
 #include "runtime/transform/format/unscaled.hpp"
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/transform/format/connect_types.hpp"
+#include "runtime/transform/format/connect/connect_types.hpp"
 #include "runtime/transform/format/schema.hpp"
 
 namespace sluice::format {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/transform/format/connect_types.hpp"
+#include "runtime/transform/format/connect/connect_types.hpp"
 
 #include <fmt/format.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/transform/format/connect_json.hpp"
+#include "runtime/transform/format/connect/connect_json.hpp"
 
 #include <fmt/format.h>
 
@@ -8,8 +8,8 @@
 #include <map>
 
 #include "runtime/transform/changes/connect_codec.hpp"
-#include "runtime/transform/format/connect_types.hpp"
-#include "runtime/transform/format/debezium_columns.hpp"
+#include "runtime/transform/format/connect/connect_types.hpp"
+#include "runtime/transform/format/connect/debezium_columns.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace sluice::format {

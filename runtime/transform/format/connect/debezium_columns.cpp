@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/transform/format/debezium_columns.hpp"
+#include "runtime/transform/format/connect/debezium_columns.hpp"
 
 #include <fmt/format.h>
 
