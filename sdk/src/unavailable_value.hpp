@@ -22,6 +22,15 @@ inline constexpr std::string_view kUnavailableText = "__debezium_unavailable_val
   return name == kUnavailableText && text == kUnavailableText;
 }
 
+// An input format turns each number of a date array into that day of 1970. The placeholder's bytes fall into April and May.
+[[nodiscard]] inline bool is_unavailable_byte(std::string_view text, char byte) {
+  const int month_start = text.starts_with("1970-04-") ? 89 : text.starts_with("1970-05-") ? 119 : 0;
+  if (month_start != 0) text.remove_prefix(text.rfind('-') + 1);
+  double number = 0;
+  const char* const end = text.data() + text.size();
+  return !text.empty() && std::from_chars(text.data(), end, number).ptr == end && month_start + number == byte;
+}
+
 // An array of text, bytea or uuid has one item. An array of numbers has one item per byte of the placeholder.
 template <typename Items>
 [[nodiscard]] bool is_unavailable_array(const Items& items) {
@@ -31,10 +40,7 @@ template <typename Items>
     if (single || count == kUnavailableText.size()) return false;
     const std::string_view text = item.text();
     single = count == 0 && (is_unavailable_text(text) || text == "b68a35a7-17ad-35b3-af2a-ae46edb4545a");
-    double number = 0;
-    const char* const end = text.data() + text.size();
-    if (!single && (text.empty() || std::from_chars(text.data(), end, number).ptr != end || number != kUnavailableText[count]))
-      return false;
+    if (!single && !is_unavailable_byte(text, kUnavailableText[count])) return false;
     ++count;
   }
   return single || count == kUnavailableText.size();

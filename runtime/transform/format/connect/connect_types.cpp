@@ -40,9 +40,12 @@ constexpr auto kConnectTypes = std::to_array<NamedConnectType>({
     {"io.debezium.time.NanoDuration", {ConnectMeaning::kTime, 9}},
 });
 
-// Debezium's stand-ins for PostgreSQL's infinite timestamps.
+// Debezium's stand-ins for PostgreSQL's infinite timestamps. Version 3.7 writes the limits of a 64-bit integer instead.
 constexpr std::int64_t kDebeziumInfinity = 9'223'372'036'825'200'000;
 constexpr std::int64_t kDebeziumMinusInfinity = -9'223'372'036'832'400'000;
+// Its infinite dates are day counts that have overflowed.
+constexpr std::int64_t kDebeziumInfiniteDay = 2'146'033'979;
+constexpr std::int64_t kDebeziumMinusInfiniteDay = -2'147'472'691;
 // PostgreSQL's dates run from 4714 BC to 5874897 AD.
 constexpr std::int64_t kFirstDatabaseDay = -2'440'588;
 constexpr std::int64_t kLastDatabaseDay = 2'145'042'905;
@@ -96,8 +99,8 @@ class ConnectClock {
   [[nodiscard]] std::string timestamp(std::int64_t ticks, std::string_view zone) const {
     // For a column with at most three fraction digits, Debezium may also scale the stand-in down to milliseconds.
     const auto is = [&](std::int64_t stand_in) { return digits_ < 9 && (ticks == stand_in || (digits_ == 3 && ticks == stand_in / 1000)); };
-    if (is(kDebeziumInfinity)) return "infinity";
-    if (is(kDebeziumMinusInfinity)) return "-infinity";
+    if (is(kDebeziumInfinity) || is(INT64_MAX)) return "infinity";
+    if (is(kDebeziumMinusInfinity) || is(INT64_MIN)) return "-infinity";
     const std::int64_t day = second_ * 86'400;
     return date(ticks / day - (ticks % day < 0 ? 1 : 0), fmt::format("T{}{}", time((ticks % day + day) % day), zone));
   }
@@ -106,6 +109,11 @@ class ConnectClock {
   std::int64_t digits_;
   std::int64_t second_ = 1;
 };
+
+std::string connect_date(std::int64_t days) {
+  if (days == kDebeziumInfiniteDay) return "infinity";
+  return days == kDebeziumMinusInfiniteDay ? "-infinity" : ConnectClock::date(days, "");
+}
 
 // Debezium writes the bits as a little-endian number, and may omit its high zero bytes.
 std::string connect_bits(std::string_view bytes, std::int64_t length) {
@@ -157,7 +165,7 @@ Value decode_connect_type(const ConnectType& type, const Value& value, Arena& ar
     case ConnectMeaning::kVariableDecimal:
       return decode_unscaled(connect_bytes(member(value, "value")), connect_integer(member(value, "scale")), arena);
     case ConnectMeaning::kDate:
-      return text(ConnectClock::date(connect_integer(value), ""));
+      return text(connect_date(connect_integer(value)));
     case ConnectMeaning::kTime:
       return text(ConnectClock(type.digits).time(connect_integer(value)));
     case ConnectMeaning::kTimestamp:

@@ -124,6 +124,16 @@ std::string geometry_text(std::string_view name, const Value& value, DebeziumSou
   return srid == 0 ? std::string(wkb.substr(2)) : fmt::format("SRID={};{}", srid, wkb.substr(2));
 }
 
+// ISO 8601 gives a sign to the years outside 0 to 9999, and its year 0 is 1 BC.
+Value with_database_year(const Value& time, Arena& arena) {
+  const std::string_view text = time.text();
+  if (text.starts_with('+')) return Value::string(text.substr(1));
+  int year = 1;
+  const char* const rest = std::from_chars(text.data(), text.data() + text.size(), year).ptr;
+  if (year > 0) return time;
+  return Value::string(arena.copy(fmt::format("{:04}{} BC", std::int64_t{1} - year, std::string_view(rest, text.data() + text.size()))));
+}
+
 std::string mysql_vector_text(const Value& vector) {
   std::string text = "\\x";
   for (const Value& item : vector.items()) {
@@ -164,6 +174,7 @@ Value decode_debezium_value(std::string_view schema_name, const Value& value, De
   const std::string_view name = short_type_name(schema_name);
   // These types have no time zone, although Debezium ends them with Z.
   if (name.starts_with("Iso") && value.text().ends_with('Z')) return Value::string(value.text().substr(0, value.text().size() - 1));
+  if (name == "ZonedTimestamp") return with_database_year(value, arena);
   if (is_geometry_name(name)) return Value::string(arena.copy(geometry_text(name, value, source)));
   if (name == "FloatVector" && source == DebeziumSource::kMysql) return Value::string(arena.copy(mysql_vector_text(value)));
   return value;
