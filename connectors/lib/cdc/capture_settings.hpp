@@ -14,6 +14,72 @@ constexpr auto enum_names(LargeEvents /*tag*/) {
   return std::to_array<EnumName<LargeEvents>>({{"hold", LargeEvents::kHold}, {"split", LargeEvents::kSplit}});
 }
 
+enum class Envelope : std::uint8_t { kSluice, kDebezium };
+constexpr auto enum_names(Envelope /*tag*/) {
+  return std::to_array<EnumName<Envelope>>({{"sluice", Envelope::kSluice}, {"debezium", Envelope::kDebezium}});
+}
+
+enum class DecimalMode : std::uint8_t { kPrecise, kDouble, kString };
+constexpr auto enum_names(DecimalMode /*tag*/) {
+  return std::to_array<EnumName<DecimalMode>>(
+      {{"precise", DecimalMode::kPrecise}, {"double", DecimalMode::kDouble}, {"string", DecimalMode::kString}});
+}
+
+enum class TimeMode : std::uint8_t { kAdaptive, kAdaptiveTimeMicroseconds, kConnect, kIsoString, kMicroseconds };
+constexpr auto enum_names(TimeMode /*tag*/) {
+  return std::to_array<EnumName<TimeMode>>({{"adaptive", TimeMode::kAdaptive},
+                                            {"adaptive_time_microseconds", TimeMode::kAdaptiveTimeMicroseconds},
+                                            {"connect", TimeMode::kConnect},
+                                            {"isostring", TimeMode::kIsoString},
+                                            {"microseconds", TimeMode::kMicroseconds}});
+}
+
+enum class BinaryMode : std::uint8_t { kBytes, kBase64, kBase64UrlSafe, kHex };
+constexpr auto enum_names(BinaryMode /*tag*/) {
+  return std::to_array<EnumName<BinaryMode>>({{"bytes", BinaryMode::kBytes},
+                                              {"base64", BinaryMode::kBase64},
+                                              {"base64-url-safe", BinaryMode::kBase64UrlSafe},
+                                              {"hex", BinaryMode::kHex}});
+}
+
+enum class UnsignedMode : std::uint8_t { kLong, kPrecise };
+constexpr auto enum_names(UnsignedMode /*tag*/) {
+  return std::to_array<EnumName<UnsignedMode>>({{"long", UnsignedMode::kLong}, {"precise", UnsignedMode::kPrecise}});
+}
+
+enum class IntervalMode : std::uint8_t { kNumeric, kString };
+constexpr auto enum_names(IntervalMode /*tag*/) {
+  return std::to_array<EnumName<IntervalMode>>({{"numeric", IntervalMode::kNumeric}, {"string", IntervalMode::kString}});
+}
+
+enum class HstoreMode : std::uint8_t { kJson, kMap };
+constexpr auto enum_names(HstoreMode /*tag*/) {
+  return std::to_array<EnumName<HstoreMode>>({{"json", HstoreMode::kJson}, {"map", HstoreMode::kMap}});
+}
+
+enum class SkippedOperations : std::uint8_t { kTruncates, kNone };
+constexpr auto enum_names(SkippedOperations /*tag*/) {
+  return std::to_array<EnumName<SkippedOperations>>({{"t", SkippedOperations::kTruncates}, {"none", SkippedOperations::kNone}});
+}
+
+// The options of Envelope::kDebezium, with Debezium's defaults.
+struct DebeziumSettings {
+  bool schemas = true;
+  DecimalMode decimals = DecimalMode::kPrecise;
+  TimeMode times = TimeMode::kAdaptive;
+  BinaryMode binary = BinaryMode::kBytes;
+  UnsignedMode unsigned_bigints = UnsignedMode::kLong;
+  IntervalMode intervals = IntervalMode::kNumeric;
+  HstoreMode hstores = HstoreMode::kJson;
+  SkippedOperations skipped = SkippedOperations::kTruncates;
+  bool prefix_topics = true;
+  std::vector<std::string> text_columns = {};
+  std::vector<std::string> lossy_columns = {};
+
+  static void bind(Binding<DebeziumSettings>& b);
+  friend bool operator==(const DebeziumSettings&, const DebeziumSettings&) = default;
+};
+
 // The settings that the change sources share. Each source binds the lists of names itself, because their syntax differs.
 struct CaptureSettings {
   std::vector<std::string> tables;
@@ -27,6 +93,12 @@ struct CaptureSettings {
   LargeEvents large_events = LargeEvents::kHold;
   std::int64_t snapshot_chunk_rows = 0;
   Duration idle_interval{};
+  Envelope envelope = Envelope::kSluice;
+  DebeziumSettings debezium;
+
+  [[nodiscard]] bool is_debezium() const { return envelope == Envelope::kDebezium; }
+  [[nodiscard]] bool emits_markers() const { return truncate_events && !is_debezium(); }
+  [[nodiscard]] bool emits_truncates() const { return is_debezium() ? debezium.skipped == SkippedOperations::kNone : truncate_events; }
 
   template <typename C>
   static void bind_capture(Binding<C>& b) {
@@ -47,6 +119,9 @@ struct CaptureSettings {
                               "Emit an event for TRUNCATE and before a table's snapshot, and the table markers. A mirror needs them.");
     b.template optional<Duration>("idle_interval", &C::idle_interval, 10s, {10ms, 1h},
                                   "How often to advance an idle position and look for new tables and migrations.");
+    b.template optional<Envelope>("envelope", &C::envelope, Envelope::kSluice,
+                                  "`debezium` writes Debezium's schemas, topic names and value encodings. It needs `topic_prefix`.");
+    b.template section<DebeziumSettings>("debezium", &C::debezium, "Options of the envelope `debezium`.");
   }
   // Throws ConfigError.
   void validate_capture() const;

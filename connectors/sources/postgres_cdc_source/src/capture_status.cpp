@@ -20,6 +20,8 @@ TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& condi
     conditions[{problem.code, name.sql()}] = {
         .code = problem.code, .subject = name.sql(), .severity = severity, .text = problem.text, .hint = problem.hint};
   };
+  if (known && config_.is_debezium())
+    known->losses.show(config_, {name.schema, name.name}, cdc::snapshot_command(context_.connector_key(), name.label()), conditions);
   const bool needs_read = known ? known->has_work() : config_.snapshot && !view.state.table(oid);
   // Changes are captured only once the slot exists.
   const bool started = view.state.table(oid) != nullptr;

@@ -21,7 +21,7 @@ class CaptureStatus {
     std::map<Oid, std::int64_t> lags_ms = {};  // of the tables that have had changes lately
   };
 
-  CaptureStatus(const CdcConfig& config, const Context& context) : config_(config), board_(context) {}
+  CaptureStatus(const CdcConfig& config, const Context& context) : config_(config), context_(context), board_(context) {}
 
   void show(const View& view);
   // Empty if the table is not shown.
@@ -33,6 +33,7 @@ class CaptureStatus {
   [[nodiscard]] TableStatus describe(const View& view, Oid oid, Conditions& conditions) const;
 
   const CdcConfig& config_;
+  const Context& context_;
   cdc::StatusBoard board_;
 };
 

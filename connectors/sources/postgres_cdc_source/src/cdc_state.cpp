@@ -114,6 +114,7 @@ std::string encode_table(const TableState& table) {
   if (!keys.empty()) out += fmt::format(R"(,"keys":[{}])", keys);
   if (!table.partitions.empty()) out += fmt::format(R"(,"partitions":[{}])", fmt::join(table.partitions, ","));
   if (!table.labels.empty()) out += R"(,"labels":)" + encode_key(table.labels);
+  out += table.losses.encode();
   if (const Problem& trouble = table.trouble) {
     out += fmt::format(R"(,"trouble":[{},{},{}])", cdc::json_quote(trouble.code), cdc::json_quote(trouble.text),
                        cdc::json_quote(trouble.hint));
@@ -146,6 +147,7 @@ TableState decode_table(JsonValue entry) {
     table.rows = state_number(snapshot[5]);
   }
   for (const JsonValue key : entry["keys"]) table.keys.push_back(decode_key(key));
+  table.losses = debezium::Losses::decode(entry);
   if (entry["trouble"].exists()) {
     const auto trouble = state_items(entry["trouble"], 3);
     table.trouble = {.code = state_text(trouble[0]), .text = state_text(trouble[1]), .hint = state_text(trouble[2])};

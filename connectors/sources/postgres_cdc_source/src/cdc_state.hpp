@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "catalog/table_definition.hpp"
+#include "connectors/lib/debezium/losses.hpp"
 #include "visibility.hpp"
 
 namespace sluice::postgres {
@@ -48,6 +49,7 @@ struct TableState {
   Numbers partitions = {};               // that had changes and are not part of `shape` yet
   std::vector<std::string> labels = {};  // of enums: streamed, and not part of `shape` yet; "" stands for any in a nested value
   Problem trouble = {};                  // consumers lack rows until the next snapshot
+  debezium::Losses losses = {};
 
   std::string legacy_version = {};
   std::uint64_t legacy_lsn = 0;  // a snapshot of release 0.1 covers the earlier transactions

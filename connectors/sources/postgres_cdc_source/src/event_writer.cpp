@@ -28,15 +28,16 @@ TableLayout layout_of(const TableDefinition& table, Connection& catalog) {
     columns.push_back(table.columns[i]);
     ids.push_back(table.shape.columns[i]);
   }
-  return {.name = table.name, .format = RowFormat(columns, catalog), .column_ids = std::move(ids)};
+  return {.name = table.name, .format = RowFormat(columns, catalog), .column_ids = std::move(ids), .columns = columns};
 }
 
 EventWriter::EventWriter(const CdcConfig& config, const Context& context, CdcState& state, cdc::Outbox<CdcState>& outbox,
-                         const Connection& catalog)
+                         Connection& catalog)
     : config_(config),
       context_(context),
       state_(state),
       outbox_(outbox),
+      catalog_(catalog),
       database_(PQdb(catalog.get())),
       checks_text_(holds_unchecked_text(catalog)),
       commits_(std::make_shared<cdc::Destination>(cdc::Destination{.route = {.partition = 0}})) {}
@@ -72,6 +73,7 @@ const std::shared_ptr<const cdc::Destination>& EventWriter::destination(TableLay
 }
 
 cdc::Event EventWriter::event(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
+  if (table.encoder) return debezium_event(table, op, stamp, rows);
   transaction_open_ = transaction_open_ || stamp.atomic;
   return cdc::make_event(destination(table, stamp.atomic), table.format, op, stamp.time_us, rows, [&](std::string& out) {
     out += table.source;
@@ -97,8 +99,8 @@ void EventWriter::change(TableLayout& table, const pgoutput::Change& change, con
     --earlier.position.index;
     cdc::Event removal = event(table, 'd', earlier, rows);
     cdc::Event creation = event(table, 'c', stamp, {.after = &change.after});
-    removal.headers = {{cdc::kNewKeyHeader, creation.key.value_or("")}};
-    creation.headers = {{cdc::kOldKeyHeader, removal.key.value_or("")}};
+    removal.headers.emplace_back(cdc::kNewKeyHeader, table.encoder ? table.encoder->key_header(change.after) : creation.key.value_or(""));
+    creation.headers.emplace_back(cdc::kOldKeyHeader, table.encoder ? table.encoder->key_header(change.before) : removal.key.value_or(""));
     push_delete(table, std::move(removal));
     return push(table, std::move(creation));
   }
@@ -107,10 +109,14 @@ void EventWriter::change(TableLayout& table, const pgoutput::Change& change, con
 }
 
 void EventWriter::truncate(TableLayout& table, const Stamp& stamp) {
-  if (!config_.truncate_events) return;
+  if (!config_.emits_truncates()) {
+    if (table.encoder && stamp.xid != 0) note_loss(table.name.oid, "", debezium::Loss::kTruncate);
+    return;
+  }
   cdc::Event out = event(table, 't', stamp, {});
-  out.headers = {{kSlotHeader, state_.capture->system_id + '/' + config_.slot}};
-  if (stamp.xid == 0) out.headers.emplace_back(cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode());
+  out.headers.emplace_back(kSlotHeader, state_.capture->system_id + '/' + config_.slot);
+  if (stamp.xid == 0 && config_.emits_markers())
+    out.headers.emplace_back(cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode());
   push(table, std::move(out));
 }
 
@@ -121,7 +127,7 @@ void EventWriter::commit() {
 }
 
 void EventWriter::marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp& stamp) {
-  if (!config_.truncate_events) return;
+  if (!config_.emits_markers()) return;
   transaction_open_ = transaction_open_ || stamp.atomic;
   const cdc::Marker marker{
       .kind = kind, .commit = static_cast<std::int64_t>(stamp.position.lsn), .index = static_cast<std::int64_t>(stamp.position.index)};
@@ -152,6 +158,7 @@ void EventWriter::absent_row(TableLayout& table, const Tuple& key) {
 
 void EventWriter::push_delete(const TableLayout& table, cdc::Event event) {
   cdc::Event tombstone{.destination = event.destination, .key = event.key, .timestamp_us = event.timestamp_us};
+  if (table.encoder && event.headers.back().first == cdc::kNewKeyHeader) tombstone.headers = {event.headers.back()};
   push(table, std::move(event));
   if (config_.tombstones && tombstone.key) outbox_.push(std::move(tombstone), state_);
 }

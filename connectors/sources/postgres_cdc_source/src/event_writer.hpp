@@ -8,6 +8,7 @@
 #include "cdc_state.hpp"
 #include "connectors/lib/cdc/envelope.hpp"
 #include "connectors/lib/cdc/table_info.hpp"
+#include "connectors/lib/debezium/table_encoder.hpp"
 #include "pgoutput.hpp"
 
 namespace sluice::postgres {
@@ -26,6 +27,8 @@ struct TableLayout {
   TableName name;
   RowFormat format;
   std::optional<Numbers> column_ids;  // absent if the attnums are unknown
+  std::vector<SourceColumn> columns = {};
+  std::shared_ptr<debezium::TableEncoder> encoder = {};  // only for Debezium's envelope
 
   // Cached by EventWriter for one state of the table.
   std::string source = {};
@@ -40,9 +43,11 @@ struct TableLayout {
 // Turns changes, snapshot rows and markers into records in the outbox. An event that cannot be written sets its table's `trouble`.
 class EventWriter {
  public:
-  EventWriter(const CdcConfig& config, const Context& context, CdcState& state, cdc::Outbox<CdcState>& outbox, const Connection& catalog);
+  EventWriter(const CdcConfig& config, const Context& context, CdcState& state, cdc::Outbox<CdcState>& outbox, Connection& catalog);
 
   void limit_records(std::uint64_t bytes_max) { record_bytes_max_ = bytes_max; }
+  // Call before the layout's first change or row. It may query the catalog.
+  void prepare(TableLayout& table);
 
   // A key change also uses the index before the stamp's.
   void change(TableLayout& table, const pgoutput::Change& change, const Stamp& stamp);
@@ -65,6 +70,8 @@ class EventWriter {
  private:
   [[nodiscard]] const std::shared_ptr<const cdc::Destination>& destination(TableLayout& table, bool atomic);
   [[nodiscard]] cdc::Event event(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
+  [[nodiscard]] cdc::Event debezium_event(const TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
+  void note_loss(Oid table, const std::string& column, debezium::Loss loss);
   void push(const TableLayout& table, cdc::Event event);
   void push_delete(const TableLayout& table, cdc::Event event);
 
@@ -72,11 +79,13 @@ class EventWriter {
   const Context& context_;
   CdcState& state_;
   cdc::Outbox<CdcState>& outbox_;
+  Connection& catalog_;
   const std::string database_;
   const bool checks_text_;
   const std::shared_ptr<const cdc::Destination> commits_;
   std::uint64_t record_bytes_max_ = 0;
   Position last_stamp_;
+  std::string scratch_;
   bool transaction_open_ = false;
 };
 

@@ -288,7 +288,9 @@ RowMapping TableTracker::resolve(const StreamedRelation& relation, Transaction t
   if (mapping.withheld) reread(oid, "its excluded columns changed");
   mapping.layout = {.name = relation.name,
                     .format = RowFormat(columns, sql_),
-                    .column_ids = ids && !mapping.withheld ? std::optional(kept_ids) : std::nullopt};
+                    .column_ids = ids && !mapping.withheld ? std::optional(kept_ids) : std::nullopt,
+                    .columns = columns};
+  events_.prepare(*mapping.layout);
   return mapping;
 }
 
@@ -336,7 +338,7 @@ void TableTracker::reread(Oid table, const std::string& reason, bool requested, 
   if (!config_.snapshot && !requested && known->step == Step::kStreaming) {
     return events_.report(known->name, "postgres.snapshot_needed", reason + ", and `snapshot` is off", "");
   }
-  if (!config_.truncate_events && known->shape->key.empty() && !requested && known->step == Step::kStreaming) {
+  if (!config_.emits_truncates() && known->shape->key.empty() && !requested && known->step == Step::kStreaming) {
     return events_.report(known->name, "postgres.snapshot_needed",
                           reason + ", and a snapshot without a truncate event would repeat its rows", "Delete its rows at the consumers.");
   }

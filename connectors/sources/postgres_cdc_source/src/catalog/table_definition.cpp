@@ -10,6 +10,7 @@
 #include <sluice/topic_name.hpp>
 
 #include "connectors/lib/cdc/fingerprint.hpp"
+#include "connectors/lib/debezium/table_encoder.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -23,6 +24,7 @@ Numbers numbers_without(const Numbers& all, const Numbers& removed) {
 }  // namespace
 
 std::string TableName::topic(const CdcConfig& config) const {
+  if (config.is_debezium()) return debezium::topic_of(config, {schema, name});
   // Quoting keeps "a.b".c apart from a."b.c".
   return to_topic_name(fmt::format("{}{}.{}", config.topic_prefix, schema.find('.') == std::string::npos ? schema : quote(schema), name));
 }

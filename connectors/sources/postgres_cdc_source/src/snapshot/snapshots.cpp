@@ -80,6 +80,7 @@ void Snapshots::start_due(std::uint64_t stored_revision) {
     // A reader of whole transactions must not see the other tables advance without this one.
     const bool exclusive = exclusive_.contains(oid) || (config_.whole_transactions && table->reload);
     TableLayout layout = layout_of(*definition, sql_);
+    events_.prepare(layout);
     running_[oid] = std::make_unique<TableSnapshot>(
         TableSnapshot::Parts{
             .config = config_, .context = context_, .state = state_, .tracker = tracker_, .events = events_, .readers = *readers_},

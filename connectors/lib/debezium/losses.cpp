@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/debezium/losses.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "connectors/lib/cdc/name_pattern.hpp"
+#include "connectors/lib/cdc/table_info.hpp"
+#include "connectors/lib/sql/text.hpp"
+
+namespace sluice::debezium {
+namespace {
+
+struct Explanation {
+  std::string_view cause;
+  std::string_view cure = "Add the column to `debezium.text_columns`";
+};
+
+Explanation explain(Loss loss) {
+  switch (loss) {
+    case Loss::kNotFinite:
+      return {"NaN or infinity was replaced", R"(Set `debezium.decimal_handling_mode = "string"`)"};
+    case Loss::kOverflow:
+      return {"a number of 2^63 or more became negative", R"(Set `debezium.bigint_unsigned_handling_mode = "precise"`)"};
+    case Loss::kInvalidDate:
+      return {"a zero or invalid date was replaced"};
+    case Loss::kMonths:
+      return {"the months of an interval were counted as 30.4375 days", R"(Set `debezium.interval_handling_mode = "string"`)"};
+    case Loss::kZoneOffset:
+      return {"a time lost its zone offset"};
+    case Loss::kLeadingZeros:
+      return {"a bit string lost its leading zeros"};
+    case Loss::kArrayShape:
+      return {"an array with several dimensions was replaced, or an array lost its lower bound"};
+    case Loss::kUnchanged:
+      return {"an unchanged TOAST value was replaced, because its type has no placeholder", "Give the table REPLICA IDENTITY FULL"};
+    default:
+      return {"a value outside the range of its type was replaced"};
+  }
+}
+
+// A part of a pattern that matches only this name.
+std::string pattern_part(std::string_view name) {
+  const auto is_plain = [](char c) {
+    return c == '_' || (c >= '0' && c <= '9') || (sql::ascii_lower(c) >= 'a' && sql::ascii_lower(c) <= 'z');
+  };
+  return std::ranges::all_of(name, is_plain) ? std::string(name) : sql::quote(name, '`');
+}
+
+}  // namespace
+
+bool TableId::lists(const std::vector<std::string>& patterns, std::string_view column) const {
+  return std::ranges::any_of(patterns, [&](const std::string& text) {
+    const auto pattern = cdc::NamePattern::parse(text, cdc::NamePattern::Syntax::kMysql);
+    return pattern && pattern->matches({schema, name, column});
+  });
+}
+
+void Losses::begin_snapshot(const cdc::CaptureSettings& settings, bool needs_truncate) {
+  const bool keeps_rows = settings.is_debezium() && !settings.emits_truncates() && (needs_truncate || has(""));
+  by_column_.clear();
+  if (keeps_rows) add("", Loss::kTruncate);
+}
+
+void Losses::show(const cdc::CaptureSettings& settings, const TableId& table, std::string_view command,
+                  cdc::StatusBoard::Conditions& conditions) const {
+  const auto put = [&](const Condition& condition) { conditions[{condition.code, condition.subject}] = condition; };
+  for (const auto& [column, loss] : by_column_) {
+    std::string subject = pattern_part(table.schema) + '.' + pattern_part(table.name);
+    if (loss == Loss::kTruncate && settings.truncate_events) {
+      put({.code = "debezium.skipped_truncate",
+           .subject = subject,
+           .text =
+               fmt::format("consumers may keep removed rows of table {}: it was emptied or read again without a truncate event", subject),
+           .hint = fmt::format(R"(Set `debezium.skipped_operations = "none"`, then run {}. To accept this, set `truncate_events = false`.)",
+                               command)});
+    } else if (loss != Loss::kTruncate && !table.lists(settings.debezium.lossy_columns, column)) {
+      subject += '.' + pattern_part(column);
+      const auto [cause, cure] = explain(loss);
+      put({.code = "debezium.changed_value",
+           .subject = subject,
+           .text = fmt::format("Debezium's encoding has changed a value of column {}: {}", subject, cause),
+           .hint = fmt::format("{}, then run {}. To accept this, add the column to `debezium.lossy_columns`.", cure, command)});
+    }
+  }
+}
+
+std::string Losses::encode() const {
+  std::string members;
+  for (const auto& [column, loss] : by_column_)
+    sql::append_item(members, fmt::format("{}:{}", cdc::json_quote(column), static_cast<int>(loss)), ",");
+  return members.empty() ? "" : fmt::format(R"(,"losses":{{{}}})", members);
+}
+
+Losses Losses::decode(JsonValue table_state) {
+  Losses losses;
+  for (const JsonValue entry : table_state["losses"]) losses.add(std::string(entry.key()), static_cast<Loss>(entry.as_int64().value_or(0)));
+  return losses;
+}
+
+}  // namespace sluice::debezium

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <span>
+
+#include "connectors/lib/cdc/envelope.hpp"
+#include "connectors/lib/debezium/field.hpp"
+#include "connectors/lib/debezium/losses.hpp"
+
+namespace sluice::debezium {
+
+// A member of "source" that only one connector has.
+struct SourceField {
+  std::string_view type;
+  std::string_view name;
+  bool optional = false;
+};
+
+struct Table {
+  std::string_view connector;  // "postgresql" or "mysql"
+  std::span<const SourceField> source_fields;
+  std::string database;
+  TableId id;
+  std::vector<Column> columns;
+  std::string generation;  // of the positions
+};
+
+struct Change {
+  char op = 0;
+  cdc::RowImages rows;
+  bool is_snapshot = false;
+  std::int64_t commit = 0;
+  std::int64_t index = 0;
+  std::int64_t time_us = 0;
+  std::int64_t now_us = 0;
+  std::string_view sequence = "null";  // JSON
+  std::string_view source;             // the members for Table::source_fields, each after a comma
+};
+
+[[nodiscard]] std::string topic_of(const cdc::CaptureSettings& settings, const TableId& table);
+
+// Writes the events of one table as Debezium and Kafka's JsonConverter do.
+class TableEncoder {
+ public:
+  using OnLoss = std::function<void(const std::string& column, Loss)>;
+
+  // `on_loss` is called for each value of a new row that the encoding changes.
+  TableEncoder(const cdc::CaptureSettings& settings, Table table, OnLoss on_loss);
+
+  [[nodiscard]] cdc::Event event(const Change& change);
+  // The value of cdc::kOldKeyHeader or cdc::kNewKeyHeader.
+  [[nodiscard]] std::string key_header(const cdc::Tuple& row) const;
+  // The length of the schema with which the last event's payload starts.
+  [[nodiscard]] std::size_t schema_bytes() const { return value_start_.size(); }
+
+ private:
+  void write_schemas();
+  void allow_nulls(const cdc::Tuple& row);
+  Loss append_cell(const Field& field, const cdc::Cell& cell, std::string& out) const;
+  void append_row(const cdc::Tuple* row, bool is_new, std::string& out) const;
+  [[nodiscard]] std::string key(const cdc::Tuple& row) const;
+
+  const Settings& settings_;
+  const Table table_;
+  const OnLoss on_loss_;
+  const std::string schema_name_;
+  const std::shared_ptr<const cdc::Destination> destination_;
+  const std::string source_start_;
+  const std::string source_database_;
+  std::vector<Field> fields_;
+  std::vector<std::size_t> key_;  // positions in `fields_`
+  std::string key_start_;         // empty without schemas
+  std::string value_start_;
+};
+
+}  // namespace sluice::debezium
