@@ -54,6 +54,7 @@ std::optional<ChangePosition> parse_position_header(std::string_view text) {
 // generation. In Debezium's envelope, the other key is usable once the format connect_json has converted it.
 bool has_whole_key_changes(const Record& record, const ChangeEvent& event) {
   if (!event.source_columns.empty()) return true;
+  if (event.envelope["source"]["connector"].text() != "postgresql") return false;  // only TOAST values need the old row
   return event.position && event.position->generation.find('@') == std::string_view::npos &&
          !header_or_empty(record, "sluice.columns").empty();
 }

@@ -65,6 +65,20 @@ class TrackedMirrorTests(Conditions):
             self.assertEqual(self.mirrored(), {1: (2, "a")})
         self.assertEqual((self.conditions(), self.dead_lettered()), ({}, 0))
 
+    def test_debezium_envelopes_are_applied_once_and_their_losses_are_shown(self):
+        def wrapped(commit, op, key, **values):
+            schema = {"fields": [{"field": "after", "fields": [{"field": "n", "type": "int32", "name": "io.debezium.time.Date"}]}]}
+            payload = {"op": op, "after": {"id": key, **values}, "source": {"schema": "public", "table": "items"}}
+            return {"key": json.dumps({"schema": {}, "payload": {"id": key}}), "payload": json.dumps({"schema": schema, "payload": payload}),
+                    "headers": [{"name": "sluice.position", "value": f"g {commit} 0"}]}
+
+        self.connect(self.create_mirror())
+        first = wrapped(1, "c", 1, n=1, big="a")
+        self.deliver([first, {"payload": '{"schema": {}, "payload": {"ts_ms": 1}}'}, wrapped(2, "u", 1, n=2, big=UNCHANGED), first])
+        self.assertEqual((self.mirrored(), list(self.conditions()), self.dead_lettered()), ({1: (2, "a")}, ["mirror.encoded_values"], 0))
+        self.deliver([wrapped(3, "c", 2, n=2, big=UNCHANGED)])  # the second half of a key change
+        self.assertTrue(any("incomplete" in code for code in self.conditions()))
+
     def test_mirror_is_rebuilt_by_a_seek(self):
         self.connect(self.create_mirror())
         first = event(1, "c", 1, n=1, big="a")

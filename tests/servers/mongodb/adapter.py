@@ -215,6 +215,7 @@ class Sink(Conditions, catalogue.SinkCase):
         return {row["_id"]: (row["n"], row["big"]) for row in self.db.t.find()}
 
     test_mirror_reports_an_ignored_truncate = TrackedMirrorTests.test_mirror_reports_an_ignored_truncate_until_it_is_acknowledged
+    test_debezium_envelopes = TrackedMirrorTests.test_debezium_envelopes_are_applied_once_and_their_losses_are_shown
     test_mirror_reports_a_failover = TrackedMirrorTests.test_mirror_reports_a_failover_a_split_event_and_a_dropped_table
 
     def test_mirror_reports_a_failover_only_if_it_lost_changes_also_across_restarts(self):
