@@ -20,6 +20,16 @@ inline constexpr Action kScan{"compare_scan", "Computes the checksums of one chu
 inline constexpr Action kFind{"compare_find", "Computes the checksums of the rows with given keys", ActionKind::kDetached, true};
 inline constexpr Action kSequences{"sequences", "Lists the positions of a table's sequences", ActionKind::kDetached, false};
 inline constexpr Action kSetSequences{"set_sequences", "Advances a table's sequences", ActionKind::kDetached, true};
+// A source implements the first three itself.
+inline constexpr auto kSourceActions = std::to_array<Action>({
+    {"snapshot", "Reads a table, or some of its rows, again.", ActionKind::kInstance, true},
+    {"position", "Tells how far the log has the server's transactions.", ActionKind::kInstance, false},
+    {"tables", "Lists the captured tables and their columns.", ActionKind::kInstance, false},
+    kDescribe,
+    kScan,
+    kFind,
+    kSequences,
+});
 inline constexpr std::array kSinkActions{kDescribe, kScan, kFind, kSetSequences};
 
 // Takes the name of a table at the source. Throws RecordError if the connector has no such table.

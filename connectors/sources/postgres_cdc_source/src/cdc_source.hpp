@@ -20,15 +20,7 @@ class CdcSource final : public Source {
                                           .max_batches_in_flight = 2,
                                           .bulk = true,
                                           .can_wait = true};
-  static constexpr auto kActions = std::to_array<Action>({
-      {"snapshot", "Reads a table, or some of its rows, again.", ActionKind::kInstance, true},
-      {"position", "Tells how far the log has the server's transactions.", ActionKind::kInstance, false},
-      {"tables", "Lists the captured tables and their columns.", ActionKind::kInstance, false},
-      compare::kDescribe,
-      compare::kScan,
-      compare::kFind,
-      compare::kSequences,
-  });
+  static constexpr auto kActions = compare::kSourceActions;
 
   CdcSource(Config config, Context& context);
 

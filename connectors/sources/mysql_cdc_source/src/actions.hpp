@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <sluice/connector/action.hpp>
+
+#include "session.hpp"
+
+namespace sluice::mysql_cdc {
+
+// Runs one of the instance actions, which README.md describes. Throws RecordError for bad arguments.
+[[nodiscard]] std::string run_action(const ActionRequest& request, Session& session, const cdc::StatusBoard& board);
+// Runs one of the detached actions of `sluice mirror`.
+[[nodiscard]] std::string run_comparison(const Settings& settings, const Context& context, const ActionRequest& request);
+
+}  // namespace sluice::mysql_cdc

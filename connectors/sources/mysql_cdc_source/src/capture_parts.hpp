@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "tables/definitions.hpp"
+
+namespace sluice::mysql_cdc {
+
+// What the classes of one session share.
+struct CaptureParts {
+  const Settings& settings;
+  const Context& context;
+  Server& server;
+  const Selection& selection;
+  Definitions& definitions;
+  Progress& progress;
+};
+
+}  // namespace sluice::mysql_cdc

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cdc_source.hpp"
+
+namespace sluice::mysql_cdc {
+
+void CdcSource::open(std::optional<std::string_view> state) {
+  if (state) progress_.stored = progress_.resume = progress_.state = State::decode(*state);
+  check_connectivity(context_, settings_.connect.policy(), [this] { Session(settings_, context_, progress_, board_).inspect(); });
+}
+
+void CdcSource::connect() {
+  session_ = std::make_unique<Session>(settings_, context_, progress_, board_);
+  session_->start();
+  draining_ = true;
+}
+
+void CdcSource::disconnect() {
+  session_.reset();
+  progress_.state = progress_.resume;
+  draining_ = true;
+}
+
+void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
+  if (request.partitions > 1 && !session_) {
+    context_.set_condition({.code = "mysql.partitions",
+                            .text = "change events are written only to partition 0, to keep each table in order",
+                            .hint = "Remove `partitions` from [[streams]]."});
+  }
+  draining_ = draining_ && !progress_.outbox.empty();
+  try {
+    if (!draining_) session_ ? session_->fill(request) : connect();
+  } catch (const std::exception&) {
+    disconnect();
+    throw;
+  }
+  progress_.outbox.send(writer);
+}
+
+void CdcSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
+  std::optional<State> stored = progress_.outbox.settle(result);
+  if (!stored) return;
+  progress_.stored = *std::move(stored);
+  if (session_) session_->show_status();
+  context_.wake();
+}
+
+std::string CdcSource::act(const ActionRequest& request) {
+  try {
+    // An action can arrive before the first poll.
+    if (!session_ && progress_.outbox.empty()) connect();
+    if (!session_) throw ConnectorError("mysql.connection", "the connector is reconnecting", {.hint = "Try again."});
+    context_.wake();
+    return run_action(request, *session_, board_);
+  } catch (const RecordError&) {
+    throw;
+  } catch (const std::exception&) {
+    disconnect();
+    throw;
+  }
+}
+
+}  // namespace sluice::mysql_cdc

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "server/catalog.hpp"
+
+#include <fmt/format.h>
+#include <mysqld_error.h>
+
+#include "binlog/bytes.hpp"
+#include "connectors/lib/mysql/column_type.hpp"
+#include "ddl/tokens.hpp"
+
+namespace sluice::mysql_cdc {
+namespace {
+
+bool is_missing_error(unsigned code) {
+  return code == ER_NO_SUCH_TABLE || code == ER_BAD_DB_ERROR;
+}
+
+bool is_denied_error(unsigned code) {
+  return code == ER_TABLEACCESS_DENIED_ERROR || code == ER_DBACCESS_DENIED_ERROR;
+}
+
+// MariaDB hides foreign keys in information_schema from a user who may only read.
+void add_cascades(Server& server, const TableName& table, std::set<Cascade>& found) {
+  const std::vector<Token> tokens = tokenize(server.sql().query("SHOW CREATE TABLE " + table.sql()).at(0).at(1));
+  Tokens in(tokens);
+  if (!in.accept("create table") || server.variable("innodb_native_foreign_keys") == "OFF") return;
+  in.take_table("");
+  for (Tokens item : in.take_group().items()) {
+    if (!item.skip_past("references")) continue;
+    Cascade cascade{.parent = server.fold(item.take_table(table.database)),
+                    .columns = {},
+                    .on_delete = item.has({"delete cascade", "delete set"}),
+                    .on_update = item.has({"update cascade", "update set"})};
+    for (Tokens column : item.take_group().items()) cascade.columns.push_back(column.take());
+    if (!(cascade.on_delete || cascade.on_update) || !found.insert(cascade).second) continue;
+    try {
+      add_cascades(server, cascade.parent, found);
+    } catch (const mysql::ServerError& error) {
+      if (!is_missing_error(error.number())) throw;
+    }
+  }
+}
+
+// MariaDB shows a default as an expression.
+std::optional<std::string> constant_default(const std::string& text, bool is_mariadb) {
+  if (!is_mariadb || parse_number<double>(text) || text.starts_with("b'")) return text;
+  const std::vector<Token> tokens = tokenize(text);
+  return tokens.size() == 1 && tokens[0].kind == Token::Kind::kString ? std::optional(tokens[0].text) : std::nullopt;
+}
+
+// Whether a comparison with the text of a value follows the order of the index.
+bool is_ordered_by_text(const Column& column, std::string_view charset) {
+  using enum Type;
+  if (column.type == kChar || column.type == kVarchar) return charset.starts_with("utf8") || charset == "latin1" || charset == "ascii";
+  constexpr std::array kOrdered{kInteger, kDecimal, kYear, kDate, kTime, kDateTime, kTimestamp, kBinary, kVarbinary, kUuid, kInet4, kInet6};
+  return std::ranges::count(kOrdered, column.type) > 0;
+}
+
+void read_columns(Server& server, const std::string& where, Definition& table) {
+  std::map<std::string, std::size_t> key;
+  bool has_ranges = true;
+  for (const auto& row : server.sql().query("SELECT column_name, column_type, is_nullable, column_key, character_set_name, column_default, "
+                                            "column_default IS NULL OR extra LIKE '%DEFAULT_GENERATED%' FROM information_schema.columns" +
+                                            where + " ORDER BY ordinal_position")) {
+    const std::vector<Token> tokens = tokenize(row.at(1));
+    Tokens type(tokens);
+    Column& column = table.columns.emplace_back(take_type(type));
+    if (column.type == Type::kUnknown && mysql::is_geometry(row[1])) column.type = Type::kGeometry;
+    if (column.type == Type::kVector && server.is_mariadb())
+      column = {.type = Type::kVarbinary, .length = static_cast<std::uint32_t>(mysql::ColumnType::parse(row[1]).length)};
+    column.name = row[0];
+    column.declared_type = row[1];
+    column.nullable = row.at(2) == "YES";
+    if (row.at(6) == "0") column.default_value = constant_default(row[5], server.is_mariadb());
+    if (column.type == Type::kUnknown || row[1].ends_with("mariadb-5.3 */")) {
+      table.blocked = {"mysql.table",
+                       fmt::format("column {} of table {} has the unsupported type {}", quote_name(column.name), table.name.sql(), row[1]),
+                       fmt::format("For an old format of times, run ALTER TABLE {} FORCE. Otherwise exclude the table.", table.name.sql())};
+    }
+    if (row[3] != "PRI") continue;
+    key[column.name] = table.columns.size() - 1;
+    has_ranges = has_ranges && is_ordered_by_text(column, row[4]);
+  }
+  // Table, Non_unique, Key_name, Seq_in_index, Column_name, Collation, Cardinality, Sub_part. The primary key comes first, or else the
+  // unique index that the server uses as one.
+  const auto parts = server.sql().query("SHOW INDEX FROM " + table.name.sql());
+  for (std::uint32_t i = 0; i < parts.size() && parts[i].at(2) == parts[0].at(2) && key.contains(parts[i].at(4)); ++i) {
+    table.columns[key[parts[i][4]]].key_position = i + 1;
+    table.descending.push_back(parts[i].at(5) == "D");
+    has_ranges = has_ranges && !parts[i][5].empty() && parts[i].at(7).empty();
+  }
+  if (has_ranges && !table.descending.empty()) table.key_index = parts[0][2];
+}
+
+void read_definition(Server& server, Definition& table) {
+  Connection& sql = server.sql();
+  const std::string name = table.name.sql();
+  const std::string where =
+      fmt::format(" WHERE table_schema = {} AND table_name = {}", sql.literal(table.name.database), sql.literal(table.name.table));
+  add_cascades(server, table.name, table.cascades);  // takes the metadata lock
+  const auto facts = sql.query("SELECT table_type, UPPER(engine), table_rows FROM information_schema.tables" + where);
+  table.is_table = !facts.empty() && facts[0].at(0) != "VIEW" && facts[0].at(0) != "SEQUENCE";
+  table.is_sequence = !facts.empty() && facts[0].at(0) == "SEQUENCE";
+  if (!table.is_table) return;
+  const std::string& engine = facts[0].at(1);
+  table.is_innodb = engine == "INNODB";
+  table.rows_estimate = parse_number(facts[0].at(2)).value_or(0);
+  read_columns(server, where, table);
+  const bool is_versioned = facts[0][0] == "SYSTEM VERSIONED";
+  if (is_versioned || engine == "MRG_MYISAM" || engine == "FEDERATED" || engine == "CONNECT" || engine == "SPIDER") {
+    table.blocked = {
+        "mysql.table",
+        fmt::format("table {} is {}, so the binary log does not describe its rows", name, is_versioned ? "system-versioned" : engine),
+        "Add it to `exclude_tables`."};
+  } else if (!server.logs_database(table.name.database)) {
+    table.blocked = {"mysql.table", fmt::format("the server does not log the changes of table {}", name),
+                     "Change binlog_do_db or binlog_ignore_db, and restart the server."};
+  }
+}
+
+}  // namespace
+
+std::map<TableName, std::string> list_tables(Server& server, const std::optional<std::set<std::string>>& databases) {
+  std::map<TableName, std::string> tables;
+  // MariaDB opens every database unless the condition is a single equality.
+  const auto list = [&](const std::string& condition) {
+    for (const auto& row : server.sql().query("SELECT table_schema, table_name, create_time FROM information_schema.tables WHERE "
+                                              "table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND table_schema " +
+                                              condition)) {
+      tables[server.fold(TableName{row.at(0), row.at(1)})] = '/' + row.at(2);
+    }
+  };
+  if (!databases) list("NOT IN ('information_schema', 'performance_schema', 'sys')");
+  for (const std::string& database : databases.value_or(std::set<std::string>())) list("= " + server.sql().literal(database));
+  return tables;
+}
+
+Definition describe(Server& server, const TableName& name) {
+  Definition table{.name = name};
+  try {
+    read_definition(server, table);
+    return table;
+  } catch (const mysql::ServerError& error) {
+    if (is_missing_error(error.number())) return {.name = name, .is_table = false};
+    const std::string grant =
+        fmt::format("Run GRANT SELECT ON {} TO {}.", table.cascades.empty() ? name.sql() : "that table, from which a foreign key cascades,",
+                    server.account());
+    return {.name = name,
+            .cascades = table.cascades,
+            .unreadable = {"mysql.table", fmt::format("cannot read the definition of table {}: {}", name.sql(), error.what()),
+                           is_denied_error(error.number()) ? grant : "The connector retries."}};
+  }
+}
+
+}  // namespace sluice::mysql_cdc

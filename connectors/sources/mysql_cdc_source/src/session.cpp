@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "session.hpp"
+
+#include <random>
+
+#include <fmt/format.h>
+
+#include "connectors/lib/net/waiting.hpp"
+#include "status.hpp"
+
+namespace sluice::mysql_cdc {
+namespace {
+
+constexpr Duration kFillTimeMax{500};
+constexpr Duration kListingSpacing{100};
+constexpr Duration kStatusInterval{1'000};
+constexpr unsigned kEventsPerClockRead = 64;
+
+}  // namespace
+
+Session::Session(const Settings& settings, const Context& context, Progress& progress, cdc::StatusBoard& board)
+    : settings_(settings), context_(context), progress_(progress), board_(board) {
+  if (starts_over()) {
+    first_position_ = settings.start_position.empty() ? server_.visible_gtids() : GtidSet::parse(settings.start_position).value();
+    check_history(server_, {.gtids = first_position_}, "");
+  } else {
+    check_history(server_, *state_.position, state_.capture->server);
+  }
+}
+
+bool Session::starts_over() const {
+  return !state_.capture || state_.capture->configured_generation != settings_.generation;
+}
+
+void Session::inspect() {
+  definitions_.list();
+  CaptureStatus status = CaptureStatus::of(parts_, nullptr, {});
+  if (!state_.capture && !status.tables.empty() &&
+      std::ranges::all_of(status.tables, [](const auto& table) { return table.second.state == "held"; })) {
+    const TableStatus& first = status.tables.begin()->second;
+    throw ConnectorError("mysql.setup", first.text, {.hint = first.hint});
+  }
+  board_.show(std::move(status.conditions), std::move(status.tables));
+}
+
+// Commit positions start at the time in microseconds, so a table's version grows even if the state is lost.
+void Session::start_over() {
+  if (state_.index != 0) events_.resume_transaction();
+  const std::int64_t commit = std::max(context_.wall_us() / 2 * 2, state_.position ? state_.position->commit + 2 : 2);
+  events_.commit({.commit = commit});
+  state_.position = std::make_shared<Position>(Position{.gtids = first_position_, .commit = commit});
+  state_.index = 0;
+  std::random_device entropy;
+  Capture& capture = state_.edit();
+  capture.configured_generation = settings_.generation;
+  capture.generation = fmt::format("{:08x}{:08x}", entropy(), entropy());
+  if (capture.origin.empty()) capture.origin = capture.generation;
+  capture.server = server_.name();
+  capture.fork = 0;
+  capture.prepared.clear();
+  tracker_.reread_all("`generation` changed", TableTracker::Cause::kMigration);
+}
+
+// After a crash, the log can have events past the stored position. The new server may give their numbers to other transactions.
+void Session::follow_failover() {
+  context_.log(LogLevel::kInfo, fmt::format("continuing on server {} after server {}", server_.name(), state_.capture->server));
+  auto position = std::make_shared<Position>(*state_.position);
+  position->last = {};
+  state_.edit().server = server_.name();
+  state_.edit().fork = position->commit + (state_.index == 0 ? 2 : 3);
+  state_.position = std::move(position);
+  const auto capture = state_.capture;
+  for (const auto& [name, table] : capture->tables) state_.update(name, [](TableState& t) { t.announces = true; });
+}
+
+void Session::start() {
+  if (starts_over()) start_over();
+  if (state_.capture->server != server_.name()) follow_failover();
+  const auto routing = static_cast<std::int64_t>(settings_.routing());
+  if (std::exchange(state_.edit().routing, routing) != routing)
+    tracker_.reread_all("the settings of its topic changed", TableTracker::Cause::kMigration);
+  // The epoch must be stored before any event carries it. A deposed instance cannot store state, so its snapshot events never follow its
+  // successor's.
+  ++state_.edit().epoch;
+  backlog_end_ = server_.log_end();
+  tracker_.start();
+  reader_.emplace(parts_, tracker_, rows_, events_);
+  context_.log(LogLevel::kInfo, fmt::format("streaming the binary log after \"{}\"", state_.position->gtids.text()));
+  next_idle_ns_ = net::deadline_after(context_, settings_.idle_interval);
+  progress_.checkpoint();
+  show_status();
+}
+
+void Session::fill(const PollRequest& request) {
+  events_.limit_records(request.max_record_bytes);
+  const cdc::Outbox<State>& outbox = progress_.outbox;
+  // Skipped changes never fill a batch.
+  const std::uint64_t deadline = net::deadline_after(context_, kFillTimeMax);
+  for (unsigned events = 0; !outbox.fills(request);) {
+    context_.throw_if_cancelled();
+    const bool worked = reader_->between_transactions() && work_between_transactions();
+    const bool moved = worked || reader_->step();
+    if (moved && !worked && ++events % kEventsPerClockRead != 0) continue;
+    if (context_.monotonic_ns() >= deadline) {
+      context_.wake();
+      break;
+    }
+    if (moved) continue;
+    // More is certain to follow during the initial backlog, so wait for a full batch.
+    const bool in_backlog = reader_->location() < backlog_end_ && !outbox.in_flight();
+    if (!in_backlog && (!outbox.empty() || context_.monotonic_ns() >= request.wait_until_ns)) break;
+    reader_->wait(in_backlog ? deadline : std::min(deadline, request.wait_until_ns));
+  }
+  const bool is_due = context_.monotonic_ns() >= next_idle_ns_;
+  if (is_due) {
+    server_.check_settings();
+    check_catalog();
+    snapshots_.repeat_cascaded();
+    next_idle_ns_ = net::deadline_after(context_, settings_.idle_interval);
+  }
+  progress_.checkpoint(/*force=*/is_due && state_.position != progress_.stored.position);
+  show_status();
+}
+
+bool Session::work_between_transactions() {
+  // Events of an earlier connection can lie anywhere in the backlog, and sinks skip an event that does not follow them.
+  const Location location = reader_->location();
+  if (location < backlog_end_) return false;
+  tracker_.advance(location);
+  const bool caught_up = wanted_ && location >= wanted_->first && definitions_.settled();
+  if (caught_up) state_.confirmed = std::exchange(wanted_, std::nullopt)->second;
+  const bool worked = snapshots_.step(location);
+  progress_.checkpoint(/*force=*/caught_up);
+  return worked;
+}
+
+void Session::check_catalog() {
+  if (context_.monotonic_ns() < next_listing_ns_) return definitions_.refresh();
+  definitions_.list();
+  next_listing_ns_ = net::deadline_after(context_, kListingSpacing);
+}
+
+// Places in the log mean nothing after a failover, so the number is a time.
+std::int64_t Session::catch_up() {
+  const std::int64_t now = std::max(context_.wall_us(), (wanted_ ? wanted_->second : state_.confirmed) + 1);
+  if (!wanted_) wanted_.emplace(server_.log_end(), now);
+  return now;
+}
+
+void Session::show_status() {
+  const std::uint64_t revisions =
+      state_.capture->revision + definitions_.revision() + (progress_.stored.capture ? progress_.stored.capture->revision : 0);
+  const bool is_due = context_.monotonic_ns() >= next_status_ns_;
+  if (std::exchange(shown_revisions_, revisions) == revisions && !is_due) return;
+  if (is_due) {
+    next_status_ns_ = net::deadline_after(context_, kStatusInterval);
+    lags_ms_ = rows_.take_lags();
+  }
+  CaptureStatus status = CaptureStatus::of(parts_, &snapshots_, lags_ms_);
+  board_.show(std::move(status.conditions), std::move(status.tables));
+}
+
+}  // namespace sluice::mysql_cdc

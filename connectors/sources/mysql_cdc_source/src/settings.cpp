@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "settings.hpp"
+
+#include <fmt/format.h>
+
+#include "binlog/gtid.hpp"
+#include "connectors/lib/cdc/fingerprint.hpp"
+#include "connectors/lib/cdc/name_pattern.hpp"
+
+namespace sluice::mysql_cdc {
+
+void Settings::bind(Binding<Settings>& b) {
+  using Names = std::vector<std::string>;
+  bind_login(b, "Database of the tables that are named without one.");
+  b.optional<Names>("tables", &Settings::tables, {"*"}, "Tables to capture, such as `orders`, `crm.people` or `crm.*`.");
+  b.optional<Names>("exclude_tables", &Settings::exclude_tables, {}, "Tables or patterns that are not captured.");
+  b.optional<Names>("exclude_columns", &Settings::exclude_columns, {},
+                    "Columns that are left out of every event, such as `users.password` or `*.*.secret_*`.");
+  b.optional("cascades", &Settings::cascades, CascadePolicy::kHold,
+             "When a foreign key may have changed a table without log events: report it as held, read it again, or do nothing.");
+  b.optional("start_position", &Settings::start_position, "",
+             "GTID set after which the first start reads. Defaults to the server's current position.");
+  b.optional("generation", &Settings::generation, 1, {1, 1'000'000},
+             "Changing it discards the stored position and reads every table again.");
+  bind_capture(b);
+  bind_transport(b);
+}
+
+void Settings::validate() const {
+  validate_connection();
+  validate_capture();
+  if (tables.empty()) throw ConfigError("/tables", "`tables` is empty", "Remove it to capture every table of the database.");
+  const auto check_names = [](const char* pointer, const std::vector<std::string>& names, std::size_t parts) {
+    for (const std::string& name : names) {
+      const auto pattern = cdc::NamePattern::parse(name, cdc::NamePattern::Syntax::kMysql);
+      if (pattern && (pattern->size() == parts || pattern->size() == parts + 1)) continue;
+      throw ConfigError(pointer, fmt::format("`{}` is not a valid name or pattern", name),
+                        parts == 1 ? "Write table or database.table." : "Write table.column or database.table.column.");
+    }
+  };
+  check_names("/tables", tables, 1);
+  check_names("/exclude_tables", exclude_tables, 1);
+  check_names("/exclude_columns", exclude_columns, 2);
+  if (!GtidSet::parse(start_position))
+    throw ConfigError("/start_position", "`start_position` is not a GTID set", "Write UUID:1-57 for MySQL, or 0-1-57 for MariaDB.");
+}
+
+std::uint64_t Settings::routing() const {
+  return cdc::Fingerprint().add(database).add(topic_prefix).add(whole_transactions ? 1 : 0).value();
+}
+
+}  // namespace sluice::mysql_cdc

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "connectors/lib/cdc/capture_settings.hpp"
+#include "connectors/lib/mysql/connection.hpp"
+
+namespace sluice::mysql_cdc {
+
+using mysql::Connection, mysql::quote_name;
+
+enum class CascadePolicy : std::uint8_t { kHold, kSnapshot, kIgnore };
+constexpr auto enum_names(CascadePolicy /*tag*/) {
+  return std::to_array<EnumName<CascadePolicy>>(
+      {{"hold", CascadePolicy::kHold}, {"snapshot", CascadePolicy::kSnapshot}, {"ignore", CascadePolicy::kIgnore}});
+}
+
+struct Settings : mysql::ConnectionConfig, cdc::CaptureSettings {
+  std::string start_position;
+  std::int64_t generation = 0;
+  CascadePolicy cascades = CascadePolicy::kHold;
+
+  static void bind(Binding<Settings>& b);
+  void validate() const;
+  // A checksum of the settings that decide where events go. Consumers need a snapshot when it changes.
+  [[nodiscard]] std::uint64_t routing() const;
+};
+
+}  // namespace sluice::mysql_cdc

@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "snapshot/snapshots.hpp"
+
+#include <fmt/format.h>
+#include <mysqld_error.h>
+
+#include "connectors/lib/net/waiting.hpp"
+#include "snapshot/table_query.hpp"
+
+namespace sluice::mysql_cdc {
+namespace {
+
+constexpr std::size_t kChunkBytesAim = 2U << 20U;
+constexpr std::size_t kChunkBytesMax = 6U << 20U;
+constexpr std::size_t kOverlaidBytesMax = 32U << 20U;
+constexpr std::size_t kKeysPerChunk = 100;
+constexpr Duration kCommitWait{1'000};
+constexpr Duration kFirstRetryDelay{100};
+constexpr int kRetryDoublingsMax = 7;
+constexpr std::uint64_t kRestPerReadTime = 10;
+
+}  // namespace
+
+// Tables take turns, so a small one does not wait for a large one.
+std::optional<Snapshots::Read> Snapshots::choose() {
+  const std::uint64_t revisions = state_.capture->revision + parts_.progress.stored.capture->revision + parts_.definitions.revision();
+  if (revisions == idle_revisions_ && (idle_until_ns_ == UINT64_MAX || parts_.context.monotonic_ns() < idle_until_ns_)) return std::nullopt;
+  idle_until_ns_ = UINT64_MAX;
+  idle_revisions_ = 0;
+  const auto& tables = state_.capture->tables;
+  auto next = tables.upper_bound(last_served_);
+  for (std::size_t left = tables.size(); left > 0; --left, ++next) {
+    if (next == tables.end()) next = tables.begin();
+    const TableState& known = *next->second;
+    const Definitions::Pointer table = known.in_snapshot() || !known.keys.empty() ? parts_.definitions.current(known.name) : nullptr;
+    if (!table || table->blocked || table->unreadable || !tracker_.may_read(known.name)) continue;
+    if (const std::uint64_t due = history_[known.name].retry_at_ns; parts_.context.monotonic_ns() < due) {
+      idle_until_ns_ = std::min(idle_until_ns_, due);
+      continue;
+    }
+    Layout layout = Layout::of(known, table->columns, parts_.selection);
+    if (layout.blocked) continue;
+    last_served_ = known.name;
+    const auto kind = !known.in_snapshot() ? Read::Kind::kKeys : table->key_index.empty() ? Read::Kind::kWhole : Read::Kind::kRange;
+    return Read{.kind = kind,
+                .table = table,
+                .attempt = tracker_.attempt(known.name),
+                .layout = std::move(layout),
+                .chunk = Chunk(kind == Read::Kind::kKeys)};
+  }
+  idle_revisions_ = revisions;
+  sql_.reset();
+  return std::nullopt;
+}
+
+bool Snapshots::is_valid(const Read& read) {
+  return (read.sending || parts_.definitions.current(read.table->name) == read.table) && tracker_.attempt(read.table->name) == read.attempt;
+}
+
+void Snapshots::abandon() {
+  if (read_->kind == Read::Kind::kWhole) sql_.reset();
+  read_.reset();
+}
+
+bool Snapshots::step(Location location) {
+  if (read_ && !is_valid(*read_)) abandon();
+  const bool starts = !read_;
+  if (starts) read_ = choose();
+  if (!read_ || (!starts && location < read_->horizon)) return false;
+  const bool is_whole = read_->kind == Read::Kind::kWhole;
+  try {
+    if (starts) {
+      if (!sql_) sql_ = parts_.server.connect();
+      await_commits();
+      is_whole ? open_whole(*read_) : read_chunk(*read_);
+      return true;
+    }
+    if (is_whole && send_block(*read_)) return true;
+  } catch (const ConnectorError& error) {
+    fail(error.outcome());
+    return true;
+  }
+  if (!is_whole) send_chunk(*read_);
+  history_[read_->table->name].failures = 0;
+  if (read_->kind != Read::Kind::kKeys && read_->last.empty()) finish(*read_);
+  read_.reset();
+  return true;
+}
+
+void Snapshots::fail(const Outcome& error) {
+  const TableName name = read_->table->name;
+  History& history = history_[name];
+  if (history.failures > 0) parts_.context.log(LogLevel::kWarn, fmt::format("cannot read table {}: {}", name.sql(), error.text));
+  history.failure = error;
+  history.needs_lock = false;
+  history.retry_at_ns = net::deadline_after(parts_.context, kFirstRetryDelay * (1 << std::min(history.failures++, kRetryDoublingsMax)));
+  if (read_->sending || read_->kind == Read::Kind::kKeys) tracker_.reread(name, "a read failed", TableTracker::Cause::kRequest);
+  parts_.definitions.invalidate(name);
+  read_.reset();
+  sql_.reset();
+}
+
+void Snapshots::await_commits() {
+  const Context& context = parts_.context;
+  const std::uint64_t deadline = net::deadline_after(context, kCommitWait);
+  while (!parts_.server.has_committed(*state_.position)) {
+    if (context.monotonic_ns() > deadline) {
+      throw ConnectorError("mysql.snapshot", "the server has logged a transaction that it has not committed yet",
+                           {.hint = "The connector retries. Check that the semi-synchronous replicas respond."});
+    }
+    context.wait_until_ns(net::deadline_after(context, Duration(1)));
+  }
+  // The server's default may be READ UNCOMMITTED.
+  sql_->query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
+}
+
+void Snapshots::read_chunk(Read& read) {
+  const auto known = state_.table(read.table->name);
+  const TableQuery query(*sql_, *read.table, read.layout);
+  std::size_t& chunk_rows = history_[known->name].chunk_rows;
+  const std::size_t limit = std::min(chunk_rows, static_cast<std::size_t>(parts_.settings.snapshot_chunk_rows));
+  if (read.kind == Read::Kind::kKeys) read.keys = std::min(kKeysPerChunk, known->keys.size());
+  sql_->open_cursor(read.keys > 0 ? query.rows_with(std::span(known->keys).first(read.keys)) : query.rows_after(known->cursor, limit));
+  Row row;
+  Connection::Values values = sql_->next_row();
+  for (; !values.empty() && read.chunk.bytes() < kChunkBytesMax; values = sql_->next_row()) {
+    query.convert(values, row);
+    read.chunk.add(row);
+  }
+  const bool cut_short = !values.empty();
+  if (cut_short && read.keys > 0) throw ConnectorError("mysql.snapshot", "the rows are too large to read together");
+  if (cut_short) sql_.reset();
+  if (cdc::Tuple last; read.keys == 0 && (cut_short || read.chunk.rows().size() == limit)) {
+    row.read(last);
+    read.last = read.layout.key_values(last);
+    chunk_rows = std::max<std::size_t>(1, kChunkBytesAim * read.chunk.rows().size() / read.chunk.bytes());
+  }
+  read.horizon = parts_.server.log_end();
+  // Consumers forget the changes so far, and the read has seen them all.
+  if (known->step == Step::kWaiting) begin(read);
+}
+
+// Without a lock, MySQL cannot tell which of the last transactions the read sees. That matters only if one of them changes the table.
+void Snapshots::open_whole(Read& read) {
+  std::unique_ptr<Connection> lock;
+  read.exact = read.locked = history_[read.table->name].needs_lock;
+  try {
+    if (read.locked) (lock = parts_.server.connect())->query(fmt::format("LOCK TABLES {} READ", read.table->name.sql()));
+  } catch (const mysql::ServerError& error) {
+    throw ConnectorError(
+        "mysql.snapshot", fmt::format("a busy table without a usable key needs a brief read lock: {}", error.what()),
+        {.hint = error.number() == ER_LOCK_WAIT_TIMEOUT ? "The connector retries. End the long transactions that write the table."
+                                                        : fmt::format("Run GRANT LOCK TABLES ON {}.* TO {}.",
+                                                                      quote_name(read.table->name.database), parts_.server.account())});
+  }
+  sql_->query("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY");
+  const bool has_position = !read.locked && sql_->is_mariadb() && read.table->is_innodb;
+  if (has_position) read.horizon = location_of(snapshot_end(*sql_));
+  const std::string select = TableQuery(*sql_, *read.table, read.layout).all_rows();
+  // The transaction's metadata lock keeps migrations away from here on.
+  sql_->query(select + " LIMIT 0");
+  if (has_position && location_of(snapshot_end(*sql_)) == read.horizon) read.exact = true;
+  // HIGH_PRIORITY passes the writers of a MyISAM table that wait for the lock.
+  sql_->open_cursor(std::string(select).insert(select.find(' '), " HIGH_PRIORITY"));
+  if (read.locked || !read.exact) read.horizon = parts_.server.log_end();
+}
+
+void Snapshots::observe(const TableName& table, const cdc::Tuple* before, const cdc::Tuple* after, bool is_xa) {
+  if (!read_ || read_->table->name != table) return;
+  if (!is_valid(*read_) || read_->chunk.bytes() > kOverlaidBytesMax) return abandon();
+  if (read_->kind != Read::Kind::kWhole) return read_->chunk.apply(read_->layout, before, after);
+  if (read_->exact && !is_xa) return;
+  history_[table].needs_lock = true;
+  abandon();
+}
+
+void Snapshots::begin(Read& read) {
+  const Stamp stamp = events_.next_stamp();
+  parts_.context.log(LogLevel::kInfo, "reading the snapshot of " + read.table->name.sql());
+  history_[read.table->name].began_at_ns = parts_.context.monotonic_ns();
+  state_.update(read.table->name, [&](TableState& t) {
+    t.step = Step::kReading;
+    t.version = stamp.commit;
+    t.untraced = false;
+    t.trouble = {};
+  });
+  events_.truncate(read.layout, stamp, /*begins_snapshot=*/true);
+}
+
+void Snapshots::send_chunk(Read& read) {
+  const auto known = state_.table(read.table->name);
+  cdc::Tuple values(read.layout.columns.size());
+  // Deletes come first, because a key can equal another that is spelled differently.
+  for (const Key& key : std::span(known->keys).first(read.keys)) {
+    if (read.chunk.has(read.layout, key)) continue;
+    for (std::size_t i = 0; i < read.layout.key.size(); ++i)
+      values[read.layout.key[i]] = {.kind = cdc::Cell::Kind::kText, .text = key.at(i)};
+    events_.absent_row(read.layout, values);
+  }
+  for (const std::optional<Row>& row : read.chunk.rows()) {
+    if (!row) continue;
+    row->read(values);
+    events_.row(read.layout, values);
+  }
+  state_.update(known->name, [&](TableState& t) {
+    t.keys.erase(t.keys.begin(), t.keys.begin() + static_cast<std::ptrdiff_t>(read.keys));
+    t.cursor = read.last;
+    if (read.keys == 0) t.rows += std::ssize(read.chunk.rows());
+  });
+}
+
+bool Snapshots::send_block(Read& read) {
+  if (!std::exchange(read.sending, true)) begin(read);
+  const TableQuery query(*sql_, *read.table, read.layout);
+  Row row;
+  cdc::Tuple values;
+  std::int64_t count = 0;
+  bool more = true;
+  for (std::size_t bytes = 0; bytes < kChunkBytesAim && count < parts_.settings.snapshot_chunk_rows; bytes += row.bytes(), ++count) {
+    const Connection::Values next = sql_->next_row();
+    more = !next.empty();
+    if (!more) break;
+    query.convert(next, row);
+    row.read(values);
+    events_.row(read.layout, values);
+  }
+  state_.update(read.table->name, [&](TableState& t) { t.rows += count; });
+  if (!more) sql_->query("COMMIT");
+  return more;
+}
+
+void Snapshots::finish(Read& read) {
+  const auto known = state_.table(read.table->name);
+  parts_.context.log(LogLevel::kInfo, fmt::format("the snapshot of {} is complete: {} rows", known->name.sql(), known->rows));
+  if (known->reload) events_.marker(read.layout, cdc::Marker::Kind::kEnd, events_.next_stamp());
+  state_.update(known->name, [](TableState& t) {
+    t.step = Step::kStreaming;
+    t.reload = false;
+    t.reason.clear();
+    t.rows = 0;
+  });
+  History& history = history_[known->name];
+  const std::uint64_t now = parts_.context.monotonic_ns();
+  history = {.rests_until_ns = history.began_at_ns == 0 ? now : now + (kRestPerReadTime * (now - history.began_at_ns))};
+}
+
+void Snapshots::repeat_cascaded() {
+  if (parts_.settings.cascades != CascadePolicy::kSnapshot) return;
+  const auto capture = state_.capture;
+  for (const auto& [name, table] : capture->tables) {
+    if (table->trouble.code != kCascadeCode || table->in_snapshot() || parts_.context.monotonic_ns() < history_[name].rests_until_ns)
+      continue;
+    tracker_.reread(name, "a foreign key may have cascaded changes to it");
+  }
+}
+
+const Outcome* Snapshots::failure(const TableName& table) const {
+  const auto found = history_.find(table);
+  return found == history_.end() || found->second.failures < 2 ? nullptr : &found->second.failure;
+}
+
+}  // namespace sluice::mysql_cdc

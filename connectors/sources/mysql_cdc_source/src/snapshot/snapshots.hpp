@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "snapshot/chunk.hpp"
+#include "tables/table_tracker.hpp"
+
+namespace sluice::mysql_cdc {
+
+// Sends the rows of tables between the transactions of the stream, so that each row is exact at its place.
+//
+// A read starts once the server has committed everything that was streamed. Its rows are sent when the stream has passed the end that the
+// log had after the read. A table without a usable key is read in one statement, and the stream pauses while its rows are sent.
+class Snapshots {
+ public:
+  Snapshots(const CaptureParts& parts, TableTracker& tracker, EventWriter& events)
+      : parts_(parts), state_(parts.progress.state), tracker_(tracker), events_(events) {}
+
+  // Starts a read or sends a block of rows, and returns whether it did. Call between transactions.
+  bool step(Location location);
+  // Takes note of a streamed change.
+  void observe(const TableName& table, const cdc::Tuple* before, const cdc::Tuple* after, bool is_xa);
+  // With `cascades = "snapshot"`, schedules the tables that a foreign key may have changed.
+  void repeat_cascaded();
+
+  // Why the table's reads fail, or null.
+  [[nodiscard]] const Outcome* failure(const TableName& table) const;
+
+ private:
+  struct Read {
+    enum class Kind : std::uint8_t { kRange, kKeys, kWhole };
+
+    Kind kind = Kind::kRange;
+    Definitions::Pointer table = {};
+    std::uint64_t attempt = 0;
+    Layout layout = {};
+    Location horizon = {};
+    Chunk chunk = Chunk();
+    Key last = {};         // kRange: empty if the range reaches the end of the table
+    std::size_t keys = 0;  // kKeys: how many of the table's queued keys it covers
+    // kWhole
+    bool exact = false;  // it sees every change of the table before the horizon
+    bool locked = false;
+    bool sending = false;
+  };
+  struct History {
+    Outcome failure = {};
+    int failures = 0;
+    std::uint64_t retry_at_ns = 0;
+    std::size_t chunk_rows = 256;
+    bool needs_lock = false;
+    std::uint64_t began_at_ns = 0;
+    std::uint64_t rests_until_ns = 0;
+  };
+
+  [[nodiscard]] std::optional<Read> choose();
+  [[nodiscard]] bool is_valid(const Read& read);
+  void abandon();
+  void fail(const Outcome& error);
+  void await_commits();
+  void read_chunk(Read& read);
+  void open_whole(Read& read);
+  void begin(Read& read);
+  void send_chunk(Read& read);
+  // Returns whether the table has more rows.
+  [[nodiscard]] bool send_block(Read& read);
+  void finish(Read& read);
+
+  const CaptureParts parts_;
+  State& state_;
+  TableTracker& tracker_;
+  EventWriter& events_;
+  std::unique_ptr<Connection> sql_;
+  std::optional<Read> read_;
+  std::map<TableName, History> history_;
+  TableName last_served_;
+  std::uint64_t idle_revisions_ = 0;  // at the last search that found no work
+  std::uint64_t idle_until_ns_ = 0;
+};
+
+}  // namespace sluice::mysql_cdc

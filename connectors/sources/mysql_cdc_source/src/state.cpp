@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "state.hpp"
+
+#include <fmt/format.h>
+#include <sluice/base64.hpp>
+
+#include "connectors/lib/cdc/table_info.hpp"
+#include "connectors/lib/sql/text.hpp"
+
+namespace sluice::mysql_cdc {
+namespace {
+
+using cdc::json_quote;
+
+constexpr auto kTableNumbers = std::to_array<std::pair<std::string_view, std::int64_t TableState::*>>({{"id", &TableState::id},
+                                                                                                       {"version", &TableState::version},
+                                                                                                       {"columns", &TableState::signature},
+                                                                                                       {"key", &TableState::key_signature},
+                                                                                                       {"rows", &TableState::rows}});
+constexpr auto kTableFlags = std::to_array<std::pair<std::string_view, bool TableState::*>>({{"guessed", &TableState::guessed},
+                                                                                             {"announces", &TableState::announces},
+                                                                                             {"reload", &TableState::reload},
+                                                                                             {"untraced", &TableState::untraced}});
+
+[[noreturn]] void throw_foreign_state() {
+  throw FatalError("mysql.state", "the stored state was not written by mysql_cdc_source", {.hint = "Give the connector a new key."});
+}
+
+std::int64_t number_of(JsonValue value) {
+  return value.as_int64().value_or(0);
+}
+
+std::string text_of(JsonValue value) {
+  return std::string(value.text());
+}
+
+template <typename Range, typename Encode>
+std::string encode_list(const Range& items, const Encode& encode) {
+  std::string list;
+  for (const auto& item : items) sql::append_item(list, encode(item), ",");
+  return list;
+}
+
+// A key need not be valid UTF-8.
+std::string encode_key(const Key& key) {
+  return '[' + encode_list(key, [](const std::string& value) { return json_quote(base64_encode(value)); }) + ']';
+}
+
+Key decode_key(JsonValue array) {
+  Key key;
+  for (const JsonValue item : array) {
+    const auto value = base64_decode(item.text());
+    if (!value) throw_foreign_state();
+    key.push_back(*value);
+  }
+  return key;
+}
+
+std::string encode_name(const TableName& name) {
+  return fmt::format(R"({{"db":{},"table":{}}})", json_quote(name.database), json_quote(name.table));
+}
+
+TableName decode_name(JsonValue name) {
+  return {text_of(name["db"]), text_of(name["table"])};
+}
+
+std::string encode_bookmark(const Bookmark& mark) {
+  return fmt::format(R"({{"file":{},"offset":{},"check":{}}})", json_quote(mark.file), mark.offset, mark.check);
+}
+
+Bookmark decode_bookmark(JsonValue mark) {
+  return {text_of(mark["file"]), number_of(mark["offset"]), number_of(mark["check"])};
+}
+
+// The state is written with every batch, so empty members are left out.
+std::string encode_table(const TableState& table) {
+  std::string out = R"({"name":)" + encode_name(table.name);
+  for (const auto& [name, member] : kTableNumbers) {
+    if (table.*member != 0) out += fmt::format(R"(,"{}":{})", name, table.*member);
+  }
+  for (const auto& [name, member] : kTableFlags) {
+    if (table.*member) out += fmt::format(R"(,"{}":true)", name);
+  }
+  const auto note = [](const auto& entry) {
+    return fmt::format(R"({}:{{"id":{},"as":{}}})", json_quote(entry.first), entry.second.id, json_quote(entry.second.excluded_as));
+  };
+  if (!table.notes.empty()) out += fmt::format(R"(,"notes":{{{}}})", encode_list(table.notes, note));
+  if (!table.former_names.empty()) out += fmt::format(R"(,"former":[{}])", encode_list(table.former_names, encode_name));
+  if (table.has_work()) {
+    out += fmt::format(R"(,"step":{},"reason":{},"cursor":{},"keys":[{}])", static_cast<int>(table.step), json_quote(table.reason),
+                       encode_key(table.cursor), encode_list(table.keys, encode_key));
+  }
+  if (const Problem& trouble = table.trouble)
+    out += fmt::format(R"(,"code":{},"text":{},"hint":{})", json_quote(trouble.code), json_quote(trouble.text), json_quote(trouble.hint));
+  return out + '}';
+}
+
+TableState decode_table(JsonValue entry) {
+  TableState table{.name = decode_name(entry["name"]),
+                   .step = static_cast<Step>(number_of(entry["step"])),
+                   .reason = text_of(entry["reason"]),
+                   .cursor = decode_key(entry["cursor"]),
+                   .trouble = {text_of(entry["code"]), text_of(entry["text"]), text_of(entry["hint"])}};
+  if (table.step > Step::kReading) throw_foreign_state();
+  for (const auto& [name, member] : kTableNumbers) table.*member = number_of(entry[name]);
+  for (const auto& [name, member] : kTableFlags) table.*member = entry[name].exists();
+  for (const JsonValue note : entry["notes"]) table.notes.emplace(note.key(), ColumnNote{number_of(note["id"]), text_of(note["as"])});
+  for (const JsonValue name : entry["former"]) table.former_names.push_back(decode_name(name));
+  for (const JsonValue key : entry["keys"]) table.keys.push_back(decode_key(key));
+  return table;
+}
+
+}  // namespace
+
+Capture& State::edit() {
+  const auto copy =
+      capture.use_count() == 1 ? std::const_pointer_cast<Capture>(capture) : std::make_shared<Capture>(capture ? *capture : Capture{});
+  capture = copy;
+  ++copy->revision;
+  return *copy;
+}
+
+std::shared_ptr<const TableState> State::table(const TableName& name) const {
+  if (!capture) return nullptr;
+  const auto found = capture->tables.find(name);
+  return found == capture->tables.end() ? nullptr : found->second;
+}
+
+void State::put(TableState table) {
+  std::string encoded = encode_table(table);
+  if (encoded == table.encoded) return;
+  table.encoded = std::move(encoded);
+  auto& slot = edit().tables[table.name];
+  slot = std::make_shared<TableState>(std::move(table));
+}
+
+void State::update(const TableName& name, const std::function<void(TableState&)>& change) {
+  TableState copy = *capture->tables.at(name);
+  change(copy);
+  put(std::move(copy));
+}
+
+std::string State::encode() const {
+  return fmt::format(R"({{"gtids":{},"commit":{},"open":{},"index":{},"last":{},"configured_generation":{},"origin":{},"generation":{},)"
+                     R"("server":{},"routing":{},"epoch":{},"fork":{},"prepared":{{{}}},"tables":[{}]}})",
+                     json_quote(position->gtids.text()), position->commit, json_quote(position->open), index,
+                     encode_bookmark(position->last), capture->configured_generation, json_quote(capture->origin),
+                     json_quote(capture->generation), json_quote(capture->server), capture->routing, capture->epoch, capture->fork,
+                     encode_list(capture->prepared, [](const auto& xa) { return json_quote(xa.first) + ':' + encode_bookmark(xa.second); }),
+                     encode_list(capture->tables, [](const auto& table) { return std::string_view(table.second->encoded); }));
+}
+
+State State::decode(std::string_view text) {
+  JsonDocument document;
+  JsonValue root;
+  try {
+    root = document.parse(text);
+  } catch (const RecordError&) {
+    throw_foreign_state();
+  }
+  const auto gtids = GtidSet::parse(root["gtids"].text());
+  if (!gtids || root["gtids"].kind() != JsonKind::kString || number_of(root["commit"]) <= 0) throw_foreign_state();
+  State state{.position = std::make_shared<Position>(
+                  Position{*gtids, number_of(root["commit"]), decode_bookmark(root["last"]), text_of(root["open"])}),
+              .index = number_of(root["index"])};
+  state.edit() = {.configured_generation = number_of(root["configured_generation"]),
+                  .origin = text_of(root["origin"]),
+                  .generation = text_of(root["generation"]),
+                  .server = text_of(root["server"]),
+                  .routing = number_of(root["routing"]),
+                  .epoch = number_of(root["epoch"]),
+                  .fork = number_of(root["fork"])};
+  for (const JsonValue xa : root["prepared"]) state.edit().prepared.emplace(xa.key(), decode_bookmark(xa));
+  for (const JsonValue table : root["tables"]) state.put(decode_table(table));
+  return state;
+}
+
+}  // namespace sluice::mysql_cdc

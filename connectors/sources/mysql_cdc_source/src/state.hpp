@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+
+#include "binlog/column.hpp"
+#include "binlog/gtid.hpp"
+#include "connectors/lib/cdc/outbox.hpp"
+#include "connectors/lib/cdc/problem.hpp"
+
+namespace sluice::mysql_cdc {
+
+using cdc::Problem;
+// The values of a row's key columns, in the order of the index.
+using Key = std::vector<std::string>;
+
+// What migrations have done to a column. Other columns have no note, and their id is a checksum of their name.
+struct ColumnNote {
+  std::int64_t id = 0;
+  std::string excluded_as = {};  // an earlier name that matched `exclude_columns`
+};
+
+struct TableState {
+  enum class Step : std::uint8_t {
+    kStreaming,
+    kCreated,  // it is empty, and consumers have not heard of it
+    kWaiting,  // for a snapshot to begin
+    kReading,
+  };
+
+  TableName name = {};
+  std::int64_t id = 0;
+  std::int64_t version = 0;  // the commit position at which its last snapshot began
+  // Checksums of the columns and of the key's column ids. 0 if unknown.
+  std::int64_t signature = 0;
+  std::int64_t key_signature = 0;
+  std::map<std::string, ColumnNote> notes = {};  // by lower-case name
+  std::vector<TableName> former_names = {};      // for `exclude_columns`
+  bool guessed = false;                          // a column's type came from a catalog that may be ahead of the stream
+  bool announces = false;                        // a schema marker is due
+
+  Step step = Step::kStreaming;
+  bool reload = false;    // consumers have rows of the table, so its snapshot ends with a marker
+  bool untraced = false;  // until the snapshot, its changes may not fit the rows that consumers have
+  std::string reason = {};
+  Key cursor = {};  // the snapshot has sent the rows up to this key
+  std::int64_t rows = 0;
+  std::vector<Key> keys = {};  // rows to read again
+  Problem trouble = {};        // consumers lack changes until the next snapshot
+
+  std::string encoded = {};  // set by State::put
+
+  [[nodiscard]] bool has_work() const { return step != Step::kStreaming || !keys.empty(); }
+  [[nodiscard]] bool in_snapshot() const { return step == Step::kWaiting || step == Step::kReading; }
+};
+using Step = TableState::Step;
+
+// An event in the files of one server.
+struct Bookmark {
+  std::string file = {};  // empty if there is none
+  std::int64_t offset = 0;
+  std::int64_t check = 0;  // tells it from another event at the same place
+};
+
+// The part of the state that rarely changes.
+struct Capture {
+  std::int64_t configured_generation = 0;
+  std::string origin = {};      // random, and kept for the connector's life
+  std::string generation = {};  // random; positions are comparable only within one generation
+  std::string server = {};      // server_uuid, or MariaDB's server_id
+  std::int64_t routing = 0;
+  std::int64_t epoch = 0;      // grows with each connection, and orders the snapshot events between two transactions
+  std::int64_t fork = 0;       // the first commit position that was read from this server after a failover
+  std::uint64_t revision = 0;  // grows with each edit; not stored
+  std::map<TableName, std::shared_ptr<const TableState>> tables = {};
+  std::map<std::string, Bookmark> prepared = {};  // XA transactions; without a file if they change no captured table
+};
+
+// Transactions are numbered in the order in which they are read. The numbers are even, and the odd ones are left for snapshots.
+struct Position {
+  GtidSet gtids = {};       // the complete transactions
+  std::int64_t commit = 0;  // the number of the last one
+  Bookmark last = {};
+  std::string open = {};  // the GTID of the next one, if State::index is not 0
+};
+
+struct State {
+  std::shared_ptr<const Capture> capture = {};  // null before the first start
+  std::shared_ptr<const Position> position = {};
+  std::int64_t index = 0;      // how much of the open transaction has been read
+  std::int64_t confirmed = 0;  // see Session::catch_up; not stored
+
+  // Replaces `capture` with a copy and returns it for editing. Queued events keep the old one.
+  Capture& edit();
+  // Null if the table is not captured.
+  [[nodiscard]] std::shared_ptr<const TableState> table(const TableName& name) const;
+  void put(TableState table);
+  void update(const TableName& name, const std::function<void(TableState&)>& change);
+
+  [[nodiscard]] std::string encode() const;
+  // Throws FatalError.
+  [[nodiscard]] static State decode(std::string_view text);
+};
+
+// What a capture keeps from one connection to the next.
+struct Progress {
+  State state;
+  State resume;  // as of the last checkpoint. Events carry it, so a crash never stores half of a step.
+  State stored;
+  cdc::Outbox<State> outbox;
+
+  // A position alone is stored only with the next event, unless `force` is set.
+  void checkpoint(bool force = false) {
+    const bool edited = resume.capture != state.capture;
+    resume = state;
+    if (force || edited || outbox.has_unsent()) outbox.checkpoint(state);
+  }
+};
+
+}  // namespace sluice::mysql_cdc

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "status.hpp"
+
+#include <fmt/format.h>
+
+namespace sluice::mysql_cdc {
+namespace {
+
+void add_condition(CaptureStatus& status, const std::string& subject, const Problem& problem, Severity severity) {
+  status.conditions[{problem.code, subject}] = {
+      .code = problem.code, .subject = subject, .severity = severity, .text = problem.text, .hint = problem.hint};
+}
+
+// A snapshot is complete only once the log has its last rows.
+TableState shown_state(const Progress& progress, const TableName& name) {
+  const auto known = progress.state.table(name);
+  const auto stored = progress.stored.table(name);
+  if (!known) return {.name = name, .step = Step::kWaiting};
+  return !known->has_work() && !known->trouble && stored && stored->has_work() ? *stored : *known;
+}
+
+Problem problem_of(const CaptureParts& parts, const Definition& table, const TableState& known, const Outcome* failure) {
+  if (table.blocked || table.unreadable) return table.blocked ? table.blocked : table.unreadable;
+  if (table.is_table && (known.has_work() || known.trouble) && !parts.settings.exclude_columns.empty()) {
+    if (Problem blocked = Layout::of(known, table.columns, parts.selection).blocked) return blocked;
+  }
+  if (failure != nullptr && known.has_work()) {
+    return {"mysql.snapshot", fmt::format("the snapshot of table {} cannot go on: {}", table.name.sql(), failure->text),
+            failure->hint.empty() ? "The connector retries." : failure->hint};
+  }
+  return known.step == Step::kWaiting ? Problem() : known.trouble;
+}
+
+TableStatus& add_table(CaptureStatus& status, const CaptureParts& parts, const Definition& table, const Outcome* failure) {
+  const TableState known = shown_state(parts.progress, table.name);
+  const std::string label = parts.selection.label(table.name);
+  TableStatus& shown = status.tables[label] = {.name = label, .state = "streaming", .lag_ms = 0};
+  if (known.has_work()) {
+    shown.state = known.step == Step::kWaiting || known.step == Step::kCreated ? "waiting" : "snapshot";
+    shown.rows_done = static_cast<std::uint64_t>(known.rows);
+    shown.rows_total = table.rows_estimate == 0 ? 0 : std::max(table.rows_estimate, shown.rows_done);
+    shown.text = known.reason;
+  }
+  if (const Problem problem = problem_of(parts, table, known, failure)) {
+    add_condition(status, label, problem, Severity::kError);
+    shown.state = "held";
+    shown.text = problem.text;
+    shown.hint = problem.hint;
+  } else if (!known.reason.empty()) {
+    add_condition(status, label, {"mysql.snapshot", fmt::format("table {} gets a new snapshot: {}", label, known.reason)}, Severity::kInfo);
+  } else if (!table.cascades.empty() && parts.settings.cascades == CascadePolicy::kHold) {
+    add_condition(status, label,
+                  {kCascadeCode, fmt::format("table {} has a cascading foreign key, whose changes the server does not log", label),
+                   R"(The table is held when the key may have acted. Set `cascades = "snapshot"` to read it again instead.)"},
+                  Severity::kWarning);
+  }
+  return shown;
+}
+
+void add_unmatched_entries(CaptureStatus& status, const CaptureParts& parts) {
+  const auto any_table = [&](const auto& test) {
+    return std::ranges::any_of(parts.definitions.entries(), [&](const auto& entry) {
+      return entry.second.latest && entry.second.latest->is_table && test(*entry.second.latest);
+    });
+  };
+  for (std::size_t i = 0; i < parts.settings.tables.size(); ++i) {
+    const std::string& entry = parts.settings.tables[i];
+    if (status.tables.contains(entry) || any_table([&](const Definition& table) { return parts.selection.entry_selects(i, table.name); }))
+      continue;
+    const Problem problem{
+        "mysql.no_table", fmt::format("`{}` in `tables` matches no table that the user may read", entry),
+        fmt::format("Check the name and its case, and that {} has SELECT on it. A view cannot be captured.", parts.server.account())};
+    add_condition(status, entry, problem, Severity::kWarning);
+    if (!pattern_of(entry).has_wildcard())
+      status.tables[entry] = {.name = entry, .state = "held", .text = problem.text, .hint = problem.hint};
+  }
+  for (std::size_t i = 0; i < parts.settings.exclude_columns.size(); ++i) {
+    const std::string& entry = parts.settings.exclude_columns[i];
+    const auto has_column = [&](const Definition& table) {
+      const TableState known = shown_state(parts.progress, table.name);
+      return std::ranges::any_of(table.columns,
+                                 [&](const Column& column) { return parts.selection.entry_excludes(i, known, column.name); });
+    };
+    if (pattern_of(entry).has_wildcard() || any_table(has_column)) continue;
+    add_condition(status, entry,
+                  {"mysql.no_column", fmt::format("`{}` in `exclude_columns` matches no captured column", entry),
+                   "Write table.column or database.table.column."},
+                  Severity::kWarning);
+  }
+}
+
+}  // namespace
+
+CaptureStatus CaptureStatus::of(const CaptureParts& parts, const Snapshots* snapshots, const std::map<TableName, std::int64_t>& lags_ms) {
+  CaptureStatus status;
+  for (const auto& [name, entry] : parts.definitions.entries()) {
+    if (!entry.latest || (!entry.latest->is_table && !parts.progress.state.table(name))) continue;
+    TableStatus& shown = add_table(status, parts, *entry.latest, snapshots == nullptr ? nullptr : snapshots->failure(name));
+    if (const auto lag = lags_ms.find(name); lag != lags_ms.end()) shown.lag_ms = lag->second;
+  }
+  add_unmatched_entries(status, parts);
+  return status;
+}
+
+}  // namespace sluice::mysql_cdc

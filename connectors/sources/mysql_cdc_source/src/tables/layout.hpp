@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+
+#include "binlog/row.hpp"
+#include "ddl/statement.hpp"
+#include "tables/selection.hpp"
+
+namespace sluice::mysql_cdc {
+
+struct EventFormat;
+
+// The columns of a table's events.
+struct Layout {
+  TableName name = {};
+  Columns columns = {};                  // without the excluded ones; empty if they are unknown
+  std::vector<std::size_t> places = {};  // of each column in the whole row
+  std::vector<std::int64_t> ids = {};
+  std::vector<std::size_t> key = {};  // positions in `columns`
+  std::int64_t signature = 0;
+  std::int64_t key_signature = 0;
+  Problem blocked = {};
+  std::shared_ptr<EventFormat> format = {};  // cached by EventWriter
+
+  [[nodiscard]] static Layout of(const TableState& table, const Columns& all, const Selection& selection);
+  // Points `values` at the layout's columns in a whole row.
+  void project(const Row& row, cdc::Tuple& values) const;
+  [[nodiscard]] Key key_values(const cdc::Tuple& values) const;
+  // The value of cdc::kColumnsHeader.
+  [[nodiscard]] std::string header() const;
+};
+
+// Keeps the ids of the columns through one ALTER TABLE at the position `commit`.
+void trace_columns(TableState& table, const std::vector<ColumnChange>& changes, std::int64_t commit, const Selection& selection);
+
+}  // namespace sluice::mysql_cdc

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tables/selection.hpp"
+
+#include <algorithm>
+
+namespace sluice::mysql_cdc {
+namespace {
+
+// The tables of the server, of a Sluice sink, and of gh-ost and pt-online-schema-change.
+bool is_bookkeeping(const TableName& name) {
+  const std::string& table = name.table;
+  if (name.database == "mysql" || name.database == "sys") return true;
+  if (table == "sluice_offsets" || table == "sluice_tables" || table == "sluice_held" || table.starts_with("sluice_reload_")) return true;
+  constexpr std::array kSuffixes{"_gho", "_ghc", "_del", "_new", "_old"};
+  return table.starts_with('_') && std::ranges::any_of(kSuffixes, [&](const char* suffix) { return table.ends_with(suffix); });
+}
+
+}  // namespace
+
+Selection::Selection(const Settings& settings, Server& server) : database_(server.fold(settings.database)) {
+  for (const std::string& entry : settings.tables) tables_.push_back(pattern_of(server.fold(entry)));
+  for (const std::string& entry : settings.exclude_tables) excluded_tables_.push_back(pattern_of(server.fold(entry)));
+  for (const std::string& entry : settings.exclude_columns) excluded_columns_.push_back(pattern_of(fold_case(entry)));
+}
+
+bool Selection::entry_selects(std::size_t entry, const TableName& name) const {
+  const cdc::NamePattern& pattern = tables_[entry];
+  return (pattern.size() > 1 || name.database == database_) && pattern.matches({name.database, name.table}) &&
+         !(pattern.has_wildcard() && is_bookkeeping(name));
+}
+
+bool Selection::selects(const TableName& name) const {
+  for (std::size_t entry = 0; entry < tables_.size(); ++entry) {
+    if (!entry_selects(entry, name)) continue;
+    return std::ranges::none_of(excluded_tables_, [&](const cdc::NamePattern& p) { return p.matches({name.database, name.table}); });
+  }
+  return false;
+}
+
+bool Selection::entry_excludes(std::size_t entry, const TableState& table, const std::string& column) const {
+  const std::string present = fold_case(column);
+  const auto note = table.notes.find(present);
+  const std::string& earlier = note == table.notes.end() || note->second.excluded_as.empty() ? present : note->second.excluded_as;
+  const auto matches = [&](const TableName& name) {
+    const TableName folded{fold_case(name.database), fold_case(name.table)};
+    return excluded_columns_[entry].matches({folded.database, folded.table, present}) ||
+           excluded_columns_[entry].matches({folded.database, folded.table, earlier});
+  };
+  return matches(table.name) || std::ranges::any_of(table.former_names, matches);
+}
+
+bool Selection::excludes(const TableState& table, const std::string& column) const {
+  for (std::size_t entry = 0; entry < excluded_columns_.size(); ++entry) {
+    if (entry_excludes(entry, table, column)) return true;
+  }
+  return false;
+}
+
+std::optional<std::set<std::string>> Selection::databases() const {
+  std::set<std::string> names;
+  for (const cdc::NamePattern& pattern : tables_) {
+    if (names.insert(pattern.size() == 1 ? database_ : pattern.part(0)).first->find_first_of("*?") != std::string::npos)
+      return std::nullopt;
+  }
+  return names;
+}
+
+}  // namespace sluice::mysql_cdc

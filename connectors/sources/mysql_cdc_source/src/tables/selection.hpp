@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <set>
+
+#include "connectors/lib/cdc/name_pattern.hpp"
+#include "server/server.hpp"
+
+namespace sluice::mysql_cdc {
+
+// Applies the settings `database`, `tables`, `exclude_tables` and `exclude_columns`.
+class Selection {
+ public:
+  Selection(const Settings& settings, Server& server);
+
+  [[nodiscard]] bool selects(const TableName& name) const;
+  // Whether one entry of `tables` selects the table, or one of `exclude_columns` excludes the column.
+  [[nodiscard]] bool entry_selects(std::size_t entry, const TableName& name) const;
+  [[nodiscard]] bool entry_excludes(std::size_t entry, const TableState& table, const std::string& column) const;
+  // An excluded column stays excluded when it or its table is renamed.
+  [[nodiscard]] bool excludes(const TableState& table, const std::string& column) const;
+  // Nothing if a pattern can match any database.
+  [[nodiscard]] std::optional<std::set<std::string>> databases() const;
+
+  // The connector's own database is to sinks what `public` is in PostgreSQL, and has an empty schema.
+  [[nodiscard]] std::string schema(const TableName& name) const { return name.database == database_ ? "" : name.database; }
+  [[nodiscard]] std::string label(const TableName& name) const {
+    return name.database == database_ ? name.table : name.database + '.' + name.table;
+  }
+  [[nodiscard]] const std::string& database() const { return database_; }
+
+ private:
+  std::string database_;
+  std::vector<cdc::NamePattern> tables_;
+  std::vector<cdc::NamePattern> excluded_tables_;
+  std::vector<cdc::NamePattern> excluded_columns_;
+};
+
+// `entry` has passed Settings::validate.
+[[nodiscard]] inline cdc::NamePattern pattern_of(std::string_view entry) {
+  return cdc::NamePattern::parse(entry, cdc::NamePattern::Syntax::kMysql).value();
+}
+
+}  // namespace sluice::mysql_cdc

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "event_writer.hpp"
+
+namespace sluice::mysql_cdc {
+
+inline constexpr const char* kCascadeCode = "mysql.cascade";
+
+// Keeps the tables of the state in step with the stream, and decides when one needs a snapshot. It lasts for one connection.
+class TableTracker {
+ public:
+  enum class Cause : std::uint8_t {
+    kMissedChanges,
+    kMigration,  // the table's next changes may not fit its old rows
+    kRequest,    // the snapshot is taken even if `snapshot` is off
+  };
+
+  TableTracker(const CaptureParts& parts, EventWriter& events) : parts_(parts), state_(parts.progress.state), events_(events) {}
+
+  void start();
+  // Compares the state with the definitions that have become current. Call between transactions.
+  void advance(Location location);
+  // Applies one effect of a statement. Each event takes the stamp's next index.
+  void apply(const Effect& effect, Stamp& stamp);
+
+  // Adds a selected table that is new to the state. Returns false if the table is not captured.
+  bool captures(const TableName& name);
+  // The layout of a captured table's next rows, or nothing if they must not be sent. It completes `columns` from the catalog.
+  [[nodiscard]] std::optional<Layout> resolve(const TableName& name, Columns& columns);
+  // Tells consumers of a table in Step::kCreated.
+  void introduce(Layout& layout, const Stamp& stamp);
+
+  // Schedules a snapshot, or reports the need for one if `snapshot` is off.
+  void reread(const TableName& name, const std::string& reason, Cause cause = Cause::kMissedChanges);
+  void reread_all(const std::string& reason, Cause cause = Cause::kMissedChanges);
+  // A foreign key may have changed rows of `child`.
+  void saw_cascade(const TableName& child, const TableName& parent);
+
+  // Changes when a read of the table that has not been sent yet becomes invalid.
+  [[nodiscard]] std::uint64_t attempt(const TableName& name) { return facts_[name].attempt; }
+  // Consumers empty a table when its snapshot begins, so the log must first have a state in which the snapshot is due.
+  [[nodiscard]] bool may_read(const TableName& name) { return facts_[name].required_revision <= parts_.progress.stored.capture->revision; }
+
+ private:
+  struct Facts {
+    Columns columns = {};  // some or all of those that the table has at the stream's position
+    std::uint64_t attempt = 0;
+    std::uint64_t required_revision = 0;
+    std::int64_t odd_signature = 0;  // of the last table map that differed from the catalog
+  };
+
+  void add(const TableName& name, Step step, std::int64_t salt);
+  void adopt(const Definition& table);
+  void compare(const Layout& layout);
+  void release(const TableName& name, const Stamp& stamp);
+  void create(const Effect& effect, Stamp& stamp);
+  void rename(const Effect& effect, Stamp& stamp);
+  void alter(const Effect& effect, const Stamp& stamp);
+  void truncate(const TableName& name, const Stamp& stamp);
+  [[nodiscard]] std::vector<TableName> tables_in(std::string_view database = {}) const;
+
+  const CaptureParts parts_;
+  State& state_;
+  EventWriter& events_;
+  std::map<TableName, Facts> facts_;
+};
+
+}  // namespace sluice::mysql_cdc
