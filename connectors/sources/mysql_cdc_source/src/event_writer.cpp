@@ -7,6 +7,7 @@
 
 #include "connectors/lib/cdc/large_event.hpp"
 #include "connectors/lib/cdc/row_json.hpp"
+#include "debezium_format.hpp"
 
 namespace sluice::mysql_cdc {
 
@@ -32,6 +33,7 @@ cdc::Phase phase_of(const TableState& table) {
 
 std::string EventWriter::topic(const TableName& name) const {
   if (parts_.settings.whole_transactions) return "";
+  if (parts_.settings.is_debezium()) return debezium::topic_of(parts_.settings, {name.database, name.table});
   // Quoting keeps `a.b`.c apart from a.`b.c`.
   const std::string database = name.database.find('.') == std::string::npos ? name.database : quote_name(name.database);
   return to_topic_name(fmt::format("{}{}.{}", parts_.settings.topic_prefix, database, name.table));
@@ -80,6 +82,10 @@ const EventFormat& EventWriter::format(Layout& table, bool atomic) {
 }
 
 cdc::Event EventWriter::event(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
+  if (parts_.settings.is_debezium()) {
+    if (!table.debezium) table.debezium = std::make_shared<DebeziumFormat>(parts_, table);
+    return table.debezium->event(op, stamp, rows);
+  }
   transaction_open_ = transaction_open_ || stamp.atomic;
   const EventFormat& cached = format(table, stamp.atomic);
   return cdc::make_event(cached.destination, cached.rows, op, stamp.time_us, rows, [&](std::string& out) {
@@ -104,21 +110,27 @@ void EventWriter::change(Layout& table, const cdc::Tuple* before, const cdc::Tup
   --earlier.index;
   cdc::Event removal = event(table, 'd', earlier, {.before = before});
   cdc::Event creation = event(table, 'c', stamp, {.after = after});
-  removal.headers.emplace_back(cdc::kNewKeyHeader, creation.key.value_or(""));
-  creation.headers.emplace_back(cdc::kOldKeyHeader, removal.key.value_or(""));
+  removal.headers.emplace_back(cdc::kNewKeyHeader,
+                               table.debezium ? table.debezium->encoder().key_header(*after) : creation.key.value_or(""));
+  creation.headers.emplace_back(cdc::kOldKeyHeader,
+                                table.debezium ? table.debezium->encoder().key_header(*before) : removal.key.value_or(""));
   push_delete(table, std::move(removal));
   push(table, std::move(creation));
 }
 
 void EventWriter::truncate(Layout& table, const Stamp& stamp, bool begins_snapshot) {
-  if (!parts_.settings.truncate_events) return;
+  if (!parts_.settings.emits_truncates()) {
+    if (parts_.settings.is_debezium() && !begins_snapshot) note_loss(state_, table.name, "", debezium::Loss::kTruncate);
+    return;
+  }
   cdc::Event out = event(table, 't', stamp, {});
-  if (begins_snapshot) out.headers.emplace_back(cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode());
+  if (begins_snapshot && parts_.settings.emits_markers())
+    out.headers.emplace_back(cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode());
   push(table, std::move(out));
 }
 
 void EventWriter::marker(Layout& table, cdc::Marker::Kind kind, const Stamp& stamp) {
-  if (!parts_.settings.truncate_events) return;
+  if (!parts_.settings.emits_markers()) return;
   transaction_open_ = transaction_open_ || stamp.atomic;
   enqueue({.destination = format(table, stamp.atomic).destination,
            .timestamp_us = stamp.time_us,
@@ -149,13 +161,14 @@ void EventWriter::absent_row(Layout& table, const cdc::Tuple& key) {
 
 void EventWriter::push_delete(const Layout& table, cdc::Event event) {
   cdc::Event tombstone{.destination = event.destination, .key = event.key, .timestamp_us = event.timestamp_us};
+  if (table.debezium && event.headers.back().first == cdc::kNewKeyHeader) tombstone.headers = {event.headers.back()};
   push(table, std::move(event));
   if (parts_.settings.tombstones && tombstone.key) enqueue(std::move(tombstone));
 }
 
 void EventWriter::push(const Layout& table, cdc::Event event) {
   // The server accepts surrogates in UTF-8.
-  if (!is_utf8(*event.payload))
+  if (!is_utf8(std::string_view(*event.payload).substr(table.debezium ? table.debezium->encoder().schema_bytes() : 0)))
     return report(table.name, "mysql.invalid_text", cdc::row_name(event) + " has text that is not UTF-8",
                   "Correct the value or exclude its column.");
   const auto refusal = cdc::fit_event(std::move(event), record_bytes_max_, parts_.settings.large_events,

@@ -46,6 +46,7 @@ void Settings::validate() const {
 }
 
 std::uint64_t Settings::routing() const {
+  if (is_debezium()) return cdc::Fingerprint().add("debezium").add(debezium.prefix_topics ? topic_prefix : "").value();
   return cdc::Fingerprint().add(database).add(topic_prefix).add(whole_transactions ? 1 : 0).value();
 }
 

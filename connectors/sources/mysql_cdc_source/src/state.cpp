@@ -90,6 +90,7 @@ std::string encode_table(const TableState& table) {
     out += fmt::format(R"(,"step":{},"reason":{},"cursor":{},"keys":[{}])", static_cast<int>(table.step), json_quote(table.reason),
                        encode_key(table.cursor), encode_list(table.keys, encode_key));
   }
+  out += table.losses.encode();
   if (const Problem& trouble = table.trouble)
     out += fmt::format(R"(,"code":{},"text":{},"hint":{})", json_quote(trouble.code), json_quote(trouble.text), json_quote(trouble.hint));
   return out + '}';
@@ -101,6 +102,7 @@ TableState decode_table(JsonValue entry) {
                    .reason = text_of(entry["reason"]),
                    .cursor = decode_key(entry["cursor"]),
                    .trouble = {text_of(entry["code"]), text_of(entry["text"]), text_of(entry["hint"])}};
+  table.losses = debezium::Losses::decode(entry);
   if (table.step > Step::kReading) throw_foreign_state();
   for (const auto& [name, member] : kTableNumbers) table.*member = number_of(entry[name]);
   for (const auto& [name, member] : kTableFlags) table.*member = entry[name].exists();

@@ -9,6 +9,7 @@
 #include "binlog/gtid.hpp"
 #include "connectors/lib/cdc/outbox.hpp"
 #include "connectors/lib/cdc/problem.hpp"
+#include "connectors/lib/debezium/losses.hpp"
 
 namespace sluice::mysql_cdc {
 
@@ -49,6 +50,7 @@ struct TableState {
   std::int64_t rows = 0;
   std::vector<Key> keys = {};  // rows to read again
   Problem trouble = {};        // consumers lack changes until the next snapshot
+  debezium::Losses losses = {};
 
   std::string encoded = {};  // set by State::put
 

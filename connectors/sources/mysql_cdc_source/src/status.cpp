@@ -54,6 +54,10 @@ TableStatus& add_table(CaptureStatus& status, const CaptureParts& parts, const D
                    R"(The table is held when the key may have acted. Set `cascades = "snapshot"` to read it again instead.)"},
                   Severity::kWarning);
   }
+  if (parts.settings.is_debezium()) {
+    known.losses.show(parts.settings, {table.name.database, table.name.table}, cdc::snapshot_command(parts.context.connector_key(), label),
+                      status.conditions);
+  }
   return shown;
 }
 

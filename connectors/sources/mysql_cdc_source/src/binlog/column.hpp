@@ -56,7 +56,7 @@ struct Column {
   bool nullable = true;
   std::uint32_t key_position = 0;  // in the primary key, from 1
   std::vector<std::string> labels = {};
-  // Only the catalog has these: COLUMN_TYPE, and COLUMN_DEFAULT if it is a constant.
+  // Only the catalog has these: COLUMN_TYPE, and COLUMN_DEFAULT if it is a constant or CURRENT_TIMESTAMP.
   std::string declared_type = {};
   std::optional<std::string> default_value = {};
 

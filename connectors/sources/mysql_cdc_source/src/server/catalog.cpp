@@ -72,6 +72,7 @@ void read_columns(Server& server, const std::string& where, Definition& table) {
     column.declared_type = row[1];
     column.nullable = row.at(2) == "YES";
     if (row.at(6) == "0") column.default_value = constant_default(row[5], server.is_mariadb());
+    if (fold_case(row[5]).starts_with("current_timestamp")) column.default_value = row[5];
     if (column.type == Type::kUnknown || row[1].ends_with("mariadb-5.3 */")) {
       table.blocked = {"mysql.table",
                        fmt::format("column {} of table {} has the unsupported type {}", quote_name(column.name), table.name.sql(), row[1]),

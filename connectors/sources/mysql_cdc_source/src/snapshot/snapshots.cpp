@@ -179,6 +179,8 @@ void Snapshots::begin(Read& read) {
   parts_.context.log(LogLevel::kInfo, "reading the snapshot of " + read.table->name.sql());
   history_[read.table->name].began_at_ns = parts_.context.monotonic_ns();
   state_.update(read.table->name, [&](TableState& t) {
+    const bool is_exact = !read.layout.key.empty() && !t.trouble && t.reason == "it was requested";
+    t.losses.begin_snapshot(parts_.settings, t.reload ? !is_exact : read.layout.key.empty() && t.version != 0);
     t.step = Step::kReading;
     t.version = stamp.commit;
     t.untraced = false;

@@ -9,6 +9,7 @@
 
 namespace sluice::mysql_cdc {
 
+class DebeziumFormat;
 struct EventFormat;
 
 // The columns of a table's events.
@@ -21,7 +22,8 @@ struct Layout {
   std::int64_t signature = 0;
   std::int64_t key_signature = 0;
   Problem blocked = {};
-  std::shared_ptr<EventFormat> format = {};  // cached by EventWriter
+  std::shared_ptr<EventFormat> format = {};       // cached by EventWriter
+  std::shared_ptr<DebeziumFormat> debezium = {};  // instead, for Debezium's envelope
 
   [[nodiscard]] static Layout of(const TableState& table, const Columns& all, const Selection& selection);
   // Points `values` at the layout's columns in a whole row.

@@ -242,7 +242,7 @@ void TableTracker::reread(const TableName& name, const std::string& reason, Caus
   if (cause != Cause::kRequest && !known->in_snapshot()) {
     const bool is_keyless = known->key_signature == Layout::of(*known, {}, parts_.selection).key_signature;
     if (!parts_.settings.snapshot) return events_.report(name, "mysql.snapshot_needed", reason + ", and `snapshot` is off", "");
-    if (!parts_.settings.truncate_events && is_keyless) {
+    if (!parts_.settings.emits_truncates() && is_keyless) {
       return events_.report(name, "mysql.snapshot_needed", reason + ", and a snapshot without a truncate event would repeat its rows",
                             "Delete its rows at the consumers.");
     }

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "debezium_format.hpp"
+
+#include <bit>
+
+#include "connectors/lib/sql/text.hpp"
+
+namespace sluice::mysql_cdc {
+namespace {
+
+constexpr auto kDebeziumSource = std::to_array<debezium::SourceField>({{"string", "table", true},
+                                                                       {"int64", "server_id"},
+                                                                       {"string", "gtid", true},
+                                                                       {"string", "file"},
+                                                                       {"int64", "pos"},
+                                                                       {"int32", "row"},
+                                                                       {"int64", "thread", true},
+                                                                       {"string", "query", true}});
+
+debezium::Column debezium_type(const Column& column) {
+  using To = debezium::Type;
+  constexpr std::array kIntegers{To::kInt8, To::kInt16, To::kInt32, To::kInt64, To::kUnsigned64};
+  const auto length = static_cast<std::int32_t>(column.length);
+  switch (column.type) {
+    case Type::kInteger:
+      return {.type = kIntegers.at(static_cast<std::size_t>(std::bit_width(column.length - (column.is_unsigned ? 0 : 1)))),
+              .precision = 20};
+    case Type::kDecimal:
+      return {.type = To::kDecimal, .precision = length, .scale = static_cast<std::int32_t>(column.scale)};
+    case Type::kFloat:
+      return {.type = column.declared_type.starts_with("float(") ? To::kWidenedFloat : To::kFloat};
+    case Type::kDouble:
+      return {.type = To::kDouble};
+    case Type::kBit:
+      return {.type = length == 1 ? To::kBool : To::kPaddedBits, .precision = length};
+    case Type::kYear:
+      return {.type = To::kInt32, .logical_name = "time.Year"};
+    case Type::kDate:
+      return {.type = To::kDate};
+    case Type::kTime:
+      return {.type = To::kTime, .precision = 6};  // 838 hours of milliseconds would overflow
+    case Type::kDateTime:
+      return {.type = To::kTimestamp, .precision = length};
+    case Type::kTimestamp:
+      return {.type = To::kZonedTimestamp, .precision = length};
+    case Type::kEnum:
+      return {.logical_name = "data.Enum"};
+    case Type::kSet:
+      return {.logical_name = "data.EnumSet"};
+    case Type::kJson:
+      return {.type = To::kCompactJson, .logical_name = "data.Json"};
+    case Type::kGeometry:
+      return {.type = column.declared_type == "point" ? To::kMysqlPoint : To::kMysqlGeometry};
+    default:
+      return {.type = column.holds_bytes() ? To::kBytes : To::kText};
+  }
+}
+
+// Converts the catalog's spelling of a default to that of a row's value.
+std::string default_as_value(const Column& column, const std::string& text) {
+  if (column.type == Type::kBit && text.starts_with("b'")) return fmt::format("{:0>{}}", text.substr(2, text.size() - 3), column.length);
+  const bool has_date = column.type == Type::kDate || column.type == Type::kDateTime || column.type == Type::kTimestamp;
+  if (has_date && (sql::is_zero_date(text) || fold_case(text).starts_with("current_timestamp"))) return "1970-01-01";
+  if (!column.holds_bytes()) return text;
+  std::string bytes = "\\x";
+  if (text.starts_with("0x")) return bytes + fold_case(text.substr(2));
+  sql::append_hex(text, bytes);
+  return bytes;
+}
+
+std::vector<debezium::Column> debezium_columns(const Columns& columns) {
+  std::vector<debezium::Column> described;
+  for (const Column& column : columns) {
+    debezium::Column& out = described.emplace_back(debezium_type(column));
+    out.name = column.name;
+    out.nullable = column.nullable || out.type == debezium::Type::kMysqlGeometry;
+    out.key_position = column.key_position;
+    if (column.default_value) out.constant_default = default_as_value(column, *column.default_value);
+    for (const std::string& label : column.labels) {
+      std::string& list = out.labels ? out.labels->append(",") : out.labels.emplace();
+      for (const char c : label) list.append(c == ',' ? "\\" : "").push_back(c);
+    }
+  }
+  return described;
+}
+
+}  // namespace
+
+DebeziumFormat::DebeziumFormat(const CaptureParts& parts, const Layout& table)
+    : parts_(parts),
+      source_start_(fmt::format(R"(,"table":{},"server_id":)", cdc::json_quote(table.name.table))),
+      encoder_(parts.settings,
+               {.connector = "mysql",
+                .source_fields = kDebeziumSource,
+                .database = table.name.database,
+                .id = {table.name.database, table.name.table},
+                .columns = debezium_columns(table.columns),
+                .generation = parts.progress.state.capture->generation},
+               std::bind_front(note_loss, std::ref(parts.progress.state), table.name)) {}
+
+cdc::Event DebeziumFormat::event(char op, const Stamp& stamp, const cdc::RowImages& rows) {
+  const bool is_snapshot = stamp.gtid.empty();
+  const Bookmark& last = parts_.progress.state.position->last;
+  source_.clear();
+  cdc::append_number(source_, source_start_, stamp.server_id);
+  if (is_snapshot) {
+    source_ += R"(,"gtid":null)";
+  } else {
+    append_json_string(stamp.gtid, source_ += R"(,"gtid":)");
+  }
+  append_json_string(is_snapshot ? last.file : stamp.file, source_ += R"(,"file":)");
+  cdc::append_number(source_, R"(,"pos":)", is_snapshot ? last.offset : stamp.offset);
+  cdc::append_number(source_, R"(,"row":)", stamp.row);
+  source_.append(R"(,"thread":)").append(stamp.thread == 0 ? "null" : fmt::format_int(stamp.thread).c_str()).append(R"(,"query":null)");
+  return encoder_.event({.op = op,
+                         .rows = rows,
+                         .is_snapshot = is_snapshot,
+                         .commit = stamp.commit,
+                         .index = stamp.index,
+                         .time_us = stamp.time_us,
+                         .now_us = parts_.context.wall_us(),
+                         .source = source_});
+}
+
+void note_loss(State& state, const TableName& table, const std::string& column, debezium::Loss loss) {
+  const auto known = state.table(table);
+  if (known && !known->losses.has(column)) state.update(table, [&](TableState& t) { t.losses.add(column, loss); });
+}
+
+}  // namespace sluice::mysql_cdc
