@@ -62,7 +62,7 @@ class MirrorTarget {
   // Whether the error concerns only the table that was being written, so that the other tables can go on.
   [[nodiscard]] virtual bool is_table_fault(const OutcomeError& error) const = 0;
 
-  // A cure for such an error, if it has no hint.
+  // A cure for such an error. Unless it is empty, it replaces the hint.
   [[nodiscard]] virtual std::string cure(const OutcomeError& /*error*/) const { return ""; }
 
   // `table` is the configured table, or else the event's. Accepts any name; inspect rejects the bad ones.

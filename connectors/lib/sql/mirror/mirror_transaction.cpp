@@ -309,7 +309,7 @@ bool MirrorTransaction::remedy(const OutcomeError& error) {
   }
   if (run_.may_freeze) return remedies_.freezes.insert(run_.start).second;
   Outcome fault = error.outcome();
-  if (fault.hint.empty()) fault.hint = target_.cure(error);
+  if (std::string cure = target_.cure(error); !cure.empty()) fault.hint = std::move(cure);
   return remedies_.holds.emplace(run_.start, std::move(fault)).second;
 }
 

@@ -95,7 +95,7 @@ std::string MirrorTables::cure(const OutcomeError& error) const {
   const std::string user = quote(PQuser(sql_.get()));
   if (response->sqlstate() == "55P03") return "End the transaction that has locked the target table.";
   if (response->sqlstate() == "22008") return "Correct the date at the source, or change the column to text at the target.";
-  if (response->sqlstate() != "42501") return "";
+  if (response->sqlstate() != "42501" || !error.outcome().hint.empty()) return "";
   return std::string_view(error.what()).find("row-level") != std::string_view::npos
              ? fmt::format("Run ALTER ROLE {} BYPASSRLS on the target.", user)
              : fmt::format("Give {} that privilege on the target with GRANT. Following a migration needs the table's ownership.", user);
