@@ -21,7 +21,9 @@ Result<bool> holds_change_events(store::RecordReader& reader, const client::Part
   if (first.refused) return fail(*first.refused);
   if (!first.holds.empty()) return true;
   SLUICE_TRY(const auto oldest, reader.read(first.ref, {.from = first.first_offset, .records_max = 1}));
-  return !oldest.records.empty() && oldest.records.front().record.headers.find("postgres.generation");
+  if (oldest.records.empty()) return false;
+  const auto& headers = oldest.records.front().record.headers;
+  return headers.find("postgres.generation") || headers.find("sluice.position");
 }
 
 Result<void> check_keys_may_move(store::RecordReader& reader, const client::TopicInfo& topic, const client::TopicOptions& wanted) {
