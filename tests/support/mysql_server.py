@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Self
 
-import pymysql
+import pymysql  # type: ignore[import-untyped]
 
 from tests.support.catalogue import PASSWORD, run
 from tests.support.server import Server

@@ -66,6 +66,9 @@ class Tables(CaptureCase):
             job.source("ALTER TABLE items RENAME COLUMN v TO w, RENAME TO things; INSERT INTO things VALUES (4, 'secret')")
         job.converges("things", without=["w"])
         self.assertNotIn("secret", str(job.events("things")))
+        job.source("CREATE TABLE _things_gho AS SELECT * FROM things; RENAME TABLE things TO _things_del, _things_gho TO things")
+        job.converges("things", without=["w"])
+        self.assertNotIn("secret", str(job.events("things")))
 
     def test_without_snapshots_a_rewritten_table_is_held_across_a_restart(self):
         job = self.mirror(snapshot=False)

@@ -95,7 +95,7 @@ DebeziumFormat::DebeziumFormat(const CaptureParts& parts, const Layout& table)
                 .database = table.name.database,
                 .id = {table.name.database, table.name.table},
                 .columns = debezium_columns(table.columns),
-                .generation = parts.progress.state.capture->generation},
+                .generation = fmt::format("{}-{}", parts.progress.state.capture->generation, parts.progress.state.capture->fork)},
                std::bind_front(note_loss, std::ref(parts.progress.state), table.name)) {}
 
 cdc::Event DebeziumFormat::event(char op, const Stamp& stamp, const cdc::RowImages& rows) {

@@ -122,11 +122,6 @@ void RowReader::check_cascades(const Table& table, const RowsEvent& event, bool 
   }
 }
 
-bool RowReader::is_relevant() const {
-  return std::ranges::any_of(
-      mapped_, [this](const auto& entry) { return entry.second->selected || !parts_.definitions.children(entry.second->name).empty(); });
-}
-
 void RowReader::undo(const std::string& reason) {
   for (const auto& [id, table] : mapped_) tracker_.reread(table->name, reason);
 }

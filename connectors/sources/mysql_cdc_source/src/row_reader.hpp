@@ -23,8 +23,6 @@ class RowReader {
   // Advances the stamp's index.
   void read(const RowsEvent& event, Stamp& stamp, bool is_xa);
 
-  // Whether the transaction has mapped a table that is selected, or that cascades to one.
-  [[nodiscard]] bool is_relevant() const;
   // Schedules a snapshot of each table that the transaction has mapped.
   void undo(const std::string& reason);
   // For each table with a change since the last call: the milliseconds from the commit of the last one to its arrival.

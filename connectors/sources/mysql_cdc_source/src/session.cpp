@@ -98,6 +98,7 @@ void Session::fill(const PollRequest& request) {
   const std::uint64_t deadline = net::deadline_after(context_, kFillTimeMax);
   for (unsigned events = 0; !outbox.fills(request);) {
     context_.throw_if_cancelled();
+    if (reader_->location() >= backlog_end_) reader_->abandon_interrupted();
     const bool worked = reader_->between_transactions() && work_between_transactions();
     const bool moved = worked || reader_->step();
     if (moved && !worked && ++events % kEventsPerClockRead != 0) continue;

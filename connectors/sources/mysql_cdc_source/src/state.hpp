@@ -77,7 +77,7 @@ struct Capture {
   std::int64_t fork = 0;       // the first commit position that was read from this server after a failover
   std::uint64_t revision = 0;  // grows with each edit; not stored
   std::map<TableName, std::shared_ptr<const TableState>> tables = {};
-  std::map<std::string, Bookmark> prepared = {};  // XA transactions; without a file if they change no captured table
+  std::map<std::string, Bookmark> prepared = {};  // XA transactions
 };
 
 // Transactions are numbered in the order in which they are read. The numbers are even, and the odd ones are left for snapshots.
@@ -85,7 +85,7 @@ struct Position {
   GtidSet gtids = {};       // the complete transactions
   std::int64_t commit = 0;  // the number of the last one
   Bookmark last = {};
-  std::string open = {};  // the GTID of the next one, if State::index is not 0
+  std::string open = {};  // identifies the next one, if State::index is not 0
 };
 
 struct State {

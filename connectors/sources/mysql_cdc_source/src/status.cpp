@@ -103,6 +103,12 @@ CaptureStatus CaptureStatus::of(const CaptureParts& parts, const Snapshots* snap
     if (const auto lag = lags_ms.find(name); lag != lags_ms.end()) shown.lag_ms = lag->second;
   }
   add_unmatched_entries(status, parts);
+  if (parts.server.filters_log()) {
+    add_condition(status, "",
+                  {"mysql.setup", "the server omits a TRUNCATE or ALTER from its log if the session's default database is filtered",
+                   "Remove binlog_do_db and binlog_ignore_db."},
+                  Severity::kWarning);
+  }
   return status;
 }
 

@@ -64,20 +64,29 @@ void TransactionReader::handle(const BinlogEvent& event) {
   if (std::holds_alternative<CommitEvent>(content)) commit();
 }
 
+void TransactionReader::abandon_interrupted() {
+  if (open_ || state_.index == 0) return;
+  tracker_.reread_all("the server did not continue an interrupted transaction", TableTracker::Cause::kMigration);
+  auto position = std::make_shared<Position>(*state_.position);
+  position->commit += 2;
+  events_.resume_transaction();
+  events_.commit({.commit = position->commit});
+  state_.position = std::move(position);
+  state_.index = 0;
+}
+
 void TransactionReader::begin(const BinlogEvent& event, const GtidEvent& gtid) {
   if (open_) {
     rows_.undo("a transaction has no end in the binary log");
     commit();
   }
   stamp_.gtid = gtid.gtid.text();
-  auto position = std::make_shared<Position>(*state_.position);
+  // A server that lost the transaction in a crash gives its GTID to another.
+  std::string identity = fmt::format("{}/{}", stamp_.gtid, check_of(event));
+  if (state_.position->open != identity) abandon_interrupted();
   if (state_.index != 0) events_.resume_transaction();
-  if (state_.index != 0 && position->open != stamp_.gtid) {
-    tracker_.reread_all("a failover interrupted a transaction", TableTracker::Cause::kMigration);
-    position->commit += 2;
-    state_.index = 0;
-  }
-  position->open = stamp_.gtid;
+  auto position = std::make_shared<Position>(*state_.position);
+  position->open = std::move(identity);
   stamp_.commit = position->commit + 2;
   stamp_.index = 0;
   stamp_.time_us = gtid.commit_time_us;
@@ -110,7 +119,6 @@ void TransactionReader::query(const QueryEvent& event) {
 }
 
 void TransactionReader::statement(const QueryEvent& event) {
-  open_->has_statement = true;
   if (open_->begin.is_xa) return;
   Stamp stamp = stamp_;
   stamp_.index += kIndexesPerStatement;
@@ -122,6 +130,10 @@ void TransactionReader::statement(const QueryEvent& event) {
   for (Effect& effect : effects_of(text, event.database, event.sql_mode)) {
     effect.table = parts_.server.fold(effect.table);
     effect.new_name = parts_.server.fold(effect.new_name);
+    if (event.may_be_temporary && (effect.kind == Effect::Kind::kTruncate || effect.kind == Effect::Kind::kAlter)) {
+      effect.kind = Effect::Kind::kAlter;
+      effect.rewrite = "a statement named it, or a temporary table of the same name";
+    }
     tracker_.apply(effect, stamp);
     if (event.failed) tracker_.reread(effect.table, "a statement failed halfway", TableTracker::Cause::kMigration);
   }
@@ -130,9 +142,8 @@ void TransactionReader::statement(const QueryEvent& event) {
 
 void TransactionReader::prepare(const PrepareEvent& event) {
   if (replay_) return commit();
-  const Bookmark bookmark = open_->has_statement || rows_.is_relevant() ? open_->bookmark : Bookmark{};
-  if (event.commits) return replay(bookmark);
-  state_.edit().prepared[std::exchange(open_->xid, {})] = bookmark;
+  if (event.commits) return replay(open_->bookmark);
+  state_.edit().prepared[std::exchange(open_->xid, {})] = open_->bookmark;
   commit();
 }
 
@@ -147,7 +158,6 @@ void TransactionReader::complete_xa(const std::string& xid, bool commits) {
 }
 
 void TransactionReader::replay(const Bookmark& prepared) {
-  if (prepared.file.empty()) return commit();
   open_->begin.is_xa = false;
   open_->begin.opens = true;
   replay_ = BinlogReplay::open(parts_.server, prepared);

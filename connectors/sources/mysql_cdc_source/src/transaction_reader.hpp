@@ -21,6 +21,8 @@ class TransactionReader {
 
   // Handles one event. Returns false if none has arrived. Throws FatalError if it cannot be decoded.
   bool step();
+  // Gives up on a transaction that an earlier connection read in part, unless the server is sending it again.
+  void abandon_interrupted();
   void wait(std::uint64_t deadline_ns) { stream_.wait(deadline_ns); }
 
   // False in the middle of a transaction, also one that the server has yet to send again.
@@ -32,7 +34,6 @@ class TransactionReader {
     GtidEvent begin;
     Bookmark bookmark;
     std::string xid = {};
-    bool has_statement = false;
   };
 
   void handle(const BinlogEvent& event);

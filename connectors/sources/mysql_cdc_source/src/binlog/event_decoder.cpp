@@ -43,6 +43,7 @@ constexpr auto kSkippedEvents = std::to_array<std::uint8_t>({3, 5, 9, 11, 13, 14
 constexpr std::size_t kEventHeaderBytes = 19;
 constexpr std::size_t kEventSizeOffset = 9;
 constexpr std::size_t kChecksumBytes = 4;
+constexpr std::uint64_t kThreadSpecificFlag = 0x4;
 constexpr std::uint64_t kIgnorableFlag = 0x80;
 constexpr std::uint64_t kCommitTimeLimit = std::uint64_t{1} << 55U;
 
@@ -161,7 +162,7 @@ BinlogEvent EventDecoder::decode(std::string_view bytes) {
     event.end = static_cast<std::uint32_t>(end);
     event.start = static_cast<std::uint32_t>(end - bytes.size());
   }
-  const bool ignorable = (in.little(2) & kIgnorableFlag) != 0;
+  const std::uint64_t flags = in.little(2);
   std::string_view body = in.rest();
   if (static_cast<EventType>(code) == EventType::kFormat) {
     in.take(body.size() - kChecksumBytes - 1);
@@ -171,7 +172,8 @@ BinlogEvent EventDecoder::decode(std::string_view bytes) {
     if (crc32_z(0, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size() - kChecksumBytes) != in.little(kChecksumBytes))
       throw Undecodable("its checksum is wrong");
   }
-  event.content = parse(code, body, event, ignorable);
+  event.content = parse(code, body, event, (flags & kIgnorableFlag) != 0);
+  if (auto* const query = std::get_if<QueryEvent>(&event.content)) query->may_be_temporary = (flags & kThreadSpecificFlag) != 0;
   return event;
 }
 

@@ -34,6 +34,7 @@ struct QueryEvent {
   std::uint64_t sql_mode = 0;
   std::uint64_t collation = 0;  // of `text`; 0 if unknown
   bool failed = false;
+  bool may_be_temporary = false;  // its table may be a temporary one
 };
 struct RowsEvent {
   char operation = 'c';  // c, u or d

@@ -19,6 +19,8 @@ class AlterParser {
 
   std::vector<Effect> parse(Tokens in, bool ignores_errors) {
     if (ignores_errors) rewrites("ALTER IGNORE TABLE can remove rows");
+    if (in.has({"reorganize partition"}) && in.has_nested("in")) rewrites("reorganizing a LIST partition can remove rows");
+    if (in.has({"add"}) && in.has({"set default"})) rewrites("a new column may have values in existing rows");
     // The lists of these clauses have commas too.
     if (!in.at({"add partition", "reorganize partition", "coalesce partition", "rebuild partition", "analyze partition",
                 "optimize partition", "check partition", "remove partitioning", "partition by", "order by"})) {

@@ -41,6 +41,7 @@ class Server {
   // As of check_settings. Empty if the server has no such variable.
   [[nodiscard]] std::string variable(const std::string& name) const;
   [[nodiscard]] bool logs_database(std::string_view database) const;
+  [[nodiscard]] bool filters_log() const { return !logged_databases_.empty() || !ignored_databases_.empty(); }
   // Applies lower_case_table_names.
   [[nodiscard]] std::string fold(const std::string& name);
   [[nodiscard]] TableName fold(const TableName& name) { return {fold(name.database), fold(name.table)}; }

@@ -58,7 +58,10 @@ bool Snapshots::is_valid(const Read& read) {
 }
 
 void Snapshots::abandon() {
-  if (read_->kind == Read::Kind::kWhole) sql_.reset();
+  // Another attempt at once could keep the stream from advancing.
+  if (read_->kind == Read::Kind::kWhole)
+    return fail({.text = "a migration, cascade or XA transaction invalidated its read",
+                 .hint = "The connector retries. A primary key avoids this."});
   read_.reset();
 }
 
@@ -127,6 +130,7 @@ void Snapshots::read_chunk(Read& read) {
     query.convert(values, row);
     read.chunk.add(row);
   }
+  read.bytes_read = read.chunk.bytes();
   const bool cut_short = !values.empty();
   if (cut_short && read.keys > 0) throw ConnectorError("mysql.snapshot", "the rows are too large to read together");
   if (cut_short) sql_.reset();
@@ -167,11 +171,12 @@ void Snapshots::open_whole(Read& read) {
 
 void Snapshots::observe(const TableName& table, const cdc::Tuple* before, const cdc::Tuple* after, bool is_xa) {
   if (!read_ || read_->table->name != table) return;
-  if (!is_valid(*read_) || read_->chunk.bytes() > kOverlaidBytesMax) return abandon();
+  if (!is_valid(*read_) || read_->chunk.bytes() > read_->bytes_read + kOverlaidBytesMax) return abandon();
   if (read_->kind != Read::Kind::kWhole) return read_->chunk.apply(read_->layout, before, after);
   if (read_->exact && !is_xa) return;
-  history_[table].needs_lock = true;
-  abandon();
+  if (std::exchange(history_[table].needs_lock, true)) return abandon();
+  sql_.reset();
+  read_.reset();
 }
 
 void Snapshots::begin(Read& read) {

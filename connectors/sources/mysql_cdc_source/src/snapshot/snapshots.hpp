@@ -35,6 +35,7 @@ class Snapshots {
     Layout layout = {};
     Location horizon = {};
     Chunk chunk = Chunk();
+    std::size_t bytes_read = 0;
     Key last = {};         // kRange: empty if the range reaches the end of the table
     std::size_t keys = 0;  // kKeys: how many of the table's queued keys it covers
     // kWhole

@@ -31,6 +31,12 @@ void TableTracker::add(const TableName& name, Step step, std::int64_t salt) {
   auto id = static_cast<std::int64_t>(cdc::Fingerprint().add(name.sql()).add(salt).value());
   while (std::ranges::any_of(state_.capture->tables, [&](const auto& other) { return other.second->id == id; })) ++id;
   state_.put({.name = name, .id = id, .version = step == Step::kCreated ? salt : 0, .step = step});
+  if (const auto old = predecessors_.extract(name)) {
+    state_.update(name, [&](TableState& t) {
+      t.notes = old.mapped()->notes;
+      t.former_names = old.mapped()->former_names;
+    });
+  }
   facts_[name] = {.required_revision = state_.capture->revision};
 }
 
@@ -48,6 +54,7 @@ void TableTracker::release(const TableName& name, const Stamp& stamp) {
   parts_.context.log(LogLevel::kInfo, fmt::format("table {} is no longer captured", name.sql()));
   if (Layout layout{.name = name}; known->version != 0 || known->reload || known->step == Step::kStreaming)
     events_.marker(layout, cdc::Marker::Kind::kGone, stamp);
+  if (!parts_.settings.exclude_columns.empty()) predecessors_[name] = known;
   state_.edit().tables.erase(name);
   facts_.erase(name);
 }
@@ -57,7 +64,10 @@ void TableTracker::advance(Location location) {
   for (const Definitions::Pointer& table : parts_.definitions.reach(location)) {
     if (!table->is_table) {
       release(table->name, events_.next_stamp());
-    } else if (captures(table->name) && !table->unreadable) {
+    } else if (captures(table->name)) {
+      const bool was_unwatched = std::exchange(facts_[table->name].was_unreadable, static_cast<bool>(table->unreadable));
+      if (table->unreadable) continue;
+      if (was_unwatched && !table->cascades.empty()) saw_cascade(table->name, table->cascades.begin()->parent);
       adopt(*table);
     }
   }
@@ -154,14 +164,18 @@ void TableTracker::apply(const Effect& effect, Stamp& stamp) {
   if (effect.kind == Kind::kAlter && captures(name)) alter(effect, stamp);
   if (effect.kind == Kind::kTruncate && captures(name)) truncate(name, stamp);
   if (parts_.selection.selects(name)) definitions.invalidate(name);
-  for (const Definitions::Child& child : definitions.children(name)) definitions.invalidate(child.table);
+  for (const Definitions::Child& child : definitions.children(name)) {
+    if (effect.drops_constraint && !definitions.current(child.table)) saw_cascade(child.table, name);
+    definitions.invalidate(child.table);
+  }
 }
 
 void TableTracker::create(const Effect& effect, Stamp& stamp) {
   if (!parts_.selection.selects(effect.table)) return;
   // MySQL logs the statement even if the table exists.
   if (effect.may_exist) {
-    captures(effect.table);
+    if (!state_.table(effect.table) && captures(effect.table))
+      reread(effect.table, "it may have existed before CREATE TABLE IF NOT EXISTS");
   } else {
     release(effect.table, stamp);
     add(effect.table, Step::kCreated, stamp.commit);
@@ -210,6 +224,8 @@ void TableTracker::alter(const Effect& effect, const Stamp& stamp) {
       parts_.settings.cascades != CascadePolicy::kIgnore) {
     reason = "it lost a constraint, which may have cascaded changes to it";
   }
+  if (reason.empty() && known->step == Step::kReading && parts_.definitions.latest(name)->key_index != "PRIMARY")
+    reason = "the order of its key may have changed";
   if (!effect.columns.empty() || !reason.empty()) {
     state_.update(name, [&](TableState& t) {
       trace_columns(t, effect.columns, stamp.commit, parts_.selection);

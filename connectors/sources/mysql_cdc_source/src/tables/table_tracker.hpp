@@ -45,6 +45,7 @@ class TableTracker {
  private:
   struct Facts {
     Columns columns = {};  // some or all of those that the table has at the stream's position
+    bool was_unreadable = false;
     std::uint64_t attempt = 0;
     std::uint64_t required_revision = 0;
     std::int64_t odd_signature = 0;  // of the last table map that differed from the catalog
@@ -64,6 +65,7 @@ class TableTracker {
   State& state_;
   EventWriter& events_;
   std::map<TableName, Facts> facts_;
+  std::map<TableName, std::shared_ptr<const TableState>> predecessors_;  // whose exclusions the next table of that name inherits
 };
 
 }  // namespace sluice::mysql_cdc
