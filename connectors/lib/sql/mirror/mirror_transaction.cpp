@@ -126,7 +126,10 @@ void MirrorTransaction::decode(const Record& record, std::string_view topic, App
   if (info.fork != 0 && !retrying_ && applied.advance(fmt::format("{}/fork", generation), info.fork, 0) &&
       applied.rewind(generation, info.fork)) {
     TrackedTable& table = tables_.lock(key_of(target_.target_of(info.schema, parts_.decoder.table_or(info.name)), info));
-    table.incomplete = "it has changes that the source lost in a failover";
+    table.incomplete = kLostInFailover;
+    for (const auto& [key, other] : tables_.list()) {
+      if (other.topic == topic && !other.retired && !other.refused) tables_.lock(key).incomplete = kLostInFailover;
+    }
   }
   Event event{.record = record, .topic = topic, .source = *source, .marker = marker.kind};
   if (record.is_tombstone()) {

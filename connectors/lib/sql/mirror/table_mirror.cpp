@@ -84,7 +84,7 @@ void TableMirror::end(TrackedTable& table, const EventSource& source) {
   target_.finish_staging(table);
   table.reloading = false;
   table.frozen = false;
-  table.incomplete.clear();
+  if (table.incomplete != kLostInFailover) table.incomplete.clear();
 }
 
 void TableMirror::release(TrackedTable& table) {

@@ -8,6 +8,9 @@
 
 namespace sluice::sql {
 
+// A TrackedTable::incomplete that a reload under way does not cure.
+inline constexpr const char* kLostInFailover = "it has changes that the source lost in a failover";
+
 struct TargetName {
   std::string schema = {};  // empty if the database has none
   std::string table = {};
