@@ -42,13 +42,12 @@ void EncodingCheck::check(const Record& record, const ChangeEvent& event) {
          R"(Set schemas.enable=true in Kafka Connect and input_format = "connect_json" here, or connect_types = true for Avro.)");
     return;
   }
-  if (warned_ && reaction_ == Reaction::kWarn) return;
+  if (warned_) return;
   const std::string_view column = first_encoded_column(document_.parse(record.payload_or_empty())["schema"]);
   if (column.empty()) return;
   const std::string text =
       fmt::format("column {} of table {} arrives in Debezium's encoding, as base64 or an epoch number", column, event.table);
   const std::string hint = R"(Add input_format = "connect_json" at the top of this sink's file.)";
-  if (reaction_ == Reaction::kStop) throw ConfigError("/mode", text, fmt::format("{} {}", hint, kKeepEncodedHint));
   warn(text, hint + " Then empty the target and write its rows again.");
 }
 

@@ -15,12 +15,8 @@ inline constexpr std::string_view kConnectColumnsHeader = "sluice.columns";
 // Notices Debezium events that no input format has converted. Their decimals and bytes are base64, and their times are numbers.
 class EncodingCheck {
  public:
-  // For an event whose schema shows an encoded column. An event without a schema always gets a warning.
-  enum class Reaction : std::uint8_t { kWarn, kStop };
+  explicit EncodingCheck(const Context& context) : context_(context) {}
 
-  EncodingCheck(const Context& context, Reaction reaction) : context_(context), reaction_(reaction) {}
-
-  // Throws ConfigError for kStop.
   void check(const Record& record, const ChangeEvent& event);
   // For a record that is not a change event, but may be the row of one.
   void check_row(const Record& record);
@@ -29,7 +25,6 @@ class EncodingCheck {
   void warn(const std::string& text, const std::string& hint);
 
   const Context& context_;
-  Reaction reaction_;
   bool warned_ = false;
   JsonDocument document_;
 };

@@ -58,7 +58,7 @@ class RecordDecoder {
       : dialect_(dialect),
         settings_(settings),
         events_(std::string(dialect.record_error)),
-        encoding_(context, cdc::EncodingCheck::Reaction::kStop),
+        encoding_(context),
         debezium_tables_(settings, context) {}
 
   // The configured table, or else `fallback`.

@@ -54,7 +54,7 @@ class Mirror {
   Server& server_;
   Catalog catalog_;
   Checkpoints checkpoints_;
-  cdc::EncodingCheck encoding_{context_, cdc::EncodingCheck::Reaction::kWarn};
+  cdc::EncodingCheck encoding_{context_};
   ChangeEventReader reader_{"clickhouse.rejected"};
   std::map<std::string, Tracked> trackers_;
   // Of the partition being written.

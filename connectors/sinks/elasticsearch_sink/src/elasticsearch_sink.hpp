@@ -53,7 +53,7 @@ class ElasticsearchSink : public Sink {
   NameTemplate index_template_;
   NameTemplate id_template_;
   PayloadObject payload_;
-  cdc::EncodingCheck encoding_{context_, cdc::EncodingCheck::Reaction::kWarn};
+  cdc::EncodingCheck encoding_{context_};
   ChangeEventReader changes_{"elasticsearch.rejected", KeyChanges::kDeleteAndInsert};
   std::map<std::string, std::string> table_of_index_;
   BulkBody body_;

@@ -48,7 +48,7 @@ class Mirror {
   BulkWriter& writer_;
   Trackers trackers_;
   cdc::TopicTracker tracker_;
-  cdc::EncodingCheck encoding_{context_, cdc::EncodingCheck::Reaction::kWarn};
+  cdc::EncodingCheck encoding_{context_};
   ChangeEventReader reader_{"mongodb.record"};
   const Collection* collection_ = nullptr;
   DatePaths dates_;
