@@ -91,7 +91,7 @@ class Cases:
     def test_topic_has_the_prefix_and_events_have_only_a_position_header(self):
         self.start("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)", debezium={"prefix_topics": True})
         [record] = self.capture.read_topic(f"shop.{self.database.topic('t')}")
-        self.assertRegex(record.headers.pop("sluice.position"), r"^\w+ \d+ \d+$")
+        self.assertRegex(record.headers.pop("sluice.position"), r"^\w+-0 \d+ \d+$")
         self.assertEqual(record.headers, {})
 
     def test_impossible_settings_are_refused(self):

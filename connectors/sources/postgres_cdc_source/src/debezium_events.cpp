@@ -27,7 +27,8 @@ void EventWriter::prepare(TableLayout& table) {
                       .database = database_,
                       .id = {name.schema, name.name},
                       .columns = debezium_columns(catalog_, name.oid, table.columns, table.column_ids),
-                      .generation = state_.capture->generation},
+                      // A new primary can reuse positions.
+                      .generation = fmt::format("{}-{}", state_.capture->generation, state_.capture->fork)},
       std::bind_front(&EventWriter::note_loss, this, name.oid));
 }
 

@@ -11,6 +11,7 @@
 #include "runtime/transform/format/connect/connect_types.hpp"
 #include "runtime/transform/format/connect/debezium_columns.hpp"
 #include "runtime/transform/json.hpp"
+#include "sdk/src/unavailable_value.hpp"
 
 namespace sluice::format {
 namespace {
@@ -76,6 +77,7 @@ class ConnectSchema {
     } else if (kind_ == ConnectKind::kMap) {
       convert_entries(value, arena);
     } else if (kind_ == ConnectKind::kArray) {
+      if (value.items().size() > 1 && detail::is_unavailable_array(value.items())) return;  // the bytes of a TOAST placeholder
       for (Value& item : value.items()) children_.front().convert(item, arena);
     }
     if (!logical_ && !name_.empty()) value = decode_debezium_value(name_, value, source_, arena);

@@ -75,7 +75,7 @@ void TableSnapshot::begin() {
   if (!key_.empty()) start_over_from_cursor();
   parts_.state.update(oid_, [&](TableState& t) {
     const bool is_exact = !key_.empty() && !t.trouble && t.reason == "it was requested";
-    t.losses.begin_snapshot(parts_.config, t.reload ? !is_exact : key_.empty() && t.version != 0);
+    t.losses.begin_snapshot(parts_.config, t.reload ? !is_exact || t.drops : t.version != 0);
     t.step = SnapshotStep::kReading;
     t.drops = false;
     t.version = parts_.state.position.lsn;
