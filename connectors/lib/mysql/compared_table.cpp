@@ -80,6 +80,7 @@ std::optional<compare::Column> ComparedTable::column_for(const compare::Column& 
   if (target == nullptr || (hides_ && hides_(target->column.name))) return std::nullopt;
   // A type of the same name in another database may still write its values differently.
   compare::Column column{.name = source.name, .form = own_form(*target), .type = "MySQL's " + target->type.name};
+  if (is_geometry(target->type.base) && source.form != Form::kBytes) column.form = Form::kNone;
   const bool holds_any_text = column.form == Form::kBytes || column.form == Form::kJson;
   const bool is_bit_string = target->type.base == "bit" && source.form == Form::kText;
   if ((holds_any_text && column.form != source.form) || is_bit_string) column.form = Form::kText;

@@ -24,7 +24,8 @@ std::string take_quoted(std::string_view& text, bool has_escapes) {
   std::size_t i = 1;
   for (; i < text.size(); ++i) {
     char c = text[i];
-    if (c == mark && (++i == text.size() || text[i] != mark)) break;
+    if (c == mark) ++i;
+    if (c == mark && (i == text.size() || text[i] != mark)) break;
     if (c == '\\' && has_escapes && i + 1 < text.size()) {
       const std::size_t special = std::string_view("nrtbZ0").find(text[++i]);
       c = special == std::string_view::npos ? text[i] : "\n\r\t\b\x1a"[special];
@@ -88,7 +89,8 @@ bool Tokens::at(Words any_of) const {
 bool Tokens::accept(std::string_view phrase) {
   std::size_t count = 0;
   while (!phrase.empty()) {
-    if (count == rest_.size() || !rest_[count++].is(take_until(phrase, ' '))) return false;
+    if (count == rest_.size() || !rest_[count].is(take_until(phrase, ' '))) return false;
+    ++count;
   }
   rest_ = rest_.subspan(count);
   return true;
