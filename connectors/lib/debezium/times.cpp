@@ -37,7 +37,8 @@ std::optional<std::int64_t> take_clock(std::string_view& text) {
   }
   std::int64_t unit = kSecondUs;
   for (const char digit : take(text, ".") ? take_digits(text) : std::string_view()) {
-    if (!add_product(us, digit - '0', unit /= 10)) return std::nullopt;
+    unit /= 10;
+    if (!add_product(us, digit - '0', unit)) return std::nullopt;
   }
   return negative ? -us : us;
 }
