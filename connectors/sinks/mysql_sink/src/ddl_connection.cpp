@@ -30,7 +30,7 @@ void DdlConnection::acquire(const std::string& table) {
   }
 }
 
-Connection::Rows DdlConnection::query(const std::string& statement) {
+Connection& DdlConnection::connection() {
   if (!sql_) {
     // Each connection is idle while the other works.
     const auto idle = std::chrono::ceil<std::chrono::seconds>(settings_.timeout).count() + mysql::kIdleSeconds;
@@ -39,7 +39,7 @@ Connection::Rows DdlConnection::query(const std::string& statement) {
                             lock_wait_seconds_));
     session_.query(fmt::format("SET wait_timeout = {}", idle));
   }
-  return sql_->query(statement);
+  return *sql_;
 }
 
 }  // namespace sluice::mysql_sink

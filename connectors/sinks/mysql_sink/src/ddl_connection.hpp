@@ -32,9 +32,13 @@ class DdlConnection {
   // server completes.
   void acquire(const std::string& table);
   // Also for reads that precede DDL, because a read in the session would block it.
-  Connection::Rows query(const std::string& statement);
+  Connection::Rows query(const std::string& statement) { return connection().query(statement); }
+  // For reading the definition of a table that may be altered next. MySQL keeps the lock of SHOW COLUMNS until the transaction ends.
+  [[nodiscard]] Connection& catalog() { return session_.is_mariadb() ? session_ : connection(); }
 
  private:
+  [[nodiscard]] Connection& connection();
+
   Connection& session_;
   const Settings& settings_;
   const Context& context_;

@@ -40,7 +40,7 @@ std::string SchemaFollower::run() {
     const auto state = TableState::read(sql_, change_.target.table);
     done = state ? alter(*state) : create();
   }
-  const Table table(sql_, change_.target.table);
+  const Table table(ddl_.catalog(), change_.target.table);
   for (sql::TrackedColumn& column : change_.after) {
     const Table::Definition* const target = table.definition(column.name);
     column.number = target == nullptr ? 0 : target->position;
@@ -67,7 +67,7 @@ bool SchemaFollower::alter(const TableState& state) {
   // After DDL that outlasted its transaction, change_.before describes the table no longer.
   const bool repeated = state.note.from == note_.from;
   const std::vector<sql::TrackedColumn> unknown;
-  const Table table(sql_, change_.target.table);
+  const Table table(ddl_.catalog(), change_.target.table);
   const SchemaPlan plan(table, settings_, change_, repeated ? unknown : change_.before, options_);
   if (!plan.clauses().empty() && !locked_) return execute("", "");
   lost_ = change_.refills ? "" : find_loss(state, plan);

@@ -49,7 +49,7 @@ void Staging::follow(const sql::TargetName& target) {
   if (checked_.contains(target.table)) return;
   const std::string name = sql::staging_table(target);
   const Table& live = writer_.table(target.table);
-  const Table staged(sql_, name);
+  const Table staged(ddl_.catalog(), name);
   std::string clauses;
   for (const auto& [lower_name, column] : staged.definitions()) {
     const Table::Definition* const wanted = live.definition(lower_name);
