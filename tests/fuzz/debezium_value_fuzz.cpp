@@ -36,7 +36,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                                 .constant_default = std::string(text)};
   if (std::string out; debezium::append_value(column, options, text, out) == debezium::Loss::kNone && out.empty()) std::abort();
 
+  static constexpr debezium::SourceField kSourceField{"string", "table", true};
   debezium::Table table;
+  table.source_fields = {&kSourceField, 1};
   table.columns = {column};
   debezium::TableEncoder encoder(settings, table, [](const std::string& /*column*/, debezium::Loss /*loss*/) {});
   const cdc::Tuple row{{.kind = cdc::Cell::Kind::kText, .text = text}};
