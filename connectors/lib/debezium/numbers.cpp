@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <cmath>
 #include <iterator>
 
@@ -66,7 +67,7 @@ Decimal parse_decimal(std::string_view text) {
 
 // The symbol, the separators and the place of the sign depend on lc_monetary.
 Decimal parse_money(std::string_view text, std::int32_t scale) {
-  Decimal number{.negative = text.find_first_of("-(") != std::string_view::npos, .scale = scale};
+  Decimal number{.negative = text.find_first_of("-(") != std::string_view::npos, .scale = std::max(scale, 0)};
   std::ranges::copy_if(text, std::back_inserter(number.digits), [](char c) { return c >= '0' && c <= '9'; });
   return number;
 }
