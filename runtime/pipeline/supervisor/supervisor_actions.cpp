@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
 #include <sluice/abi/actions.h>
+#include <sluice/base64.hpp>
 
 #include "runtime/base/text.hpp"
 #include "runtime/pipeline/supervisor/crash_journal.hpp"
@@ -10,6 +11,17 @@
 
 namespace sluice::pipeline {
 namespace {
+
+// A detached action returns this to be called again with its source's stored state.
+constexpr std::string_view kNeedsSourceState = R"({"needs":"source_state"})";
+
+// The caller's text is kept, so that its numbers stay exact.
+std::string with_source_state(std::string_view arguments, const SourceStates& states) {
+  const auto whole = states.newest.find("");
+  const std::string_view members = arguments.substr(arguments.find('{') + 1);
+  return fmt::format(R"({{"source_state":"{}"{}{})", whole == states.newest.end() ? "" : base64_encode(as_text(whole->second.bytes)),
+                     members.find('"') == std::string_view::npos ? "" : ",", members);
+}
 
 // Inspection runs none of the plugin's code in this process.
 Result<plugin::PluginDescription> describe_plugin(const Supervisor::Options& options, const std::string& plugin) {
@@ -66,7 +78,10 @@ ActionResult Supervisor::act(const std::string& key, const plugin::ActionDescrip
     return fail(Errc::kQuarantined, fmt::format("{} is quarantined, so it cannot run action '{}'", key, action.name));
   }
   SLUICE_TRY(const auto loaded, impl_->action_plugin(key));
-  return run_detached(loaded, config, call, wait);
+  ActionResult result = run_detached(loaded, config, call, wait);
+  if (!result || !*result || **result != kNeedsSourceState) return result;
+  SLUICE_TRY(const auto states, source_states(key));
+  return run_detached(loaded, config, {call.name, with_source_state(call.arguments, states)}, wait);
 }
 
 }  // namespace sluice::pipeline

@@ -2,6 +2,7 @@
 #include "actions.hpp"
 
 #include <fmt/format.h>
+#include <sluice/base64.hpp>
 
 #include "connectors/lib/compare/actions.hpp"
 #include "connectors/lib/compare/arguments.hpp"
@@ -102,6 +103,18 @@ std::string describe_tables(Session& session, const cdc::StatusBoard& board) {
   return fmt::format(R"({{"tables":[{}]}})", tables);
 }
 
+// Only the state knows the earlier names of a table and its columns, so it must have followed the table's last migration.
+Columns captured_columns(Server& server, const Selection& selection, const TableName& name, std::string_view stored_base64) {
+  const std::string stored = base64_decode(stored_base64).value_or("");
+  if (const auto known = stored.empty() ? nullptr : State::decode(stored).table(name)) {
+    Layout layout = Layout::of(*known, describe(server, name).columns, selection);
+    if (layout.signature == known->signature) return std::move(layout.columns);
+  }
+  reject_action(
+      fmt::format("the connector has not yet seen the present columns of table {}, which may include an excluded one", name.sql()),
+      "Try again when the connector is running and has caught up.");
+}
+
 }  // namespace
 
 std::string run_action(const ActionRequest& request, Session& session, const cdc::StatusBoard& board) {
@@ -114,14 +127,22 @@ std::string run_action(const ActionRequest& request, Session& session, const cdc
 }
 
 std::string run_comparison(const Settings& settings, const Context& context, const ActionRequest& request) {
+  JsonDocument document;
+  const JsonValue stored = document.parse(request.arguments)["source_state"];
+  if (!settings.exclude_columns.empty() && !stored.exists()) return R"({"needs":"source_state"})";
   Server server(settings, context);
   const Selection selection(settings, server);
   return compare::act_on_source(context, request, [&](const std::string& schema, const std::string& table) {
     const TableName name = server.fold(TableName{schema.empty() ? selection.database() : schema, table});
     if (!selection.selects(name)) compare::reject_request(fmt::format("table {} is not captured", name.sql()));
     server.sql().query("USE " + quote_name(name.database));
-    return std::make_unique<mysql::ComparedTable>(
-        server.sql(), name.table, [&selection, name](const std::string& column) { return selection.excludes({.name = name}, column); });
+    mysql::ComparedTable::ColumnFilter hides;
+    if (!settings.exclude_columns.empty()) {
+      hides = [columns = captured_columns(server, selection, name, stored.text())](const std::string& column) {
+        return find_column(columns, column) == nullptr;
+      };
+    }
+    return std::make_unique<mysql::ComparedTable>(server.sql(), name.table, std::move(hides));
   });
 }
 
