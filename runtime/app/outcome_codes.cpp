@@ -137,6 +137,7 @@ std::span<const ErrorInfo> outcome_codes() {
       {"mysql.snapshot_needed", kRetry, "Rows changed without events, and the connector may not read the table again. Request a snapshot."},
       {"mysql.state", kGiveUp, "The stored state belongs to another kind of connector. Give the connector a new key."},
       {"mysql.table", kRetry, "One table cannot be captured or read. The message names the cure; the other tables go on."},
+      {"mysql.unlogged", kRetry, "A session has set sql_log_bin, so it may have written rows without events. Run `sluice mirror verify`."},
       {"mysql.base64", kInvalidInput, "A binary column stores base64 text undecoded. Set `connect_types` in the input format."},
       {"mysql.collation", kInvalidInput, "A key of a mirrored table ignores case, so rows can collide. Use a binary collation."},
       {"mysql.triggers", kRetry, "A trigger on a mirrored table can change its rows. Drop the trigger at the target."},

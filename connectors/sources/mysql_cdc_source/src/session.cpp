@@ -34,6 +34,7 @@ bool Session::starts_over() const {
 
 void Session::inspect() {
   definitions_.list();
+  if (!starts_over()) server_.check_unlogged_sessions(state_.position->commit);
   CaptureStatus status = CaptureStatus::of(parts_, nullptr, {});
   if (!state_.capture && !status.tables.empty() &&
       std::ranges::all_of(status.tables, [](const auto& table) { return table.second.state == "held"; })) {
@@ -70,7 +71,12 @@ void Session::follow_failover() {
   state_.edit().fork = position->commit + (state_.index == 0 ? 2 : 3);
   state_.position = std::move(position);
   const auto capture = state_.capture;
-  for (const auto& [name, table] : capture->tables) state_.update(name, [](TableState& t) { t.announces = true; });
+  for (const auto& [name, table] : capture->tables) {
+    state_.update(name, [](TableState& t) {
+      t.announces = true;
+      t.created = 0;
+    });
+  }
 }
 
 void Session::start() {
@@ -83,6 +89,7 @@ void Session::start() {
   // successor's.
   ++state_.edit().epoch;
   backlog_end_ = server_.log_end();
+  server_.check_unlogged_sessions(state_.position->commit);
   tracker_.start();
   reader_.emplace(parts_, tracker_, rows_, events_);
   context_.log(LogLevel::kInfo, fmt::format("streaming the binary log after \"{}\"", state_.position->gtids.text()));
@@ -115,6 +122,7 @@ void Session::fill(const PollRequest& request) {
   const bool is_due = context_.monotonic_ns() >= next_idle_ns_;
   if (is_due) {
     server_.check_settings();
+    server_.check_unlogged_sessions(state_.position->commit);  // about the time at which the generation began
     check_catalog();
     snapshots_.repeat_cascaded();
     next_idle_ns_ = net::deadline_after(context_, settings_.idle_interval);

@@ -16,6 +16,7 @@ constexpr auto kTableNumbers = std::to_array<std::pair<std::string_view, std::in
                                                                                                        {"version", &TableState::version},
                                                                                                        {"columns", &TableState::signature},
                                                                                                        {"key", &TableState::key_signature},
+                                                                                                       {"created", &TableState::created},
                                                                                                        {"rows", &TableState::rows}});
 constexpr auto kTableFlags = std::to_array<std::pair<std::string_view, bool TableState::*>>({{"guessed", &TableState::guessed},
                                                                                              {"announces", &TableState::announces},

@@ -37,6 +37,7 @@ struct TableState {
   // Checksums of the columns and of the key's column ids. 0 if unknown.
   std::int64_t signature = 0;
   std::int64_t key_signature = 0;
+  std::int64_t created = 0;                      // Definition::created on this server; 0 after a logged migration
   std::map<std::string, ColumnNote> notes = {};  // by lower-case name
   std::vector<TableName> former_names = {};      // for `exclude_columns`
   bool guessed = false;                          // a column's type came from a catalog that may be ahead of the stream

@@ -103,6 +103,13 @@ CaptureStatus CaptureStatus::of(const CaptureParts& parts, const Snapshots* snap
     if (const auto lag = lags_ms.find(name); lag != lags_ms.end()) shown.lag_ms = lag->second;
   }
   add_unmatched_entries(status, parts);
+  if (const std::string& time = parts.server.last_unlogged_session(); !time.empty()) {
+    add_condition(status, "",
+                  {"mysql.unlogged", fmt::format("a session set sql_log_bin at {} UTC, so it may have written rows without events", time),
+                   "Run sluice mirror verify --repair, or request a snapshot. Then run "
+                   "TRUNCATE performance_schema.events_statements_summary_by_digest on the server to clear this warning."},
+                  Severity::kWarning);
+  }
   if (parts.server.filters_log()) {
     add_condition(status, "",
                   {"mysql.setup", "the server omits a TRUNCATE or ALTER from its log if the session's default database is filtered",

@@ -47,6 +47,29 @@ constexpr std::uint64_t kThreadSpecificFlag = 0x4;
 constexpr std::uint64_t kIgnorableFlag = 0x80;
 constexpr std::uint64_t kCommitTimeLimit = std::uint64_t{1} << 55U;
 
+// The variables have no lengths, so reading ends at the first unknown one. The server writes these before all others.
+void read_status(ByteReader in, QueryEvent& query) {
+  enum Variable : std::uint8_t { kSqlMode = 1, kCharset = 4, kTimeZone = 5, kCatalog = 6, kInvoker = 11, kDatabases = 12 };
+  constexpr auto kFixedBytes = std::to_array<std::uint8_t>({4, 8, 0, 4, 6, 0, 0, 2, 2, 8, 4});
+  constexpr std::uint8_t kTooManyDatabases = 254;
+  while (!in.empty()) {
+    const std::uint8_t variable = in.byte();
+    if (variable == kTimeZone || variable == kCatalog || variable == kInvoker) {
+      for (int texts = variable == kInvoker ? 2 : 1; texts > 0; --texts) in.take(in.byte());
+    } else if (variable < kFixedBytes.size() && kFixedBytes[variable] != 0) {
+      ByteReader value(in.take(kFixedBytes[variable]));
+      if (variable == kSqlMode) query.sql_mode = value.little(8);
+      if (variable == kCharset) query.collation = value.little(2);
+    } else {
+      for (std::uint8_t left = variable == kDatabases ? in.byte() : 0; left > 0 && left != kTooManyDatabases; --left) {
+        query.databases.push_back(in.take(in.rest().find('\0')));
+        in.take(1);
+      }
+      return;
+    }
+  }
+}
+
 QueryEvent parse_query(ByteReader in, bool is_load) {
   QueryEvent query{.thread = in.little(4)};
   in.take(4);  // duration
@@ -54,19 +77,7 @@ QueryEvent parse_query(ByteReader in, bool is_load) {
   query.failed = in.little(2) != 0;
   const std::uint64_t status_bytes = in.little(2);
   in.take(is_load ? 13 : 0);
-  // The variables have no lengths. The server writes these first.
-  enum Variable : std::uint8_t { kFlags = 0, kSqlMode = 1, kAutoIncrement = 3, kCharset = 4, kCatalog = 6 };
-  for (ByteReader status(in.take(status_bytes)); !status.empty();) {
-    const std::uint8_t variable = status.byte();
-    if (variable == kSqlMode) {
-      query.sql_mode = status.little(8);
-    } else if (variable == kFlags || variable == kAutoIncrement || variable == kCatalog) {
-      status.take(variable == kCatalog ? status.byte() : 4);
-    } else {
-      if (variable == kCharset) query.collation = status.little(2);
-      break;
-    }
-  }
+  read_status(ByteReader(in.take(status_bytes)), query);
   query.database = in.take(database_bytes);
   in.take(1);
   query.text = in.rest();

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "binlog/compression.hpp"
 #include "binlog/gtid.hpp"
@@ -33,6 +34,8 @@ struct QueryEvent {
   std::uint64_t thread = 0;
   std::uint64_t sql_mode = 0;
   std::uint64_t collation = 0;  // of `text`; 0 if unknown
+  // MySQL: those of every table that it used, also through triggers, views and functions. Empty if they are unknown.
+  std::vector<std::string_view> databases = {};
   bool failed = false;
   bool may_be_temporary = false;  // its table may be a temporary one
 };

@@ -148,7 +148,7 @@ std::vector<Effect> index_effects(Tokens in, std::string_view database) {
 std::vector<Effect> create_effects(Tokens in, std::string_view database) {
   const bool replaces = in.accept("or replace");
   if (replaces && in.accept_any({"database", "schema"})) return {{.kind = Effect::Kind::kDropDatabase, .table = {.database = in.take()}}};
-  if (in.at({"unique"})) return index_effects(in, database);
+  if (in.at({"index", "unique", "fulltext", "spatial", "vector"})) return index_effects(in, database);
   if (!in.accept("table")) return {};
   const bool may_exist = in.accept("if not exists");
   return {{.kind = Effect::Kind::kCreate,
@@ -180,6 +180,16 @@ std::vector<Effect> rename_effects(Tokens in, std::string_view database) {
   return effects;
 }
 
+// OPTIMIZE and REPAIR rebuild their tables.
+std::vector<Effect> rebuild_effects(Tokens in, std::string_view database) {
+  const std::string rewrite = in.at({"repair"}) ? "REPAIR TABLE can remove rows" : "";
+  in.take();
+  if (!in.accept_any({"table", "tables"})) return {};
+  std::vector<Effect> effects;
+  for (Tokens item : in.items()) effects.push_back({.table = item.take_table(database), .rewrite = rewrite});
+  return effects;
+}
+
 // The table is named only if the statement has a single target.
 Effect write_effect(Tokens in, std::string_view database) {
   Effect effect{.kind = Effect::Kind::kWrite};
@@ -189,6 +199,8 @@ Effect write_effect(Tokens in, std::string_view database) {
   }
   TableName target = in.take_table(database);
   if (inserts || in.empty() || in.at({"set", "where", "order", "limit"})) effect.table = std::move(target);
+  // Amazon RDS logs its heartbeat as a statement. The server allows no triggers in this database.
+  if (effect.table.database == "mysql" && effect.table.table.starts_with("rds_")) effect.databases = {"mysql"};
   return effect;
 }
 
@@ -211,8 +223,9 @@ std::vector<Effect> effects_of(std::string_view statement, std::string_view data
     skip_lock_wait(in);
     return parser.parse(in, ignores_errors);
   }
-  if (in.empty() || in.at({"grant", "revoke", "flush", "analyze table", "analyze tables", "optimize", "repair", "set", "install",
-                           "uninstall", "savepoint", "release"}))
+  if (in.at({"optimize", "repair"})) return rebuild_effects(in, database);
+  if (in.empty() ||
+      in.at({"grant", "revoke", "flush", "analyze table", "analyze tables", "set", "install", "uninstall", "savepoint", "release"}))
     return {};
   return {write_effect(in, database)};
 }

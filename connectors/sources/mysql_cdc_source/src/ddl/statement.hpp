@@ -34,6 +34,7 @@ struct Effect {
   std::string rewrite = {};  // why rows may have changed, apart from the types in `columns`
   bool may_exist = false;    // CREATE TABLE IF NOT EXISTS
   bool drops_constraint = false;
+  std::vector<std::string> databases = {};  // kWrite: it changed no table outside these; empty if it may have changed any
 };
 
 // Classifies a statement of the binary log. The table maps describe the columns, so this only has to tell which tables a statement

@@ -99,13 +99,14 @@ void read_definition(Server& server, Definition& table) {
   const std::string where =
       fmt::format(" WHERE table_schema = {} AND table_name = {}", sql.literal(table.name.database), sql.literal(table.name.table));
   add_cascades(server, table.name, table.cascades);  // takes the metadata lock
-  const auto facts = sql.query("SELECT table_type, UPPER(engine), table_rows FROM information_schema.tables" + where);
+  const auto facts = sql.query("SELECT table_type, UPPER(engine), table_rows, create_time + 0 FROM information_schema.tables" + where);
   table.is_table = !facts.empty() && facts[0].at(0) != "VIEW" && facts[0].at(0) != "SEQUENCE";
   table.is_sequence = !facts.empty() && facts[0].at(0) == "SEQUENCE";
   if (!table.is_table) return;
   const std::string& engine = facts[0].at(1);
   table.is_innodb = engine == "INNODB";
   table.rows_estimate = parse_number(facts[0].at(2)).value_or(0);
+  table.created = parse_number<std::int64_t>(facts[0].at(3)).value_or(0);
   read_columns(server, where, table);
   const bool is_versioned = facts[0][0] == "SYSTEM VERSIONED";
   if (is_versioned || engine == "MRG_MYISAM" || engine == "FEDERATED" || engine == "CONNECT" || engine == "SPIDER") {

@@ -104,6 +104,18 @@ bool Server::logs_database(std::string_view database) const {
   return logged_databases_.empty() ? !is_in(ignored_databases_) : is_in(logged_databases_);
 }
 
+void Server::check_unlogged_sessions(std::int64_t since_us) {
+  try {
+    const auto rows =
+        sql_->query(fmt::format("SELECT LEFT(MAX(last_seen), 19) FROM performance_schema.events_statements_summary_by_digest WHERE "
+                                "UNIX_TIMESTAMP(last_seen) * 1000000 > {} AND LOWER(digest_text) LIKE 'set %sql_log_bin%'",
+                                since_us));
+    last_unlogged_session_ = rows.at(0).at(0);
+  } catch (const mysql::ServerError&) {
+    last_unlogged_session_.clear();  // the grant is optional
+  }
+}
+
 std::string Server::fold(const std::string& name) {
   if (variable("lower_case_table_names") == "0") return name;
   if (std::ranges::all_of(name, [](char c) { return static_cast<unsigned char>(c) < 0x80; })) return fold_case(name);

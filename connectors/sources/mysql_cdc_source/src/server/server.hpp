@@ -42,6 +42,10 @@ class Server {
   [[nodiscard]] std::string variable(const std::string& name) const;
   [[nodiscard]] bool logs_database(std::string_view database) const;
   [[nodiscard]] bool filters_log() const { return !logged_databases_.empty() || !ignored_databases_.empty(); }
+  // Asks performance_schema, if the user may read it, whether a session has set sql_log_bin since this time.
+  void check_unlogged_sessions(std::int64_t since_us);
+  // When the last one did so, in UTC. Empty if none is known.
+  [[nodiscard]] const std::string& last_unlogged_session() const { return last_unlogged_session_; }
   // Applies lower_case_table_names.
   [[nodiscard]] std::string fold(const std::string& name);
   [[nodiscard]] TableName fold(const TableName& name) { return {fold(name.database), fold(name.table)}; }
@@ -66,6 +70,7 @@ class Server {
   std::map<std::string, std::string> variables_;
   std::string logged_databases_;
   std::string ignored_databases_;
+  std::string last_unlogged_session_;
   std::map<std::uint64_t, Charset> charsets_;
   std::deque<std::string> recent_xids_;
 };

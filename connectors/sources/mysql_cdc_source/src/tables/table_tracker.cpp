@@ -76,6 +76,10 @@ void TableTracker::advance(Location location) {
 void TableTracker::adopt(const Definition& table) {
   Layout layout = Layout::of(*state_.table(table.name), table.columns, parts_.selection);
   compare(layout);
+  // A dump that is restored with sql_log_bin = 0 drops the table and creates it again.
+  if (const std::int64_t created = state_.table(table.name)->created; created != 0 && table.created != 0 && created != table.created)
+    reread(table.name, "it was created again or rebuilt without a logged statement", Cause::kMigration);
+  state_.update(table.name, [&](TableState& t) { t.created = table.created; });
   facts_[table.name].columns = table.columns;
   if (table.blocked || layout.blocked) return reread(table.name, "its changes could not be captured", Cause::kMigration);
   const auto known = state_.table(table.name);
@@ -145,9 +149,12 @@ void TableTracker::apply(const Effect& effect, Stamp& stamp) {
   Definitions& definitions = parts_.definitions;
   ++stamp.index;
   if (effect.kind == Kind::kWrite) {
-    // Triggers and views can pass the statement on to other tables.
+    // Triggers, views and functions can pass the statement on to tables of any database.
     if (!name.table.empty()) captures(name);
-    for (const TableName& table : tables_in(name.database)) reread(table, "a session wrote rows without binlog_format = ROW");
+    for (const TableName& table : tables_in()) {
+      if (effect.databases.empty() || std::ranges::count(effect.databases, table.database) > 0)
+        reread(table, "a session wrote rows without binlog_format = ROW");
+    }
     for (const Definitions::Child& child : definitions.children(name)) saw_cascade(child.table, name);
     return;
   }
@@ -163,6 +170,9 @@ void TableTracker::apply(const Effect& effect, Stamp& stamp) {
   if (effect.kind == Kind::kRename) rename(effect, stamp);
   if (effect.kind == Kind::kAlter && captures(name)) alter(effect, stamp);
   if (effect.kind == Kind::kTruncate && captures(name)) truncate(name, stamp);
+  for (const TableName& changed : {name, effect.new_name}) {
+    if (state_.table(changed)) state_.update(changed, [](TableState& t) { t.created = 0; });
+  }
   if (parts_.selection.selects(name)) definitions.invalidate(name);
   for (const Definitions::Child& child : definitions.children(name)) {
     if (effect.drops_constraint && !definitions.current(child.table)) saw_cascade(child.table, name);
