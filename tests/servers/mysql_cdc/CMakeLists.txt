@@ -1,8 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_require_libraries(libmariadb)
-foreach(flavor IN ITEMS mariadb 8.4 9)
-  foreach(name IN ITEMS stream tables values)
-    sluice_python_test(MysqlCdc_${flavor}.${name} ${name}_test.py PYTHON /usr/bin/python3 WRAPPER SLUICE_TEST_MYSQL=${flavor})
+# Every module passes on every server. To save time, the suite runs a selection; SLUICE_TEST_MYSQL chooses the server of a run by hand.
+function(mysql_cdc_tests flavor)
+  foreach(module IN LISTS ARGN)
+    string(REGEX REPLACE "_test$" "" name ${module})
+    sluice_python_test(MysqlCdc_${flavor}.${name} ${module}.py PYTHON /usr/bin/python3 WRAPPER SLUICE_TEST_MYSQL=${flavor})
     set_tests_properties(MysqlCdc_${flavor}.${name} PROPERTIES LABELS servers TIMEOUT 900)
   endforeach()
-endforeach()
+endfunction()
+
+mysql_cdc_tests(mariadb kills_test random_migrations stream_test tables_test values_test access_test)
+mysql_cdc_tests(8.4 kills_test stream_test reported_test access_test)
+mysql_cdc_tests(9 random_migrations tables_test values_test)

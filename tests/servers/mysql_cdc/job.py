@@ -21,7 +21,13 @@ THREE_ITEMS = "CREATE TABLE items (id INT PRIMARY KEY, v VARCHAR(20)); INSERT IN
 
 @functools.cache
 def shared_mysql():
-    return MysqlServer.launch(atexit.register, options=["--default-time-zone=+05:30"])
+    return MysqlServer.launch(atexit.register, options=["--default-time-zone=+05:30", "--performance-schema=ON"])
+
+
+@functools.cache
+def separate_mysql():
+    """A target that is MySQL, whatever the source is."""
+    return MysqlServer.launch(atexit.register, "8.4", ["--performance-schema=OFF", "--sync-binlog=0"])
 
 
 class MysqlDatabase:
@@ -78,6 +84,13 @@ class CaptureJob(MirrorJob):
     def verify(self, *arguments):
         return self.daemon.command("mirror", "verify", self.source_key, self.sink_key, *arguments)
 
+    def printed(self, query):
+        """The lines that the servers' own command-line clients print for a query, at the source and at the target."""
+        source = self.source.server.client(query, self.name)
+        target = (self.target.server.client(query, self.target.name) if self.into_mysql else
+                  self.target.server.run("psql", "-XAtq", "-F", "\t", "-P", "null=NULL", "-c", query, self.target.name))
+        return sorted(source.splitlines()), sorted(target.splitlines())
+
     def differences(self, *tables, without=()):
         return "\n".join(filter(None, (self.difference(table, without) for table in tables)))
 
@@ -105,10 +118,11 @@ def into_mysql_too(case):
 
 class CaptureCase(unittest.TestCase):
     into_mysql = whole_transactions = False
+    mysql_target = staticmethod(shared_mysql)
 
     def job(self, script, server=None, **capture):
         """A job that is not started. Its database also has the table `other`."""
-        job = self.enterContext(CaptureJob(self.whole_transactions, server, shared_mysql() if self.into_mysql else None))
+        job = self.enterContext(CaptureJob(self.whole_transactions, server, self.mysql_target() if self.into_mysql else None))
         job.source(f"{OTHER}; {script}")
         job.capture.update(capture)
         return job

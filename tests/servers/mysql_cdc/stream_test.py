@@ -1,41 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Kills, restarts, failovers and unusual transactions. SLUICE_TEST_SEED repeats a run's statements."""
-import os
-import random
+"""Failovers, unusual transactions, and writes that have no row events."""
+import re
+import shutil
+import signal
+import zlib
 
-from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase, into_mysql_too
+from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase
 from tests.support.catalogue import PASSWORD
 from tests.support.command_line import main
 from tests.support.mysql_server import FLAVOR, MysqlServer
 from tests.support.waiting import wait_for
 
 MARIADB = FLAVOR == "mariadb"
-
-
-@into_mysql_too
-class Kills(CaptureCase):
-    def test_twenty_kills_and_a_server_restart(self):
-        seed = int(os.environ.get("SLUICE_TEST_SEED", random.randrange(2**32)))
-        print(f"seed {seed}")
-        draw = random.Random(seed).randrange
-        rows = ", ".join(f"({number}, 0)" for number in range(3000))
-        job = self.job(f"CREATE TABLE items (id INT PRIMARY KEY, n INT); CREATE TABLE notes (n INT); INSERT INTO items VALUES {rows}",
-                       snapshot_chunk_rows=20).start()
-        for kill in range(20):
-            if kill % 7 == 3:
-                job.snapshot("*")
-            job.wait(lambda: job.act("position"), "the source to connect")
-            for _ in range(draw(5, 40)):
-                job.source(f"BEGIN; UPDATE items SET n = n + 1 WHERE id > {draw(3000)} LIMIT 30; INSERT INTO notes VALUES ({draw(9)}), (0);"
-                           f"UPDATE items SET id = -id WHERE id = {draw(3000)}; DELETE FROM items WHERE id = {draw(3000)};"
-                           f"DELETE FROM notes WHERE n = {draw(9)} LIMIT 1; COMMIT")
-            if kill == 12:
-                job.source.server.stop()
-                job.source.server.start()
-                job.settle()
-            job.crash()
-        job.converges("items", "notes")
-        job.verify()
+UNKNOWN_EVENT = 99
+HUNDRED = "(WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM s WHERE n < 99) SELECT n FROM s)"
 
 
 class Transactions(CaptureCase):
@@ -86,6 +64,104 @@ class Transactions(CaptureCase):
         job.converges("items")
         replica.sql("SET GLOBAL binlog_row_metadata = MINIMAL")
         self.assertIn("binlog_row_metadata = FULL", "".join(job.daemon.run("doctor")[1:]))
+
+    def test_a_transaction_that_the_server_lost_in_a_crash_is_undone(self):
+        server = MysqlServer.launch(self.addCleanup)
+        job = self.mirror(THREE_ITEMS, server)
+        with job.down():
+            server.stop(signal.SIGTERM)
+            shutil.copytree(server.directory / "data", server.directory / "backup")
+            server.start()
+            job.source(f"INSERT INTO items SELECT a.n * 100 + b.n + 10, 'lost' FROM {HUNDRED} a, {HUNDRED} b")
+            job.capture_options = "batching.max_records = 20\nrate_limit.records_per_second = 100"
+        job.wait(lambda: job.target("SELECT 1 FROM items WHERE v = 'lost' LIMIT 1"), "the first rows of the transaction")
+        with job.down():
+            server.stop()
+            shutil.rmtree(server.directory / "data")
+            (server.directory / "backup").rename(server.directory / "data")
+            server.start()
+            job.source("UPDATE items SET v = 'same GTID'")
+            job.capture_options = ""
+        job.converges("items")
+        self.assertIn("did not continue an interrupted transaction", job.daemon.log())
+
+    def test_an_unknown_event_stops_the_connector_before_later_changes(self):
+        server = MysqlServer.launch(self.addCleanup)
+        job = self.mirror(server=server)
+        with job.down():
+            job.source("FLUSH BINARY LOGS; DELETE FROM items WHERE id = 1")
+            file = job.source("SHOW BINARY LOGS")[-1][0]
+            [(start, end)] = [(row[1], row[4]) for row in job.source(f"SHOW BINLOG EVENTS IN '{file}'") if row[2].startswith("Delete_rows")]
+            job.source("FLUSH BINARY LOGS; DELETE FROM items WHERE id = 2")
+            # No server writes an event of a later version, so this one gets another type and a matching checksum.
+            with (server.directory / "data" / file).open("r+b") as log:
+                log.seek(start)
+                event = bytearray(log.read(end - start - 4))
+                event[4] = UNKNOWN_EVENT
+                log.seek(start)
+                log.write(event + zlib.crc32(event).to_bytes(4, "little"))
+        job.complains(f"mysql.binlog .*{file}.*type {UNKNOWN_EVENT} is unknown", "generation")
+        self.assertEqual(job.target("SELECT count(*) FROM items"), [(3,)])
+        with job.down():
+            job.capture["generation"] = 2
+        job.converges("items")
+
+
+class WritesWithoutRows(CaptureCase):
+    def test_a_logged_statement_reaches_the_table_through_another_database(self):
+        job = self.mirror()
+        far = f"{job.name}_far"
+        job.source(f"CREATE DATABASE {far}; CREATE TABLE {far}.t (n INT); CREATE VIEW {far}.v AS SELECT * FROM items;"
+                   f"CREATE TRIGGER {far}.copies AFTER INSERT ON {far}.t FOR EACH ROW UPDATE {job.name}.items SET v = NEW.n")
+        for statement in ("INSERT INTO t VALUES (7)", "DELETE FROM v WHERE id = 1"):
+            job.source(f"USE {far}; SET binlog_format = STATEMENT, time_zone = '+01:00', lc_time_names = 'de_DE'; {statement}")
+            job.converges("items")
+
+    def test_a_logged_statement_that_cannot_reach_the_table_needs_no_snapshot(self):
+        job = self.mirror()
+        # Only MySQL logs the databases that a statement has used.
+        for table in ["mysql.rds_heartbeat2"] + [f"{job.name}_far.t"] * (not MARIADB):
+            job.source(f"CREATE DATABASE IF NOT EXISTS {table.split('.')[0]}; CREATE TABLE {table} (id INT PRIMARY KEY, value DATETIME);"
+                       f"SET binlog_format = STATEMENT, time_zone = '+01:00'; INSERT INTO {table} (id, value) VALUES (1, NOW())")
+        job.settle()
+        self.assertEqual(job.snapshots("items"), 1)
+
+    def test_a_dump_that_is_restored_without_the_log_is_noticed(self):
+        job = self.mirror()
+        created = "SELECT create_time FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = 'items'"
+        for statement in ("CREATE INDEX by_v ON items (v)", "OPTIMIZE TABLE items", "TRUNCATE items", None):
+            wait_for(lambda: job.source(f"SELECT NOW() > ({created}) + INTERVAL 1 SECOND")[0][0], "the next second", interval=0.1)
+            if statement:
+                job.source(statement)
+                job.converges("items")
+        self.assertEqual(job.snapshots("items"), 1)
+        with job.down():
+            job.source(f"SET @@SESSION.SQL_LOG_BIN = 0; DROP TABLE items; {THREE_ITEMS}")
+        job.converges("items")
+
+    def test_a_session_that_turns_the_log_off_causes_a_warning(self):
+        job = self.mirror()
+        self.assertEqual(job.complaints(), [])
+        [(started,)] = job.source("SELECT NOW()")
+        wait_for(lambda: job.source("SELECT NOW()")[0][0] > started, "the next second, as MariaDB keeps no fraction", interval=0.1)
+        job.source("SET sql_log_bin = OFF; DELETE FROM items WHERE id = 1")
+        job.complains("mysql.unlogged")
+        self.assertIn("set sql_log_bin", job.daemon.output("doctor"))
+        job.crash()
+        hint = job.complains("mysql.unlogged", "verify --repair").hint
+        job.verify("--repair")
+        job.source(re.search(r"TRUNCATE \S+", hint)[0])
+        job.wait(lambda: not job.complaints(), "the warning to end")
+        job.converges("items")
+
+    def test_a_filter_of_the_log_causes_a_warning(self):
+        job = self.mirror(server=MysqlServer.launch(self.addCleanup, options=["--binlog-ignore-db=scratch"]))
+        job.complains("omits a TRUNCATE", "binlog_ignore_db")
+
+    def test_a_temporary_table_of_the_same_name_does_not_empty_the_mirror(self):
+        job = self.mirror()
+        job.source("SET binlog_format = STATEMENT; CREATE TEMPORARY TABLE items (id INT); TRUNCATE items; ALTER TABLE items RENAME COLUMN id TO n")
+        job.converges("items")
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 """Migrations, cascading foreign keys, and the choice of tables and columns."""
 from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase, into_mysql_too
 from tests.support.command_line import main
+from tests.support.daemon import ApiError
 from tests.support.mysql_server import FLAVOR
 
 FAMILY = """CREATE TABLE parents (id INT PRIMARY KEY, v INT); INSERT INTO parents VALUES (1, 0), (2, 0);
@@ -32,6 +33,14 @@ class Migrations(CaptureCase):
             job.converges("items")
         job.source("SET sql_log_bin = 0; ALTER TABLE items ADD unlogged INT DEFAULT 7; SET sql_log_bin = 1; DELETE FROM items WHERE v = 'b'")
         job.converges("items")
+
+    def test_clauses_that_change_rows_in_passing_are_followed_by_a_snapshot(self):
+        job = self.mirror(THREE_ITEMS + "ALTER TABLE items PARTITION BY LIST (id) (PARTITION a VALUES IN (1, 2), PARTITION b VALUES IN (3))")
+        for statement in ("REORGANIZE PARTITION a INTO (PARTITION a VALUES IN (1))", "TRUNCATE PARTITION b", "ADD n INT, ALTER v SET DEFAULT 'x'"):
+            before = job.snapshots("items")
+            job.source(f"ALTER TABLE items {statement}")
+            job.converges("items")
+            self.assertGreater(job.snapshots("items"), before, statement)
 
     def test_the_table_swap_of_an_online_migration(self):
         job = self.mirror()
@@ -70,6 +79,30 @@ class Tables(CaptureCase):
         job.converges("things", without=["w"])
         self.assertNotIn("secret", str(job.events("things")))
 
+    def test_the_actions_of_verify_do_not_read_a_renamed_excluded_column(self):
+        job = self.mirror(exclude_columns=["items.v"])
+
+        def refuses(table, reason):
+            with self.assertRaisesRegex(ApiError, reason):
+                job.act("compare_scan", schema="", name=table, output="rows", columns=[{"name": "w", "form": "text", "key": False}])
+
+        job.daemon.command("connector", "pause", job.source_key)
+        job.source("ALTER TABLE items RENAME COLUMN v TO w, ADD v INT")
+        refuses("items", "may include an excluded one")
+        job.daemon.command("connector", "resume", job.source_key)
+        job.source("RENAME TABLE items TO things")
+        job.converges("things", without=["v", "w"])
+        refuses("things", "no mirrored column w")
+        self.assertEqual([column["name"] for column in job.act("compare_describe", schema="", name="things")["columns"]], ["id"])
+        job.verify()
+
+    def test_create_if_not_exists_needs_a_snapshot(self):
+        job = self.mirror(snapshot=False)
+        with job.down():
+            job.source("CREATE TABLE IF NOT EXISTS new (id INT); INSERT INTO new VALUES (1)")
+        job.follow_snapshots(job.holds("new", "may have existed"))
+        job.converges("new")
+
     def test_without_snapshots_a_rewritten_table_is_held_across_a_restart(self):
         job = self.mirror(snapshot=False)
         job.source("ALTER TABLE items ADD n INT DEFAULT 1")
@@ -97,6 +130,12 @@ class Tables(CaptureCase):
             job.reload()
         job.converges("items")
         job.source("UPDATE parents SET id = 5")
+        job.converges("items")
+
+    def test_a_cascade_is_reported_although_its_parent_has_lost_the_key_since(self):
+        job = self.mirror(FAMILY.replace("FOREIGN KEY (id)", "CONSTRAINT up FOREIGN KEY (id)"), tables=["items", "other"], cascades="snapshot")
+        with job.down():
+            job.source("DELETE FROM parents WHERE id = 1; ALTER TABLE middle DROP FOREIGN KEY up")
         job.converges("items")
 
 
