@@ -121,11 +121,29 @@ class TopicChanges(unittest.TestCase):
         daemon.post("topics", name="s/t")
         self.produce("s/t", {"key": "k", "payload": "v"})
         daemon.post("topics/s/t/partitions", total=2)
+        daemon.post("topics/s/t/options", partitioner="murmur2")
         for cleanup in "compact", "compact,delete":
             self.assert_refused("would keep its old value", "topics/s/t/options", cleanup=cleanup)
         daemon.post("topics/s/t/purge")
         daemon.cli("topic", "configure", "s/t", "--cleanup", "compact")
         self.assertIn("have no effect", daemon.cli("topic", "retention", "s/t", "--age", "1h"))
+
+    def test_a_new_partitioner_cannot_leave_a_key_in_its_old_partition(self):
+        daemon = self.start()
+        daemon.post("topics", name="s/t", partitions=10)
+        self.produce("s/t", *({"payload": "no key", "partition": n % 10} for n in range(30)))
+        self.produce("s/t", *({"key": key, "payload": "old"} for key in JAVA_PARTITIONS))
+        for fields in {}, {"dry_run": True}:
+            self.assert_refused("would move", "topics/s/t/options", partitioner="murmur2", **fields)
+        self.assertEqual(daemon.get("topics/s/t")["options"]["partitioner"], "xxh3")
+
+        daemon.post("topics/s/t/purge")
+        self.produce("s/t", *({"key": key, "payload": "from Java", "partition": place} for key, place in JAVA_PARTITIONS.items()))
+        daemon.post("topics/s/t/options", partitioner="murmur2")
+        self.assert_refused("would move", "topics/s/t/options", partitioner="xxh3")
+        daemon.post("topics/s/t/options", cleanup="compact")
+        self.produce("s/t", *({"key": key, "payload": "new"} for key in JAVA_PARTITIONS))
+        self.assertEqual({(record["key"], record["partition"]) for record in self.records("s/t")}, set(JAVA_PARTITIONS.items()))
 
     def test_murmur2_places_keys_as_the_java_client_does(self):
         daemon = self.start(gen=connector_file("gen", "random_source", 'topic = "gen"\npartitions = 10\npartitioner = "murmur2"',

@@ -10,6 +10,9 @@
 namespace sluice::http {
 namespace {
 
+constexpr std::uint64_t kKeyScanBytesMax = 256ULL << 20;
+constexpr std::uint64_t kKeyScanBytesPerRecord = 64;  // bounds the scan of empty records too
+
 bool topic_has_records(const client::TopicInfo& topic) {
   return std::ranges::any_of(topic.partitions, [](const auto& partition) {
     return partition.refused || partition.records_between(partition.first_offset, partition.next_offset) > 0;
@@ -26,6 +29,29 @@ Result<bool> holds_change_events(store::RecordReader& reader, const client::Part
   return headers.find("postgres.generation") || headers.find("sluice.position");
 }
 
+// Returns why another partitioner could separate a stored key from its next records, or an empty string. A key that its producer placed
+// elsewhere than the current partitioner would does not move.
+Result<std::string> find_moving_key(store::RecordReader& reader, const client::TopicInfo& topic, client::KeyLayout wanted) {
+  const auto current = client::KeyLayout::of(topic.options);
+  std::uint64_t scanned = 0;
+  for (const client::PartitionInfo& partition : topic.partitions) {
+    if (partition.refused) return fail(*partition.refused);
+    const auto index = partition.index.value();
+    for (Offset from = partition.first_offset; from < partition.next_offset;) {
+      if (scanned > kKeyScanBytesMax) return fmt::format("it has over {} MiB of records, whose keys could move", kKeyScanBytesMax >> 20);
+      SLUICE_TRY(const auto read, reader.read(partition.ref, {.from = from, .wait_max = std::chrono::seconds(5), .whole_entries = true}));
+      for (const auto& [offset, timestamp, record] : read.records) {
+        if (record.key && current.partition_of(*record.key) == index && wanted.partition_of(*record.key) != index)
+          return fmt::format("the key at offset {} of partition {} would move", offset.value(), index);
+        scanned += kKeyScanBytesPerRecord + record.key.value_or(Bytes()).size() + record.payload.value_or(Bytes()).size();
+      }
+      if (read.next <= from) return fail(sluice::Errc::kTimeout, fmt::format("cannot read partition {} to check its keys", index));
+      from = read.next;
+    }
+  }
+  return std::string();
+}
+
 Result<void> check_keys_may_move(store::RecordReader& reader, const client::TopicInfo& topic, const client::TopicOptions& wanted) {
   const auto refuse = [&](std::string_view why) {
     return fail(sluice::Errc::kInvalidArgument,
@@ -37,7 +63,13 @@ Result<void> check_keys_may_move(store::RecordReader& reader, const client::Topi
   }
   SLUICE_TRY(const bool has_changes, holds_change_events(reader, topic.partitions.front()));
   if (has_changes) return refuse("it holds change events, which a mirror must apply in the order of one partition");
-  return {};
+  // check_compaction_may_start() protects a topic with added partitions. Nothing records a former partitioner.
+  if (wanted.partitioner == topic.options.partitioner || topic.partitions.back().is_added) return {};
+  SLUICE_TRY(const std::string moving, find_moving_key(reader, topic, client::KeyLayout::of(wanted)));
+  if (moving.empty()) return {};
+  return refuse(moving +
+                ", and compaction would keep a moved key's old value. Use a new topic, or empty this one with `sluice topic purge` once "
+                "its consumers have caught up");
 }
 
 }  // namespace
