@@ -25,6 +25,7 @@ std::string_view short_type(const Schema& schema) {
     case Kind::kPolicy:
       return "\"unlimited\", integer or duration";
     case Kind::kArray:
+      if (schema.members.at(0).kind == Kind::kArray) return "array of arrays of strings";
       return schema.members.at(0).kind == Kind::kTable ? "array of tables" : "array of strings";
     case Kind::kTable:
     case Kind::kMap:

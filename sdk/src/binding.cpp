@@ -42,6 +42,10 @@ void mark_path(Schema& schema, std::string_view name, PathKind kind) {
   field.path = kind;
 }
 
+void mark_file_only(Schema& schema, std::string_view name) {
+  declared_field(schema, name).file_only = true;
+}
+
 const Field& field_at(const Schema& schema, std::string_view path) {
   if (const auto found = std::ranges::find(schema.fields, path, &Field::name); found != schema.fields.end()) return *found;
   const std::size_t dot = path.find('.');

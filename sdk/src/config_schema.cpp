@@ -103,7 +103,9 @@ void describe_type(const Field& field, json::object& out) {
 }
 
 void describe_path(const Field& field, json::object& out) {
-  if (field.path == PathKind::kNone) return;
+  if (field.file_only) out["x-sluice-file-only"] = true;
+  if (field.path == PathKind::kCommand) out["format"] = "sluice-command";
+  if (field.path == PathKind::kNone || field.path == PathKind::kCommand) return;
   json::object& text = field.type == FieldType::kTextList ? out["items"].as_object() : out;
   text["format"] = field.path == PathKind::kPath ? "sluice-path" : "sluice-path-pattern";
 }

@@ -56,6 +56,7 @@ Result<Response> list_definitions(Api& api, const Request& /*request*/) {
   for (const auto& directory : allowed.directories) paths.emplace_back(directory.string());
   json::object out{
       {"definitions", rows}, {"allowed_paths", paths}, {"allowed_env", json::value_from(allowed.variables)}, {"provider", nullptr}};
+  out["allowed_commands"] = json::value_from(allowed.commands);
   if (api.provider != nullptr) {
     const auto status = api.provider->status();
     out["provider"] =

@@ -18,6 +18,7 @@ struct AllowList {
   std::vector<std::filesystem::path> directories{};  // absolute
   std::vector<std::string> variables{};              // names, with optional wildcards
   bool ambient_credentials = false;
+  std::vector<std::vector<std::string>> commands{};  // each an absolute program and its arguments
 };
 
 struct ProviderConfig {

@@ -122,6 +122,13 @@ Schema definitions_schema() {
                        .minimum = 0,
                        .maximum = 256,
                        .members = {item}},
+                      {.name = "allowed_commands",
+                       .kind = Kind::kArray,
+                       .description = "Commands that they may run. Each is an array of an absolute program and all its arguments.",
+                       .default_toml = "[]",
+                       .minimum = 0,
+                       .maximum = 256,
+                       .members = {{.kind = Kind::kArray, .minimum = 1, .maximum = 256, .members = {item}}}},
                       {.name = "allow_ambient_credentials",
                        .kind = Kind::kBool,
                        .description = "Let them use the daemon's own credentials, such as `AWS_ACCESS_KEY_ID` and `~/.pgpass`.",
@@ -138,6 +145,12 @@ DefinitionsConfig bind_definitions(const Tree& table, const DaemonConfig& daemon
   }
   for (const Tree& item : std::get<Tree::Array>(table.find("allowed_env")->value))
     out.allowed.variables.push_back(std::get<std::string>(item.value));
+  for (const Tree& item : std::get<Tree::Array>(table.find("allowed_commands")->value)) {
+    std::vector<std::string>& command = out.allowed.commands.emplace_back();
+    for (const Tree& word : std::get<Tree::Array>(item.value)) command.push_back(std::get<std::string>(word.value));
+    if (const Denial denial = check_command_entry(out.allowed, command))
+      findings.push_back(error_at(item.origin, fmt::format("`definitions.allowed_commands`: {}", *denial)));
+  }
   out.allowed.ambient_credentials = std::get<bool>(table.find("allow_ambient_credentials")->value);
   if (out.provider && is_remote_plaintext(out.provider->url)) {
     findings.push_back({Severity::kWarning, table.find("provider")->find("url")->origin,

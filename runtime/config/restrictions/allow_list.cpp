@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 namespace sluice::config {
 namespace {
@@ -74,6 +75,35 @@ Denial check_matches(const AllowList& allowed, const fs::path& root, const std::
   return std::nullopt;
 }
 
+// The files and directories from which a command loads code: the paths in its words, and the program's Python environment.
+std::vector<fs::path> code_locations(const std::vector<std::string>& command) {
+  std::vector<fs::path> out;
+  for (const std::string& word : command) {
+    if (word.starts_with('/')) out.emplace_back(word);
+    for (std::size_t at = word.find_first_of("=:"); at != std::string::npos; at = word.find_first_of("=:", at + 1)) {
+      const std::string value = word.substr(at + 1, word.find(':', at + 1) - at - 1);
+      if (value.starts_with('/') && !value.starts_with("//")) out.emplace_back(value);
+    }
+  }
+  for (const fs::path& path : std::vector(out)) {
+    std::error_code absent;
+    for (const fs::path& program : {path, fs::weakly_canonical(path, absent)}) {
+      const fs::path prefix = program.parent_path().parent_path();
+      if (prefix.is_absolute() && (fs::exists(prefix / "pyvenv.cfg", absent) || fs::exists(prefix / "conda-meta", absent)))
+        out.push_back(prefix);
+    }
+  }
+  return out;
+}
+
+// A link on the way to `path` counts too, because a sink can replace it.
+bool overlaps(const fs::path& directory, const fs::path& path) {
+  for (fs::path part = path; part.has_relative_path(); part = part.parent_path()) {
+    if (is_within(directory, part)) return true;
+  }
+  return is_within(path, directory);
+}
+
 }  // namespace
 
 bool is_within(const fs::path& directory, const fs::path& path) {
@@ -116,6 +146,25 @@ Denial check_glob(const AllowList& allowed, const std::string& pattern) {
   if (names.back() == "**") names.emplace_back("*");
   if (Denial denial = check_location(allowed, root)) return denial;
   return check_matches(allowed, root, names);
+}
+
+Denial check_command(const AllowList& allowed, const std::vector<std::string>& command) {
+  if (std::ranges::find(allowed.commands, command) != allowed.commands.end()) return std::nullopt;
+  return fmt::format("the command {} is not allowed; add it with all its arguments to `definitions.allowed_commands` in sluice.toml",
+                     command);
+}
+
+Denial check_command_entry(const AllowList& allowed, const std::vector<std::string>& command) {
+  if (command.empty()) return "a command needs a program";
+  if (Denial denial = check_path_syntax(command.front())) return denial;
+  for (const fs::path& location : code_locations(command)) {
+    for (const fs::path& directory : allowed.directories) {
+      if (!overlaps(directory, location)) continue;
+      return fmt::format("`{}` overlaps `{}` of `definitions.allowed_paths`, so a definition could replace the code; keep them apart",
+                         location.string(), directory.string());
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace sluice::config

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// Decides which files and environment variables a definition from the API or the provider may use.
+// Decides which files, commands and environment variables a definition from the API or the provider may use.
 #pragma once
 
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "runtime/config/keys/definitions_config.hpp"
 
@@ -20,5 +21,10 @@ using Denial = std::optional<std::string>;
 [[nodiscard]] Denial check_path(const AllowList& allowed, const std::string& path);
 // Also checks every symbolic link that the glob currently matches or passes through.
 [[nodiscard]] Denial check_glob(const AllowList& allowed, const std::string& pattern);
+// `command` is a program and every argument that the definition chooses, including a script or module. It must equal an allowed command.
+// The caller must not let the definition set the program's environment or working directory.
+[[nodiscard]] Denial check_command(const AllowList& allowed, const std::vector<std::string>& command);
+// Refuses an entry of `allowed_commands` whose code a definition could replace by writing to an allowed directory.
+[[nodiscard]] Denial check_command_entry(const AllowList& allowed, const std::vector<std::string>& command);
 
 }  // namespace sluice::config

@@ -20,12 +20,35 @@ const boost::json::value& subschema(const boost::json::value& schema, std::strin
   return found == nullptr ? kAbsent : *found;
 }
 
+bool is_empty_value(const Tree& value) {
+  if (const auto* table = value.get<Tree::Table>()) return table->empty();
+  if (const auto* items = value.get<Tree::Array>()) return items->empty();
+  return value.get<std::string>() != nullptr && value.get<std::string>()->empty();
+}
+
+// Empty if `value` is neither a string nor a list of strings.
+std::vector<std::string> command_words(const Tree& value) {
+  if (const auto* program = value.get<std::string>()) return {*program};
+  std::vector<std::string> words;
+  if (const auto* items = value.get<Tree::Array>()) {
+    for (const Tree& item : *items) {
+      if (item.get<std::string>() == nullptr) return {};
+      words.push_back(*item.get<std::string>());
+    }
+  }
+  return words;
+}
+
 class PluginRestrictions {
  public:
   PluginRestrictions(const AllowList& allowed, std::vector<Finding>& findings) : allowed_(allowed), findings_(findings) {}
 
-  // Checks the strings that the plugin's schema marks as paths.
+  // Checks the keys that the plugin's schema marks as paths, as commands, or as reserved for connector files.
   void paths(const Tree& value, const boost::json::value& schema, const std::string& name) {
+    if (subschema(schema, "x-sluice-file-only") == true && !is_empty_value(value))
+      report(value, name, "this key is allowed only in connector files, because it can change which code runs");
+    if (subschema(schema, "format") == "sluice-command" && !is_empty_value(value))
+      report(value, name, check_command(allowed_, command_words(value)));
     if (const auto* table = value.get<Tree::Table>()) {
       for (const TreeMember& member : *table) {
         const boost::json::value& named = subschema(subschema(schema, "properties"), member.key);

@@ -64,6 +64,11 @@ class Binding {
   void path(std::string_view name) { detail::mark_path(schema_, name, detail::PathKind::kPath); }
   // The same for glob patterns. Glob characters in the directory's name are escaped with a backslash.
   void path_pattern(std::string_view name) { detail::mark_path(schema_, name, detail::PathKind::kPattern); }
+  // Marks a declared string as a program to run, or a list of strings as a program and its arguments. The host resolves a relative program
+  // that contains a slash. A definition from the API or a provider must match an entry of `definitions.allowed_commands` exactly.
+  void command(std::string_view name) { detail::mark_path(schema_, name, detail::PathKind::kCommand); }
+  // Lets only connector files set a declared key. Use it for keys that change what a command runs: its environment or working directory.
+  void file_only(std::string_view name) { detail::mark_file_only(schema_, name); }
   // Accepts `old_name` for a declared key that is not a section. Either may be a dotted path into a table. `values` translates each value
   // of an old boolean or enum to a value of the enum `name`. Two different values, neither of them the default, are a ConfigError.
   void alias(std::string old_name, std::string_view name, detail::TextPairs values = {}) {

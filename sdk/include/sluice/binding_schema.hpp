@@ -34,7 +34,7 @@ enum class FieldType : std::uint8_t {
   kIntegerList
 };
 
-enum class PathKind : std::uint8_t { kNone, kPath, kPattern };
+enum class PathKind : std::uint8_t { kNone, kPath, kPattern, kCommand };
 
 struct Schema;
 
@@ -49,6 +49,7 @@ struct Field {
   std::vector<std::string> names;  // kEnum: what it may be
   TextPairs old_values;            // kEnum: each old spelling and its current one
   PathKind path = PathKind::kNone;
+  bool file_only = false;
   std::function<void(void* object, Value&& value)> set;
   std::function<void*(void* object)> descend;  // kSection: the member itself
   std::shared_ptr<const Schema> section;       // kSection
@@ -71,6 +72,7 @@ struct Schema {
 
 // These throw std::logic_error if the key is not declared yet or does not support the option.
 void mark_path(Schema& schema, std::string_view name, PathKind kind);
+void mark_file_only(Schema& schema, std::string_view name);
 void add_alias(Schema& schema, Alias alias);
 void add_value_alias(Schema& schema, std::string_view name, std::string old_value, std::string value);
 // Finds a key by its name or its dotted path.

@@ -97,6 +97,26 @@ class AllowList(StandaloneTest):
             self.check(definition("c", "kafka_source", brokers=[self.host], topics=["t"], properties={name: "x"}), problem)
         self.check(definition("c", "kafka_sink", brokers=[self.host], tls={"enabled": True}, sasl={"mechanism": "AWS_MSK_IAM"}), "ambient")
 
+    def test_a_listed_command_must_be_absolute_and_out_of_reach(self):
+        original = self.config.read_text()
+        self.addCleanup(self.config.write_text, original)
+        (self.files / "venv/bin").mkdir(parents=True)
+        (self.outside / "to-files").symlink_to(self.files / "ok")
+        tap = f"{self.outside}/bin/tap"
+
+        def check(command, code, paths='"files"'):
+            self.config.write_text(original.replace('["files"]', f"[{paths}]\nallowed_commands = [{json.dumps(command)}]"))
+            return self.node.cli("check", code=code)
+
+        check([tap, "--url=http://127.0.0.1/x", "-m", "shop"], 0)
+        self.assertIn("must be absolute", check(["python3"], 5))
+        for command in ([f"{self.files}/venv/bin/tap"], [f"{self.files}/link"], [f"{self.outside}/to-files"], [tap, f"{self.files}/x.py"],
+                        ["/usr/bin/env", f"PYTHONPATH=/opt/x:{self.files}", tap]):
+            self.assertIn("could replace the code", check(command, 5))
+        check([tap], 0, f'"{self.outside}/lib"')
+        (self.outside / "pyvenv.cfg").touch()
+        self.assertIn("could replace the code", check([tap], 5, f'"{self.outside}/lib"'))
+
     def test_the_list_is_checked_again_on_reload_and_restart(self):
         original = self.config.read_text()
         put(self.node, adding("${env:TEST_OPEN}"))

@@ -55,6 +55,7 @@ function mapEditor({ additionalProperties: values }, name) {
 /** @param {Schema} schema */
 function inputAdvice({ format, writeOnly }) {
   if (format?.startsWith('sluice-path')) return 'Use an absolute path within `definitions.allowed_paths`.';
+  if (format === 'sluice-command') return 'Use a command from `definitions.allowed_commands`.';
   return writeOnly ? 'Enter one line, `${env:NAME}` or `${file:/path}`.' : '';
 }
 
