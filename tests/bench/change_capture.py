@@ -2,8 +2,8 @@
 """Measures a change source with both envelopes: its rate against Debezium's embedded engine, or its memory through one large transaction.
 
 Each reader first stores a position. The changes are then written while no reader runs, and each reader drains that backlog alone.
-Both programs have their default settings. Sluice is timed from the start of its process until the last event is in its log, with fsync.
-Debezium converts the events to JSON and discards them. Its clock starts after the first fifth, which leaves out the JVM's start and warm-up.
+Both programs have their default settings. Sluice writes the events to its log with fsync, and Debezium converts them to JSON and discards
+them. Both clocks start after the first fifth of the events, which leaves out start-up and the JVM's warm-up.
 Against Sluice's own envelope, Debezium writes no schemas.
 
 Needs /usr/bin/python3, tests/servers/debezium/install.sh and tests/servers/mysql_cdc/install.sh.
@@ -108,12 +108,15 @@ class SluiceReader(Daemon):
             raise SystemExit(self.log())
 
     def drain(self, events: int) -> Result:
-        started = time.monotonic()
         self.start()
         assert self.process
-        job = Running(self.process, started)
+        warm_up = wait_for(lambda: (count := self.end() - self.first) >= events // 5 and count, "the first fifth", TIMEOUT_S)
+        if warm_up > events // 2:
+            raise SystemExit(f"{events} events are too few to measure")
+        job = Running(self.process, time.monotonic())
+        cpu_before = job.cpu_seconds()
         wait_for(lambda: self.end() >= self.first + events, f"{events} events", TIMEOUT_S)
-        result = Result(events, time.monotonic() - started, job.cpu_seconds(), job.counter("status", "VmHWM") / 1024)
+        result = Result(events - warm_up, time.monotonic() - job.started, job.cpu_seconds() - cpu_before, job.counter("status", "VmHWM") / 1024)
         last = self.command("consume", self.topic, "--offset", str(self.first + events - 1))
         if len(last.splitlines()) != 1 or LAST_NOTE not in last:
             raise SystemExit(f"Sluice did not write exactly {events} events; they end with {last[:2000]}")
