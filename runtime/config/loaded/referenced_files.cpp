@@ -13,6 +13,7 @@
 #include "runtime/config/restrictions/restrictions.hpp"
 #include "runtime/config/validate.hpp"
 #include "runtime/transform/format/schema.hpp"
+#include "runtime/transform/python/script_files.hpp"
 
 namespace sluice::config {
 namespace {
@@ -50,6 +51,7 @@ class FileCollector {
       if (std::ranges::any_of(kCredentialKeyEndings, [&](const char* ending) { return setting.ends_with(ending); })) add(setting, file);
       if (!setting.starts_with("plugin_config") && (setting.ends_with("_format.schema") || setting.ends_with("_format.reader_schema")))
         add_schema(setting, file, file);
+      if (setting.starts_with("transforms[") && setting.ends_with("].script")) add_script(setting, file);
     }
   }
 
@@ -74,6 +76,11 @@ class FileCollector {
     }
     for (const std::string& name : imported_names(text, is_protobuf ? "import" : "include").value_or(std::vector<std::string>()))
       add_schema(setting, main_file, ((is_protobuf ? main_file : file).parent_path() / name).lexically_normal());
+  }
+
+  // The script of a definition has passed `allowed_commands`, and lies outside `allowed_paths`.
+  void add_script(const std::string& setting, const std::filesystem::path& script) {
+    for (const std::filesystem::path& file : transform::python_script_files(script)) found_.emplace(setting, file.string());
   }
 
   const AllowList* allowed_;

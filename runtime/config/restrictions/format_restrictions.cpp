@@ -9,6 +9,7 @@
 #include "runtime/config/transforms/transform_config.hpp"
 #include "runtime/config/validate.hpp"
 #include "runtime/transform/format/schema.hpp"
+#include "runtime/transform/python/script_files.hpp"
 
 namespace sluice::config {
 namespace {
@@ -42,6 +43,15 @@ Denial check_imports(const AllowList& allowed, const std::filesystem::path& main
   return std::nullopt;
 }
 
+// Loading the script runs it, so even a preview needs this check.
+Denial check_python_step(const AllowList& allowed, const Tree& step) {
+  const std::filesystem::path script = string_at(step, "script");
+  const std::string interpreter = string_at(step, "interpreter");
+  if (!script.is_absolute() || (interpreter.contains('/') && !interpreter.starts_with('/')))
+    return "`script` and `interpreter` must be absolute paths that are listed together in `definitions.allowed_commands`";
+  return check_command(allowed, {transform::python_interpreter(interpreter, script, {}), script.string()});
+}
+
 }  // namespace
 
 std::optional<std::vector<std::string>> imported_names(std::string_view text, std::string_view keyword) {
@@ -66,6 +76,8 @@ void restrict_formats(const AllowList& allowed, const Tree& definition, std::vec
     for (const Tree& step : *steps->get<Tree::Array>()) {
       const Denial denial = step.find("file") != nullptr ? check_path(allowed, string_at(step, "file")) : std::nullopt;
       if (denial) findings.push_back(error_at(step.find("file")->origin, fmt::format("`file` of a transform: {}", *denial)));
+      if (const Denial refusal = string_at(step, "type") == "python" ? check_python_step(allowed, step) : std::nullopt)
+        findings.push_back(error_at(step.origin, fmt::format("a python transform: {}", *refusal)));
     }
   }
   for (const char* side : kChainSettings) {

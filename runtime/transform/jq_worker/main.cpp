@@ -102,12 +102,12 @@ void serve_records(Interpreter& interpreter, std::int64_t timeout_ms) {
   std::string reply;  // the first, empty reply confirms that the program compiled
   while (send_message(reply) && receive_message(request)) {
     reply.clear();
-    for (std::string_view rest = request; !rest.empty() && reply.size() < transform::kJqMessageBytes;) {
+    for (std::string_view rest = request; !rest.empty() && reply.size() < transform::kWorkerMessageBytes;) {
       cpu_budget_ms = timeout_ms;
       const std::size_t start = reply.size();
       if (const auto ran = interpreter.run(rest, reply); !ran) {
         reply.resize(start);
-        reply += transform::kJqErrorMark + clean_text(ran.error().message(), kErrorBytesMax) + '\n';
+        reply += transform::kWorkerErrorMark + clean_text(ran.error().message(), kErrorBytesMax) + '\n';
       }
       reply += '\n';
     }

@@ -8,8 +8,8 @@ namespace sluice::transform {
 const StepTypes& step_types() {
   static const StepTypes kTypes = [] {
     StepTypes all;
-    for (const auto group :
-         {jq_steps, field_steps, value_steps, time_steps, record_steps, parser_steps, selection_steps, lookup_steps, outbox_steps})
+    for (const auto group : {jq_steps, field_steps, value_steps, time_steps, record_steps, parser_steps, selection_steps, lookup_steps,
+                             outbox_steps, python_steps})
       std::ranges::move(group(), std::back_inserter(all));
     return all;
   }();

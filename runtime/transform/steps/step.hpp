@@ -85,6 +85,7 @@ StepTypes selection_steps();
 StepTypes lookup_steps();
 StepTypes outbox_steps();
 StepTypes jq_steps();
+StepTypes python_steps();
 // All of the above.
 [[nodiscard]] const StepTypes& step_types();
 

@@ -9,7 +9,7 @@
 
 namespace sluice::transform {
 
-// Carries the type tags of numbers, strings and bytes past a jq program, which sees only JSON. Objects get no tag, because the program
+// Carries the type tags of numbers, strings and bytes past a program that sees only JSON. Objects get no tag, because the program
 // may have made them into another type.
 class UnionBranches {
  public:

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/transform/jq/union_branches.hpp"
+#include "runtime/transform/worker/union_branches.hpp"
 
 #include <sluice/base64.hpp>
 
@@ -44,8 +44,9 @@ void UnionBranches::restore(const Value* before, Value& after) const {
     const auto member = members_.find(std::pair(before, field.name));
     restore(member != members_.end() ? member->second : nullptr, field.value);
   }
-  if (!after.is(Kind::kNumber) && !after.is(Kind::kString)) return;
-  const Spelling spelling(after.is(Kind::kNumber), after.text());
+  if (!after.is(Kind::kNumber) && !after.is(Kind::kString) && !after.is(Kind::kBytes)) return;
+  const std::string base64 = after.is(Kind::kBytes) ? base64_encode(after.text()) : "";
+  const Spelling spelling(after.is(Kind::kNumber), after.is(Kind::kBytes) ? base64 : after.text());
   if (const auto old = spellings_.find(before); old != spellings_.end() && old->second == spelling) {
     after.set_type_tag(old->first->type_tag());
   } else if (const auto moved = tags_.find(spelling); moved != tags_.end()) {

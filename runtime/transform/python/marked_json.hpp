@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+// Values as lines of JSON for the Python worker. Bytes and unusual numbers travel as strings that start with a random mark.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "core/base/result.hpp"
+#include "runtime/transform/value.hpp"
+
+namespace sluice::transform {
+
+class MarkedJson {
+ public:
+  MarkedJson();
+
+  [[nodiscard]] const std::string& mark() const { return mark_; }
+  // Appends the value and a line break.
+  [[nodiscard]] Result<void> write_line(const Value& value, Arena& arena, std::string& out) const;
+  // The result points into `line` and `arena`.
+  [[nodiscard]] Result<Value> read(std::string_view line, Arena& arena) const;
+
+ private:
+  void add_marks(Value& value, Arena& arena) const;
+  [[nodiscard]] Result<void> remove_marks(Value& value, Arena& arena) const;
+
+  std::string mark_;
+};
+
+}  // namespace sluice::transform

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+#include <thread>
+
+#include "runtime/transform/format/codecs.hpp"
+#include "runtime/transform/python/script_files.hpp"
+#include "tests/unit/runtime/transform/support.hpp"
+
+namespace sluice::transform::test {
+
+class Python : public testing::Test {
+ protected:
+  void SetUp() override { std::filesystem::create_directories(folder_); }
+  void TearDown() override { std::filesystem::remove_all(folder_); }
+
+  void write(const std::string& name, const std::string& text) const { std::ofstream(folder_ / name, std::ios::binary) << text; }
+  [[nodiscard]] std::string script(const std::string& source, const std::string& keys = "`timeout`:`1m`") const {
+    write("step.py", source);
+    return fmt::format("{{`type`:`python`,`script`:`{}`,{}}}", (folder_ / "step.py").string(), keys);
+  }
+  // A function whose body is this line. `r` is the record and `v` its value.
+  [[nodiscard]] std::string body(const std::string& line, const std::string& keys = "`timeout`:`1m`") const {
+    return script("def transform(r):\n  v = r.value\n  " + line + "\n  return r\n", keys);
+  }
+  // Runs each record's `do` as a statement.
+  [[nodiscard]] std::string obedient(const std::string& keys = "`timeout`:`1m`") const {
+    return script(
+        "import ctypes, datetime, decimal, os, re, signal, sys\n"
+        "def transform(r):\n  exec(r.value.pop('do', ''), globals(), {'r': r})\n  return r\n",
+        keys);
+  }
+  static std::vector<bool> retries(Chain& chain, const std::string& payload) {
+    const std::string text = json(payload);
+    std::vector<RecordView> records(2);
+    for (RecordView& record : records) record.payload = as_bytes(text);
+    std::vector<bool> found;
+    chain.run(records, {}, [&](std::size_t, const Transformed& result) {
+      found.push_back(result.failure && result.failure->error.kind() == ErrorKind::kRetry);
+    });
+    return found;
+  }
+
+  const std::filesystem::path folder_ = std::filesystem::path(testing::TempDir()) / fmt::format("sluice python {}", ::getpid());
+};
+
+TEST_F(Python, ChangesDropsAndMultipliesRecords) {
+  check(script("def transform(r):\n  return [r.copy(value={'n': n}) for n in r.value['all']]\n"),
+        {{"{`all`:[1,2]}", "{`n`:1} | {`n`:2}"}, {"{`all`:[]}", ""}, {"TOMBSTONE", "TOMBSTONE"}, {"{`all`:[3]}", "{`n`:3}"}});
+  check(script("def transform(r):\n  for r.value['n'] in range(r.value.pop('count')):\n    yield r\n"),
+        {{"{`count`:2}", "{`n`:0} | {`n`:1}"}, {"{`count`:1000000000}", "!more than 100000 records"}});
+  check(script("def transform(r):\n  return r.value.get('result')\n"), {{"{}", "!returned None; return the record"},
+                                                                        {"{`result`:{}}", "!returned a dict"},
+                                                                        {"{`result`:[{}]}", "!a dict instead of a record"}});
+}
+
+TEST_F(Python, LeavesUntouchedValuesExact) {
+  const std::string fields =
+      "`z`:123456789012345678901234567890,`y`:[1.10,1e3,-0,-0.0,0.0000001,1E+400,0.1234567890123456789012345678901],"
+      "`x`:[1,null,[],{}],`w`:null,`v`:`é😀\\n\\u0000`,`u`:" +
+      std::string(5000, '7');
+  EXPECT_EQ(run_one(body("v['a'] = 1"), "{" + fields + "}", {}), "{" + fields + ",`a`:1}");
+  check(body("r.value = [v[0] + v[1], v[2] + 1, v[3] * 1]"),
+        {{"[0.10,0.2,12345678901234567890123456789012345.5,1e-7]", "[0.30,12345678901234567890123456789012346.5,0.0000001]"}});
+  check(body("pass"), {{"{ `a` : 1 }", "{ `a` : 1 }"}, {"plain", "plain"}, {"-", "-"}, {"", ""}});
+}
+
+TEST_F(Python, BytesStayBytes) {
+  check(body("r.value = v[::-1]"), {{std::string_view("\xff\0\n", 3), std::string_view("\n\0\xff", 3)}, {"ab", "ba"}});
+  check(body("v['raw'] = b'\\xff'"), {{"{}", "{`raw`:`/w==`}"}});
+  write("row.avsc", json("{`type`:`record`,`name`:`r`,`fields`:[{`name`:`n`,`type`:[`int`,`long`]},{`name`:`b`,`type`:[`string`,`bytes`]},"
+                         "{`name`:`size`,`type`:`int`}]}"));
+  const std::string avro = fmt::format("{{`type`:`avro`,`schema`:`{}`}}", (folder_ / "row.avsc").string());
+  const auto chain = Chain::create(
+      json(fmt::format("{{`input_format`:{0},`output_format`:{0},`transforms`:[{1}]}}", avro, body("v['size'] = len(v['b'].hex())"))),
+      {.codecs = format::make_codec_factory(".")});
+  ASSERT_TRUE(chain.has_value()) << chain.error().message;
+  EXPECT_EQ(run_batch(**chain, {"\x02\x0e\x02\x02\xff\x02"}).front(), "\x02\x0e\x02\x02\xff\x04");
+}
+
+TEST_F(Python, ReadsAndChangesMetadata) {
+  const Metadata metadata{.key = "\xff", .headers = {{"a", "1"}, {"b", "\xfe"}, {"a", "2"}, {"c", "3"}}};
+  EXPECT_EQ(run_one(body("r.value = [r.key.hex(), r.headers['a'], r.topic]"), "{}", metadata),
+            "[`ff`,`2`,`in`] key=\xff a:1 b:\xfe a:2 c:3");
+  EXPECT_EQ(run_one(body("r.key = 7; r.headers['d'] = r.headers.pop('c'); r.timestamp = 5"), "{}", metadata),
+            "{} key=7 a:1 b:\xfe a:2 d:3 time=5");
+  EXPECT_EQ(run_one(body("return [r.copy(key=None, headers={}), r.copy(tombstone=True, headers={'a': 'x'})]"), "{}", metadata),
+            "{} | TOMBSTONE key=\xff a:x");
+  EXPECT_THAT(run_one(body("r.key = 'new'"), "{}", {.key = "k", .headers = {{"__debezium.oldkey", "o"}}}),
+              testing::HasSubstr("must change or delete the header __debezium.oldkey"));
+}
+
+TEST_F(Python, ATombstoneCannotMissAChangeOfKeys) {
+  check(body("r.key = 'k'"), {{"{}", "{} key=k"}, {"TOMBSTONE", "!would delete the wrong one"}});
+  check(body("r.key = 'k'", "`tombstones`:`pass`"), {{"{}", "{} key=k"}, {"TOMBSTONE", "TOMBSTONE"}});
+  check(body("r.key = str(r.tombstone)", "`tombstones`:`call`"), {{"{}", "{} key=False"}, {"TOMBSTONE", "TOMBSTONE key=True"}});
+}
+
+TEST_F(Python, KeepsUnchangedToastColumns) {
+  const std::string event = "{`op`:`u`,`after`:{`t`:`__debezium_unavailable_value`}}";
+  check(body("v['after']['t'] = v['after']['t'].upper()"), {{event, event}});
+  check(body("v['after']['n'] = len(v['after']['t'])"), {{event, "!REPLICA IDENTITY FULL"}});
+}
+
+TEST_F(Python, AnUnusableResultFailsOnlyItsRecord) {
+  check(obedient(), {{"{`do`:`r.value = float('nan')`}", "!NaN or infinity"},
+                     {"{`do`:`r.value = [decimal.Decimal('inf')]`}", "!NaN or infinity"},
+                     {"{`do`:`r.value = chr(0xD800)`}", "!lone surrogate"},
+                     {"{`do`:`r.value = datetime.date.today()`}", "!type date; use its isoformat()"},
+                     {"{`do`:`r.value = {1}`}", "!type set"},
+                     {"{`do`:`r.value['self'] = r.value`}", "!Circular"},
+                     {"{`do`:`for _ in range(200): r.value = [r.value]`}", "!128 levels"},
+                     {"{`do`:`r.headers = 1`}", "!must be a dict"},
+                     {"{`do`:`r.timestamp = 1.5`}", "!must be an int"},
+                     {"{`do`:`r.topic = 'other'`}", "!AttributeError"},
+                     {"{`do`:`r.vaule = 1`}", "!AttributeError"},
+                     {"{`n`:1}", "{`n`:1}"}});
+}
+
+TEST_F(Python, AnExceptionHasItsTraceback) {
+  check(script("\xEF\xBB\xBF"
+               "def price(row):\r\n  return row['price']\r\ndef transform(r):\r\n  return r.copy(value=price(r.value))\r\n"),
+        {{"{}", "!KeyError: 'price'; traceback, innermost first: step.py:2 in price: return row['price']; step.py:4 in transform"},
+         {"{`price`:1.50}", "1.50"}});
+  check(obedient(), {{"{`do`:`raise ValueError('a' + chr(10) * 2 + chr(0) + chr(0xD800))`}", "!ValueError: a  \\0\\ud800"},
+                     {"{`do`:`raise ValueError('x ' * 9999)`}", "!…; traceback"},
+                     {"{`do`:`sys.exit(0)`}", "!SystemExit: 0"},
+                     {"{}", "{}"}});
+}
+
+TEST_F(Python, ACrashFailsOnlyItsRecord) {
+  check(obedient("`timeout`:`1m`,`memory_limit`:`128MiB`"), {{"{`n`:1}", "{`n`:1}"},
+                                                             {"{`do`:`ctypes.string_at(0)`}", "!step.py`, line 3 in transform"},
+                                                             {"{`do`:`os.fork() or signal.pause(); os._exit(0)`}", "!exit status 0"},
+                                                             {"{`do`:`bytearray(1 << 30)`}", "!raise its memory_limit"},
+                                                             {"{`n`:2}", "{`n`:2}"}});
+}
+
+TEST_F(Python, AHangInCCodeFailsItsRecord) {
+  check(obedient("`timeout`:`500ms`"),
+        {{"{`do`:`re.match('(a+)+b', 'a' * 99)`}", "!more than 500ms; fix it or raise its timeout; traceback"}});
+}
+
+TEST_F(Python, ALeakFailsNoRecord) {
+  check(script("kept = []\ndef transform(r):\n  kept.append(bytearray(50 << 20))\n  return r\n", "`memory_limit`:`128MiB`"),
+        {{"1", "1"}, {"2", "2"}, {"3", "3"}, {"4", "4"}});
+}
+
+TEST_F(Python, PrintingAndReadingDoNotDisturbTheRecords) {
+  check(
+      script(
+          "import ctypes, os, sys\nprint('at import')\ndef transform(r):\n  print('x' * 300000, end='\\0\\n')\n  libc = ctypes.CDLL(None)\n"
+          "  libc.puts(b'from C'); libc.fflush(None); os.system('cat')\n  return r.copy(value=[sys.stdin.read()])\n"),
+      {{"1", "[``]"}, {"2", "[``]"}});
+}
+
+TEST_F(Python, FaultsOfTheEnvironmentAreRetried) {
+  const auto chain = chain_of(obedient("`on_error`:`drop`"));
+  for (const char* const fault : {"import sluice_absent", "raise ValueError() from ConnectionRefusedError()", "os.kill(os.getpid(), 9)"})
+    EXPECT_THAT(retries(*chain, fmt::format("{{`do`:`{}`}}", fault)), testing::ElementsAre(true, true)) << fault;
+  write("sluice_absent.py", "");
+  write("step.py", "half edited (");
+  EXPECT_EQ(run_batch(*chain, {"{`do`:`import sluice_absent`}"}).front(), "{}");
+}
+
+TEST_F(Python, CancelInterruptsTheFunction) {
+  const auto chain = chain_of(obedient("`timeout`:`10m`"));
+  const std::jthread canceller([&](const std::stop_token& stop) {
+    while (!stop.stop_requested() && !std::filesystem::exists(folder_ / "busy")) std::this_thread::yield();
+    chain->cancel();
+  });
+  EXPECT_THAT(retries(*chain, "{`do`:`open('busy', 'w'); signal.pause()`}"), testing::ElementsAre(true, true));
+}
+
+TEST_F(Python, SettingsReachTheFunctionButNotTheCommandLine) {
+  check(script("def other(r, settings):\n  return r.copy(value=[settings, 'hunter2' in open('/proc/self/cmdline').read()])\n",
+               "`function`:`other`,`settings`:{`token`:`hunter2`,`rate`:1.5}"),
+        {{"{}", "[{`token`:`hunter2`,`rate`:1.5},false]"}});
+}
+
+TEST_F(Python, AScriptThatCannotRunIsAConfigurationError) {
+  check_rejected(script("import sluice_absent"), "/script", "No module named 'sluice_absent'; install it for /");
+  check_rejected(script("\ndef transform(r:"), "/script", "(step.py, line 2)");
+  check_rejected(script(""), "/script", "no function transform");
+  check_rejected(script("async def transform(r): pass"), "/script", "must not be async");
+  check_rejected(body("pass", "`settings`:{}"), "/script", "def transform(record, settings)");
+  check_rejected(script("import os; print('no licence'); os._exit(3)"), "/script", "exit status 3: no licence");
+  check_rejected(body("pass", "`interpreter`:`sluice-absent`"), "/interpreter", "cannot run the Python interpreter sluice-absent");
+  check_rejected(body("pass", "`interpreter`:`false`"), "/script", "exit status 1");
+  check_rejected("{`type`:`python`,`script`:`/`}", "/script", "is not a file");
+}
+
+TEST_F(Python, PrefersTheEnvironmentBesideTheScript) {
+  std::filesystem::create_directories(folder_ / ".venv/bin");
+  write(".venv/bin/python", "#!/bin/sh\nCHOSEN=venv exec python3 \"$@\"\n");
+  std::filesystem::permissions(folder_ / ".venv/bin/python", std::filesystem::perms::owner_all);
+  check(body("import os; r.value = os.environ['CHOSEN']"), {{"{}", "venv"}});
+  std::filesystem::remove(folder_ / ".venv/bin/python");
+  std::filesystem::create_symlink("removed", folder_ / ".venv/bin/python");
+  check_rejected(body("pass"), "/script", ".venv/bin/python; install it");
+}
+
+TEST_F(Python, FindsTheModulesBesideTheScript) {
+  std::filesystem::create_directories(folder_ / "shop");
+  write("step.py", "import os, rates as r\ndef f():\n  from shop.tax import vat\n");
+  write("rates.py", "import units, rates");
+  for (const char* const name : {"units.py", "unused.py", "shop/tax.py"}) write(name, "");
+  EXPECT_THAT(python_script_files(folder_ / "step.py"),
+              testing::UnorderedElementsAre(folder_ / "step.py", folder_ / "rates.py", folder_ / "units.py", folder_ / "shop/tax.py"));
+}
+
+}  // namespace sluice::transform::test
