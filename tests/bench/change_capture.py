@@ -125,7 +125,8 @@ class SluiceReader(Daemon):
 
 
 def debezium_properties(database: Database, envelope: str, directory: Path) -> dict[str, str]:
-    return database.properties() | {
+    connection: dict[str, str] = database.properties()
+    return connection | {
         "name": envelope, "topic.prefix": PREFIX, "converter.schemas.enable": str(envelope == "debezium").lower(),
         "offset.storage.file.filename": f"{directory}/{envelope}.offsets",
         "schema.history.internal": "io.debezium.storage.file.history.FileSchemaHistory",
