@@ -42,6 +42,16 @@ class Migrations(CaptureCase):
             job.converges("items")
             self.assertGreater(job.snapshots("items"), before, statement)
 
+    def test_a_migration_between_the_start_of_a_read_and_its_first_row(self):
+        job = self.mirror("CREATE TABLE items (a TEXT, b TEXT); INSERT INTO items VALUES ('a', 'b')")
+        waiting = "SELECT 1 FROM information_schema.processlist WHERE state LIKE '%metadata lock' AND info LIKE 'SELECT `a`%'"
+        with job.source.server.connect(job.name) as connection, connection.cursor() as cursor:
+            cursor.execute("LOCK TABLES items WRITE")
+            job.snapshot("items")
+            job.wait(lambda: job.source(waiting), "the read to wait for the lock")
+            cursor.execute("ALTER TABLE items RENAME COLUMN a TO b, RENAME COLUMN b TO a")
+        job.converges("items")
+
     def test_the_table_swap_of_an_online_migration(self):
         job = self.mirror()
         with job.down():

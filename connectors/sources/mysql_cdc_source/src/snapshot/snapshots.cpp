@@ -157,10 +157,15 @@ void Snapshots::open_whole(Read& read) {
                                                         : fmt::format("Run GRANT LOCK TABLES ON {}.* TO {}.",
                                                                       quote_name(read.table->name.database), parts_.server.account())});
   }
-  sql_->query("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY");
   const bool has_position = !read.locked && sql_->is_mariadb() && read.table->is_innodb;
-  if (has_position) read.horizon = location_of(snapshot_end(*sql_));
   const std::string select = TableQuery(*sql_, *read.table, read.layout).all_rows();
+  if (has_position) {
+    // The snapshot covers rows only. A migration after its position would still change what the names of the table and its columns mean.
+    (lock = parts_.server.connect())->query("START TRANSACTION READ ONLY");
+    lock->query(select + " LIMIT 0");
+  }
+  sql_->query("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY");
+  if (has_position) read.horizon = location_of(snapshot_end(*sql_));
   // The transaction's metadata lock keeps migrations away from here on.
   sql_->query(select + " LIMIT 0");
   if (has_position && location_of(snapshot_end(*sql_)) == read.horizon) read.exact = true;
