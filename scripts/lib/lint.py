@@ -14,6 +14,7 @@ import tidy
 
 ROOT = Path(__file__).resolve().parents[2]
 FIRST_RELEASE = "c36166b"
+NEEDS_ARROW = "connectors/lib/parquet/arrow"  # clang-tidy cannot parse it without Arrow's headers, which are optional
 
 
 def git_paths(command: str, *arguments: str) -> set[Path]:
@@ -91,6 +92,7 @@ def check_headers(files: list[Path]) -> bool:
 
 
 def check_cpp(files: list[Path]) -> bool:
+    files = [file for file in files if not file.is_relative_to(NEEDS_ARROW)]
     return tidy.check(ROOT, [ROOT / file for file in files if file.suffix in (".cpp", ".hpp")], Path(os.environ["SLUICE_LINT_CACHE"]) / "tidy")
 
 

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+# A project of its own, so that Sluice's build is the same with and without Arrow. scripts/build-parquet.sh runs it.
+cmake_minimum_required(VERSION 3.25)
+cmake_path(SET root NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../../..)
+file(STRINGS ${root}/VERSION version)
+project(sluice_parquet VERSION ${version} LANGUAGES CXX)
+
+set(SLUICE_PYARROW "" CACHE PATH "An unpacked pyarrow wheel, used if no installed Arrow is found")
+set(SLUICE_MAINTAINER "The Sluice authors <sluice@example.org>" CACHE STRING "Maintainer of the Debian package; the default is a placeholder")
+set(libraries lib/sluice/lib)  # the programs' RPATH
+
+add_library(sluice_parquet SHARED bridge.cpp)
+set_target_properties(sluice_parquet PROPERTIES CXX_STANDARD 20 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON SOVERSION 1
+  INSTALL_RPATH "$ORIGIN" INSTALL_RPATH_USE_LINK_PATH OFF)
+target_compile_options(sluice_parquet PRIVATE -Wall -Wextra)
+target_link_options(sluice_parquet PRIVATE LINKER:-z,defs)
+install(TARGETS sluice_parquet LIBRARY DESTINATION ${libraries} NAMELINK_SKIP)
+install(FILES ${root}/packaging/debian/copyright DESTINATION share/doc/sluice-parquet)
+
+find_package(Parquet CONFIG QUIET)
+if(Parquet_FOUND AND Parquet_VERSION VERSION_GREATER_EQUAL 21)
+  message(STATUS "Using the installed Arrow ${Parquet_VERSION}")
+  target_link_libraries(sluice_parquet PRIVATE Parquet::parquet_shared)
+  set_target_properties(sluice_parquet PROPERTIES INSTALL_RPATH_USE_LINK_PATH ON)
+elseif(SLUICE_PYARROW)
+  file(GLOB bundled ${SLUICE_PYARROW}/pyarrow/libarrow.so.* ${SLUICE_PYARROW}/pyarrow/libparquet.so.*)
+  file(GLOB notices ${SLUICE_PYARROW}/*.dist-info/licenses/*.txt)
+  target_include_directories(sluice_parquet SYSTEM PRIVATE ${SLUICE_PYARROW}/pyarrow/include)
+  target_link_libraries(sluice_parquet PRIVATE ${bundled})
+  install(FILES ${bundled} DESTINATION ${libraries})
+  install(FILES ${notices} DESTINATION share/doc/sluice-parquet/arrow)
+else()
+  message(FATAL_ERROR "Apache Arrow 21 or later is not installed. Run scripts/build-parquet.sh, which downloads it.")
+endif()
+
+set(CPACK_GENERATOR DEB)
+set(CPACK_PACKAGE_NAME sluice-parquet)
+set(CPACK_PACKAGE_CONTACT "${SLUICE_MAINTAINER}")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Parquet support for Sluice")
+set(CPACK_PACKAGE_DESCRIPTION "Lets s3_sink write Parquet files, and s3_source and file_source read them.")
+set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_PACKAGE_SECTION net)
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "sluice (>= ${version})")
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+include(CPack)

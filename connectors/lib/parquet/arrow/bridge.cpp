@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "../bridge.h"
+
+#include <arrow/buffer.h>
+#include <arrow/c/bridge.h>
+#include <arrow/io/interfaces.h>
+#include <arrow/memory_pool.h>
+#include <arrow/record_batch.h>
+#include <arrow/util/compression.h>
+#include <parquet/arrow/reader.h>
+#include <parquet/arrow/writer.h>
+#include <parquet/file_reader.h>
+#include <parquet/metadata.h>
+
+#include <algorithm>
+#include <limits>
+
+struct sluice_parquet_writer {
+  std::shared_ptr<arrow::Schema> schema;
+  std::unique_ptr<parquet::arrow::FileWriter> file;
+};
+
+struct sluice_parquet_reader {
+  std::unique_ptr<parquet::arrow::FileReader> file;
+  std::unique_ptr<arrow::RecordBatchReader> batches;
+};
+
+namespace {
+
+using arrow::Result;
+using arrow::Status;
+
+constexpr std::int64_t kBatchBytes = 4 << 20;
+constexpr std::int64_t kBatchRowsMax = 1024;
+constexpr std::int64_t kStreamBuffersBytes = 32 << 20;  // of all columns together
+
+// Arrow's default allocator keeps freed memory for each thread.
+arrow::MemoryPool* pool() {
+  return arrow::system_memory_pool();
+}
+
+template <typename Work>
+const char* guarded(Work work) noexcept {
+  thread_local std::string error;
+  try {
+    const Status status = work();
+    if (status.ok()) return nullptr;
+    error = status.message();
+  } catch (const std::exception& exception) {
+    error = exception.what();
+  }
+  return error.c_str();
+}
+
+class Output final : public arrow::io::OutputStream {
+ public:
+  explicit Output(sluice_parquet_output output) : output_(output) {}
+
+  Status Close() override { return Status::OK(); }
+  [[nodiscard]] bool closed() const override { return false; }
+  [[nodiscard]] Result<std::int64_t> Tell() const override { return size_; }
+  Status Write(const void* data, std::int64_t size) override {
+    if (output_.append(output_.context, static_cast<const char*>(data), size) != 0) return Status::OutOfMemory("out of memory");
+    size_ += size;
+    return Status::OK();
+  }
+
+ private:
+  sluice_parquet_output output_;
+  std::int64_t size_ = 0;
+};
+
+class Input final : public arrow::io::RandomAccessFile {
+ public:
+  explicit Input(sluice_parquet_input input) : input_(input), size_(static_cast<std::int64_t>(input.size)) {}
+
+  Status Close() override { return Status::OK(); }
+  [[nodiscard]] bool closed() const override { return false; }
+  [[nodiscard]] Result<std::int64_t> Tell() const override { return position_; }
+  Result<std::int64_t> GetSize() override { return size_; }
+  Status Seek(std::int64_t position) override {
+    if (position < 0 || position > size_) return Status::IOError("an offset is outside the file");
+    position_ = position;
+    return Status::OK();
+  }
+  Result<std::int64_t> Read(std::int64_t size, void* out) override {
+    size = available(size);
+    if (input_.read(input_.context, position_, static_cast<char*>(out), size) != 0) return Status::IOError("a read failed");
+    position_ += size;
+    return size;
+  }
+  Result<std::shared_ptr<arrow::Buffer>> Read(std::int64_t size) override {
+    ARROW_ASSIGN_OR_RAISE(std::shared_ptr<arrow::Buffer> buffer, arrow::AllocateBuffer(available(size), pool()));
+    ARROW_RETURN_NOT_OK(Read(buffer->size(), buffer->mutable_data()));
+    return buffer;
+  }
+
+ private:
+  [[nodiscard]] std::int64_t available(std::int64_t size) const { return std::clamp<std::int64_t>(size, 0, size_ - position_); }
+
+  sluice_parquet_input input_;
+  std::int64_t size_;
+  std::int64_t position_ = 0;
+};
+
+const char* writer_open(ArrowSchema* schema, const char* codec, sluice_parquet_output output, sluice_parquet_writer** result) {
+  return guarded([&]() -> Status {
+    auto writer = std::make_unique<sluice_parquet_writer>();
+    ARROW_ASSIGN_OR_RAISE(writer->schema, arrow::ImportSchema(schema));
+    ARROW_ASSIGN_OR_RAISE(const auto compression, arrow::util::Codec::GetCompressionType(codec));
+    parquet::WriterProperties::Builder properties;
+    properties.memory_pool(pool())->compression(compression)->enable_page_checksum();
+    properties.max_row_group_length(std::numeric_limits<std::int32_t>::max());
+    // A column of unique values gives up its dictionary at this size.
+    properties.dictionary_pagesize_limit(256 << 10);
+    ARROW_ASSIGN_OR_RAISE(writer->file,
+                          parquet::arrow::FileWriter::Open(*writer->schema, pool(), std::make_shared<Output>(output), properties.build()));
+    *result = writer.release();
+    return Status::OK();
+  });
+}
+
+const char* writer_write(sluice_parquet_writer* writer, ArrowArray* rows) {
+  return guarded([&]() -> Status {
+    ARROW_ASSIGN_OR_RAISE(const auto batch, arrow::ImportRecordBatch(rows, writer->schema));
+    ARROW_RETURN_NOT_OK(batch->Validate());
+    // Unlike WriteRecordBatch, this holds the encoder of only one column at a time.
+    ARROW_RETURN_NOT_OK(writer->file->NewRowGroup());
+    for (const auto& column : batch->columns()) ARROW_RETURN_NOT_OK(writer->file->WriteColumnChunk(*column));
+    return Status::OK();
+  });
+}
+
+const char* writer_finish(sluice_parquet_writer* writer) {
+  return guarded([&] { return writer->file->Close(); });
+}
+
+void writer_free(sluice_parquet_writer* writer) {
+  delete writer;
+}
+
+const char* reader_open(sluice_parquet_input input, int int96_nanoseconds, sluice_parquet_file* file, sluice_parquet_reader** result) {
+  return guarded([&]() -> Status {
+    const auto source = std::make_shared<Input>(input);
+    const std::shared_ptr<parquet::FileMetaData> metadata = parquet::ReadMetaData(source);
+    parquet::ReaderProperties properties(pool());
+    properties.enable_buffered_stream();
+    properties.set_buffer_size(std::clamp<std::int64_t>(kStreamBuffersBytes / std::max(1, metadata->num_columns()), 16 << 10, 4 << 20));
+    properties.set_page_checksum_verification(true);
+    parquet::ArrowReaderProperties conversion(/*use_threads=*/false);
+    conversion.set_pre_buffer(false);
+    conversion.set_arrow_extensions_enabled(true);
+    conversion.set_coerce_int96_timestamp_unit(int96_nanoseconds != 0 ? arrow::TimeUnit::NANO : arrow::TimeUnit::MICRO);
+    parquet::arrow::FileReaderBuilder builder;
+    ARROW_RETURN_NOT_OK(builder.Open(source, properties, metadata));
+    auto reader = std::make_unique<sluice_parquet_reader>();
+    ARROW_ASSIGN_OR_RAISE(reader->file, builder.memory_pool(pool())->properties(conversion)->Build());
+    *file = {.row_groups = metadata->num_row_groups(), .has_int96 = 0};
+    for (int i = 0; i < metadata->num_columns(); ++i) {
+      if (metadata->schema()->Column(i)->physical_type() == parquet::Type::INT96) file->has_int96 = 1;
+    }
+    *result = reader.release();
+    return Status::OK();
+  });
+}
+
+const char* reader_describe(sluice_parquet_reader* reader, std::int32_t index, sluice_parquet_row_group* result) {
+  return guarded([&]() -> Status {
+    constexpr std::int64_t kSane = std::int64_t{1} << 48;
+    const auto group = reader->file->parquet_reader()->metadata()->RowGroup(index);
+    if (group->num_rows() < 0 || group->num_rows() > kSane) return Status::Invalid("a row group has an invalid row count");
+    *result = {.rows = group->num_rows(), .begin = kSane, .end = 0};
+    for (int i = 0; i < group->num_columns(); ++i) {
+      const auto chunk = group->ColumnChunk(i);
+      const bool has_dictionary = chunk->has_dictionary_page() && chunk->dictionary_page_offset() > 0;
+      const std::int64_t begin =
+          std::clamp<std::int64_t>(has_dictionary ? chunk->dictionary_page_offset() : chunk->data_page_offset(), 0, kSane);
+      result->begin = std::min(result->begin, begin);
+      result->end = std::max(result->end, begin + std::clamp<std::int64_t>(chunk->total_compressed_size(), 0, kSane));
+    }
+    return Status::OK();
+  });
+}
+
+const char* reader_start(sluice_parquet_reader* reader, std::int32_t index) {
+  return guarded([&]() -> Status {
+    reader->batches.reset();
+    const auto group = reader->file->parquet_reader()->metadata()->RowGroup(index);
+    const std::int64_t row_bytes = group->total_byte_size() / std::max<std::int64_t>(1, group->num_rows());
+    reader->file->set_batch_size(std::clamp<std::int64_t>(kBatchBytes / std::max<std::int64_t>(1, row_bytes), 1, kBatchRowsMax));
+    ARROW_ASSIGN_OR_RAISE(reader->batches, reader->file->GetRecordBatchReader({index}));
+    return Status::OK();
+  });
+}
+
+const char* reader_next(sluice_parquet_reader* reader, ArrowSchema* schema, ArrowArray* rows) {
+  return guarded([&]() -> Status {
+    ARROW_ASSIGN_OR_RAISE(const auto batch, reader->batches->Next());
+    if (!batch) return Status::OK();
+    ARROW_RETURN_NOT_OK(batch->Validate());
+    return arrow::ExportRecordBatch(*batch, rows, schema);
+  });
+}
+
+void reader_free(sluice_parquet_reader* reader) {
+  delete reader;
+}
+
+}  // namespace
+
+__attribute__((visibility("default"))) const sluice_parquet_api* sluice_parquet_v1() {
+  static constexpr sluice_parquet_api kApi{writer_open,     writer_write, writer_finish, writer_free, reader_open,
+                                           reader_describe, reader_start, reader_next,   reader_free};
+  return &kApi;
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <exception>
+#include <functional>
+#include <optional>
+
+#include "connectors/lib/parquet/json_view.hpp"
+
+namespace sluice::parquet {
+
+// Fills `out` with `size` bytes of the file, or throws.
+using ReadAt = std::function<void(std::uint64_t offset, char* out, std::size_t size)>;
+
+// Reads the rows of a Parquet file as JSON, a few megabytes at a time. Bad content throws std::runtime_error; exceptions of `read` pass
+// through. The reader cannot be used after either.
+class FileReader {
+ public:
+  // Reads the footer. Row groups before `first_row` are never read.
+  FileReader(ReadAt read, std::uint64_t size, std::uint64_t first_row);
+  FileReader(const FileReader&) = delete;
+  FileReader& operator=(const FileReader&) = delete;
+  ~FileReader() = default;
+
+  // Decodes the next batch, which has no rows if it ends before `first_row`. Returns false at the end of the file.
+  [[nodiscard]] bool load();
+  [[nodiscard]] bool has_row() const { return row_ < loaded_rows_; }
+  // Valid until the next call.
+  [[nodiscard]] std::string_view json();
+  void advance() { ++row_; }
+
+ private:
+  struct Cursor {
+    Cursor() = default;
+    Cursor(const Cursor&) = delete;
+    Cursor& operator=(const Cursor&) = delete;
+    ~Cursor();
+    void release_batch();
+
+    sluice_parquet_reader* reader = nullptr;
+    ArrowSchema schema{};
+    ArrowArray rows{};
+  };
+
+  static int read_for_library(void* self, std::uint64_t offset, char* out, std::size_t size);
+  void check(const char* error);
+  void check_ends();
+  void prefetch(std::uint64_t begin, std::uint64_t end);
+  [[nodiscard]] bool start_group();
+
+  ReadAt read_;
+  std::uint64_t size_;
+  std::uint64_t row_;
+  std::uint64_t loaded_rows_ = 0;  // these two count from the start of the file
+  std::uint64_t group_end_ = 0;
+  std::int32_t next_group_ = 0;
+  sluice_parquet_file file_{};
+  std::exception_ptr read_error_;
+  std::string window_;
+  std::uint64_t window_offset_ = 0;
+  Cursor cursor_;
+  // An INT96 timestamp has nanoseconds and any year, which no Arrow type holds. Such a file is decoded twice.
+  Cursor nanoseconds_;
+  std::optional<JsonView> view_;
+  JsonDocument scratch_;
+  std::string json_;
+};
+
+}  // namespace sluice::parquet

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/parquet/file_writer.hpp"
+
+#include "connectors/lib/parquet/library.hpp"
+
+namespace sluice::parquet {
+namespace {
+
+constexpr std::size_t kBytesPerOpenColumn = 128;
+
+int append_to_body(void* body, const char* bytes, std::size_t size) {
+  try {
+    static_cast<std::string*>(body)->append(bytes, size);
+    return 0;
+  } catch (const std::bad_alloc&) {
+    return 1;
+  }
+}
+
+}  // namespace
+
+FileWriter::~FileWriter() {
+  if (writer_ != nullptr) library().writer_free(writer_);
+}
+
+bool FileWriter::accepts(const SchemaPtr& schema) const {
+  return writer_ == nullptr || schema == group_.schema() || schema->stores_like(*group_.schema());
+}
+
+void FileWriter::extend(const SchemaPtr& schema) {
+  if (schema != group_.schema()) group_.extend(schema);
+}
+
+void FileWriter::append(const Row& row) {
+  group_.append(row);
+  if (group_.bytes() >= settings_.row_group_size.bytes) write_group();
+}
+
+std::size_t FileWriter::memory_bytes() const {
+  return body_.size() + (group_.bytes() * 3 / 2) + (group_.schema()->size() * kBytesPerOpenColumn);
+}
+
+void FileWriter::write_group() {
+  static constexpr std::array kCodecNames{"uncompressed", "snappy", "gzip", "zstd"};
+  ExportedRows rows(group_);
+  if (writer_ == nullptr) {
+    check_call(
+        library().writer_open(rows.schema(), kCodecNames[static_cast<std::size_t>(settings_.codec)], {&body_, append_to_body}, &writer_));
+  }
+  check_call(library().writer_write(writer_, rows.array()));
+  encoded_input_bytes_ += group_.bytes();
+  group_.clear();
+}
+
+std::string FileWriter::finish() {
+  if (group_.rows() > 0) write_group();
+  check_call(library().writer_finish(writer_));
+  return std::move(body_);
+}
+
+}  // namespace sluice::parquet

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/json_document.hpp>
+
+#include "connectors/lib/parquet/bridge.h"
+
+namespace sluice::parquet {
+
+// Writes the values of an Arrow array as JSON. It borrows the array. Throws std::runtime_error.
+class JsonView {
+ public:
+  // `nanoseconds` is null, or the same array with INT96 timestamps as nanoseconds modulo 2^64.
+  JsonView(const ArrowSchema& schema, const ArrowArray& array, const ArrowArray* nanoseconds);
+
+  // `scratch` is used to check embedded JSON.
+  void append(std::int64_t index, JsonDocument& scratch, std::string& out) const;
+
+ private:
+  enum class Form : std::uint8_t {
+    kNull,
+    kBool,
+    kSigned,
+    kUnsigned,
+    kReal,
+    kDecimal,
+    kText,
+    kJson,
+    kBytes,
+    kUuid,
+    kDate,
+    kTime,
+    kTimestamp,
+    kDictionary,
+    kList,
+    kMap,
+    kStruct,
+  };
+  // How the bytes of a value, or the elements of a list, are found.
+  enum class Layout : std::uint8_t { kFixed, kOffsets, kView };
+
+  void read_format(std::string_view format);
+  [[nodiscard]] bool read_parameterized_format(std::string_view format);
+  [[nodiscard]] std::int64_t integer_at(int buffer, std::int64_t slot) const;
+  [[nodiscard]] std::uint64_t unsigned_at(std::int64_t slot) const;
+  [[nodiscard]] std::string_view bytes_at(std::int64_t slot) const;
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> range_at(std::int64_t slot) const;
+  void append_real(std::int64_t slot, std::string& out) const;
+  void append_text(std::int64_t slot, JsonDocument& scratch, std::string& out) const;
+  void append_quoted(std::int64_t slot, std::string& out) const;
+  void append_container(std::int64_t slot, JsonDocument& scratch, std::string& out) const;
+
+  const ArrowArray* array_;
+  const ArrowArray* nanoseconds_;
+  std::string_view name_;
+  std::string label_;  // the name as a JSON string, and a colon
+  Form form_ = Form::kNull;
+  Layout layout_ = Layout::kFixed;
+  std::int64_t width_ = 0;  // the bytes of a value or an offset, or the elements of a list of fixed size
+  int scale_ = 0;
+  bool zoned_ = false;
+  std::vector<JsonView> children_;
+};
+
+}  // namespace sluice::parquet

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <stdexcept>
+
+#include "connectors/lib/parquet/bridge.h"
+
+namespace sluice::parquet {
+
+// Arrow reported an error, or its library is missing.
+struct LibraryError : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+// Loads the optional library on first use. Throws LibraryError, which names the package. [any thread]
+[[nodiscard]] const sluice_parquet_api& library();
+// Throws ConfigError at /format if the library cannot be loaded.
+void require_library();
+// Throws LibraryError unless a function of the library returned null.
+void check_call(const char* error);
+
+}  // namespace sluice::parquet

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/parquet/numbers.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <cstring>
+#include <limits>
+
+namespace sluice::parquet {
+namespace {
+
+// A number as digits times 10^exponent. The digits have no zero at either end, and may enclose the decimal point.
+struct Significand {
+  bool negative = false;
+  std::string_view digits{};
+  std::int64_t count = 0;
+  std::int64_t exponent = 0;
+};
+
+std::size_t skip_digits(std::string_view text, std::size_t at) {
+  while (at < text.size() && text[at] >= '0' && text[at] <= '9') ++at;
+  return at;
+}
+
+std::optional<Significand> split_number(std::string_view text) {
+  Significand number{.negative = text.starts_with('-')};
+  if (number.negative) text.remove_prefix(1);
+  const std::size_t point = skip_digits(text, 0);
+  const std::size_t end = point < text.size() && text[point] == '.' ? skip_digits(text, point + 1) : point;
+  if (point == 0 || end == point + 1) return std::nullopt;
+  if (end < text.size()) {
+    if (text[end] != 'e' && text[end] != 'E') return std::nullopt;
+    const std::size_t start = end + (text.substr(end + 1).starts_with('+') ? 2 : 1);
+    std::int32_t exponent = 0;
+    const auto [stop, error] = std::from_chars(text.data() + start, text.data() + text.size(), exponent);
+    if (error != std::errc() || stop != text.data() + text.size()) return std::nullopt;
+    number.exponent = exponent;
+  }
+  std::size_t first = 0;
+  std::size_t last = end;
+  while (first < end && (text[first] == '0' || first == point)) ++first;
+  if (first == end) return Significand{.negative = number.negative};
+  while (text[last - 1] == '0' || last - 1 == point) --last;
+  number.digits = text.substr(first, last - first);
+  number.count = static_cast<std::int64_t>(number.digits.size()) - (first < point && point < last ? 1 : 0);
+  number.exponent += static_cast<std::int64_t>(point) - static_cast<std::int64_t>(last) + (last > point ? 1 : 0);
+  return number;
+}
+
+bool has_same_digits(const Significand& a, const Significand& b) {
+  if (a.count != b.count || a.exponent != b.exponent) return false;
+  for (std::size_t i = 0, j = 0; i < a.digits.size(); ++i, ++j) {
+    if (a.digits[i] == '.') ++i;
+    if (b.digits[j] == '.') ++j;
+    if (a.digits[i] != b.digits[j]) return false;
+  }
+  return true;
+}
+
+template <typename Real>
+std::optional<Real> parse_real(std::string_view text) {
+  using Limits = std::numeric_limits<Real>;
+  const auto number = split_number(text);
+  if (!number) {
+    if (text == "NaN") return Limits::quiet_NaN();
+    if (text == "Infinity" || text == "-Infinity") return text[0] == '-' ? -Limits::infinity() : Limits::infinity();
+    return std::nullopt;
+  }
+  Real value = 0;
+  if (std::from_chars(text.data(), text.data() + text.size(), value).ec != std::errc()) return std::nullopt;
+  if (number->count == 0 || (number->count <= Limits::digits10 && std::isnormal(value))) return value;
+  std::array<char, 128> buffer{};
+  const auto prints_same = [&](auto... precision) {
+    const auto [end, error] =
+        std::to_chars(buffer.data(), buffer.data() + buffer.size(), value, std::chars_format::scientific, precision...);
+    const auto printed = error == std::errc() ? split_number({buffer.data(), end}) : std::nullopt;
+    return printed && has_same_digits(*number, *printed);
+  };
+  if (prints_same() || (number->count < 100 && prints_same(static_cast<int>(number->count) - 1))) return value;
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<Int128> parse_decimal(std::string_view text, int precision, int scale) {
+  const auto number = split_number(text);
+  if (!number) return std::nullopt;
+  if (number->count == 0) return 0;
+  const std::int64_t zeros = number->exponent + scale;
+  if (zeros < 0 || number->count + zeros > precision) return std::nullopt;
+  Int128 value = 0;
+  for (const char digit : number->digits) {
+    if (digit != '.') value = (value * 10) + (digit - '0');
+  }
+  for (std::int64_t i = 0; i < zeros; ++i) value *= 10;
+  return number->negative ? -value : value;
+}
+
+std::optional<std::int64_t> parse_integer(std::string_view text) {
+  std::int64_t value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error == std::errc() && end == text.data() + text.size()) return value;
+  const auto wide = parse_decimal(text, 19, 0);
+  if (!wide || *wide < INT64_MIN || *wide > INT64_MAX) return std::nullopt;
+  return static_cast<std::int64_t>(*wide);
+}
+
+std::optional<double> parse_double(std::string_view text) {
+  const auto value = parse_real<double>(text);
+  // An integer may be an id, so its trailing zeros are digits too.
+  if (!value || text.size() <= 15 || text.find_first_of(".eE") != std::string_view::npos) return value;
+  std::array<char, 320> buffer{};
+  const char* const end = std::to_chars(buffer.data(), buffer.data() + buffer.size(), *value, std::chars_format::fixed, 0).ptr;
+  return std::string_view(buffer.data(), end) == text ? value : std::nullopt;
+}
+
+std::optional<float> parse_float(std::string_view text) {
+  return parse_real<float>(text);
+}
+
+void append_decimal(std::string_view bytes, int scale, std::string& out) {
+  std::array<std::uint32_t, 8> words{};
+  std::size_t count = bytes.size() / 4;
+  std::memcpy(words.data(), bytes.data(), bytes.size());
+  if (words[count - 1] >> 31 != 0) {
+    out += '-';
+    bool carry = true;
+    for (std::size_t i = 0; i < count; ++i) {
+      words[i] = ~words[i] + (carry ? 1 : 0);
+      carry = carry && words[i] == 0;
+    }
+  }
+  const std::size_t start = out.size();
+  const bool is_plain = scale >= 0 && scale <= 100;
+  const std::size_t fraction = is_plain ? scale : 0;
+  for (std::size_t digits = 0; count > 0 || digits <= fraction; ++digits) {
+    std::uint64_t rest = 0;
+    for (std::size_t i = count; i-- > 0;) {
+      rest = rest << 32 | words[i];
+      words[i] = static_cast<std::uint32_t>(rest / 10);
+      rest %= 10;
+    }
+    while (count > 0 && words[count - 1] == 0) --count;
+    if (digits == fraction && fraction > 0) out += '.';
+    out += static_cast<char>('0' + rest);
+  }
+  std::reverse(out.begin() + static_cast<std::ptrdiff_t>(start), out.end());
+  if (!is_plain) out.append("e").append(std::to_string(-std::int64_t{scale}));
+}
+
+}  // namespace sluice::parquet

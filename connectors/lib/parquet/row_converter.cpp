@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/parquet/row_converter.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cstring>
+#include <set>
+
+#include <sluice/base64.hpp>
+#include <sluice/change_event.hpp>
+#include <sluice/outcome.hpp>
+
+#include "connectors/lib/parquet/array_text.hpp"
+#include "connectors/lib/parquet/times.hpp"
+
+namespace sluice::parquet {
+namespace {
+
+constexpr std::size_t kFieldNameBytesMax = 1024;
+constexpr const char* kDeclareHint = "declare the column in parquet.columns, for example as \"json\", or change it with a transform";
+
+[[noreturn]] void reject_fields(const std::string& text) {
+  throw RecordError("parquet.invalid_fields", text, {.hint = "declare the enclosing object in parquet.columns as \"json\" or a map"});
+}
+
+std::optional<std::int32_t> narrow_to_int32(std::optional<std::int64_t> value) {
+  if (!value || *value < INT32_MIN || *value > INT32_MAX) return std::nullopt;
+  return static_cast<std::int32_t>(*value);
+}
+
+std::optional<bool> parse_boolean(std::string_view text) {
+  if (text == "true" || text == "t") return true;
+  return text == "false" || text == "f" ? std::optional(false) : std::nullopt;
+}
+
+std::optional<std::string> decode_hex_bytes(std::string_view hex) {
+  std::string bytes;
+  for (; hex.size() >= 2; hex.remove_prefix(2)) {
+    unsigned byte = 0;
+    if (std::from_chars(hex.data(), hex.data() + 2, byte, 16).ptr != hex.data() + 2) return std::nullopt;
+    bytes += static_cast<char>(byte);
+  }
+  return hex.empty() ? std::optional(std::move(bytes)) : std::nullopt;
+}
+
+bool is_written_as_integer(std::string_view number) {
+  return number.find_first_of(".eE") == std::string_view::npos;
+}
+
+// The scale nearest to 18 at which 38 digits hold the number.
+std::optional<int> fitting_scale(std::string_view number) {
+  if (is_written_as_integer(number)) return 0;
+  for (int distance = 0; distance <= 20; ++distance) {
+    for (const int scale : {std::max(0, 18 - distance), 18 + distance}) {
+      if (parse_decimal(number, kDecimalDigitsMax, scale)) return scale;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+SchemaPtr RowConverter::convert(const SchemaPtr& schema, JsonValue object, Row& row) {
+  if (object.kind() != JsonKind::kObject) {
+    throw RecordError("parquet.not_an_object", "a Parquet row must be a JSON object", {.hint = "parse the payload with a transform"});
+  }
+  schema_ = schema.get();
+  draft_.reset();
+  row_ = &row;
+  object_ = object;
+  row.cells.clear();
+  if (!row.decoded.empty()) row.decoded.clear();
+  seen_in_.resize(schema->size());
+  add(kRoot, object, 0);
+  if (!draft_) return schema;
+  return std::move(draft_);
+}
+
+Schema& RowConverter::draft() {
+  if (!draft_) draft_ = std::make_shared<Schema>(*schema_);
+  schema_ = draft_.get();
+  return *draft_;
+}
+
+void RowConverter::reject(ColumnId id, JsonValue value) const {
+  static constexpr std::array kKinds{"nothing", "null", "boolean", "number", "string", "array", "object"};
+  const std::string type = column(id).type == Type::kInteger ? "int64" : schema_->describe(id);
+  const std::string shown = value.kind() == JsonKind::kNumber ? fmt::format(" {:.50}", value.text()) : "";
+  throw RecordError(
+      "parquet.type_mismatch",
+      fmt::format("the {}{} does not fit the column {:.200}, which has the {}type {:.100}", kKinds[static_cast<std::size_t>(value.kind())],
+                  shown, schema_->path(id), column(id).origin == Origin::kInferred ? "inferred " : "", type),
+      {.hint = kDeclareHint});
+}
+
+void RowConverter::infer(ColumnId id, JsonValue value, unsigned depth) {
+  const JsonKind kind = value.kind();
+  const std::string_view text = value.text();
+  Type type = kind == JsonKind::kBool ? Type::kBool : Type::kString;
+  if (kind >= JsonKind::kArray) {
+    if (depth >= kDepthMax)
+      reject_fields(fmt::format("the field {:.200} is nested more than {} levels deep", schema_->path(id), kDepthMax));
+    type = kind == JsonKind::kArray ? Type::kList : Type::kStruct;
+  } else if (kind == JsonKind::kNumber && is_written_as_integer(text) && parse_integer(text)) {
+    type = Type::kInteger;
+  } else if (kind == JsonKind::kNumber) {
+    const bool is_real = !is_written_as_integer(text) && parse_double(text);
+    const std::optional<int> scale = is_real ? std::nullopt : fitting_scale(text);
+    type = scale ? Type::kDecimal : Type::kDouble;
+    draft()[id].precision = kDecimalDigitsMax;
+    draft()[id].scale = scale.value_or(0);
+  }
+  draft().set_type(id, type, Origin::kInferred);
+}
+
+void RowConverter::add(ColumnId id, JsonValue value, unsigned depth) {
+  const JsonKind kind = value.kind();
+  if (kind == JsonKind::kNull) {
+    if (column(column(id).parent).type != Type::kStruct) row_->cells.push_back({.column = id, .is_null = true});
+    return;
+  }
+  if (column(id).type == Type::kUnknown) infer(id, value, depth);
+  const Type type = column(id).type;
+  if (type == Type::kJson) return add_json(id, value);
+  if (type < Type::kList) {
+    if (kind < JsonKind::kArray && add_scalar(id, kind, value.text())) return;
+    // The event's own list of unchanged columns tells this from a null.
+    if (value.text() != cdc::kUnavailableValue || !object_["unchanged"].exists()) reject(id, value);
+    return;
+  }
+  if (type == Type::kList && kind == JsonKind::kString && column(id).origin != Origin::kInferred) return add_array_text(id, value);
+  if (kind != (type == Type::kList ? JsonKind::kArray : JsonKind::kObject)) reject(id, value);
+  row_->cells.push_back({.column = id});
+  if (type == Type::kStruct) return add_members(id, value, depth + 1);
+  if (type == Type::kMap) return add_entries(id, value, depth + 1);
+  const ColumnId element = column(id).children.front();
+  for (const JsonValue item : value) add(element, item, depth + 1);
+}
+
+ColumnId RowConverter::find_member(ColumnId parent, std::size_t position, std::string_view name) {
+  const Column& object = column(parent);
+  if (position < object.children.size() && column(object.children[position]).name == name) return object.children[position];
+  if (const auto found = object.members.find(name); found != object.members.end()) return found->second;
+  if (schema_->size() > max_columns_) {
+    reject_fields(fmt::format("the field {:.200} would exceed parquet.max_columns ({})", name, max_columns_));
+  }
+  if (name.size() > kFieldNameBytesMax || name.find('\0') != std::string_view::npos) {
+    reject_fields("a field name has a NUL character or more than 1024 bytes");
+  }
+  const ColumnId id = draft().member(parent, name);
+  seen_in_.resize(schema_->size());
+  return id;
+}
+
+void RowConverter::add_members(ColumnId id, JsonValue object, unsigned depth) {
+  const std::uint64_t serial = ++objects_;
+  std::size_t position = 0;
+  for (const JsonValue value : object) {
+    const ColumnId member = find_member(id, position++, value.key());
+    if (std::exchange(seen_in_[member], serial) == serial)
+      reject_fields(fmt::format("the field {:.200} occurs twice", schema_->path(member)));
+    add(member, value, depth);
+  }
+}
+
+void RowConverter::add_entries(ColumnId id, JsonValue object, unsigned depth) {
+  std::set<std::string_view> keys;
+  for (const JsonValue value : object) {
+    if (!keys.insert(value.key()).second) reject_fields(fmt::format("the map {:.200} has a key twice", schema_->path(id)));
+    add_bytes(column(id).children.front(), value.key());
+    add(column(id).children.back(), value, depth);
+  }
+}
+
+void RowConverter::add_array_text(ColumnId id, JsonValue value) {
+  if (value.text() == cdc::kUnavailableValue && object_["unchanged"].exists()) return;
+  auto items = split_array_text(value.text());
+  if (!items) reject(id, value);
+  row_->cells.push_back({.column = id});
+  const ColumnId element = column(id).children.front();
+  for (std::optional<std::string>& item : *items) {
+    if (!item) {
+      row_->cells.push_back({.column = element, .is_null = true});
+    } else if (!add_scalar(element, JsonKind::kString, row_->decoded.emplace_back(std::move(*item)))) {
+      reject(id, value);
+    }
+  }
+}
+
+template <typename T>
+bool RowConverter::add_fixed(ColumnId id, const std::optional<T>& value) {
+  if (!value) return false;
+  Cell& cell = row_->cells.emplace_back();
+  cell.column = id;
+  std::memcpy(cell.fixed.data(), &*value, sizeof(T));
+  return true;
+}
+
+bool RowConverter::add_bytes(ColumnId id, std::string_view bytes) {
+  row_->cells.push_back({.column = id, .bytes = bytes});
+  return true;
+}
+
+bool RowConverter::add_scalar(ColumnId id, JsonKind kind, std::string_view text) {
+  const Column& target = column(id);
+  if (target.origin == Origin::kInferred) {
+    // JSON has no other way to write a non-finite number.
+    const bool non_finite = target.type == Type::kDouble && (text == "NaN" || text.ends_with("Infinity"));
+    const bool is_numeric = target.type >= Type::kInt32 && target.type <= Type::kDecimal;
+    const JsonKind other = target.type == Type::kBool ? JsonKind::kBool : JsonKind::kString;
+    if (kind != (is_numeric && !non_finite ? JsonKind::kNumber : other)) return false;
+  }
+  switch (target.type) {
+    case Type::kBool:
+      return add_fixed(id, parse_boolean(text));
+    case Type::kInt32:
+      return add_fixed(id, narrow_to_int32(parse_integer(text)));
+    case Type::kInteger:
+      return add_inferred_integer(id, text);
+    case Type::kInt64:
+      return add_fixed(id, parse_integer(text));
+    case Type::kFloat:
+      return add_fixed(id, parse_float(text));
+    case Type::kDouble:
+      return add_fixed(id, parse_double(text));
+    case Type::kDecimal:
+      return add_fixed(id, parse_decimal(text, target.precision, target.scale));
+    case Type::kString:
+      return add_bytes(id, text);
+    case Type::kBinary:
+      return kind == JsonKind::kString && add_binary(id, text);
+    case Type::kJson:
+      add_json_text(id, text);
+      return true;
+    default:
+      return add_time(id, kind, text);
+  }
+}
+
+bool RowConverter::add_inferred_integer(ColumnId id, std::string_view text) {
+  constexpr std::int64_t kExactInDouble = std::int64_t{1} << 53;
+  if (const auto integer = parse_integer(text)) {
+    if (*integer > kExactInDouble || *integer < -kExactInDouble) draft()[id].type = Type::kInt64;
+    return add_fixed(id, integer);
+  }
+  const auto real = is_written_as_integer(text) ? std::nullopt : parse_double(text);
+  if (real) draft()[id].type = Type::kDouble;
+  return add_fixed(id, real);
+}
+
+bool RowConverter::add_time(ColumnId id, JsonKind kind, std::string_view text) {
+  const Column& target = column(id);
+  if (target.type == Type::kDate) return add_fixed(id, parse_date(text));
+  if (target.type == Type::kTime) {
+    const auto count = parse_time(text, target.scale);
+    return target.scale == 3 ? add_fixed(id, narrow_to_int32(count)) : add_fixed(id, count);
+  }
+  if (target.type != Type::kTimestamp && target.type != Type::kTimestampTz) return false;
+  if (kind == JsonKind::kNumber) return target.has_unit && add_fixed(id, parse_integer(text));
+  // Kafka Connect's Timestamp has no zone, but is decoded with one.
+  if (target.type == Type::kTimestamp && target.origin == Origin::kDatabase && text.ends_with('Z')) text.remove_suffix(1);
+  return add_fixed(id, parse_timestamp(text, target.scale, target.type == Type::kTimestampTz));
+}
+
+bool RowConverter::add_binary(ColumnId id, std::string_view text) {
+  if (text == cdc::kUnavailableValue) return add_bytes(id, text);
+  auto bytes = text.starts_with("\\x") ? decode_hex_bytes(text.substr(2)) : base64_decode(text);
+  return bytes && add_bytes(id, row_->decoded.emplace_back(std::move(*bytes)));
+}
+
+void RowConverter::add_json(ColumnId id, JsonValue value) {
+  if (value.kind() == JsonKind::kString && column(id).origin == Origin::kDatabase) return add_json_text(id, value.text());
+  value.append_json(row_->decoded.emplace_back());
+  add_bytes(id, row_->decoded.back());
+}
+
+// A database gives a JSON column as its text. One invalid value would make readers reject the whole file.
+void RowConverter::add_json_text(ColumnId id, std::string_view text) {
+  if (text == cdc::kUnavailableValue) {
+    append_json_string(text, row_->decoded.emplace_back());
+    text = row_->decoded.back();
+  }
+  (void)embedded_.parse(text);
+  add_bytes(id, text);
+}
+
+}  // namespace sluice::parquet

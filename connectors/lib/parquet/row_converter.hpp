@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <sluice/json_document.hpp>
+
+#include "connectors/lib/parquet/row.hpp"
+
+namespace sluice::parquet {
+
+// Converts JSON objects to rows, and infers the columns that a schema lacks. One thread at a time.
+class RowConverter {
+ public:
+  explicit RowConverter(std::size_t max_columns) : max_columns_(max_columns) {}
+
+  // Returns `schema` itself, or an extended copy. In the second case, rows that were converted earlier, and `row`, must be converted again.
+  // Throws RecordError if a value does not fit its column.
+  [[nodiscard]] SchemaPtr convert(const SchemaPtr& schema, JsonValue object, Row& row);
+
+ private:
+  [[nodiscard]] Schema& draft();
+  [[nodiscard]] const Column& column(ColumnId id) const { return (*schema_)[id]; }
+  void add(ColumnId id, JsonValue value, unsigned depth);
+  void add_members(ColumnId id, JsonValue object, unsigned depth);
+  void add_entries(ColumnId id, JsonValue object, unsigned depth);
+  void add_array_text(ColumnId id, JsonValue value);
+  [[nodiscard]] bool add_scalar(ColumnId id, JsonKind kind, std::string_view text);
+  [[nodiscard]] bool add_inferred_integer(ColumnId id, std::string_view text);
+  [[nodiscard]] bool add_time(ColumnId id, JsonKind kind, std::string_view text);
+  [[nodiscard]] bool add_binary(ColumnId id, std::string_view text);
+  void add_json(ColumnId id, JsonValue value);
+  void add_json_text(ColumnId id, std::string_view text);
+  template <typename T>
+  bool add_fixed(ColumnId id, const std::optional<T>& value);
+  bool add_bytes(ColumnId id, std::string_view bytes);
+  [[nodiscard]] ColumnId find_member(ColumnId parent, std::size_t position, std::string_view name);
+  void infer(ColumnId id, JsonValue value, unsigned depth);
+  [[noreturn]] void reject(ColumnId id, JsonValue value) const;
+
+  std::size_t max_columns_;
+  const Schema* schema_ = nullptr;
+  std::shared_ptr<Schema> draft_;
+  Row* row_ = nullptr;
+  JsonValue object_;
+  std::vector<std::uint64_t> seen_in_;  // for each column, the last JSON object that had it
+  std::uint64_t objects_ = 0;
+  JsonDocument embedded_;
+};
+
+}  // namespace sluice::parquet

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/parquet/row_group.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+#include <cstring>
+
+namespace sluice::parquet {
+namespace {
+
+using std::string_view_literals::operator""sv;
+
+static_assert(std::endian::native == std::endian::little);
+// The interface's encoding of key-value pairs, with 32-bit counts. It gives the column Parquet's logical type JSON.
+constexpr std::string_view kJsonExtension =
+    "\2\0\0\0\24\0\0\0ARROW:extension:name\12\0\0\0arrow.json\30\0\0\0ARROW:extension:metadata\0\0\0\0"sv;
+
+std::size_t fixed_width(const Column& column) {
+  switch (column.type) {
+    case Type::kBool:
+      return 1;  // packed on export
+    case Type::kInt32:
+    case Type::kFloat:
+    case Type::kDate:
+      return 4;
+    case Type::kTime:
+      return column.scale == 3 ? 4 : 8;
+    case Type::kInteger:
+    case Type::kInt64:
+    case Type::kDouble:
+    case Type::kTimestamp:
+    case Type::kTimestampTz:
+      return 8;
+    case Type::kDecimal:
+      return 16;
+    default:
+      return 0;
+  }
+}
+
+std::string arrow_format(const Column& column) {
+  // In the order of Type.
+  static constexpr std::array kFormats{"n", "b", "i", "l", "l", "f", "g", "d", "u", "z", "u", "tdD", "tt", "ts", "ts", "+l", "+m", "+s"};
+  std::string format = kFormats[static_cast<std::size_t>(column.type)];
+  if (column.type == Type::kDecimal) return fmt::format("d:{},{}", column.precision, column.scale);
+  if (column.type >= Type::kTime && column.type <= Type::kTimestampTz) format += "mun"[(column.scale / 3) - 1];
+  if (column.type == Type::kTimestamp) format += ':';
+  if (column.type == Type::kTimestampTz) format += ":UTC";
+  return format;
+}
+
+void convert_integers_to_doubles(std::string& values) {
+  for (std::size_t at = 0; at < values.size(); at += 8) {
+    std::int64_t integer = 0;
+    std::memcpy(&integer, &values[at], 8);
+    const auto real = static_cast<double>(integer);
+    std::memcpy(&values[at], &real, 8);
+  }
+}
+
+void pack_booleans(std::string& values) {
+  std::string bits((values.size() + 7) / 8, '\0');
+  for (std::size_t i = 0; i < values.size(); ++i) bits[i / 8] = static_cast<char>(bits[i / 8] | values[i] << (i % 8));
+  values = std::move(bits);
+}
+
+// The structures own nothing.
+template <typename Structure>
+void release_borrowed(Structure* structure) {
+  structure->release = nullptr;
+}
+
+}  // namespace
+
+void RowGroup::extend(SchemaPtr schema) {
+  buffers_.resize(schema->size());
+  for (Buffers& buffers : buffers_) buffers.member_bytes = 1;
+  bytes_ = 0;
+  // A column's id is above its parent's.
+  for (auto id = static_cast<ColumnId>(schema->size()); id-- > 0;) {
+    const Column& column = (*schema)[id];
+    Buffers& buffers = buffers_[id];
+    if (column.type == Type::kDouble && buffers.width != 0 && (*schema_)[id].type != Type::kDouble)
+      convert_integers_to_doubles(buffers.values);
+    buffers.width = fixed_width(column);
+    buffers.has_offsets = buffers.width == 0 && column.type != Type::kUnknown && column.type != Type::kStruct;
+    // A list's elements may be nulls from before their type was known.
+    if (buffers.has_offsets) buffers.offsets.resize(buffers.length);
+    if (buffers.width != 0) buffers.values.resize(buffers.length * buffers.width);
+    buffers.member_bytes += buffers.width + (buffers.has_offsets ? 4 : 0);
+    if (buffers.has_offsets) bytes_ += buffers.values.size();
+    if (id != kRoot && (*schema)[column.parent].type == Type::kStruct) {
+      buffers_[column.parent].member_bytes += buffers.member_bytes;
+    } else {
+      bytes_ += buffers.length * buffers.member_bytes;
+    }
+  }
+  schema_ = std::move(schema);
+}
+
+void RowGroup::clear() {
+  buffers_.clear();
+  extend(SchemaPtr(schema_));
+}
+
+std::int32_t RowGroup::end_offset(ColumnId id) const {
+  const Column& column = (*schema_)[id];
+  return static_cast<std::int32_t>(column.children.empty() ? buffers_[id].values.size() : buffers_[column.children.front()].length);
+}
+
+void RowGroup::fill_nulls(ColumnId id, std::size_t length) {
+  Buffers& buffers = buffers_[id];
+  buffers.validity.resize((length + 7) / 8);
+  if (buffers.width != 0) buffers.values.resize(length * buffers.width);
+  if (buffers.has_offsets) buffers.offsets.resize(length, end_offset(id));
+  buffers.length = length;
+}
+
+void RowGroup::append(const Row& row) {
+  const Schema& schema = *schema_;
+  for (const Cell& cell : row.cells) {
+    Buffers& buffers = buffers_[cell.column];
+    const ColumnId parent = schema[cell.column].parent;
+    if (cell.column == kRoot || schema[parent].type != Type::kStruct) {
+      bytes_ += buffers.member_bytes;
+    } else if (buffers.length + 1 < buffers_[parent].length) {
+      fill_nulls(cell.column, buffers_[parent].length - 1);
+    }
+    if (buffers.length % 8 == 0) buffers.validity += '\0';
+    if (!cell.is_null) buffers.validity.back() = static_cast<char>(buffers.validity.back() | 1 << (buffers.length % 8));
+    ++buffers.length;
+    if (buffers.has_offsets) {
+      buffers.offsets.push_back(end_offset(cell.column));
+      buffers.values += cell.bytes;
+      bytes_ += cell.bytes.size();
+    } else if (buffers.width != 0) {
+      buffers.values.append(cell.fixed.data(), buffers.width);
+    }
+  }
+}
+
+std::size_t RowGroup::expected_length(ColumnId id) const {
+  const ColumnId parent = (*schema_)[id].parent;
+  return buffers_[(*schema_)[parent].type == Type::kStruct ? parent : id].length;
+}
+
+ExportedRows::ExportedRows(RowGroup& group) : group_(group) {
+  add_column(nullptr, kRoot);
+  for (Node& node : nodes_) {
+    node.schema.n_children = node.array.n_children = static_cast<std::int64_t>(node.child_schemas.size());
+    node.schema.children = node.child_schemas.data();
+    node.array.children = node.child_arrays.data();
+  }
+  array()->null_count = 0;
+}
+
+ExportedRows::Node& ExportedRows::add_node(Node* parent, const char* name, std::string format, std::size_t length,
+                                           std::vector<const void*> buffers) {
+  Node& node = nodes_.emplace_back();
+  node.format = std::move(format);
+  node.buffers = std::move(buffers);
+  node.schema.format = node.format.c_str();
+  node.schema.name = name;
+  node.schema.flags = ARROW_FLAG_NULLABLE;
+  node.schema.release = release_borrowed<ArrowSchema>;
+  node.array.length = static_cast<std::int64_t>(length);
+  node.array.null_count = node.buffers.empty() ? node.array.length : -1;
+  node.array.n_buffers = static_cast<std::int64_t>(node.buffers.size());
+  node.array.buffers = node.buffers.data();
+  node.array.release = release_borrowed<ArrowArray>;
+  if (parent != nullptr) {
+    parent->child_schemas.push_back(&node.schema);
+    parent->child_arrays.push_back(&node.array);
+  }
+  return node;
+}
+
+void ExportedRows::add_column(Node* parent, ColumnId id) {
+  const Column& column = (*group_.schema_)[id];
+  group_.fill_nulls(id, group_.expected_length(id));
+  RowGroup::Buffers& buffers = group_.buffers_[id];
+  if (column.type == Type::kBool) pack_booleans(buffers.values);
+  if (buffers.has_offsets) buffers.offsets.push_back(group_.end_offset(id));
+  // Arrow reads whole words, which a short string's own storage does not align.
+  for (std::string* bytes : {&buffers.validity, &buffers.values}) bytes->reserve(std::max<std::size_t>(bytes->capacity(), 32));
+  std::vector<const void*> pointers;
+  if (column.type != Type::kUnknown) pointers.push_back(buffers.validity.data());
+  if (buffers.has_offsets) pointers.push_back(buffers.offsets.data());
+  if (column.type != Type::kUnknown && column.type < Type::kList) pointers.push_back(buffers.values.data());
+  Node* node = &add_node(parent, column.name.c_str(), arrow_format(column), buffers.length, std::move(pointers));
+  if (column.type == Type::kJson) node->schema.metadata = kJsonExtension.data();
+  if (column.type == Type::kMap) {
+    node = &add_node(node, "key_value", "+s", group_.buffers_[column.children.front()].length, {nullptr});
+    node->schema.flags = node->array.null_count = 0;
+  }
+  for (const ColumnId child : column.children) add_column(node, child);
+  if (column.type == Type::kMap) node->child_schemas.front()->flags = node->child_arrays.front()->null_count = 0;
+  // Parquet has no group without members.
+  if (column.type == Type::kStruct && column.children.empty()) add_node(node, "_empty", "n", buffers.length, {});
+}
+
+}  // namespace sluice::parquet

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+// The first line is the type of a Parquet row, and each other line a JSON row. The schema must read back, and the rows must print.
+#include <cstdlib>
+#include <sstream>
+
+#include <sluice/outcome.hpp>
+
+#include "connectors/lib/parquet/json_view.hpp"
+#include "connectors/lib/parquet/row_converter.hpp"
+#include "connectors/lib/parquet/row_group.hpp"
+
+namespace {
+
+void store_parquet_rows(std::istream& lines, sluice::parquet::RowGroup& group) {
+  sluice::parquet::RowConverter converter(200);
+  sluice::JsonDocument document;
+  sluice::parquet::Row row;
+  for (std::string line; std::getline(lines, line);) {
+    sluice::JsonValue value;
+    try {
+      value = document.parse(line);
+      group.extend(converter.convert(group.schema(), value, row));
+    } catch (const sluice::RecordError&) {
+      continue;
+    }
+    if (converter.convert(group.schema(), value, row) != group.schema()) std::abort();
+    group.append(row);
+  }
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  namespace columnar = sluice::parquet;
+  std::istringstream lines(std::string(reinterpret_cast<const char*>(data), size));
+  std::string type;
+  std::getline(lines, type);
+  const auto declared = std::make_shared<columnar::Schema>();
+  try {
+    declared->declare(columnar::kRoot, type, columnar::Origin::kDeclared);
+  } catch (const std::invalid_argument&) {
+    return 0;
+  }
+  columnar::RowGroup group(declared);
+  store_parquet_rows(lines, group);
+
+  columnar::Schema restored;
+  restored.declare(columnar::kRoot, group.schema()->describe(columnar::kRoot), columnar::Origin::kInferred);
+  if (restored.describe(columnar::kRoot) != group.schema()->describe(columnar::kRoot)) std::abort();
+
+  columnar::ExportedRows rows(group);
+  const columnar::JsonView view(*rows.schema(), *rows.array(), nullptr);
+  sluice::JsonDocument document;
+  for (std::int64_t i = 0; i < rows.array()->length; ++i) {
+    std::string json;
+    view.append(i, document, json);
+    (void)document.parse(json);
+  }
+  return 0;
+}
