@@ -309,6 +309,7 @@ class ContainerDecoder final : public Decoder {
 }  // namespace
 
 std::uint64_t resume_offset(const Position& position) {
+  if (kind_of(position) == Kind::kParquet && detail_of(position, Kind::kParquet) != kParquetFinished) return 0;
   return std::ranges::min(stream_offsets(position));
 }
 

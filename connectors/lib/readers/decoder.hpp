@@ -9,8 +9,10 @@
 namespace sluice::readers {
 
 // The low bits of Position::detail. The values are stored.
-enum class Kind : std::uint8_t { kUnknown, kLines, kCsv, kJson, kAvro, kContainer };
+enum class Kind : std::uint8_t { kUnknown, kLines, kCsv, kJson, kAvro, kContainer, kParquet };
 inline constexpr int kKindBits = 3;
+// The detail of a Parquet file that was read to its end. Any other is twice the number of consumed rows.
+inline constexpr std::uint64_t kParquetFinished = 1;
 
 [[nodiscard]] inline Kind kind_of(const Position& position) {
   return static_cast<Kind>(position.detail % (1U << kKindBits));

@@ -5,6 +5,7 @@
 #include <cctype>
 #include <utility>
 
+#include "connectors/lib/parquet/library.hpp"
 #include "connectors/lib/readers/decoder.hpp"
 #include "connectors/lib/readers/detection.hpp"
 
@@ -40,6 +41,8 @@ Kind configured_kind(const Options& options) {
       return Kind::kAvro;
     case FileFormat::kContainer:
       return Kind::kContainer;
+    case FileFormat::kParquet:
+      break;  // see ParquetReader
   }
   return Kind::kUnknown;
 }
@@ -79,11 +82,12 @@ void Options::check() const {
     throw ConfigError("/encoding", error.what());
   }
   csv.check(format == FileFormat::kCsv);
-  if (multiline.enabled() && (format == FileFormat::kCsv || format == FileFormat::kJsonValues || format == FileFormat::kAvro)) {
+  if (multiline.enabled() && format != FileFormat::kAuto && format != FileFormat::kLines && format != FileFormat::kContainer) {
     throw ConfigError("/multiline", "multiline needs format = \"lines\" or \"container\"");
   }
   if (!array_field.empty() && format != FileFormat::kJsonValues)
     throw ConfigError("/array_field", "array_field needs format = \"json_values\"");
+  if (format == FileFormat::kParquet) parquet::require_library();
 }
 
 Reader::Reader(const Options& options, std::string_view name, Position start)

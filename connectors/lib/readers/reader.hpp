@@ -16,14 +16,15 @@
 namespace sluice::readers {
 
 // kAuto is the setting `lines` with detect_format.
-enum class FileFormat : std::uint8_t { kAuto, kLines, kCsv, kJsonValues, kAvro, kContainer };
+enum class FileFormat : std::uint8_t { kAuto, kLines, kCsv, kJsonValues, kAvro, kContainer, kParquet };
 
 constexpr auto enum_names(FileFormat) {
   return std::to_array<EnumName<FileFormat>>({{"lines", FileFormat::kLines},
                                               {"csv", FileFormat::kCsv},
                                               {"json_values", FileFormat::kJsonValues},
                                               {"avro", FileFormat::kAvro},
-                                              {"container", FileFormat::kContainer}});
+                                              {"container", FileFormat::kContainer},
+                                              {"parquet", FileFormat::kParquet}});
 }
 
 // What happens to a line longer than max_line_bytes.
@@ -49,7 +50,7 @@ struct Options {
 // The input cannot be read further. what() names the cause and the setting that helps; the caller adds the name of the input.
 class ReadError : public std::runtime_error {
  public:
-  enum class Cause : std::uint8_t { kBinary, kCsv, kJson, kAvro };
+  enum class Cause : std::uint8_t { kBinary, kCsv, kJson, kAvro, kParquet };
 
   ReadError(Cause cause, const std::string& message) : std::runtime_error(message), cause_(cause) {}
   [[nodiscard]] Cause cause() const { return cause_; }
@@ -67,6 +68,7 @@ struct Position {
 };
 
 // Where reading continues. In a container log, that is the start of the earliest unfinished message, which can precede the offset.
+// In an unfinished Parquet file it is 0.
 [[nodiscard]] std::uint64_t resume_offset(const Position& position);
 
 struct Record {

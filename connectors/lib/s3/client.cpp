@@ -117,8 +117,8 @@ std::optional<std::string> Client::get(const std::string& key) {
   }
 }
 
-std::string Client::read(const ObjectInfo& object, std::uint64_t offset) {
-  const std::uint64_t size = std::min(kRangeSize.bytes, object.size - offset);
+std::string Client::read(const ObjectInfo& object, std::uint64_t offset, std::uint64_t limit) {
+  const std::uint64_t size = std::min({kRangeSize.bytes, object.size - offset, limit});
   std::string body =
       send("GET", object.key, {}, {{"if-match", object.etag}, {"range", fmt::format("bytes={}-{}", offset, offset + size - 1)}}).body;
   if (body.size() != size)

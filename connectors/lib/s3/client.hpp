@@ -40,8 +40,9 @@ class Client {
   [[nodiscard]] bool exists(const std::string& key);
   // For small objects. Returns nothing if the key does not exist.
   [[nodiscard]] std::optional<std::string> get(const std::string& key);
-  // Returns up to 4 MiB from `offset`, which is below the size. Fails with PreconditionFailed if the object was replaced.
-  [[nodiscard]] std::string read(const ObjectInfo& object, std::uint64_t offset);
+  // Returns up to 4 MiB and `limit` bytes from `offset`, which is below the size.
+  // Fails with PreconditionFailed if the object was replaced.
+  [[nodiscard]] std::string read(const ObjectInfo& object, std::uint64_t offset, std::uint64_t limit = UINT64_MAX);
   void put(const std::string& key, std::string_view body, Fields headers = {});
 
   [[nodiscard]] Upload create_upload(const std::string& key, Fields headers);

@@ -35,9 +35,9 @@ struct ClientSettings : HttpSettings {
   AwsTable aws{};
   RetryKeys connect{};
 
+  // Declares every key but `bucket`, which only the source requires.
   template <typename Config>
   static void bind_client(Binding<Config>& b) {
-    b.template required<std::string>("bucket", &Config::bucket, {.min = 3, .max = 255}, "Name of an existing bucket.");
     b.template optional<std::string>("url", &Config::url, "", "URL of an S3-compatible server, without a path. Empty means AWS.");
     b.template optional<Addressing>(
         "addressing", &Config::addressing, Addressing::kAuto,

@@ -101,7 +101,7 @@ TEST_F(S3SourceTest, DetectsTheFormatOfEachObjectAndResumesInIt) {
     EXPECT_THAT(take(1), ElementsAre(wanted));
   }
   EXPECT_THAT(take(), ElementsAre());
-  EXPECT_THAT(source->host().conditions().at(0).text, ::testing::HasSubstr("/a: the content is Parquet"));
+  EXPECT_THAT(source->host().conditions().at(0).text, ::testing::HasSubstr("/a: it has no Parquet footer"));
 }
 
 TEST_F(S3SourceTest, ReportsTheObjectLimitAndSkipsNothing) {

@@ -54,6 +54,11 @@ OffsetList OffsetList::from_bytes(std::string bytes) {
 std::string Announcement::encode() const {
   const bool single = objects.size() == 1 && !objects.front().upload.id.empty();
   std::string out = fmt::format(R"({{"version":{},"from":{},"next":{},)", single ? 1 : 2, from, next);
+  if (!columns.empty()) {
+    out += R"("columns":)";
+    append_json_string(columns, out);
+    out += ',';
+  }
   if (single) {
     append_upload(objects.front().upload, out);
     return out + "}\n";
@@ -79,6 +84,7 @@ std::optional<Announcement> Announcement::decode(std::string_view json) {
   const std::int64_t next = state["next"].as_int64().value_or(-1);
   if (from < 0 || next <= from) return std::nullopt;
   Announcement found{static_cast<std::uint64_t>(from), static_cast<std::uint64_t>(next)};
+  found.columns = state["columns"].text();
   if (const Upload single = upload_of(state); state["version"].as_int64() == 1 && !single.key.empty() && !single.id.empty()) {
     found.objects.push_back({single});
   } else if (state["version"].as_int64() == 2) {

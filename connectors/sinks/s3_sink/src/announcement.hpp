@@ -37,6 +37,7 @@ struct Announcement {
   std::uint64_t from = 0;
   std::uint64_t next = 0;
   std::vector<AnnouncedObject> objects{};
+  std::string columns{};  // for Parquet, the types that were inferred
 
   // A single object is stored without its offsets, as version 1, which earlier releases read.
   [[nodiscard]] std::string encode() const;

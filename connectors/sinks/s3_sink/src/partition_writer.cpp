@@ -33,24 +33,28 @@ std::string file_stem(const Assignment& part, std::string_view connector) {
 
 }  // namespace
 
-PartitionWriter::PartitionWriter(const SinkSettings& settings, Client& client, WriteAccess& access, Context& context,
+PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& store, ParquetRows& rows, Context& context,
                                  const Assignment& part)
     : settings_(settings),
-      client_(client),
-      access_(access),
+      store_(store),
+      rows_(rows),
       context_(context),
       path_(settings.path_template),
       stem_(file_stem(part, context.connector_key())),
       state_key_(fmt::format("{}{}/{}.json", settings.state_directory(), key_segment(context.connector_key()), stem_)),
       durable_next_(part.committed_next()) {
+  if (settings.format == SinkFormat::kParquet) {
+    hive_path_.emplace(settings.path_template);
+    tables_ = &rows.tables({part.stream(), part.topic()});
+  }
   recover();
 }
 
 void PartitionWriter::recover() {
-  const auto text = client_.get(state_key_);
+  const auto text = store_.get(state_key_);
   if (!text) return;
   const auto state = Announcement::decode(*text);
-  if (!state) {
+  if (!state || (tables_ != nullptr && !state->columns.empty() && !tables_->restore(state->columns))) {
     throw FatalError("s3.corrupt_state", "the state object " + state_key_ + " is corrupt or was written by a newer version",
                      {.hint = "delete it to resume at the committed offset, which can repeat records"});
   }
@@ -73,8 +77,8 @@ void PartitionWriter::recover() {
 }
 
 bool PartitionWriter::abort_or_confirm(const Upload& attempt) {
-  client_.abort_upload(attempt);
-  return client_.exists(attempt.key);
+  store_.abort_upload(attempt);
+  return store_.exists(attempt.key);
 }
 
 bool PartitionWriter::is_written(const std::string& directory, std::uint64_t offset) const {
@@ -82,16 +86,23 @@ bool PartitionWriter::is_written(const std::string& directory, std::uint64_t off
   return found != written_offsets_.end() && std::ranges::binary_search(found->second, offset);
 }
 
-void PartitionWriter::set_directory(const Batch& batch, const Record& record, std::string& directory) {
+void PartitionWriter::set_directory(const Batch& batch, const Record& record, JsonValue payload, std::string& directory) {
   const std::chrono::microseconds time(settings_.path_time == PathTime::kOrigin ? record.event_time_us() : record.timestamp_us());
   const auto minute = std::chrono::floor<std::chrono::minutes>(time);
-  const bool cacheable = !record.is_redriven() && !path_.uses_content();
-  if (!cacheable || cached_time_ != minute) {
-    cached_directory_ = path_.directory({batch.origin_of(record), std::chrono::seconds(minute).count(), &record});
-    cached_time_ = cacheable ? std::optional(minute) : std::nullopt;
+  const NameTemplate::Input input{batch.origin_of(record), std::chrono::seconds(minute).count(), &record};
+  if (hive_path_) {
+    hive_path_->render(input, payload, directory);
+  } else {
+    const bool cacheable = !record.is_redriven() && !path_.uses_content();
+    if (!cacheable || cached_time_ != minute) {
+      cached_directory_ = path_.directory(input);
+      cached_time_ = cacheable ? std::optional(minute) : std::nullopt;
+    }
+    directory = cached_directory_;
   }
-  directory = cached_directory_;
-  if (!path_.uses_content() || objects_.contains(directory)) return;
+}
+
+void PartitionWriter::check_new_directory(const std::string& directory) {
   if (directory.size() + stem_.size() + kKeySuffixBytesMax > kKeyBytesMax || has_long_segment(directory)) {
     throw RecordError(
         "record.invalid_name",
@@ -100,46 +111,79 @@ void PartitionWriter::set_directory(const Batch& batch, const Record& record, st
   if (const std::string state = settings_.state_directory(); directory.starts_with(state) && !path_.example().starts_with(state)) {
     throw RecordError("record.invalid_name", "the record's directory " + directory + " is inside state_prefix");
   }
-  access_.check_directory(directory);
+  store_.check_directory(directory);
 }
 
-bool PartitionWriter::has_space_for_directories() const {
-  // Log time only advances, so its previous directory is finished.
-  const bool interleaved = path_.uses_content() || settings_.path_time == PathTime::kOrigin;
-  const auto added = std::ranges::count_if(directories_, [&](const std::string& directory) { return !objects_.contains(directory); });
-  if (added > 0 && offset_bytes_ >= kOffsetBytesMax) return false;
-  return added == 0 || objects_.size() + static_cast<std::size_t>(added) <= (interleaved ? settings_.max_open_objects : 1);
+void PartitionWriter::prepare(const Batch& batch, std::uint32_t first) {
+  const bool is_parquet = settings_.format == SinkFormat::kParquet;
+  if (is_parquet) rows_.begin();
+  for (std::uint32_t i = 0; i < entries_.size(); ++i) {
+    const Record record = batch[first + i];
+    Entry& entry = entries_[i];
+    if (settings_.format == SinkFormat::kRaw && record.is_tombstone()) {
+      throw RecordError("s3.tombstone", "a tombstone has no payload to write in the raw format", {.hint = "set format = \"ndjson\""});
+    }
+    const JsonValue payload = is_parquet ? rows_.parse(i, record) : JsonValue();
+    entry.skipped = is_parquet && !payload.exists();
+    if (entry.skipped) continue;
+    set_directory(batch, record, payload, entry.target.directory);
+    entry.skipped = is_written(entry.target.directory, record.offset());
+    if (entry.skipped) continue;
+    if (is_parquet) entry.target.table = rows_.select(i, record.is_redriven() ? rows_.tables(batch.origin_of(record)) : *tables_, record);
+    if (path_.uses_content() && !objects_.contains(entry.target)) check_new_directory(entry.target.directory);
+  }
+  if (is_parquet) rows_.convert();
+}
+
+bool PartitionWriter::has_space_for_entries() const {
+  std::size_t added = 0;
+  for (const auto& [target, skipped] : entries_) {
+    if (skipped) continue;
+    if (const auto found = objects_.find(target); found != objects_.end()) {
+      if (target.table && !found->second.file->accepts(target.table->schema)) return false;
+      continue;
+    }
+    // Log time only advances, so its previous directory is finished.
+    const bool interleaved = path_.uses_content() || settings_.path_time == PathTime::kOrigin;
+    if (!interleaved && !objects_.empty() && objects_.begin()->first.directory != target.directory) return false;
+    ++added;
+  }
+  return added == 0 || (offset_bytes_ < kOffsetBytesMax && objects_.size() + added <= settings_.max_open_objects);
+}
+
+std::size_t PartitionWriter::encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object) {
+  if (const parquet::TablePtr& table = entries_[index].target.table) {
+    if (!object.file) object.file = std::make_unique<parquet::FileWriter>(settings_.parquet, table->schema);
+    object.file->extend(table->schema);
+    object.file->append(rows_.row(index));
+    return object.file->uncompressed_bytes();
+  }
+  if (settings_.format == SinkFormat::kRaw) {
+    object.body += record.payload_or_empty();
+  } else {
+    append_record_json(batch, record, settings_.nested_payload, object.body);
+  }
+  object.body += '\n';
+  return object.body.size();
 }
 
 std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
-  const bool raw = settings_.format == LineFormat::kRaw;
   const std::uint64_t offset = batch[first].offset();
   std::uint32_t end = first;
   while (end < batch.size() && batch[end].offset() == offset) ++end;
-  directories_.resize(end - first);
-  for (std::uint32_t i = first; i < end; ++i) {
-    if (raw && batch[i].is_tombstone()) {
-      throw RecordError("s3.tombstone", "a tombstone has no payload to write in the raw format", {.hint = "set format = \"ndjson\""});
-    }
-    set_directory(batch, batch[i], directories_[i - first]);
-  }
-  if (closed_ || !has_space_for_directories()) upload();
-  for (std::uint32_t i = first; i < end; ++i) {
-    if (is_written(directories_[i - first], offset)) continue;
-    OpenObject& object = objects_[directories_[i - first]];
-    if (object.body.empty()) object.first = offset;
-    if (raw) {
-      object.body += batch[i].payload_or_empty();
-    } else {
-      append_record_json(batch, batch[i], settings_.nested_payload, object.body);
-    }
-    object.body += '\n';
+  entries_.resize(end - first);
+  prepare(batch, first);
+  if (closed_ || !has_space_for_entries()) upload();
+  for (std::uint32_t i = 0; i < entries_.size(); ++i) {
+    if (entries_[i].skipped) continue;
+    OpenObject& object = objects_[entries_[i].target];
+    if (object.offsets.bytes().empty()) object.first = offset;
+    const std::size_t size = encode(batch, batch[first + i], i, object);
     object.last = offset;
     const std::size_t before = object.offsets.bytes().size();
     object.offsets.add(offset);
     offset_bytes_ += object.offsets.bytes().size() - before;
-    closed_ = closed_ || object.body.size() >= settings_.object_size.bytes ||
-              (objects_.size() + written_.size() > 1 && offset_bytes_ >= kOffsetBytesMax);
+    closed_ = closed_ || size >= settings_.object_size.bytes || (objects_.size() + written_.size() > 1 && offset_bytes_ >= kOffsetBytesMax);
   }
   accepted_next_ = offset + 1;
   return end;
@@ -147,12 +191,18 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
 
 std::size_t PartitionWriter::buffered_bytes() const {
   std::size_t total = 0;
-  for (const auto& [directory, object] : objects_) total += object.body.size();
+  for (const auto& [target, object] : objects_) total += object.file ? object.file->memory_bytes() : object.body.size();
   return total;
 }
 
-void PartitionWriter::seal(OpenObject& object) const {
+void PartitionWriter::seal(const Target& target, OpenObject& object) const {
   if (object.sealed) return;
+  if (object.file) {
+    context_.throw_if_cancelled();
+    if (object.file->accepts(target.table->schema)) object.file->extend(target.table->schema);
+    object.body = object.file->finish();
+    object.file.reset();
+  }
   if (settings_.compression == Compression::kGzip) object.body = compress_gzip(object.body, context_);
   if (settings_.compression == Compression::kZstd) object.body = compress_zstd(object.body, context_);
   object.sealed = true;
@@ -160,8 +210,9 @@ void PartitionWriter::seal(OpenObject& object) const {
 
 void PartitionWriter::announce() {
   Announcement state{.from = durable_next_, .next = accepted_next_, .objects = written_};
-  for (auto& [directory, object] : objects_) {
-    seal(object);
+  if (tables_ != nullptr) state.columns = tables_->inferred();
+  for (auto& [target, object] : objects_) {
+    seal(target, object);
     if (object.in_doubt) {
       object.complete = abort_or_confirm(*object.attempt);
       if (!object.complete) object.attempt.reset();
@@ -169,23 +220,23 @@ void PartitionWriter::announce() {
     }
     if (!object.attempt) {
       // With both offsets in the key, a stale writer can never replace an object with a shorter one.
-      const std::string key = fmt::format("{}{}-{:020}-{}{}", directory, stem_, object.first, object.last, settings_.extension());
-      object.attempt = client_.create_upload(key, settings_.object_headers());
+      const std::string key = fmt::format("{}{}-{:020}-{}{}", target.directory, stem_, object.first, object.last, settings_.extension());
+      object.attempt = store_.create_upload(key);
     }
     state.objects.push_back({*object.attempt, object.offsets});
   }
   if (std::ranges::all_of(objects_, [](const auto& entry) { return entry.second.complete; })) return;
-  client_.put(state_key_, state.encode(), settings_.state_headers());
+  store_.put(state_key_, state.encode());
 }
 
 void PartitionWriter::send(OpenObject& object) {
   if (object.complete) return;
   object.in_doubt = true;
   try {
-    client_.complete_upload(*object.attempt, object.body, settings_.part_size.bytes);
+    store_.complete_upload(*object.attempt, object.body);
   } catch (const S3Error& error) {
     // A lifecycle rule removes all uploads of a long outage.
-    for (auto& [directory, other] : objects_) other.in_doubt = other.in_doubt || (!other.complete && error.is("NoSuchUpload"));
+    for (auto& [target, other] : objects_) other.in_doubt = other.in_doubt || (!other.complete && error.is("NoSuchUpload"));
     throw;
   }
   object.in_doubt = false;
@@ -196,8 +247,8 @@ void PartitionWriter::upload() {
   if (!objects_.empty()) {
     closed_ = true;
     announce();
-    for (auto& [directory, object] : objects_) send(object);
-    access_.wrote_data();
+    for (auto& [target, object] : objects_) send(object);
+    store_.wrote_data();
   }
   durable_next_ = std::max(durable_next_, accepted_next_);
   objects_.clear();

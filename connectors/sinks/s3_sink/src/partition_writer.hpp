@@ -9,13 +9,16 @@
 #include <sluice/record.hpp>
 
 #include "announcement.hpp"
+#include "connectors/lib/parquet/file_writer.hpp"
+#include "hive_path.hpp"
 #include "key_template.hpp"
-#include "write_access.hpp"
+#include "object_store.hpp"
+#include "parquet_rows.hpp"
 
 namespace sluice::s3 {
 
-// Turns the records of one partition into objects, each record once. There is one open object per directory, and they are uploaded
-// together.
+// Turns the records of one partition into objects, each record once. There is one open object per directory and Parquet table, and they
+// are uploaded together.
 //
 // Every object is a multipart upload, announced in the partition's state object before any data is sent. Recovery aborts these uploads, so
 // a delayed request cannot complete one later. If an object is then missing, the offsets are read again, and the records that the other
@@ -23,7 +26,7 @@ namespace sluice::s3 {
 class PartitionWriter {
  public:
   // Recovers the partition's position from the bucket.
-  PartitionWriter(const SinkSettings& settings, Client& client, WriteAccess& access, Context& context, const Assignment& part);
+  PartitionWriter(const SinkSettings& settings, ObjectStore& store, ParquetRows& rows, Context& context, const Assignment& part);
 
   // Adds the record at index `first` and those that share its offset (a transform can split a record), or throws and adds none.
   // Uploads the open objects first if they are full. Returns the next index.
@@ -35,10 +38,21 @@ class PartitionWriter {
   [[nodiscard]] std::size_t buffered_bytes() const;
 
  private:
+  struct Target {
+    std::string directory{};
+    parquet::TablePtr table{};  // null unless the format is Parquet
+
+    friend auto operator<=>(const Target&, const Target&) = default;
+  };
+  struct Entry {
+    Target target{};
+    bool skipped = false;
+  };
   struct OpenObject {
     std::uint64_t first = 0;
     std::uint64_t last = 0;
     std::string body{};
+    std::unique_ptr<parquet::FileWriter> file{};  // becomes the body when it is sealed
     OffsetList offsets{};
     bool sealed = false;  // the body is final and compressed
     std::optional<Upload> attempt{};
@@ -49,27 +63,33 @@ class PartitionWriter {
   void recover();
   [[nodiscard]] bool abort_or_confirm(const Upload& attempt);
   [[nodiscard]] bool is_written(const std::string& directory, std::uint64_t offset) const;
-  void set_directory(const Batch& batch, const Record& record, std::string& directory);
-  [[nodiscard]] bool has_space_for_directories() const;
-  void seal(OpenObject& object) const;
+  void set_directory(const Batch& batch, const Record& record, JsonValue payload, std::string& directory);
+  void check_new_directory(const std::string& directory);
+  void prepare(const Batch& batch, std::uint32_t first);
+  [[nodiscard]] bool has_space_for_entries() const;
+  // Returns the object's uncompressed size.
+  std::size_t encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object);
+  void seal(const Target& target, OpenObject& object) const;
   void announce();
   void send(OpenObject& object);
 
   const SinkSettings& settings_;
-  Client& client_;
-  WriteAccess& access_;
+  ObjectStore& store_;
+  ParquetRows& rows_;
   Context& context_;
   PathTemplate path_;
-  std::string stem_;  // the start of every file name of this partition
+  std::optional<HivePath> hive_path_;  // replaces path_ for Parquet
+  parquet::Tables* tables_ = nullptr;  // of the partition's topic
+  std::string stem_;                   // the start of every file name of this partition
   std::string state_key_;
   std::uint64_t durable_next_;
   std::uint64_t accepted_next_ = 0;
-  std::map<std::string, OpenObject> objects_;  // by directory
-  bool closed_ = false;                        // an object is full, or the upload has begun
+  std::map<Target, OpenObject> objects_;
+  bool closed_ = false;  // an object is full, or the upload has begun
   std::size_t offset_bytes_ = 0;
   std::vector<AnnouncedObject> written_;                               // before a crash, with offsets from durable_next_ on
   std::map<std::string, std::vector<std::uint64_t>> written_offsets_;  // the same, by directory
-  std::vector<std::string> directories_;                               // of the records that share the current offset
+  std::vector<Entry> entries_;                                         // the records that share the current offset
   std::optional<std::chrono::minutes> cached_time_;
   std::string cached_directory_;
 };

@@ -5,15 +5,20 @@
 
 namespace sluice::s3 {
 
+S3Sink::S3Sink(Config settings, Context& context)
+    : settings_(std::move(settings)),
+      context_(context),
+      store_(settings_.directory.empty() ? make_bucket_store(settings_, context) : make_directory_store(settings_, context)),
+      rows_(settings_.parquet) {}
+
 void S3Sink::open() {
-  client_.check_access(settings_.state_directory());
-  access_.check_at_open();
+  store_->open();
 }
 
 void S3Sink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
   std::map<PartitionId, PartitionWriter> added;  // a failed call assigns nothing
   for (std::size_t i = 0; i < parts.size(); ++i) {
-    resume_next[i] = added.try_emplace(id_of(parts[i]), settings_, client_, access_, context_, parts[i]).first->second.durable_next();
+    resume_next[i] = added.try_emplace(id_of(parts[i]), settings_, *store_, rows_, context_, parts[i]).first->second.durable_next();
   }
   writers_.merge(added);
 }

@@ -20,8 +20,7 @@ class S3Sink final : public Sink {
                                           .parallel = true,
                                           .writes_objects = true};
 
-  S3Sink(Config settings, Context& context)
-      : settings_(std::move(settings)), context_(context), client_(settings_, context), access_(settings_, client_, context) {}
+  S3Sink(Config settings, Context& context);
 
   void open() override;
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
@@ -40,8 +39,8 @@ class S3Sink final : public Sink {
 
   Config settings_;
   Context& context_;
-  Client client_;
-  WriteAccess access_;
+  std::unique_ptr<ObjectStore> store_;
+  ParquetRows rows_;
   std::map<PartitionId, PartitionWriter> writers_;
 };
 

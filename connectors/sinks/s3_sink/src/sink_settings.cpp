@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "connectors/lib/parquet/library.hpp"
 #include "key_template.hpp"
 
 namespace sluice::s3 {
@@ -14,12 +15,12 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
              "Timestamp for the path: the log append time, or the record's origin time if it has one.");
   b.optional("state_prefix", &SinkSettings::state_prefix, "_sluice", {.min = 1, .max = 400},
              "Directory in the bucket where the sink stores its offsets.");
-  b.optional("format", &SinkSettings::format, LineFormat::kNdjson,
-             "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload.");
-  b.choices({LineFormat::kNdjson, LineFormat::kRaw});
+  b.optional("format", &SinkSettings::format, SinkFormat::kNdjson,
+             "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload; `parquet` writes its fields as columns.");
+  b.section("parquet", &SinkSettings::parquet, "How to write Parquet files.");
   b.optional("nested_payload", &SinkSettings::nested_payload, false,
              "Write a JSON payload as a nested value instead of an escaped string.");
-  b.optional("compression", &SinkSettings::compression, Compression::kNone, "Compression of each object.");
+  b.optional("compression", &SinkSettings::compression, Compression::kNone, "Compression of each `ndjson` or `raw` object.");
   b.choices({Compression::kNone, Compression::kGzip, Compression::kZstd});
   b.optional("object_size", &SinkSettings::object_size, 64 * kMiB, {kKiB, kGiB}, "Start a new object after this many uncompressed bytes.");
   b.optional("part_size", &SinkSettings::part_size, 8 * kMiB, {5 * kMiB, 128 * kMiB},
@@ -36,10 +37,26 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.normalize([](SinkSettings& settings) {
     if (!settings.kms_key_id.empty() && settings.encryption == Encryption::kBucket) settings.encryption = Encryption::kKms;
   });
+  b.optional("directory", &SinkSettings::directory, "", "Local directory to write to instead of a bucket.");
+  b.path("directory");
+  b.optional<std::string>("bucket", &SinkSettings::bucket, "", {.min = 0, .max = 255},
+                          "Name of an existing bucket. Required without `directory`.");
   bind_client(b);
 }
 
 void SinkSettings::validate() const {
+  if (directory.empty() && bucket.size() < 3) {
+    throw ConfigError("/bucket", "the name of a bucket is required, and has at least 3 characters",
+                      "set `bucket`, or `directory` for local files");
+  }
+  if (!directory.empty() &&
+      (!bucket.empty() || !url.empty() || encryption != Encryption::kBucket || !storage_class.empty() || !acl.empty())) {
+    throw ConfigError("/directory", "a local directory has no bucket, url, encryption, storage_class or acl", "remove one or the other");
+  }
+  if (directory.find("://") != std::string::npos || directory.find("/s3:/") != std::string::npos) {
+    throw ConfigError("/directory", "`directory` is a local path, not a URL", "set `bucket`, and put the prefix into `path_template`");
+  }
+  NameTemplate::refuse("/directory", directory);
   validate_client();
   (void)PathTemplate(path_template);
   if (encryption == Encryption::kS3 && !kms_key_id.empty())
@@ -50,6 +67,15 @@ void SinkSettings::validate() const {
     NameTemplate::refuse(pointer, value);
   }
   (void)state_directory();
+  if (format != SinkFormat::kParquet) {
+    if (!parquet.columns.empty()) throw ConfigError("/parquet/columns", "columns need format = \"parquet\"");
+    return;
+  }
+  if (compression != Compression::kNone) {
+    throw ConfigError("/compression", "Parquet files are compressed inside, page by page", "remove `compression` and set `parquet.codec`");
+  }
+  parquet.check();
+  parquet::require_library();
 }
 
 std::string SinkSettings::state_directory() const {
@@ -57,14 +83,16 @@ std::string SinkSettings::state_directory() const {
 }
 
 std::string SinkSettings::extension() const {
-  std::string text = format == LineFormat::kNdjson ? ".ndjson" : ".txt";
+  if (format == SinkFormat::kParquet) return ".parquet";
+  std::string text = format == SinkFormat::kNdjson ? ".ndjson" : ".txt";
   if (compression != Compression::kNone) text += compression == Compression::kGzip ? ".gz" : ".zst";
   return text;
 }
 
 std::string SinkSettings::content_type() const {
   if (compression != Compression::kNone) return compression == Compression::kGzip ? "application/gzip" : "application/zstd";
-  return format == LineFormat::kNdjson ? "application/x-ndjson" : "text/plain";
+  if (format == SinkFormat::kParquet) return "application/vnd.apache.parquet";
+  return format == SinkFormat::kNdjson ? "application/x-ndjson" : "text/plain";
 }
 
 Fields SinkSettings::state_headers() const {

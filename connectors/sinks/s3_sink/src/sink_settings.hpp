@@ -3,9 +3,17 @@
 
 #include <sluice/settings/output_format.hpp>
 
+#include "connectors/lib/parquet/settings.hpp"
 #include "connectors/lib/s3/client.hpp"
 
 namespace sluice::s3 {
+
+enum class SinkFormat : std::uint8_t { kNdjson, kRaw, kParquet };
+
+constexpr auto enum_names(SinkFormat) {
+  return std::to_array<EnumName<SinkFormat>>(
+      {{"ndjson", SinkFormat::kNdjson}, {"raw", SinkFormat::kRaw}, {"parquet", SinkFormat::kParquet}});
+}
 
 enum class PathTime : std::uint8_t { kLog, kOrigin };
 
@@ -23,10 +31,12 @@ constexpr auto enum_names(Encryption) {
 }
 
 struct SinkSettings : ClientSettings {
+  std::string directory{};
   std::string path_template{};
   PathTime path_time = PathTime::kLog;
   std::string state_prefix{};
-  LineFormat format = LineFormat::kNdjson;
+  SinkFormat format = SinkFormat::kNdjson;
+  parquet::WriterSettings parquet{};
   bool nested_payload = false;
   Compression compression = Compression::kNone;
   Size object_size{};

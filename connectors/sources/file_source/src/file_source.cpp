@@ -113,7 +113,7 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.section("multiline", &FileSourceConfig::multiline, "Joins related lines, such as a stack trace, into one record.");
   b.optional("format", &FileSourceConfig::format, readers::FileFormat::kLines, "How files are divided into records.");
   b.optional("detect_format", &FileSourceConfig::detect_format, true,
-             "With lines as the format, recognise Avro containers, indented JSON and container logs, and read them as such.");
+             "With lines as the format, recognise Parquet, Avro containers, indented JSON and container logs, and read them as such.");
   b.optional("array_field", &FileSourceConfig::array_field, "", {.min = 0, .max = 1024},
              "For `json_values`: the member of each top-level object whose array holds the records.");
   b.section("csv", &FileSourceConfig::csv, "How to read CSV files.");

@@ -15,6 +15,7 @@ constexpr std::uint64_t kTrustModifiedTimeNs = 1'000'000'000;
 const char* format_clause(readers::ReadError::Cause cause) {
   if (cause == readers::ReadError::Cause::kCsv) return " as CSV";
   if (cause == readers::ReadError::Cause::kJson) return " as JSON";
+  if (cause == readers::ReadError::Cause::kParquet) return " as Parquet";
   return cause == readers::ReadError::Cause::kAvro ? " as Avro" : "";
 }
 

@@ -94,7 +94,7 @@ TEST_F(FileSourceFormats, ABinaryFileIsNamedUntilItIsRemoved) {
   folder_.append("a.parquet", "PAR1\x15\x04\nrows\n");
   folder_.append("b.log", "two\n");
   EXPECT_EQ(after(2), Lines{"two"});
-  EXPECT_THAT(problems(), ::testing::HasSubstr("a.parquet: the content is Parquet"));
+  EXPECT_THAT(problems(), ::testing::HasSubstr("a.parquet as Parquet: it has no Parquet footer"));
   restart();
   EXPECT_EQ(drain(), Lines{});
   EXPECT_THAT(problems(), ::testing::HasSubstr("file.unreadable"));

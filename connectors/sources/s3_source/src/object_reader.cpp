@@ -14,6 +14,18 @@ constexpr std::size_t kOutputBytes = 256 << 10;
 ObjectReader::ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options)
     : client_(client), object_(std::move(object)), options_(options) {
   restart(start);
+  detect_parquet();
+}
+
+void ObjectReader::detect_parquet() {
+  if (!readers::is_parquet(options_, object_.key, range_, position())) return;
+  parquet_.emplace([this](std::uint64_t offset, char* out, std::size_t size) { read_range(offset, out, size); }, object_.size, position());
+}
+
+void ObjectReader::read_range(std::uint64_t offset, char* out, std::size_t size) {
+  // Detection has downloaded the start of the object.
+  std::size_t done = offset < range_.size() ? range_.copy(out, size, offset) : 0;
+  while (done < size) done += client_.read(object_, offset + done, size - done).copy(out + done, size - done);
 }
 
 void ObjectReader::restart(readers::Position start) {
@@ -26,6 +38,10 @@ void ObjectReader::restart(readers::Position start) {
 }
 
 ObjectReader::Step ObjectReader::read(readers::Consumer& consumer) {
+  if (parquet_) {
+    if (parquet_->step(consumer) == readers::Step::kFull) return Step::kFull;
+    return parquet_->finished() ? Step::kEnd : Step::kMore;
+  }
   const bool at_end = input_.empty() && !output_pending_ && downloaded_ >= object_.size;
   readers::Step step = reader_->drain(consumer);
   if (step == readers::Step::kMore && at_end) {
@@ -41,6 +57,7 @@ ObjectReader::Step ObjectReader::read(readers::Consumer& consumer) {
 
 void ObjectReader::fill() {
   if (input_.empty() && !output_pending_) download();
+  if (parquet_) return;
   std::string_view chunk = decompressor_ ? decompress() : std::exchange(input_, {});
   const std::string_view earlier = chunk.substr(0, resume_ - std::min(resume_, decoded_));
   decoded_ += chunk.size();
@@ -60,6 +77,7 @@ void ObjectReader::download() {
   downloaded_ += range_.size();
   const readers::Compression compression = first ? readers::compression_of_content(range_) : readers::Compression::kNone;
   if (compression != readers::Compression::kNone) decompressor_.emplace(compression);
+  if (first) detect_parquet();
 }
 
 std::string_view ObjectReader::decompress() {

@@ -6,6 +6,7 @@
 #include <stdexcept>
 
 #include "connectors/lib/readers/decompressor.hpp"
+#include "connectors/lib/readers/parquet_reader.hpp"
 #include "connectors/lib/readers/reader.hpp"
 #include "connectors/lib/s3/client.hpp"
 
@@ -20,14 +21,16 @@ class ObjectReader {
   // `start` is empty or an earlier position(). `options` must outlive the reader.
   ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options);
 
-  // Decodes one more chunk, with at most one request.
+  // Decodes one more chunk, with at most one request unless the object is Parquet.
   [[nodiscard]] Step read(readers::Consumer& consumer);
   // Also valid after an exception.
-  [[nodiscard]] readers::Position position() const { return reader_->position(); }
+  [[nodiscard]] readers::Position position() const { return parquet_ ? parquet_->position() : reader_->position(); }
 
  private:
   void restart(readers::Position start);
   void fill();
+  void detect_parquet();
+  void read_range(std::uint64_t offset, char* out, std::size_t size);
   void download();
   [[nodiscard]] std::string_view decompress();
 
@@ -35,6 +38,7 @@ class ObjectReader {
   ObjectInfo object_;
   const readers::Options& options_;
   std::optional<readers::Reader> reader_;
+  std::optional<readers::ParquetReader> parquet_;  // replaces reader_
   std::uint64_t resume_ = 0;
   std::uint64_t downloaded_ = 0;
   std::uint64_t decoded_ = 0;  // the uncompressed offset of the next chunk

@@ -29,12 +29,13 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("format", &SourceSettings::format, ObjectFormat::kText,
              "How objects are divided into records. `raw`, `json` and `text` are lines with that label, which is not validated.");
   b.optional("detect_format", &SourceSettings::detect_format, true,
-             "With `text` or `json`, recognise Avro containers, indented JSON and container logs, and read them as such.");
+             "With `text` or `json`, recognise Parquet, Avro containers, indented JSON and container logs, and read them as such.");
   b.optional("array_field", &SourceSettings::array_field, "", {.min = 0, .max = 1024},
              "For `json_values`: the member of each top-level object whose array holds the records.");
   b.section("csv", &SourceSettings::csv, "How to read CSV objects.");
   b.optional("encoding", &SourceSettings::encoding, "auto",
              "`auto` (UTF-8, UTF-16 or UTF-32), `binary`, or an iconv name such as `windows-1252`.");
+  b.required<std::string>("bucket", &SourceSettings::bucket, {.min = 3, .max = 255}, "Name of an existing bucket.");
   bind_client(b);
 }
 
@@ -56,6 +57,7 @@ readers::Options SourceSettings::reader_options() const {
   if (format == ObjectFormat::kJsonValues) file_format = FileFormat::kJsonValues;
   if (format == ObjectFormat::kAvro) file_format = FileFormat::kAvro;
   if (format == ObjectFormat::kContainer) file_format = FileFormat::kContainer;
+  if (format == ObjectFormat::kParquet) file_format = FileFormat::kParquet;
   return {.format = file_format,
           .lines = {.max_line_bytes = kLineBytesMax, .cut_long_lines = true, .encoding = encoding},
           .csv = csv,

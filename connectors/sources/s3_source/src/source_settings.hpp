@@ -21,7 +21,7 @@ constexpr auto enum_names(Discovery) {
 }
 
 // The first three are lines, and differ in the label of the records.
-enum class ObjectFormat : std::uint8_t { kRaw, kJson, kText, kCsv, kJsonValues, kAvro, kContainer };
+enum class ObjectFormat : std::uint8_t { kRaw, kJson, kText, kCsv, kJsonValues, kAvro, kContainer, kParquet };
 
 constexpr auto enum_names(ObjectFormat) {
   using enum ObjectFormat;
@@ -31,7 +31,8 @@ constexpr auto enum_names(ObjectFormat) {
                                                 {"csv", kCsv},
                                                 {"json_values", kJsonValues},
                                                 {"avro", kAvro},
-                                                {"container", kContainer}});
+                                                {"container", kContainer},
+                                                {"parquet", kParquet}});
 }
 
 struct SourceSettings : ClientSettings, GapSettings {

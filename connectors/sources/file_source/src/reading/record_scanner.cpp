@@ -5,6 +5,8 @@
 #include <system_error>
 #include <utility>
 
+#include "reading/parquet_scanner.hpp"
+
 namespace sluice::file_source {
 namespace {
 
@@ -44,6 +46,20 @@ Point last_line_end(FileContent& content, const LineOptions& options) {
 }
 
 }  // namespace
+
+RecordScanner::RecordScanner(FileContent& content, const readers::Options& options, Point& point)
+    : content_(content), options_(options), point_(point), reader_(options, content.path(), {point.offset, point.detail}) {}
+
+RecordScanner::~RecordScanner() = default;
+
+void RecordScanner::detect_parquet() {
+  const bool undecided = point_.offset == 0 && !content_.is_compressed();
+  const std::string head = undecided ? content_.read(0, readers::kParquetHeadBytes) : std::string();
+  if (!readers::is_parquet(options_, content_.path(), head, {point_.offset, point_.detail})) return;
+  if (content_.is_compressed()) throw readers::ReadError(readers::ReadError::Cause::kParquet, "the whole file is compressed; unpack it");
+  head_ = content_.read(0, kFingerprintBytes);
+  parquet_ = std::make_unique<ParquetScanner>(content_, point_);
+}
 
 bool RecordScanner::start() {
   window_end_ = readers::resume_offset({point_.offset, point_.detail});
@@ -93,6 +109,8 @@ std::optional<std::size_t> RecordScanner::read_chunk() {
 }
 
 ScanResult RecordScanner::scan(const Flush& flush, readers::Consumer& consumer, const Successor& successor) {
+  if (!parquet_) detect_parquet();
+  if (parquet_) return parquet_->scan(consumer);
   if (!started_ && !start()) return ScanResult::kChanged;
   try {
     return read_on(flush, consumer, successor);
@@ -172,6 +190,7 @@ Point last_record_end(FileContent& content, const readers::Options& options) {
   try {
     RecordScanner scanner(content, options, point);
     ScanResult result = scanner.scan({}, discard);
+    if (scanner.parquet() != nullptr) return scanner.parquet()->end();
     discard.accepts = true;
     while (!scanner.is_line_based() && (result == ScanResult::kFull || result == ScanResult::kMore)) result = scanner.scan({}, discard);
     if (!scanner.is_line_based() && result == ScanResult::kEnd) return point;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -32,26 +33,31 @@ enum class ScanResult : std::uint8_t {
   kChanged,  // bytes read earlier have changed, or the format changes here; discard the scanner
 };
 
+class ParquetScanner;
+
 // Feeds a file to a Reader, starting at a Point. Every read also rereads the preceding bytes and the file's head, so a file that is
 // truncated meanwhile never yields a mixture of old and new content. Throws what Reader and FileContent throw.
 class RecordScanner {
  public:
   // The scanner moves `point` past each consumed record. All three arguments must outlive it.
-  RecordScanner(FileContent& content, const readers::Options& options, Point& point)
-      : content_(content), options_(options), point_(point), reader_(options, content.path(), {point.offset, point.detail}) {}
+  RecordScanner(FileContent& content, const readers::Options& options, Point& point);
+  ~RecordScanner();
 
   [[nodiscard]] ScanResult scan(const Flush& flush, readers::Consumer& consumer, const Successor& successor = {});
 
   // After kEnd: what is held back. A scanner that holds nothing back must be discarded.
-  [[nodiscard]] std::uint64_t partial_line_bytes() const { return reader_.held().unfinished_bytes; }
+  [[nodiscard]] std::uint64_t partial_line_bytes() const { return parquet_ ? 0 : reader_.held().unfinished_bytes; }
   [[nodiscard]] bool has_multiline() const { return reader_.held().group; }
   // The successor must not be read yet, because it does not have the rest of a message yet.
   [[nodiscard]] bool awaits_successor() const { return awaits_successor_; }
-  [[nodiscard]] bool is_line_based() const { return reader_.is_line_based(); }
+  [[nodiscard]] bool is_line_based() const { return !parquet_ && reader_.is_line_based(); }
+  // Null unless a scan has found a Parquet file.
+  [[nodiscard]] const ParquetScanner* parquet() const { return parquet_.get(); }
   [[nodiscard]] const std::string& head() const { return head_; }
 
  private:
   [[nodiscard]] bool start();
+  void detect_parquet();
   [[nodiscard]] ScanResult read_on(const Flush& flush, readers::Consumer& consumer, const Successor& successor);
   [[nodiscard]] std::optional<std::size_t> read_chunk();
   [[nodiscard]] ScanResult finish(const Flush& flush, readers::Consumer& consumer, const Successor& successor);
@@ -63,7 +69,8 @@ class RecordScanner {
   const readers::Options& options_;
   Point& point_;  // catches up once per chunk, because hashing per record is too slow
   readers::Reader reader_;
-  Point group_end_;  // computed before the window moves past it
+  std::unique_ptr<ParquetScanner> parquet_;  // replaces reader_
+  Point group_end_;                          // computed before the window moves past it
   std::string head_;
   std::string window_;  // the current chunk and the bytes just before it
   std::uint64_t window_end_ = 0;

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "object_store.hpp"
+#include "write_access.hpp"
+
+namespace sluice::s3 {
+namespace {
+
+class BucketStore final : public ObjectStore {
+ public:
+  BucketStore(const SinkSettings& settings, Context& context)
+      : settings_(settings), client_(settings, context), access_(settings, client_, context) {}
+
+  void open() override {
+    client_.check_access(settings_.state_directory());
+    access_.check_at_open();
+  }
+  void check_directory(const std::string& directory) override { access_.check_directory(directory); }
+  void wrote_data() override { access_.wrote_data(); }
+
+  std::optional<std::string> get(const std::string& key) override { return client_.get(key); }
+  void put(const std::string& key, std::string_view body) override { client_.put(key, body, settings_.state_headers()); }
+
+  bool exists(const std::string& key) override { return client_.exists(key); }
+  Upload create_upload(const std::string& key) override { return client_.create_upload(key, settings_.object_headers()); }
+  void complete_upload(const Upload& upload, std::string_view body) override {
+    client_.complete_upload(upload, body, settings_.part_size.bytes);
+  }
+  void abort_upload(const Upload& upload) override { client_.abort_upload(upload); }
+
+ private:
+  const SinkSettings& settings_;
+  Client client_;
+  WriteAccess access_;
+};
+
+}  // namespace
+
+std::unique_ptr<ObjectStore> make_bucket_store(const SinkSettings& settings, Context& context) {
+  return std::make_unique<BucketStore>(settings, context);
+}
+
+}  // namespace sluice::s3

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+
+#include "sink_settings.hpp"
+
+namespace sluice::s3 {
+
+// Where the sink writes: a bucket or a local directory. The functions have the contracts of Client's and WriteAccess's.
+class ObjectStore {
+ public:
+  virtual ~ObjectStore() = default;
+
+  virtual void open() = 0;
+  virtual void check_directory(const std::string& directory) = 0;
+  virtual void wrote_data() {}
+
+  // For state objects.
+  [[nodiscard]] virtual std::optional<std::string> get(const std::string& key) = 0;
+  virtual void put(const std::string& key, std::string_view body) = 0;
+
+  // For data objects.
+  [[nodiscard]] virtual bool exists(const std::string& key) = 0;
+  [[nodiscard]] virtual Upload create_upload(const std::string& key) = 0;
+  virtual void complete_upload(const Upload& upload, std::string_view body) = 0;
+  virtual void abort_upload(const Upload& upload) = 0;
+};
+
+// Both arguments must outlive the store.
+[[nodiscard]] std::unique_ptr<ObjectStore> make_bucket_store(const SinkSettings& settings, Context& context);
+[[nodiscard]] std::unique_ptr<ObjectStore> make_directory_store(const SinkSettings& settings, Context& context);
+
+}  // namespace sluice::s3

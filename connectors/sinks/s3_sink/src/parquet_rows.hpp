@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <deque>
+#include <map>
+
+#include "connectors/lib/parquet/row_converter.hpp"
+#include "connectors/lib/parquet/tables.hpp"
+
+namespace sluice::s3 {
+
+// Converts the records that share an offset to Parquet rows, before any of them is written. It keeps the column types of each topic, so
+// that a worker's partitions agree on them. Call begin, then parse and select for each record, then convert. All throw RecordError.
+class ParquetRows {
+ public:
+  explicit ParquetRows(const parquet::WriterSettings& settings) : settings_(settings), converter_(settings.max_columns) {}
+
+  [[nodiscard]] parquet::Tables& tables(const Batch::Location& topic);
+
+  void begin();
+  // Returns the payload, or a missing value if the record has no row. `index` counts from 0.
+  [[nodiscard]] JsonValue parse(std::size_t index, const Record& record);
+  // Marks the record for conversion.
+  [[nodiscard]] const parquet::TablePtr& select(std::size_t index, parquet::Tables& tables, const Record& record);
+  void convert();
+  // Valid until the next begin().
+  [[nodiscard]] const parquet::Row& row(std::size_t index) const { return slots_[index].row; }
+
+ private:
+  struct Slot {
+    JsonDocument document{};
+    JsonValue payload{};
+    parquet::Row row{};
+  };
+
+  const parquet::WriterSettings& settings_;
+  parquet::RowConverter converter_;
+  std::map<std::pair<std::string, std::string>, parquet::Tables> topics_;
+  std::deque<Slot> slots_;
+  std::vector<std::size_t> selected_;
+  parquet::TablePtr table_;
+};
+
+}  // namespace sluice::s3
