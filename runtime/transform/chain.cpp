@@ -50,6 +50,12 @@ Result<void> mark_database_text(RecordView& record, Arena& arena) {
   return {};
 }
 
+// s3_sink reads this header to choose the column types of a Parquet file.
+void describe_columns(Event& event, std::string_view types, Arena& arena) {
+  Value* const headers = types.empty() ? nullptr : event.metadata(arena).find("headers");
+  if (headers != nullptr && headers->is(Kind::kObject)) headers->set(arena, "sluice.types", Value::string(types));
+}
+
 // An unset id stays unset.
 U128 derived_id(U128 id, std::uint64_t position) {
   if (position == 0 || id == U128{}) return id;
@@ -150,6 +156,7 @@ class PlannedChain final : public Chain {
       unchanged_[index_of(event)].read(**value, arena_);
       event.value = **value;
       event.tombstone = event.value.is(Kind::kNull) && plan_.decoder->null_is_tombstone();
+      describe_columns(event, plan_.decoder->column_types(), arena_);
     }
     const bool detects_key = plan_.connect != nullptr && !plan_.keys.decoder;
     if (const auto keyed = detects_key ? plan_.connect->convert_key(event, arena_) : plan_.keys.decode(event, arena_); !keyed) {

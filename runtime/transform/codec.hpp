@@ -45,6 +45,8 @@ class Codec {
   virtual void start_batch() {}
   // The header that may hold a schema id, or empty.
   [[nodiscard]] virtual std::string_view schema_header() const { return {}; }
+  // The columns of the payload that was decoded last, or empty. The text lives as long as the codec.
+  [[nodiscard]] virtual std::string_view column_types() { return {}; }
   // True if a payload that decodes to null is a tombstone.
   [[nodiscard]] virtual bool null_is_tombstone() const { return false; }
   // Makes calls that wait for a server, now or later, fail with a kRetry error. [any thread]

@@ -5,6 +5,7 @@
 #include <sluice/abi/record.h>
 
 #include "runtime/transform/format/avro/avro.hpp"
+#include "runtime/transform/format/columns/column_types.hpp"
 #include "runtime/transform/format/connect/connect_json.hpp"
 #include "runtime/transform/format/csv_codec.hpp"
 #include "runtime/transform/format/flatbuffers.hpp"
@@ -35,8 +36,12 @@ class SchemaCodecBuilder {
       options_.declare(kAvroDecoderKeys);
       load("reader_schema", [&](const path& file) { reader = std::make_shared<AvroTypes>(valid_avro(text_of(file))); });
     }
-    settings_.parse = [reader, chosen, framed = settings_.registry.has_value()](const SchemaTexts& texts) {
-      std::unique_ptr<Schema> schema = std::make_unique<AvroSchema>(texts, reader, chosen);
+    read_column_types();
+    settings_.parse = [reader, chosen, framed = settings_.registry.has_value(),
+                       described = settings_.column_types](const SchemaTexts& texts) {
+      std::unique_ptr<Schema> schema;
+      if (described) schema = std::make_unique<DescribedAvroSchema>(texts, reader, chosen);
+      if (!described) schema = std::make_unique<AvroSchema>(texts, reader, chosen);
       return framed ? with_confluent_bytes(std::move(schema)) : std::move(schema);
     };
     load("schema", [&](const path& file) {
@@ -51,6 +56,7 @@ class SchemaCodecBuilder {
     ProtobufOptions chosen{
         .framed = settings_.registry.has_value(), .encodes = encodes_, .ignore_unknown_fields = ignores_unknown_fields()};
     chosen.connect_types = converts_connect_types();
+    read_column_types();
     if (encodes_ || !chosen.framed) {
       static const Keys kProtobufMessageKeys{optional_key("message")};
       options_.declare(kProtobufMessageKeys);
@@ -95,6 +101,11 @@ class SchemaCodecBuilder {
     static const Keys kConnectTypeKeys{optional_key("connect_types", KeyKind::kBool, "false")};
     if (!encodes_) options_.declare(kConnectTypeKeys);
     return !encodes_ && options_.flag("connect_types");
+  }
+  void read_column_types() {
+    static const Keys kColumnTypeKeys{optional_key("column_types", KeyKind::kBool, "false")};
+    if (!encodes_) options_.declare(kColumnTypeKeys);
+    settings_.column_types = !encodes_ && options_.flag("column_types");
   }
   AvroOptions avro_options() {
     static const Keys kUnionInputKeys{transform::choice_key("unions", {"plain", "named"})};

@@ -13,6 +13,7 @@
 #include <map>
 #include <set>
 
+#include "runtime/transform/format/columns/column_types.hpp"
 #include "runtime/transform/format/protobuf_imports.hpp"
 #include "runtime/transform/format/protobuf_values.hpp"
 #include "runtime/transform/format/wire.hpp"
@@ -104,7 +105,14 @@ class ProtobufSchema final : public Schema {
       throw FormatError(fmt::format("the payload is not a valid {}{}", type.full_name(),
                                     !options_.framed && payload.starts_with('\0') ? "; set `registry` for framed payloads" : ""));
     }
+    decoded_ = &type;
     return read_protobuf(*message, options_.connect_types, arena);
+  }
+
+  [[nodiscard]] std::string_view column_types() override {
+    const auto [types, added] = column_types_.try_emplace(decoded_);
+    if (added) types->second = protobuf_column_types(*decoded_, options_.connect_types);
+    return types->second;
   }
 
   void encode(const Value& value, std::string& out) override {
@@ -198,6 +206,8 @@ class ProtobufSchema final : public Schema {
   std::set<std::string> started_;
   const pb::FileDescriptor* file_ = nullptr;
   const pb::Descriptor* message_ = nullptr;
+  const pb::Descriptor* decoded_ = nullptr;
+  std::map<const pb::Descriptor*, std::string> column_types_;
 };
 
 }  // namespace

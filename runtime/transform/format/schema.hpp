@@ -40,6 +40,8 @@ class Schema {
   virtual void encode(const Value& value, std::string& out) = 0;
   // The schema as a registry stores it. Empty for formats that registries do not have.
   [[nodiscard]] virtual std::string registry_text() const { return {}; }
+  // See Codec::column_types.
+  [[nodiscard]] virtual std::string_view column_types() { return {}; }
 };
 
 // These throw FormatError.

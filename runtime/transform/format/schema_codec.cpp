@@ -51,10 +51,12 @@ Schema& SchemaCodec::schema_of(const SchemaId& id) {
 Result<std::optional<Value>> SchemaCodec::decode(const RecordView& record, Arena& arena) {
   try {
     const std::string_view payload = as_text(*record.payload);
-    if (!settings_.registry) return settings_.schema->decode(payload, arena);
+    decoded_with_ = settings_.schema.get();
+    if (!settings_.registry) return decoded_with_->decode(payload, arena);
     const bool has_indexes = settings_.format == SLUICE_FORMAT_PROTOBUF;
     const Frame frame = read_frame(last_header_value(record.headers, schema_header()), payload, has_indexes, arena);
-    return schema_of(frame.id).decode(frame.body, arena);
+    decoded_with_ = &schema_of(frame.id);
+    return decoded_with_->decode(frame.body, arena);
   } catch (const FormatError& e) {
     return fail(Errc::kDecode, fmt::format("cannot decode {}: {}", settings_.name, e.what()));
   } catch (const RegistryError& e) {

@@ -23,6 +23,7 @@ class SchemaCodec final : public transform::Codec {
     SubjectTemplate subject{};  // empty means {topic}-value, or {topic}-key
     std::int64_t version = 0;
     bool auto_register = false;
+    bool column_types = false;
   };
 
   explicit SchemaCodec(Settings settings) : settings_(std::move(settings)) {}
@@ -35,6 +36,7 @@ class SchemaCodec final : public transform::Codec {
     if (settings_.registry) settings_.registry->start_batch();
   }
   [[nodiscard]] std::string_view schema_header() const override;
+  [[nodiscard]] std::string_view column_types() override { return settings_.column_types ? decoded_with_->column_types() : ""; }
   void cancel() override {
     if (settings_.registry) settings_.registry->cancel();
   }
@@ -56,6 +58,7 @@ class SchemaCodec final : public transform::Codec {
 
   Settings settings_;
   bool for_keys_ = false;
+  Schema* decoded_with_ = nullptr;
   std::map<SchemaId, Fetched> by_id_;  // never evicted: values decoded earlier in the batch point into their schema
   std::map<std::string, Target> by_subject_;
 };
