@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/config/plugin_config.hpp"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
@@ -88,6 +89,24 @@ std::string pointer_of(const std::vector<std::string>& context) {
   return out;
 }
 
+// valijson aborts if `format` meets an array or object, although JSON Schema applies the keyword only to strings.
+void drop_formats_of_non_strings(json::value& schema) {
+  if (json::array* alternatives = schema.if_array()) std::ranges::for_each(*alternatives, drop_formats_of_non_strings);
+  json::object* keywords = schema.if_object();
+  if (keywords == nullptr) return;
+  const json::value* type = keywords->if_contains("type");
+  if (type == nullptr || *type != "string") keywords->erase("format");
+  for (auto& keyword : *keywords) {
+    const std::string_view name = keyword.key();
+    const bool holds_names = name == "properties" || name == "patternProperties" || name == "definitions" || name == "dependencies";
+    if (holds_names && keyword.value().is_object()) {
+      for (auto& member : keyword.value().get_object()) drop_formats_of_non_strings(member.value());
+    } else if (name != "enum" && name != "const") {
+      drop_formats_of_non_strings(keyword.value());
+    }
+  }
+}
+
 }  // namespace
 
 std::string pointer_path(std::string_view pointer) {
@@ -109,7 +128,8 @@ void judge_by_json_schema(const PluginConfig& config, std::string_view json_sche
   valijson::ValidationResults results;
   // valijson tells of schemas it cannot use, and std::regex of patterns it cannot use, by exceptions.
   try {
-    const json::value schema_document = json::parse(json_schema);
+    json::value schema_document = json::parse(json_schema);
+    drop_formats_of_non_strings(schema_document);
     const json::value document = json::parse(config.json);
     valijson::Schema schema;
     valijson::SchemaParser(valijson::SchemaParser::kDraft7).populateSchema(valijson::adapters::BoostJsonAdapter(schema_document), schema);
