@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/daemon/drain_watch.hpp"
 
+#include <algorithm>
 #include <csignal>
 
 #include <unistd.h>
@@ -27,6 +28,12 @@ Result<bool> has_committed_everything(const store::Store& store, const config::C
     }
   }
   return true;
+}
+
+// A source that works in runs says whether it is finished. Its silence during a run proves nothing.
+bool has_more_input(const pipeline::ConnectorStatus& source, std::chrono::duration<double> idle) {
+  const auto shows = [&](std::string_view code) { return std::ranges::count(source.conditions, code, &plugin::Condition::code) > 0; };
+  return shows("source.run_pending") || (!shows("source.run_finished") && source.idle_for < idle);
 }
 
 }  // namespace
@@ -58,7 +65,7 @@ DrainWatch::Progress DrainWatch::measure() {
       progress.failure = fmt::format("{}: {}", status.key, status.last_error ? status.last_error->text : "failed");
     if (!status.enabled) continue;
     const bool is_source = status.type == config::ConnectorType::kSource;
-    const bool busy = status.state != pipeline::State::kRunning || (is_source && status.idle_for < idle_);
+    const bool busy = status.state != pipeline::State::kRunning || (is_source && has_more_input(status, idle_));
     if (busy) progress.waiting_for = fmt::format("{} ({})", status.key, to_string(status.state));
     for (const plugin::Condition& condition : status.conditions) {
       if (condition.code == "file.partial_line") progress.waiting_for = fmt::format("{} (a line has no newline)", status.key);

@@ -32,7 +32,8 @@ AWS_LOGIN = {**AWS, "sasl.mechanism": "AWS_MSK_IAM"}
 OAUTH = {"oauth2.token_url": HTTP, "oauth2.client_id": "id", "oauth2.client_secret": "unmarked-secret", "sasl.mechanism": "OAUTHBEARER"}
 # Values for required settings, by name. A plugin that needs others fails the test until they are added.
 REQUIRED = {"url": HTTP, "address": "127.0.0.1:PORT", "brokers": ["127.0.0.1:PORT"], "host": "127.0.0.1", "port": "LISTEN", "bucket": "bucket",
-            "connection": "host=127.0.0.1 port=PORT user=u dbname=d", "topics": ["t"], "cursor_columns": ["id"]}
+            "connection": "host=127.0.0.1 port=PORT user=u dbname=d", "topics": ["t"], "cursor_columns": ["id"],
+            "command": ["/bin/sh", "-c", 'cat "$3" >&2; exit 1', "tap"]}
 BY_PLUGIN = {"mongodb_sink": {"url": "mongodb://127.0.0.1:PORT/?serverSelectionTimeoutMS=500"}, "mysql_sink": {"port": "PORT"},
              "postgres_source": {"table": "t"}, "postgres_cdc_source": {"tables": ["public.t"]}, "influxdb_sink": {"bucket": "b", "org": "o"},
              "s3_sink": {"url": HTTP, **AWS}, "s3_source": {"url": HTTP, **AWS},
@@ -40,6 +41,7 @@ BY_PLUGIN = {"mongodb_sink": {"url": "mongodb://127.0.0.1:PORT/?serverSelectionT
 # What makes a plugin use a secret setting. Settings that the plugin lacks are left out.
 USES = {"password": {"username": "user", "password": "SECRET", "sasl.mechanism": "PLAIN"},
         "proxy": {"proxy": PROXY},
+        "config": {"config": '{"api_token": "SECRET"}'},
         "connection": {"connection": "host=127.0.0.1 port=PORT user=u password=SECRET"},
         "url": {"url": "mongodb://user:ENCODED@127.0.0.1:PORT/?serverSelectionTimeoutMS=500"},
         "oauth2.client_secret": {**OAUTH, "oauth2.client_secret": "SECRET"},

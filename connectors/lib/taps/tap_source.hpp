@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <sluice/connector/action.hpp>
+#include <sluice/source.hpp>
+
+#include "connectors/lib/taps/program.hpp"
+
+namespace sluice::taps {
+
+// Runs a program at an interval, and stores each state with the records before it. A run starts only after the previous run's output is in
+// the log, because a program may confirm the state that it receives to its origin.
+class Schedule {
+ public:
+  Schedule(const TapSettings& settings, Protocol& protocol, Context& context);
+
+  void open(std::optional<std::string_view> state);
+  void poll(const PollRequest& request, SourceWriter& writer);
+  void on_result(BatchResult result);
+
+ private:
+  enum class Phase : std::uint8_t { kWaiting, kDiscovering, kReading, kEnded };
+
+  void configure();
+  void fill(const PollRequest& request);
+  void step(std::uint64_t deadline_ns, bool& has_read);
+  void emit(SourceWriter& writer);
+  void conclude();
+  void show_running(std::string text);
+
+  const TapSettings& settings_;
+  Protocol& protocol_;
+  Context& context_;
+  Program program_;
+  Counter runs_;
+  Counter failed_runs_;
+  Phase phase_ = Phase::kDiscovering;
+  std::uint64_t due_ns_ = 0;
+  std::optional<Outcome> failure_;  // of the latest run
+  std::int64_t failures_in_a_row_ = 0;
+  std::uint64_t run_records_ = 0;
+  // Of program_.output(): the records in the log, and those that the latest poll added.
+  std::size_t stored_ = 0;
+  std::size_t emitted_ = 0;
+};
+
+// Returns the result of the action `discover`.
+[[nodiscard]] std::string discover_streams(const TapSettings& settings, Protocol& protocol, Context& context);
+
+// The connector class for a protocol, except for its descriptor.
+template <typename Settings, typename ProtocolType>
+class TapSource : public Source {
+ public:
+  using Config = Settings;
+  static constexpr std::array<Action, 1> kActions{
+      {{.name = "discover", .summary = "Lists the program's streams", .kind = ActionKind::kDetached, .changes_data = false}}};
+
+  TapSource(Config config, Context& context)
+      : settings_(std::move(config)), protocol_(settings_), schedule_(settings_, protocol_, context) {}
+
+  void open(std::optional<std::string_view> state) override { schedule_.open(state); }
+  void poll(const PollRequest& request, SourceWriter& writer) override { schedule_.poll(request, writer); }
+  void on_result(std::uint64_t /*batch_id*/, BatchResult result) override { schedule_.on_result(result); }
+
+  static std::string act_detached(const Config& config, Context& context, const ActionRequest& /*request*/) {
+    ProtocolType protocol(config);
+    return discover_streams(config, protocol, context);
+  }
+
+ private:
+  Settings settings_;
+  ProtocolType protocol_;
+  Schedule schedule_;
+};
+
+}  // namespace sluice::taps

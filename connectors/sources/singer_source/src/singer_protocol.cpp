@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "singer_protocol.hpp"
+
+#include <algorithm>
+#include <cctype>
+
+#include <fmt/format.h>
+#include <sluice/time/rfc3339.hpp>
+#include <sluice/topic_name.hpp>
+
+#include "singer_catalog.hpp"
+
+namespace sluice::singer {
+namespace {
+
+constexpr std::size_t kStreamsMax = 4096;  // as many as a worker has topics
+
+std::string message_type(const taps::Message& message) {
+  std::string type(message["type"].text());
+  for (char& c : type) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  return type;
+}
+
+}  // namespace
+
+void SingerProtocol::restore(JsonValue state) {
+  if (!state["singer"].exists()) taps::throw_foreign_state();
+  tap_state_ = taps::to_json(state["singer"]);
+  for (const JsonValue stream : state["streams"])
+    history_[std::string(stream.key())] = {std::string(stream["version"].text()), stream["replaced"].as_bool().value_or(false)};
+}
+
+std::string SingerProtocol::state() const {
+  std::string streams;
+  for (const auto& [name, history] : history_) {
+    streams += fmt::format(R"({}{}:{{"version":{},"replaced":{}}})", streams.empty() ? "" : ",", taps::json_string(name),
+                           taps::json_string(history.version), history.replaced);
+  }
+  return fmt::format(R"({{"singer":{},"streams":{{{}}}}})", tap_state_, streams);
+}
+
+std::optional<taps::Call> SingerProtocol::begin_discovery() {
+  if (settings_.catalog_flag == CatalogFlag::kNone) return std::nullopt;
+  discovering_ = true;
+  discovered_.clear();
+  return taps::Call{.arguments = {"--discover"}};
+}
+
+void SingerProtocol::configure(std::vector<taps::Stream>& streams) {
+  if (streams.empty()) return;
+  JsonDocument document;
+  choose_methods(document.parse(catalog_), streams);
+  configured_ = streams;
+}
+
+taps::Call SingerProtocol::begin_run() {
+  discovering_ = false;
+  routes_.clear();
+  taps::Call call;
+  if (!configured_.empty()) {
+    JsonDocument document;
+    call.files.push_back({settings_.catalog_flag == CatalogFlag::kProperties ? "--properties" : "--catalog",
+                          selected_catalog(document.parse(catalog_), configured_)});
+  }
+  if (tap_state_ != "null") call.files.push_back({"--state", tap_state_});
+  return call;
+}
+
+void SingerProtocol::read(const taps::Message& message, taps::Listener& listener) {
+  if (discovering_) {
+    catalog_ = taps::to_json(message.root());
+    discovered_ = catalog_streams(message.root());
+    return;
+  }
+  const std::string type = message_type(message);
+  if (type == "STATE") {
+    if (!message["value"].exists()) taps::throw_invalid_message("a STATE message without a value");
+    tap_state_ = taps::to_json(message["value"]);
+    return listener.state_changed();
+  }
+  if (type.empty()) taps::throw_invalid_message("a message without a type");
+  if (type == "METRIC" || type == "LOG") return listener.log(LogLevel::kInfo, taps::to_json(message.root()));
+  if (type != "RECORD" && type != "SCHEMA" && type != "ACTIVATE_VERSION") {
+    taps::throw_unsupported_message(
+        type, type == "BATCH" ? "remove batch_config from the tap's config" : "configure the tap to write only standard Singer messages");
+  }
+  const std::string name(message["stream"].text());
+  if (name.empty()) taps::throw_invalid_message(fmt::format("a {} message without a stream", type));
+  if (type == "RECORD") return read_record(name, message, listener);
+  if (type == "ACTIVATE_VERSION") return read_activation(name, message, listener);
+  Route& route = route_of(name, listener);
+  if (taps::KeyFields key = taps::key_fields_of(message["key_properties"]); !route.has_own_key && !key.empty()) route.key = std::move(key);
+}
+
+// Messages name a stream by its id or by its short name, which a stream that is not selected may share.
+const taps::Stream* SingerProtocol::find_stream(const std::string& name) const {
+  const taps::Stream* found = nullptr;
+  for (const taps::Stream& stream : configured_) {
+    if (stream.name == name && stream.selected) return &stream;
+    if ((stream.name == name || stream.short_name == name) && (found == nullptr || !found->selected)) found = &stream;
+  }
+  return found;
+}
+
+SingerProtocol::Route& SingerProtocol::route_of(const std::string& name, taps::Listener& listener) {
+  if (const auto known = routes_.find(name); known != routes_.end()) return known->second;
+  if (routes_.size() >= kStreamsMax) taps::throw_invalid_message(fmt::format("more than {} streams", kStreamsMax));
+  if (history_.try_emplace(name).second) listener.state_changed();
+  Route route{.topic = to_topic_name(name), .key = {}};
+  if (const taps::Stream* stream = find_stream(name)) {
+    route.key = stream->key;
+    route.has_own_key = stream->has_own_key;
+    const auto sharing = std::ranges::count_if(configured_, [&](const auto& other) { return other.selected && other.short_name == name; });
+    if (sharing > 1 && stream->name != name) {
+      throw FatalError("tap.ambiguous_stream",
+                       fmt::format("the tap calls {} selected streams {}, so their records would mix", sharing, name),
+                       {.hint = "select one of them by its full name, and read the others with connectors of their own"});
+    }
+  } else if (const auto own = settings_.key_fields.find(name); own != settings_.key_fields.end()) {
+    route.key = taps::parse_key_fields(own->second);
+    route.has_own_key = true;
+  }
+  return routes_[name] = std::move(route);
+}
+
+void SingerProtocol::read_record(const std::string& name, const taps::Message& message, taps::Listener& listener) {
+  const JsonValue data = message["record"];
+  if (data.kind() != JsonKind::kObject) taps::throw_invalid_message(fmt::format("a RECORD message of {} without a record", name));
+  const Route& route = route_of(name, listener);
+  taps::TapRecord record{.topic = route.topic,
+                         .key = taps::record_key(name, route.key, data, listener),
+                         .payload = std::string(message.raw("record")),
+                         .time_us = rfc3339_to_us(message["time_extracted"].text()).value_or(0)};
+  if (const std::string_view version = message["version"].text(); !version.empty()) {
+    record.headers.emplace_back("singer.version", version);
+    if (std::string& first = history_[name].version; first.empty()) {
+      first = version;
+      listener.state_changed();
+    }
+  }
+  listener.record(std::move(record));
+}
+
+void SingerProtocol::read_activation(const std::string& name, const taps::Message& message, taps::Listener& listener) {
+  const std::string version(message["version"].text());
+  if (version.empty()) taps::throw_invalid_message("an ACTIVATE_VERSION message without a version");
+  const Route& route = route_of(name, listener);
+  if (settings_.activate_version == ActivateVersion::kEmit) {
+    listener.record({.topic = route.topic, .payload = taps::to_json(message.root()), .headers = {{"singer.activate_version", version}}});
+  }
+  History& history = history_[name];
+  if (history.version.empty()) history.version = version;
+  history.replaced = history.replaced || history.version != version;
+  listener.state_changed();
+  warn_if_replaced(name, listener);
+}
+
+void SingerProtocol::warn_if_replaced(const std::string& name, taps::Listener& listener) {
+  if (!history_[name].replaced || settings_.activate_version != ActivateVersion::kWarn) return;
+  listener.warn(
+      {"singer.deletes_not_copied", name, Severity::kWarning,
+       fmt::format("the tap replaced all rows of {} with a new version; rows that were deleted at the origin stay in the sinks", name),
+       R"(set activate_version = "emit" and remove older versions downstream, or "ignore" if deletes do not matter)"});
+}
+
+// A tap that ignores its catalog exits with 0 too.
+void SingerProtocol::warn_of_silent_streams(taps::Listener& listener) const {
+  for (const taps::Stream& stream : configured_) {
+    if (!stream.selected || history_.contains(stream.name) || history_.contains(stream.short_name)) {
+      listener.clear_warning("tap.stream_silent", stream.name);
+      continue;
+    }
+    listener.warn({"tap.stream_silent", stream.name, Severity::kWarning,
+                   fmt::format("the tap has never written a schema or a record of the selected stream {}", stream.name),
+                   "look for the reason in the tap's log; a child stream may need its parent in `select`"});
+  }
+}
+
+std::optional<Outcome> SingerProtocol::end(bool clean, taps::Listener& listener) {
+  for (const auto& [name, history] : history_) warn_if_replaced(name, listener);
+  if (!clean) return std::nullopt;
+  if (discovering_ && discovered_.empty()) {
+    return ConnectorError("tap.no_streams", "discovery found no stream",
+                          {.hint = R"(check the tap's config and permissions; set catalog_flag = "none" if it has no discovery)"})
+        .outcome();
+  }
+  if (discovering_) return std::nullopt;
+  if (history_.empty()) {
+    return ConnectorError("tap.no_streams", "the tap exited without writing a schema or a record",
+                          {.hint = R"(an older tap may need catalog_flag = "properties")"})
+        .outcome();
+  }
+  warn_of_silent_streams(listener);
+  return std::nullopt;
+}
+
+}  // namespace sluice::singer

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "connectors/lib/taps/protocol.hpp"
+#include "settings.hpp"
+
+namespace sluice::singer {
+
+// The stored state is {"singer": the latest STATE value, "streams": {NAME: {"version": text, "replaced": boolean}}}.
+class SingerProtocol final : public taps::Protocol {
+ public:
+  explicit SingerProtocol(const Settings& settings) : settings_(settings) {}
+
+  void restore(JsonValue state) override;
+  [[nodiscard]] std::string state() const override;
+  [[nodiscard]] std::optional<taps::Call> begin_discovery() override;
+  [[nodiscard]] bool catalog_is_document() const override { return true; }
+  [[nodiscard]] std::vector<taps::Stream> streams() const override { return discovered_; }
+  void configure(std::vector<taps::Stream>& streams) override;
+  [[nodiscard]] taps::Call begin_run() override;
+  void read(const taps::Message& message, taps::Listener& listener) override;
+  [[nodiscard]] std::optional<Outcome> end(bool clean, taps::Listener& listener) override;
+
+ private:
+  // What is stored about each stream name that a message has had.
+  struct History {
+    std::string version;    // the first one seen
+    bool replaced = false;  // another version has been activated
+  };
+  // A stream name in the current run.
+  struct Route {
+    std::string topic;
+    taps::KeyFields key;
+    bool has_own_key = false;
+  };
+
+  [[nodiscard]] const taps::Stream* find_stream(const std::string& name) const;
+  Route& route_of(const std::string& name, taps::Listener& listener);
+  void read_record(const std::string& name, const taps::Message& message, taps::Listener& listener);
+  void read_activation(const std::string& name, const taps::Message& message, taps::Listener& listener);
+  void warn_if_replaced(const std::string& name, taps::Listener& listener);
+  void warn_of_silent_streams(taps::Listener& listener) const;
+
+  const Settings& settings_;
+  std::string tap_state_ = "null";
+  std::map<std::string, History> history_;
+  bool discovering_ = false;
+  std::string catalog_;
+  std::vector<taps::Stream> discovered_;
+  std::vector<taps::Stream> configured_;
+  std::map<std::string, Route> routes_;
+};
+
+}  // namespace sluice::singer
