@@ -77,3 +77,8 @@ write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config-v
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config.cmake ${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config-version.cmake
   cmake/sluice_add_connector.cmake cmake/plugin.version DESTINATION ${package_dir} COMPONENT sdk)
 install(DIRECTORY blog DESTINATION share/sluice COMPONENT sdk USE_SOURCE_PERMISSIONS PATTERN __pycache__ EXCLUDE)
+
+# The daemon runs Python plugins with this copy of the Python SDK, and authors install it from there with pip.
+file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/share/sluice)
+file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/python ${CMAKE_BINARY_DIR}/share/sluice/python SYMBOLIC)
+install(DIRECTORY python DESTINATION share/sluice COMPONENT daemon PATTERN __pycache__ EXCLUDE)

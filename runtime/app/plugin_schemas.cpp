@@ -7,8 +7,11 @@
 namespace sluice::app {
 
 std::shared_ptr<plugin::PluginCatalog> make_plugin_catalog(const config::DaemonConfig& daemon, const std::filesystem::path& copy_dir) {
-  return std::make_shared<plugin::PluginCatalog>(plugin::PluginCatalog::Options{
-      .search_path = daemon.plugin_path, .probe_program = {}, .copy_dir = copy_dir, .probe_timeout = daemon.plugin_probe_timeout});
+  return std::make_shared<plugin::PluginCatalog>(plugin::PluginCatalog::Options{.search_path = daemon.plugin_path,
+                                                                                .probe_program = {},
+                                                                                .copy_dir = copy_dir,
+                                                                                .probe_timeout = daemon.plugin_probe_timeout,
+                                                                                .python = daemon.plugin_python});
 }
 
 config::SchemaSource schemas_of(std::shared_ptr<plugin::PluginCatalog> plugins) {

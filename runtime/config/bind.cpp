@@ -203,6 +203,7 @@ DaemonConfig bind_daemon(const Tree& tree, const std::filesystem::path& file) {
   if (const std::string runtime_dir = reader.text({"runtime_dir"}); !runtime_dir.empty()) out.runtime_dir = absolute(runtime_dir);
   out.connectors_dir = absolute(reader.text({"connectors_dir"}));
   for (const std::string& path : reader.texts({"plugins", "path"})) out.plugin_path.push_back(absolute(path));
+  if (const std::string python = reader.text({"plugins", "python"}); !python.empty()) out.plugin_python = absolute(python);
   out.shards = reader.count<std::uint32_t>({"shards"});
   out.shutdown_deadline = reader.duration({"shutdown_deadline"});
   out.plugin_probe_timeout = reader.duration({"plugins", "probe_timeout"});

@@ -75,6 +75,7 @@ struct DaemonConfig {
   std::filesystem::path runtime_dir;                      // empty: the place that the system gives
   std::filesystem::path connectors_dir = "connectors.d";  // absolute once loaded
   std::vector<std::filesystem::path> plugin_path;         // plugins.path: searched in order, before the built-in places
+  std::filesystem::path plugin_python;                    // plugins.python; empty = python3 from PATH
   std::uint32_t shards = 0;                               // 0 = one per core, at most 16
   std::chrono::milliseconds shutdown_deadline{30'000};
   std::chrono::milliseconds plugin_probe_timeout{10'000};

@@ -14,6 +14,7 @@
 #include "runtime/plugin/inspection/elf_file.hpp"
 #include "runtime/plugin/inspection/plugin_file.hpp"
 #include "runtime/plugin/inspection/probe.hpp"
+#include "runtime/plugin/inspection/python_file.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 #include "runtime/plugin/open_plugin.hpp"
 #include "runtime/plugin/plugin.hpp"
@@ -82,6 +83,7 @@ struct PluginCatalog::Impl {
   std::mutex slots_mutex;
   std::map<std::string, std::shared_ptr<Slot>> slots;  // by sha256
 
+  [[nodiscard]] Result<HostCommand> host_of(const fs::path& file) const;
   [[nodiscard]] Result<PluginDescription> inspect_file(const fs::path& file);
   [[nodiscard]] std::optional<PluginDescription> cached(const FileStamp& stamp, const fs::path& file);
   void remember(const FileStamp& stamp, const PluginDescription& description);
@@ -114,7 +116,8 @@ Result<PlacedPlugin> PluginCatalog::Impl::copy_and_inspect(const Judged& judged)
   std::call_once(old_copies_removed, [&] { remove_private_copies(options.copy_dir); });
   PlacedPlugin out;
   SLUICE_TRY(out.copy, write_private_copy(options.copy_dir, judged.sha256, judged.file.filename().string(), judged.contents.text()));
-  SLUICE_TRY(out.description, probe(options.probe_program, out.copy, judged.file.string(), options.probe_timeout));
+  SLUICE_TRY(out.host, host_of(out.copy));
+  SLUICE_TRY(out.description, probe(out.host, out.copy, judged.file.string(), options.probe_timeout));
   out.description.file = judged.file;
   return out;
 }
@@ -141,14 +144,23 @@ void PluginCatalog::Impl::remember(const FileStamp& stamp, const PluginDescripti
   cache.insert_or_assign(stamp, description);
 }
 
+Result<HostCommand> PluginCatalog::Impl::host_of(const fs::path& file) const {
+  if (!is_python_file(file)) return HostCommand{options.probe_program.string()};
+  SLUICE_TRY(const fs::path interpreter, interpreter_of(file, options.python));
+  return HostCommand{options.probe_program.string(), "--python", interpreter.string()};
+}
+
 Result<PluginDescription> PluginCatalog::Impl::inspect_file(const fs::path& file) {
   SLUICE_TRY(const FileStamp stamp, stamp_of(file));
+  SLUICE_TRY(const HostCommand host, host_of(file));
+  // Not cached: the description also depends on the modules that the file imports.
+  if (is_python_file(file)) return probe(host, file, file.string(), options.probe_timeout);
   if (auto known = cached(stamp, file)) return *std::move(known);
   {
     SLUICE_TRY(const files::Pages contents, files::read_into_pages(file, kPluginFileBytesMax));
     SLUICE_CHECK(judge_contents(contents.text(), file.string()));
   }
-  SLUICE_TRY(PluginDescription description, probe(options.probe_program, file, file.string(), options.probe_timeout));
+  SLUICE_TRY(PluginDescription description, probe(host, file, file.string(), options.probe_timeout));
   // Only what was found good is remembered: a missing library may be installed without a change of this file.
   remember(stamp, description);
   return description;
@@ -170,18 +182,27 @@ Result<fs::path> PluginCatalog::resolve(std::string_view plugin) const {
   if (plugin.empty()) return fail(Errc::kNotFound, "the plugin name is empty");
   const bool has_folder = plugin.find('/') != std::string_view::npos;
   std::vector<fs::path> searched;
-  if (has_folder || plugin.ends_with(kSuffix)) searched.push_back(fs::absolute(fs::path(plugin)));
+  const bool has_suffix = plugin.ends_with(kSuffix) || plugin.ends_with(kPythonSuffix);
+  if (has_folder || has_suffix) searched.push_back(fs::absolute(fs::path(plugin)));
   if (!has_folder) {
-    const std::string file_name = plugin.ends_with(kSuffix) ? std::string(plugin) : fmt::format("{}{}", plugin, kSuffix);
+    const std::string file_name = has_suffix ? std::string(plugin) : fmt::format("{}{}", plugin, kSuffix);
     for (const fs::path& place : impl_->places) searched.push_back(place / file_name);
   }
   std::string tried;
   for (const fs::path& candidate : searched) {
     if (is_there(candidate)) return candidate;
+    if (!has_folder && !has_suffix) {
+      if (fs::path script = fs::path(candidate).replace_extension(kPythonSuffix); is_there(script)) return script;
+    }
     tried += fmt::format("{}{}", tried.empty() ? "" : ", ", candidate.string());
   }
   const char* const advice = has_folder ? "" : ". To search another directory, add it to [plugins] path and restart the daemon";
   return fail(Errc::kNotFound, fmt::format("plugin '{}' was not found; searched: {}{}", plugin, tried, advice));
+}
+
+bool PluginCatalog::is_python(std::string_view plugin) const {
+  const auto file = resolve(plugin);
+  return file && is_python_file(*file);
 }
 
 std::vector<std::pair<fs::path, Result<PluginDescription>>> PluginCatalog::list() {
@@ -191,7 +212,8 @@ std::vector<std::pair<fs::path, Result<PluginDescription>>> PluginCatalog::list(
     std::vector<fs::path> files;
     for (fs::directory_iterator entry(place, ignored), end; !ignored && entry != end && out.size() + files.size() < kListedFilesMax;
          entry.increment(ignored)) {
-      if (entry->path().extension() == kSuffix) files.push_back(entry->path());
+      const bool is_script = is_python_file(entry->path()) && !entry->path().filename().string().starts_with('_');
+      if (entry->path().extension() == kSuffix || is_script) files.push_back(entry->path());
     }
     std::ranges::sort(files);
     for (fs::path& file : files) out.emplace_back(std::move(file), fail(Errc::kLoadFailed, "not inspected"));
@@ -221,20 +243,25 @@ Result<std::optional<Outcome>> PluginCatalog::try_open(const TrialRequest& reque
 Result<TrialReport> PluginCatalog::trial(const TrialRequest& request) {
   SLUICE_TRY(const fs::path file, resolve(request.plugin));
   SLUICE_CHECK(impl_->inspect_file(file));
-  return plugin::try_open(impl_->options.probe_program, file, request);
+  SLUICE_TRY(const HostCommand host, impl_->host_of(file));
+  return plugin::try_open(host, file, request);
 }
 
 Result<std::optional<Outcome>> PluginCatalog::validate(const TrialRequest& request) {
   SLUICE_TRY(const fs::path file, resolve(request.plugin));
   SLUICE_CHECK(impl_->inspect_file(file));
-  return try_validate(impl_->options.probe_program, file, request, impl_->options.probe_timeout);
-}
-
-const fs::path& PluginCatalog::host_program() const {
-  return impl_->options.probe_program;
+  SLUICE_TRY(const HostCommand host, impl_->host_of(file));
+  return try_validate(host, file, request, impl_->options.probe_timeout);
 }
 
 Result<PlacedPlugin> PluginCatalog::place(std::string_view plugin) {
+  if (is_python(plugin)) {
+    PlacedPlugin script;
+    SLUICE_TRY(script.copy, resolve(plugin));
+    SLUICE_TRY(script.description, impl_->inspect_file(script.copy));
+    SLUICE_TRY(script.host, impl_->host_of(script.copy));
+    return script;
+  }
   SLUICE_TRY(const Impl::Judged judged, impl_->judge(*this, plugin));
   const std::lock_guard lock(judged.slot->mutex);
   return impl_->copy_and_inspect(judged);

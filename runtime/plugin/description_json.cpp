@@ -93,7 +93,7 @@ PluginDescription description_of(const json::object& object) {
 Error error_of(const json::object& object) {
   const std::string code = text_of(object, "code");
   const std::string message = clean_text(text_of(object, "message"), kMessageBytesMax);
-  for (int i = 0; i <= static_cast<int>(Errc::kBadDescriptor); ++i) {
+  for (int i = 0; i <= static_cast<int>(Errc::kNoInterpreter); ++i) {
     if (error_info(static_cast<Errc>(i)).name == code) return Error(static_cast<Errc>(i), message);
   }
   return Error(Errc::kLoadFailed, message);

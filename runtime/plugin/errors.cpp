@@ -7,7 +7,7 @@ namespace sluice::plugin {
 
 const ErrorInfo& error_info(Errc code) {
   using enum ErrorKind;
-  static constexpr std::array<ErrorInfo, 17> kTable{{
+  static constexpr std::array<ErrorInfo, 18> kTable{{
       {"plugin.not_found", kNotFound,
        "No such plugin file. The message lists every place searched. Correct the name, or add the directory to `[plugins] path` in "
        "sluice.toml and restart the daemon: `sluice reload` does not apply that setting."},
@@ -42,6 +42,9 @@ const ErrorInfo& error_info(Errc code) {
       {"plugin.load_failed", kGiveUp, "The dynamic loader could not load the library. The message gives the reason."},
       {"plugin.bad_descriptor", kInvalidInput,
        "The plugin's descriptor or configuration schema is malformed. Report it to the plugin's author with the message."},
+      {"plugin.no_interpreter", kNotFound,
+       "A Python plugin needs Python 3.11 or later. Install it, create a .venv beside the plugin, or set `[plugins] python` in "
+       "sluice.toml."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

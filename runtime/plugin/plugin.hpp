@@ -33,7 +33,8 @@ enum class Errc : std::uint8_t {
   kUnsupportedExtension,
   kWritableByOthers,
   kLoadFailed,
-  kBadDescriptor
+  kBadDescriptor,
+  kNoInterpreter
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 
@@ -94,10 +95,14 @@ struct TrialRequest {
   std::uint32_t workers = 1;  // validate() rejects more than one for a source without splits
 };
 
+// The start of the command line that runs a plugin in a child process: sluice-plugin-host and, for a Python plugin, its options.
+using HostCommand = std::vector<std::string>;
+
 // A plugin that was found, judged and inspected, and its private copy.
 struct PlacedPlugin {
   PluginDescription description;
-  std::filesystem::path copy;
+  std::filesystem::path copy;  // a Python plugin is not copied, because it may import the files beside it
+  HostCommand host{};
 };
 
 // The plugin search path and everything loaded from it. One per process, kept as long as instances live. Thread-safe.
@@ -108,16 +113,19 @@ class PluginCatalog {
     std::filesystem::path probe_program;             // sluice-plugin-host; empty = beside this program
     std::filesystem::path copy_dir;                  // <data_dir>/plugins; only load() uses it, and removes older copies from it
     std::chrono::milliseconds probe_timeout{10'000};
+    std::filesystem::path python{};  // runs the Python plugins that have no .venv; empty = python3 from PATH
   };
   explicit PluginCatalog(Options options);
   ~PluginCatalog();
 
   // Options::search_path, then the places that belong to the installation of this program.
   [[nodiscard]] const std::vector<std::filesystem::path>& places() const;
-  // Turns an id ("file_sink": <place>/file_sink.so) or a path (with a slash, or ending in .so) into a file, or kNotFound naming every place
-  // searched.
+  // Turns an id ("file_sink": <place>/file_sink.so or .py) or a path (with a slash, or ending in .so or .py) into a file, or kNotFound
+  // naming every place searched.
   [[nodiscard]] Result<std::filesystem::path> resolve(std::string_view plugin) const;
-  // Every *.so of all places, probed in parallel, by path; a file that fails carries its error.
+  // Whether the plugin is a Python file. Such a plugin cannot be loaded: it always runs in a child process.
+  [[nodiscard]] bool is_python(std::string_view plugin) const;
+  // Every *.so and *.py of all places, probed in parallel, by path; a file that fails carries its error.
   [[nodiscard]] std::vector<std::pair<std::filesystem::path, Result<PluginDescription>>> list();
   // Judges the file without loading it, then probes it in a child process, whose death is the plugin's error. Cached by device, inode, size
   // and mtime.
@@ -135,8 +143,6 @@ class PluginCatalog {
   [[nodiscard]] Result<std::shared_ptr<LoadedPlugin>> load(std::string_view plugin);
   // The same without loading it: for those who load it elsewhere.
   [[nodiscard]] Result<PlacedPlugin> place(std::string_view plugin);
-  // sluice-plugin-host.
-  [[nodiscard]] const std::filesystem::path& host_program() const;
 
  private:
   struct Impl;

@@ -108,7 +108,7 @@ Result<TrialReport> trial_from_json(std::string_view text, std::string_view name
   return std::unexpected(std::move(refused).error());
 }
 
-Result<TrialReport> try_open(const std::filesystem::path& program, const std::filesystem::path& file, const TrialRequest& request) {
+Result<TrialReport> try_open(const HostCommand& program, const std::filesystem::path& file, const TrialRequest& request) {
   const std::string name = file.string();
   SLUICE_TRY(const std::string answer, ask_plugin_host({.program = program,
                                                         .arguments = {"--open", name, request.is_sink ? "sink" : "source",
@@ -121,8 +121,8 @@ Result<TrialReport> try_open(const std::filesystem::path& program, const std::fi
   return trial_from_json(answer, name, request.secrets);
 }
 
-Result<std::optional<Outcome>> try_validate(const std::filesystem::path& program, const std::filesystem::path& file,
-                                            const TrialRequest& request, std::chrono::milliseconds timeout) {
+Result<std::optional<Outcome>> try_validate(const HostCommand& program, const std::filesystem::path& file, const TrialRequest& request,
+                                            std::chrono::milliseconds timeout) {
   const std::string name = file.string();
   SLUICE_TRY(const std::string answer, ask_plugin_host({.program = program,
                                                         .arguments = {"--validate", name, request.is_sink ? "sink" : "source",

@@ -26,10 +26,9 @@ struct TrialReport {
 };
 
 // Runs `<program> --open`. An error means that the plugin could not be loaded, crashed or timed out. Any thread.
-[[nodiscard]] Result<TrialReport> try_open(const std::filesystem::path& program, const std::filesystem::path& file,
-                                           const TrialRequest& request);
+[[nodiscard]] Result<TrialReport> try_open(const HostCommand& program, const std::filesystem::path& file, const TrialRequest& request);
 // Runs `<program> --validate`, with the same errors.
-[[nodiscard]] Result<std::optional<Outcome>> try_validate(const std::filesystem::path& program, const std::filesystem::path& file,
+[[nodiscard]] Result<std::optional<Outcome>> try_validate(const HostCommand& program, const std::filesystem::path& file,
                                                           const TrialRequest& request, std::chrono::milliseconds timeout);
 
 // One line: {"ok":true} or {"ok":false,"outcome":{…}}, each with optional "conditions", or a refusal as the probe's.

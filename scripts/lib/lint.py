@@ -63,7 +63,7 @@ def check_python(files: list[Path]) -> bool:
     scripts = scripts_in(files, ".py", rb"python")
     # Older modules have no annotations: mypy follows imports into them without reporting, and allows calls to them.
     mypy = ["mypy", "--strict", "--allow-untyped-calls", "--follow-imports=silent", "--scripts-are-modules", "--cache-dir=build/lint/mypy"]
-    os.environ["MYPYPATH"] = "scripts/lib"
+    os.environ["MYPYPATH"] = "scripts/lib:sdk/python"
     typed = [file for file in scripts if "tests" not in file.parts or file.parts[:2] in (("tests", "support"), ("tests", "bench"))]
     return all([run(["ruff", "check", "--quiet"], scripts), run(mypy, typed)])
 

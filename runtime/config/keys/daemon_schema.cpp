@@ -11,24 +11,28 @@ namespace sluice::config {
 namespace {
 
 Schema plugins_schema() {
-  return {.name = "plugins",
-          .kind = Kind::kTable,
-          .description = "Plugin discovery.",
-          .members = {
-              {.name = "path",
-               .kind = Kind::kArray,
-               .description = "Directories searched in order for `<id>.so`, before the built-in plugin directories.",
-               .default_toml = "[]",
-               .minimum = 0,
-               .maximum = 64,
-               .members = {{.description = "A directory.", .judge = judge_not_empty}}},
-              {.name = "probe_timeout",
-               .kind = Kind::kDuration,
-               .description = "Timeout for the child process that inspects a plugin.",
-               .default_toml = "\"10s\"",
-               .minimum = 100,
-               .maximum = 5 * kMinuteMs},
-          }};
+  return {
+      .name = "plugins",
+      .kind = Kind::kTable,
+      .description = "Plugin discovery.",
+      .members = {
+          {.name = "path",
+           .kind = Kind::kArray,
+           .description = "Directories searched in order for `<id>.so` and `<id>.py`, before the built-in plugin directories.",
+           .default_toml = "[]",
+           .minimum = 0,
+           .maximum = 64,
+           .members = {{.description = "A directory.", .judge = judge_not_empty}}},
+          {.name = "python",
+           .description = "Path of the interpreter for Python plugins that have no `.venv` beside them. Empty means `python3` from `PATH`.",
+           .default_toml = "\"\""},
+          {.name = "probe_timeout",
+           .kind = Kind::kDuration,
+           .description = "Timeout for the child process that inspects a plugin.",
+           .default_toml = "\"10s\"",
+           .minimum = 100,
+           .maximum = 5 * kMinuteMs},
+      }};
 }
 
 Schema log_schema() {

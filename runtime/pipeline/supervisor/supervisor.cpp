@@ -48,7 +48,7 @@ ConnectorStatus status_of_rejected(const Change& rejected, TimestampUs now) {
 LoadPlugin Supervisor::Impl::load_for(const config::ConnectorConfig& config) const {
   if (options.load) return options.load;
   plugin::PluginCatalog* const plugins = options.plugins;
-  if (config.isolation == config::Isolation::kInProcess) {
+  if (config.isolation == config::Isolation::kInProcess && !plugins->is_python(config.plugin)) {
     return [plugins, checks = options.check_plugins,
             key = config.key](const std::string& plugin) -> Result<std::shared_ptr<plugin::LoadedPlugin>> {
       SLUICE_TRY(auto loaded, plugins->load(plugin));

@@ -5,6 +5,7 @@
 // sluice-plugin-host --validate FILE KIND CONNECTOR WORKERS: validates the configuration on standard input without opening anything.
 // sluice-plugin-host --serve FILE MEMORY_BYTES: runs one of its connectors for the daemon, which has set up the descriptors
 // (runtime/plugin/isolation). Exit codes: 0 = a line was printed, 64 = wrong usage; anything else, and every signal, is the plugin's doing.
+// sluice-plugin-host --python INTERPRETER ...: any of the above for a Python plugin. The process becomes the interpreter.
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -29,6 +30,7 @@
 
 #include "core/base/clock.hpp"
 #include "runtime/plugin/description_json.hpp"
+#include "runtime/plugin/inspection/python_file.hpp"
 #include "runtime/plugin/isolation/serve.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 #include "runtime/plugin/open_plugin.hpp"
@@ -156,15 +158,22 @@ bool is_usage(std::span<char*> words) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::span<char*> words(argv + 1, static_cast<std::size_t>(std::max(argc - 1, 0)));
+  std::span<char*> words(argv + 1, static_cast<std::size_t>(std::max(argc - 1, 0)));
+  const char* const interpreter = words.size() > 2 && std::string_view(words[0]) == "--python" ? words[1] : nullptr;
+  if (interpreter != nullptr) words = words.subspan(2);
   if (!is_usage(words)) {
     fmt::print(stderr,
                "usage: sluice-plugin-host --probe FILE\n       sluice-plugin-host --open FILE sink|source CONNECTOR DEADLINE_MS\n"
                "       sluice-plugin-host --validate FILE sink|source CONNECTOR WORKERS\n"
-               "       sluice-plugin-host --serve FILE MEMORY_BYTES\n");
+               "       sluice-plugin-host --serve FILE MEMORY_BYTES\n"
+               "For a Python plugin, put --python INTERPRETER first.\n");
     return kUsageExit;
   }
   follow_the_parent();
+  if (interpreter != nullptr) {
+    fmt::print(stderr, "{}\n", sluice::plugin::exec_python(interpreter, words).message());
+    std::_Exit(EXIT_FAILURE);
+  }
   // No destructors of the plugin at the end, here and below: they are not what was asked for, and may hang or crash.
   if (std::string_view(words[0]) == "--serve") std::_Exit(sluice::isolation::serve(words[1], std::strtoull(words[2], nullptr, 10)));
   limit_this_process();

@@ -82,7 +82,7 @@ Result<HostRun> run(const HostCall& call) {
   SLUICE_TRY(const Fd in, make_input(call.input));
   SLUICE_TRY(Pipe out, make_pipe());
   SLUICE_TRY(Pipe err, make_pipe());
-  std::vector<std::string> words{call.program.string()};
+  std::vector<std::string> words = call.program;
   words.insert(words.end(), call.arguments.begin(), call.arguments.end());
   SLUICE_TRY(const pid_t pid, start_child(std::move(words), std::array{in.get(), out.write.get(), err.write.get()}));
   out.write.reset();

@@ -16,7 +16,7 @@ namespace sluice::plugin {
 inline constexpr std::size_t kHostOutputBytesMax = 80u << 20;  // kPluginConnectorsMax schemas and their escapes
 
 struct HostCall {
-  std::filesystem::path program;
+  HostCommand program;
   std::vector<std::string> arguments;
   std::string_view input{};  // its standard input; never on the command line, which anybody can read
   std::chrono::milliseconds timeout{};

@@ -6,7 +6,7 @@
 
 namespace sluice::plugin {
 
-Result<PluginDescription> probe(const std::filesystem::path& program, const std::filesystem::path& file, std::string_view name,
+Result<PluginDescription> probe(const HostCommand& program, const std::filesystem::path& file, std::string_view name,
                                 std::chrono::milliseconds timeout) {
   SLUICE_TRY(const std::string answer, ask_plugin_host({.program = program,
                                                         .arguments = {"--probe", file.string()},

@@ -11,7 +11,7 @@
 namespace sluice::plugin {
 
 // Runs `<program> --probe <file>` and reads its answer. Errors: those of ask_plugin_host, or what the probe found. Any thread.
-[[nodiscard]] Result<PluginDescription> probe(const std::filesystem::path& program, const std::filesystem::path& file,
-                                              std::string_view name, std::chrono::milliseconds timeout);
+[[nodiscard]] Result<PluginDescription> probe(const HostCommand& program, const std::filesystem::path& file, std::string_view name,
+                                              std::chrono::milliseconds timeout);
 
 }  // namespace sluice::plugin

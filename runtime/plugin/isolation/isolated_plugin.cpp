@@ -56,7 +56,7 @@ class IsolatedPlugin final : public plugin::LoadedPlugin {
 Result<std::shared_ptr<plugin::LoadedPlugin>> isolate(plugin::PluginCatalog& catalog, const std::string& plugin,
                                                       const IsolationOptions& options) {
   SLUICE_TRY(plugin::PlacedPlugin placed, catalog.place(plugin));
-  RemoteOptions remote{.process = {.program = catalog.host_program(),
+  RemoteOptions remote{.process = {.program = placed.host,
                                    .file = placed.copy,
                                    .call_timeout = options.call_timeout,
                                    .memory_bytes_max = options.memory_bytes_max},

@@ -111,8 +111,9 @@ Result<void> PluginProcess::launch() {
   if (!nothing.is_open() || !cancelled_.is_open() || !finish_.is_open() || ::fcntl(err.read.get(), F_SETFL, O_NONBLOCK) != 0)
     return fail(errno_error(errno, "creating the file descriptors of a plugin's process"));
   const std::array fds{nothing.get(), err.write.get(), err.write.get(), calls.childs.get(), events.childs.get(), area_.fd()};
-  SLUICE_TRY(child_, plugin::start_child(
-                         {options_.program.string(), "--serve", options_.file.string(), std::to_string(options_.memory_bytes_max)}, fds));
+  std::vector<std::string> words = options_.program;
+  words.insert(words.end(), {"--serve", options_.file.string(), std::to_string(options_.memory_bytes_max)});
+  SLUICE_TRY(child_, plugin::start_child(std::move(words), fds));
   calls_ = std::move(calls.ours);
   events_ = std::move(events.ours);
   stderr_ = std::move(err.read);

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include <sluice/abi/call.h>
 #include <sluice/abi/host.h>
@@ -25,8 +26,8 @@ inline constexpr std::chrono::milliseconds kCancelGrace{1200};  // the interface
 inline constexpr std::chrono::milliseconds kLeaveTime{1000};    // from the end of the calls to the end of the process
 
 struct ProcessOptions {
-  std::filesystem::path program;  // sluice-plugin-host
-  std::filesystem::path file;     // the plugin
+  std::vector<std::string> program;  // sluice-plugin-host and its options
+  std::filesystem::path file;        // the plugin
   std::chrono::milliseconds call_timeout{60'000};
   std::uint64_t memory_bytes_max = 1ULL << 30;
 };

@@ -38,7 +38,7 @@ Result<JobConnector> choose_job_connector(plugin::PluginCatalog& catalog, const 
   const std::string suffix = "_" + type;
   std::string id = catalog.resolve(name) ? name : name + suffix;
   if (!catalog.resolve(id)) return fail(no_such_job_plugin(catalog, name, type));
-  if (id.contains('/') || id.ends_with(".so")) id = fs::absolute(id).string();
+  if (id.contains('/') || id.ends_with(".so") || id.ends_with(".py")) id = fs::absolute(id).string();
   SLUICE_TRY(const plugin::PluginDescription description, catalog.inspect(id));
   const auto found = std::ranges::find(description.connectors, type == "sink", &plugin::ConnectorDescriptor::is_sink);
   if (found == description.connectors.end()) return fail(no_such_job_plugin(catalog, name, type));

@@ -153,6 +153,9 @@ void check_plugins(Findings& out, plugin::PluginCatalog& plugins) {
   for (const auto& [file, outcome] : plugins.list()) {
     if (outcome) {
       usable.push_back(outcome->id);
+    } else if (outcome.error().is(plugin::Errc::kNoInterpreter)) {
+      // Python is optional. A connector that uses this plugin gets a failure of its own.
+      out.push_back({"plugin", Verdict::kOk, fmt::format("{} is unavailable without Python", file.stem().string())});
     } else {
       out.push_back({"plugin", Verdict::kFailed, fmt::format("{}: {}", file.string(), error_line(outcome.error()))});
     }

@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The life cycle of one connector object, as the daemon and the test kit drive it."""
+import contextlib
+from collections.abc import Mapping
+from typing import Any, TypeVar
+
+from ..connector import Connector, Sink, Source
+from ..context import Context
+from ..errors import FatalError, SluiceError
+from ..exact_json import from_json
+from ..records import Batch
+from ..results import WriteResult
+
+C = TypeVar("C", bound=Connector[Any])
+
+
+def read_state(state: bytes | None) -> Any:
+    try:
+        return None if state is None else from_json(state)
+    except ValueError as error:
+        raise FatalError("source.corrupt_state", f"the stored state is not JSON: {error}",
+                         hint="import a valid state, or give the connector a new key to read everything again") from None
+
+
+def open_connector(connector_class: type[C], config: Mapping[str, Any], context: Context, state: bytes | None = None) -> C:
+    context.conditions.clear()
+    connector = connector_class(connector_class.settings_class().parse(config), context)
+    try:
+        if isinstance(connector, Source):
+            connector.open(read_state(state))
+        elif isinstance(connector, Sink):
+            connector.open()
+    except BaseException:
+        with contextlib.suppress(Exception):
+            connector.close()
+        raise
+    return connector
+
+
+def write(sink: Sink[Any], batch: Batch, result: WriteResult) -> None:
+    """Calls `write`, and attributes a raised record error to its record."""
+    try:
+        sink.write(batch, result)
+    except SluiceError as error:
+        if error.scope != "record":
+            raise
+        if result.accepted == len(batch) or (result.failures and result.failures[-1][0] >= result.accepted):
+            raise FatalError(error.code, f"write raised a record error, but no record is left to which it applies: {error.text}") from error
+        result.fail(result.accepted, error)
+        return
+    if not result.accepted and not result.failures:
+        raise FatalError("plugin.contract", "write reported no progress and no error", hint="call result.deliver_all() once the records are durable")
+    if type(sink).flush is Sink.flush and result.durable_next < result.accepted_next and not result.failures and not result.durable_elsewhere:
+        raise FatalError("plugin.contract", "write accepted records, but the sink has no flush that makes them durable",
+                         hint="override flush, or call result.deliver_all() once the records are durable")

@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The commands of sluice-plugin-host, for a Python plugin. docs/reference/plugins.md describes their output."""
+import contextlib
+import faulthandler
+import json
+import os
+import resource
+import select
+import signal
+import sys
+import time
+import traceback
+from pathlib import Path
+from typing import Any, NoReturn
+
+from ..context import Context
+from ..errors import ConfigError, SluiceError, classify, describe
+from . import instance, wire
+from .plugin import BadPlugin, Plugin, id_of, kind_of
+from .server import Server
+
+
+def _refusal(code: str, message: str) -> dict[str, Any]:
+    return {"ok": False, "code": code, "message": message}
+
+
+def _failure(error: SluiceError) -> dict[str, Any]:
+    outcome_class = "transient" if error.scope == "record" else error.outcome_class
+    return {"ok": False, "outcome": {"class": outcome_class, "scope": "connector", "code": error.code, "text": str(error.text), "hint": error.hint,
+                                     "pointer": error.pointer, "http_status": error.http_status}}
+
+
+def _try(plugin: Plugin, mode: str, kind: str, wanted: str, number: int) -> dict[str, Any]:
+    matches = [each for each in plugin.connectors if kind_of(each) == kind and wanted in ("", id_of(each))]
+    if len(matches) != 1:
+        return _refusal("plugin.no_such_connector", f"plugin '{plugin.id}' has {len(matches)} {kind}s that match '{wanted}'; set `connector` to one id")
+    config, context = json.load(sys.stdin.buffer), Context("trial")
+    report: dict[str, Any] = {"ok": True}
+    opened = None
+    try:
+        if mode == "--validate":
+            matches[0].settings_class().parse(config)
+            if kind == "source" and number > 1:
+                raise ConfigError("", f"workers = {number}, but this source has no splits to read in parallel", hint="set workers = 1")
+        else:
+            context.deadline = time.monotonic() + number / 1000
+            opened = instance.open_connector(matches[0], config, context)
+    except BaseException as error:
+        report = _failure(classify(error, mode.lstrip("-")))
+    report["conditions"] = [condition | {"since_us": time.time_ns() // 1000} for condition in context.conditions.values()]
+    if opened is not None:
+        with contextlib.suppress(Exception):  # a failure to close says nothing about the back end
+            opened.close()
+    return report
+
+
+def _inspect(mode: str, file: Path, arguments: list[str]) -> dict[str, Any]:
+    try:
+        plugin = Plugin(file)
+        if mode == "--probe":
+            return {"ok": True, "plugin": plugin.describe()}
+    except BadPlugin as error:
+        return _refusal("plugin.bad_descriptor", f"{file}: {error}")
+    except ModuleNotFoundError as error:
+        return _refusal("plugin.missing_library", f"{file} needs the module '{error.name}', which {sys.executable} does not have. {describe(error)}")
+    except BaseException as error:
+        return _refusal("plugin.refused", f"{file} failed while it was imported: {describe(error)}")
+    return _try(plugin, mode, arguments[0], arguments[1], int(arguments[2]))
+
+
+def _end_descendants_with_this_process() -> None:
+    """The kernel kills this process with the daemon, but not the processes that the connector starts. A watcher kills their group."""
+    this_process = os.pidfd_open(os.getpid())
+    if os.fork() == 0:
+        try:
+            os.closerange(0, this_process)
+            select.select([this_process], [], [])
+            os.killpg(0, signal.SIGKILL)
+        finally:
+            os._exit(0)
+    os.close(this_process)
+
+
+def _serve(file: Path, memory_bytes_max: int) -> None:
+    _end_descendants_with_this_process()
+    os.nice(10)  # as for any plugin process
+    hard = resource.getrlimit(resource.RLIMIT_DATA)[1]
+    limit = memory_bytes_max if hard == resource.RLIM_INFINITY else min(memory_bytes_max, hard)
+    resource.setrlimit(resource.RLIMIT_DATA, (limit, limit))
+    Server(file).run()
+
+
+def main(arguments: list[str]) -> NoReturn:
+    """Ends the process without waiting for the connector's threads or exit handlers, which may hang."""
+    faulthandler.enable()
+    version, mode, file, *rest = arguments
+    status = 0
+    try:
+        mismatch = f"the daemon speaks version {version} of the plugin process protocol, and the Python SDK speaks {wire.VERSION}; reinstall Sluice"
+        if mode == "--serve":
+            if version != wire.VERSION:
+                raise RuntimeError(mismatch)
+            _serve(Path(file), int(rest[0]))
+        else:
+            with os.fdopen(os.dup(1), "wb") as output:
+                os.dup2(2, 1)  # what the plugin prints must not reach the response
+                report = _inspect(mode, Path(file), rest) if version == wire.VERSION else _refusal("plugin.too_old", mismatch)
+                output.write(json.dumps(report, ensure_ascii=False).encode(errors="replace") + b"\n")
+    except BaseException:
+        traceback.print_exc()
+        status = 1
+    os._exit(status)

@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Loads a plugin file and describes its connectors."""
+import importlib.util
+import inspect
+import json
+import re
+import sys
+from pathlib import Path
+from typing import Any
+
+from .. import __version__
+from ..connector import Connector, Sink, Source
+
+ConnectorClass = type[Connector[Any]]
+_ID = re.compile(r"[a-z][a-z0-9_]*")
+
+
+class BadPlugin(Exception):
+    """The file loads, but does not declare connectors correctly."""
+
+
+def id_of(connector: ConnectorClass) -> str:
+    return connector.id or re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", connector.__name__).lower()
+
+
+def kind_of(connector: ConnectorClass) -> str:
+    return "sink" if issubclass(connector, Sink) else "source"
+
+
+class Plugin:
+    """The connectors of a file are those in its list `CONNECTORS`, or else the public source and sink classes that it defines."""
+
+    def __init__(self, file: Path) -> None:
+        self.id = file.stem
+        sys.path.insert(1, str(file.resolve().parent))
+        name = f"sluice_plugin_{self.id}" if self.id in sys.modules or self.id in sys.stdlib_module_names else self.id
+        spec = importlib.util.spec_from_file_location(name, file)
+        if spec is None or spec.loader is None:
+            raise BadPlugin("it is not a Python file")
+        module = sys.modules[name] = importlib.util.module_from_spec(spec)
+        spec.loader.exec_module(module)
+        self.version = str(getattr(module, "__version__", "0"))
+        defined = [value for value in vars(module).values()
+                   if isinstance(value, type) and issubclass(value, Source | Sink) and value.__module__ == name and not value.__name__.startswith("_")]
+        self.connectors: list[ConnectorClass] = list(getattr(module, "CONNECTORS", [value for value in defined if not inspect.isabstract(value)] or defined))
+        if not self.connectors:
+            raise BadPlugin("it defines no subclass of sluice.Source or sluice.Sink; start the name of a helper module with an underscore")
+        ids = [id_of(connector) for connector in self.connectors]
+        for connector, each in zip(self.connectors, ids):
+            if inspect.isabstract(connector):
+                raise BadPlugin(f"{connector.__name__} does not implement {', '.join(sorted(connector.__abstractmethods__))}")
+            if not _ID.fullmatch(each) or ids.count(each) > 1:
+                raise BadPlugin(f"the connector id '{each}' is repeated or is not [a-z][a-z0-9_]*")
+
+    def describe(self) -> dict[str, Any]:
+        return {"id": self.id, "version": self.version, "sdk_version": __version__, "build_id": f"python-{sys.version_info[0]}.{sys.version_info[1]}",
+                "abi_minor": 1, "connectors": [self._describe(connector) for connector in self.connectors]}
+
+    def _describe(self, connector: ConnectorClass) -> dict[str, Any]:
+        flags = ("replay_idempotent", "ordered", "own_positions", "parallel", "node_local", "bulk", "can_wait", "writes_objects")
+        in_flight, state_version = getattr(connector, "max_batches_in_flight", 1), getattr(connector, "state_version", 0)
+        if not 1 <= in_flight <= 1024 or (issubclass(connector, Source) and state_version < 1):
+            raise BadPlugin(f"{connector.__name__} needs a max_batches_in_flight from 1 to 1024 and a state_version of at least 1")
+        schema = {"$schema": "http://json-schema.org/draft-07/schema#"} | connector.settings_class().schema()
+        return {"id": id_of(connector), "kind": kind_of(connector), "summary": (connector.__doc__ or "").strip().partition("\n")[0][:256],
+                "version": self.version, "drains": False, "actions": [], "batches_in_flight_max": in_flight, "state_version": state_version,
+                "required_extensions": [], "refusal": "", "config_schema": json.dumps(schema),
+                **{flag: bool(getattr(connector, flag, False)) for flag in flags}}

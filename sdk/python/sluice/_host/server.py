@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Serves the daemon's calls for one connector instance."""
+import json
+import logging
+import mmap
+import os
+import signal
+import socket
+import struct
+import threading
+from pathlib import Path
+from typing import Any
+
+from ..connector import Source
+from ..errors import CancelledError, SluiceError, classify
+from ..exact_json import to_json
+from ..results import SourceWriter, WriteResult
+from . import instance, wire
+from .events import DaemonContext
+from .plugin import ConnectorClass, Plugin
+
+_CALLS_FD, _EVENTS_FD, _AREA_FD = 3, 4, 5
+_AREA_BYTES = 128 << 20
+_NO_DEADLINE = 2**64 - 1
+_OK, _FAILED = 0, 1
+_OUT_OF_MEMORY_EXIT = 71
+_NO_POLL = bytes(7)  # no records, no state and no result
+_CALLS = {1: "create", 2: "open", 3: "close", 4: "assign", 5: "write", 6: "flush", 7: "revoke", 8: "migrate_state", 9: "poll", 10: "on_result", 11: "pause",
+          12: "resume", 13: "has_splits"}
+# Cancellation interrupts only the calls that write nothing to the back end.
+_INTERRUPTIBLE = ("open", "poll")
+
+
+class Server:
+    """Answers one call at a time. A method `_call_NAME` serves each, and leaves its results in `_results`, also if it fails."""
+
+    def __init__(self, file: Path) -> None:
+        for descriptor in (_CALLS_FD, _EVENTS_FD, _AREA_FD):
+            os.set_inheritable(descriptor, False)
+        self._file = file
+        self._calls, self._events = socket.socket(fileno=_CALLS_FD), socket.socket(fileno=_EVENTS_FD)
+        self._area = mmap.mmap(_AREA_FD, 2 * _AREA_BYTES)
+        self._context = DaemonContext("", 2, self._events)
+        self._class: ConnectorClass
+        self._connector: Any = None
+        self._limits = (0, 0)
+        self._results = b""
+        self._interruptible = False
+
+    def run(self) -> None:
+        signal.signal(signal.SIGUSR2, self._interrupt)
+        threading.Thread(target=self._await_cancellation, daemon=True).start()
+        pid = os.getpid()
+        while packet := self._calls.recv(32):
+            kind, _attempt, deadline_ns, size = struct.unpack("<IIQQ", packet)
+            self._context.deadline = None if deadline_ns == _NO_DEADLINE else deadline_ns / 1e9
+            error = self._serve(_CALLS[kind], wire.Reader(self._area[:size]))
+            if os.getpid() != pid:
+                return  # a process that the connector forked must not respond
+            response = self._results + (b"\0" if error is None else b"\1" + wire.outcome(error)) + self._context.changed_metrics()
+            self._area[_AREA_BYTES:_AREA_BYTES + len(response)] = response
+            self._calls.send(struct.pack("<IiQ", kind, _OK if error is None else _FAILED, len(response)))
+
+    def _await_cancellation(self) -> None:
+        if self._events.recv(16):
+            self._context.stop.set()
+            signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGUSR2)
+
+    def _interrupt(self, _signal: int, _frame: object) -> None:
+        if self._interruptible and self._context.stop.is_set():
+            self._interruptible = False
+            raise CancelledError
+
+    def _serve(self, call: str, arguments: wire.Reader) -> SluiceError | None:
+        self._results = _NO_POLL if call == "poll" else b""
+        try:
+            try:
+                self._interruptible = call in _INTERRUPTIBLE
+                if self._interruptible:
+                    self._context.raise_if_cancelled()
+                getattr(self, f"_call_{call}")(arguments)
+            finally:
+                self._interruptible = False
+        except MemoryError:
+            os._exit(_OUT_OF_MEMORY_EXIT)
+        except BaseException as raised:
+            error = classify(CancelledError() if self._context.stop.is_set() and call != "close" else raised, call)
+            if error.code == "plugin.exception":
+                logging.error("uncaught exception in %s", call, exc_info=raised)
+            return error
+        return None
+
+    def _call_create(self, arguments: wire.Reader) -> None:
+        (_is_sink, index), key = arguments.numbers("BI"), arguments.text()
+        log_level, record_bytes_max, state_bytes_max = arguments.numbers("iQQ")
+        self._limits = (record_bytes_max, state_bytes_max)
+        self._context = DaemonContext(key, log_level, self._events)
+        self._class = Plugin(self._file).connectors[index]
+
+    def _call_has_splits(self, _arguments: wire.Reader) -> None:
+        self._results = b"\0"
+
+    def _call_migrate_state(self, arguments: wire.Reader) -> None:
+        self._results = wire.sized(b"")
+        assert issubclass(self._class, Source)
+        self._results = wire.sized(to_json(self._class.migrate_state(arguments.numbers("I")[0], instance.read_state(arguments.sized()))))
+
+    def _call_open(self, arguments: wire.Reader) -> None:
+        config = json.loads(arguments.sized())
+        has_state = issubclass(self._class, Source) and arguments.numbers("BI")[0]
+        self._connector = instance.open_connector(self._class, config, self._context, arguments.sized() if has_state else None)
+
+    def _call_close(self, _arguments: wire.Reader) -> None:
+        connector, self._connector = self._connector, None
+        if connector is not None:
+            connector.close()
+
+    def _call_poll(self, arguments: wire.Reader) -> None:
+        max_records, max_bytes, wait_until_ns, batch_id = arguments.numbers("IQQQ")
+        writer = SourceWriter(batch_id, max_records=max_records, max_bytes=max_bytes, wait_until=wait_until_ns / 1e9, record_bytes_max=self._limits[0],
+                              state_bytes_max=self._limits[1])
+        self._connector.poll(writer)
+        self._interruptible = False
+        has_state = bytes([writer.state is not None])
+        self._results = b"".join((wire.polled_records(writer.records), b"\0", has_state, wire.sized(writer.state or b""), has_state))
+
+    def _call_on_result(self, arguments: wire.Reader) -> None:
+        batch_id, result = arguments.numbers("Qi")
+        self._connector.on_result(batch_id, result == 1)
+
+    def _call_pause(self, _arguments: wire.Reader) -> None:
+        self._connector.pause()
+
+    def _call_resume(self, _arguments: wire.Reader) -> None:
+        self._connector.resume()
+
+    def _call_assign(self, arguments: wire.Reader) -> None:
+        assignments = arguments.assignments()
+        self._results = bytes(8 * len(assignments))
+        stored = self._connector.assign(assignments) or {}
+        self._results = b"".join(struct.pack("<Q", stored.get(each, each.committed_next)) for each in assignments)
+
+    def _call_revoke(self, arguments: wire.Reader) -> None:
+        self._connector.revoke(arguments.assignments())
+
+    def _call_write(self, arguments: wire.Reader) -> None:
+        batch = arguments.batch()
+        result = WriteResult(batch, arguments.numbers("Q")[0])
+        try:
+            self._context.raise_if_cancelled()
+            instance.write(self._connector, batch, result)
+        finally:
+            reports = [struct.pack("<BI", 2, index) + wire.outcome(error, of_record=True) for index, error in result.failures]
+            reports += [b"\4" + wire.assignment(owner) + struct.pack("<Q", offset) for owner, offset in result.durable_elsewhere]
+            self._results = b"".join(reports) + struct.pack("<BQQ", 0, result.accepted_next, result.durable_next)
+
+    def _call_flush(self, _arguments: wire.Reader) -> None:
+        self._results = b"\0"
+        self._context.raise_if_cancelled()
+        self._connector.flush()

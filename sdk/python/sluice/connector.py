@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The base classes of sources and sinks."""
+import abc
+import typing
+from collections.abc import Mapping, Sequence
+from typing import Any, ClassVar, Generic, TypeVar
+
+from .context import Context
+from .errors import FatalError
+from .records import Assignment, Batch
+from .results import SourceWriter, WriteResult
+from .settings import Settings
+
+S = TypeVar("S", bound=Settings)
+
+
+class Connector(abc.ABC, Generic[S]):
+    """Each restart gets a new object. Calls come one at a time. The first line of the docstring is the connector's summary."""
+
+    id: ClassVar[str] = ""  # defaults to the class name in snake case
+    node_local: ClassVar[bool] = False
+    bulk: ClassVar[bool] = False
+
+    def __init__(self, settings: S, context: Context) -> None:
+        self.settings, self.context = settings, context
+
+    @classmethod
+    def settings_class(cls) -> type[Settings]:
+        """Returns the type argument of the base class, as in `class Acme(sluice.Sink[AcmeSettings])`."""
+        bases = (base for parent in cls.__mro__ for base in parent.__dict__.get("__orig_bases__", ()))
+        arguments = (argument for base in bases for argument in typing.get_args(base))
+        return next((argument for argument in arguments if isinstance(argument, type) and issubclass(argument, Settings)), Settings)
+
+    def close(self) -> None:
+        """Releases what `open` took. It is also called after a failed `open`, and its errors are then ignored."""
+
+
+class Source(Connector[S]):
+    """A source with any kind of position. Most sources derive from PagedSource instead."""
+
+    max_batches_in_flight: ClassVar[int] = 1
+    state_version: ClassVar[int] = 1
+    can_wait: ClassVar[bool] = False
+
+    @classmethod
+    def migrate_state(cls, from_version: int, state: Any) -> Any:
+        """Converts a state that an earlier `state_version` stored."""
+        raise FatalError("source.state_version", f"the stored state has version {from_version}, and {cls.__name__} has no migrate_state")
+
+    @abc.abstractmethod
+    def open(self, state: Any) -> None:
+        """Connects, and resumes at the state of the last stored poll. It is None at the first start."""
+
+    @abc.abstractmethod
+    def poll(self, writer: SourceWriter) -> None:
+        """Emits the available records. If it raises an error, the daemon discards them, and the next poll must emit them again."""
+
+    @abc.abstractmethod
+    def on_result(self, batch_id: int, stored: bool) -> None:
+        """Follows each poll that had records or a state, in order. If they were not stored, the next poll must emit them again."""
+
+    def pause(self) -> None:
+        """No poll follows until `resume`."""
+
+    def resume(self) -> None:
+        """Polls follow again."""
+
+
+class Sink(Connector[S]):
+    """A sink that buffers, has transactions or stores the offsets. Most other sinks derive from ChunkedSink."""
+
+    replay_idempotent: ClassVar[bool] = False
+    ordered: ClassVar[bool] = True
+    own_positions: ClassVar[bool] = False
+    parallel: ClassVar[bool] = False
+    writes_objects: ClassVar[bool] = False
+
+    def open(self) -> None:
+        """Connects."""
+
+    def assign(self, assignments: Sequence[Assignment]) -> Mapping[Assignment, int] | None:
+        """The sink now also owns these partitions. With `own_positions`, return the first offset that the back end lacks, where it has one."""
+        return None
+
+    @abc.abstractmethod
+    def write(self, batch: Batch, result: WriteResult) -> None:
+        """Makes one attempt. A raised record error applies to the first record that is not accepted yet."""
+
+    def flush(self) -> None:
+        """Makes every accepted record durable. A sink that calls `accept_until` or `accept_all` must override it."""
+
+    def revoke(self, assignments: Sequence[Assignment]) -> None:
+        """The sink no longer owns these partitions, and must forget their buffered records."""

@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The stored position of a PagedSource, and which records of a page lie after it."""
+import collections
+import itertools
+import operator
+from collections.abc import Sequence
+from decimal import Decimal
+from typing import Any, NamedTuple
+
+from .errors import ConnectorError, FatalError
+from .exact_json import from_json, to_json
+from .records import Record
+
+_TIES_MAX = 1000
+_ORDER_HINT = "ask for ascending order; if items can share a value such as a time, use the cursor [value, id] and sort by both"
+
+
+def as_stored(cursor: Any) -> Any:
+    """Returns the value that the cursor has after a restart, so that `fetch` always gets the same types."""
+    return cursor if cursor is None or type(cursor) in (int, str) else from_json(to_json(cursor))
+
+
+def _check_ascending(cursors: list[Any]) -> None:
+    if not all(map(operator.lt, cursors, itertools.islice(cursors, 1, None))):
+        earlier, later = next(pair for pair in itertools.pairwise(cursors) if not pair[0] < pair[1])
+        raise ConnectorError("paging.order", f"the back end returned the cursor {later} after {earlier}", hint=_ORDER_HINT)
+
+
+class Mark(NamedTuple):
+    """`ties` are the emitted list cursors whose first item, usually a time, equals that of `cursor`. They reveal an item that appears late with that time."""
+
+    cursor: Any = None
+    ties: Sequence[Any] = ()
+
+    @staticmethod
+    def from_state(state: Any) -> "Mark":
+        if state is None:
+            return Mark()
+        if not isinstance(state, dict) or "cursor" not in state or not isinstance(state.get("ties", []), list):
+            raise FatalError("paging.corrupt_state", "the stored state is not a cursor", hint="import a valid state, or give the connector a new key")
+        return Mark(state["cursor"], state.get("ties") or ())
+
+    def to_state(self) -> dict[str, Any]:
+        return {"cursor": self.cursor} | ({"ties": self.ties} if self.ties else {})
+
+    def after(self, records: Sequence[Record]) -> "Mark":
+        """Returns the position once these records, which `new_records` returned, are emitted."""
+        last = as_stored(records[-1].cursor) if records else None
+        if last is None or not isinstance(last, list):
+            return self if last is None else Mark(last)
+        tied = itertools.takewhile(lambda cursor: cursor[:1] == last[:1], (as_stored(record.cursor) for record in reversed(records)))
+        earlier = (self.ties or [self.cursor]) if self.cursor is not None and self.cursor[:1] == last[:1] else []
+        ties = sorted([*earlier, *itertools.islice(tied, _TIES_MAX)])[-_TIES_MAX:]
+        return Mark(ties[-1], ties)
+
+    def new_records(self, records: list[Record]) -> list[Record]:
+        """Drops the records that an inclusive query returns again. Raises an error for cursors at which resuming could skip records."""
+        cursors = [record.cursor for record in records]
+        kinds = set(map(type, cursors))
+        if kinds <= {type(None)}:
+            return records
+        if type(None) in kinds:
+            raise FatalError("paging.cursor_kind", "only some records of a page have a cursor", hint="give every record a cursor, or only the page")
+        if not kinds <= {int, str}:
+            cursors = as_stored(cursors)
+        if not isinstance(cursors[0], int | Decimal | list):
+            return records[self._first_new_opaque(cursors):]
+        try:
+            _check_ascending(cursors)
+            if self.cursor is None or self.cursor < cursors[0]:
+                return records
+            if self.cursor not in cursors and not (isinstance(self.cursor, list) and self.cursor[:1] == cursors[0][:1]):
+                _check_ascending([self.cursor, cursors[0]])
+            return [record for record, cursor in zip(records, cursors) if self.cursor < cursor or self._is_late_tie(cursor)]
+        except TypeError:
+            raise FatalError("paging.cursor_kind", f"the cursors of a page cannot be compared with each other, or with the stored {self.cursor!r}",
+                             hint="use one kind of cursor; after changing it, give the connector a new key") from None
+
+    def _is_late_tie(self, cursor: Any) -> bool:
+        if not self.ties or cursor[:1] != self.cursor[:1] or cursor in self.ties:
+            return False
+        return len(self.ties) < _TIES_MAX or cursor > self.ties[0]
+
+    def _first_new_opaque(self, cursors: list[Any]) -> int:
+        shared, count = collections.Counter(map(repr, cursors)).most_common(1)[0]
+        if count > 1:
+            raise ConnectorError("paging.order", f"several records have the cursor {shared}, so resuming there could skip some", hint=_ORDER_HINT)
+        return cursors.index(self.cursor) + 1 if self.cursor in cursors else 0

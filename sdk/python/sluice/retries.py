@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Retries inside a call, for interruptions of about a second. The daemon retries anything longer."""
+import random
+import time
+from collections.abc import Callable
+from datetime import timedelta
+from typing import TypeVar
+
+from .context import Context
+from .errors import ConfigError, classify
+from .settings import Settings, setting
+
+T = TypeVar("T")
+
+_TRANSIENT_STATUSES = (0, 408, 425, 429, 500, 502, 503, 504)  # 0: not an HTTP error
+_MILLISECOND = timedelta(milliseconds=1)
+
+
+class RetryPolicy(Settings):
+    """The standard keys of `[plugin_config.connect]` and `[plugin_config.retry]`."""
+
+    max_attempts: int = setting("Maximum number of attempts, including the first.", default=3, min=1, max=100)
+    base_delay: timedelta = setting("Delay before the first retry. It doubles with each retry and has 20% jitter.", default=100 * _MILLISECOND,
+                                    min=_MILLISECOND, max=timedelta(minutes=1))
+    max_delay: timedelta = setting("Maximum delay between attempts. It also caps a delay that the back end requests.", default=timedelta(seconds=2),
+                                   min=_MILLISECOND, max=timedelta(minutes=10))
+
+    def validate(self) -> None:
+        if self.base_delay > self.max_delay:
+            raise ConfigError("/base_delay", "base_delay must not be above max_delay")
+
+    def delay(self, attempt: int, retry_after: float | None = None) -> float:
+        """Returns the seconds to wait after this attempt, counted from 1."""
+        backoff = self.base_delay.total_seconds() * 2.0 ** (attempt - 1) * random.uniform(0.8, 1.2)
+        return min(retry_after if retry_after is not None and retry_after > 0 else backoff, self.max_delay.total_seconds())
+
+
+def retry(context: Context, policy: RetryPolicy, operation: Callable[[], T]) -> T:
+    """Calls `operation` until it succeeds. Raises the last error if it is not transient, or if the attempts or the call's deadline run out."""
+    attempt = 0
+    while True:
+        context.raise_if_cancelled()
+        attempt += 1
+        try:
+            return operation()
+        except Exception as raised:
+            error = classify(raised, "a retried operation")
+            if error.outcome_class != "transient":
+                raise
+            wait = policy.delay(attempt, error.retry_after)
+            is_late = context.deadline is not None and time.monotonic() + wait >= context.deadline
+            if error.http_status not in _TRANSIENT_STATUSES or attempt >= policy.max_attempts or is_late:
+                error.text += f" (after {attempt} attempts)" if attempt > 1 else ""
+                raise error from None if error is raised else raised
+            context.retrying(attempt, wait, error)
+        context.sleep(wait)
+
+
+def check_connectivity(context: Context, policy: RetryPolicy, probe: Callable[[], T]) -> T:
+    """Call it in `open`, with a probe that authenticates like the real requests. After the last attempt the daemon reopens the connector."""
+    return retry(context, policy, probe)
