@@ -1,0 +1,221 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The Python SDK without a daemon. It needs sdk/python on PYTHONPATH."""
+import datetime
+import sqlite3
+import tempfile
+import unittest
+import urllib.error
+from datetime import timedelta
+from decimal import Decimal
+from pathlib import Path
+from typing import Literal
+
+import sluice
+from sluice.results import SourceWriter
+from sluice.testing import SinkConformance, SinkDriver, SourceConformance, SourceDriver, TestContext
+
+from tests.integration.python.plugins.ledger import Count, Ledger
+from tests.support.command_line import main
+
+
+class WithFolder(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.folder / "limit").write_text("0")
+
+
+class CountConforms(SourceConformance, WithFolder):
+    connector = Count
+
+    def config(self):
+        return {"limit_file": str(self.folder / "limit")}
+
+    def produce(self, count):
+        (self.folder / "limit").write_text(str(int((self.folder / "limit").read_text()) + count))
+
+
+class LedgerConforms(SinkConformance, WithFolder):
+    connector = Ledger
+
+    def config(self):
+        return {"database": str(self.folder / "ledger.db")}
+
+    def stored(self):
+        db = sqlite3.connect(self.folder / "ledger.db")
+        self.addCleanup(db.close)
+        return [n for (n,) in db.execute("select n from rows")]
+
+    def test_the_kit_detects_a_false_claim_of_own_positions(self):
+        self.connector = type("Forgetful", (Ledger,), {"assign": lambda self, assignments: None})
+        self.assertRaisesRegex(AssertionError, "duplicates", self.test_replay_keeps_the_declared_guarantee)
+
+
+def source_of(fetch):
+    return SourceDriver(type("Scripted", (sluice.PagedSource,), {"fetch": staticmethod(fetch)}), {})
+
+
+def page(*cursors):
+    return [sluice.Record(repr(cursor), cursor=cursor) for cursor in cursors]
+
+
+def values(records):
+    return [record.payload.decode() for record in records]
+
+
+class Paging(unittest.TestCase):
+    def assert_fails(self, code, fetch):
+        with self.assertRaises(sluice.SluiceError) as raised:
+            source_of(fetch).drain()
+        self.assertEqual(raised.exception.code, code)
+
+    def test_an_inclusive_query_repeats_nothing(self):
+        driver = source_of(lambda cursor: page(*range(cursor or 0, 9))[:4])
+        self.assertEqual(values(driver.drain(max_records=2)), list(map(str, range(9))))
+        self.assertEqual(driver.context.conditions, {})
+
+    def test_records_that_share_a_time_survive_a_restart(self):
+        items = [(5, 1), (5, 2), (5, 3), (6, 0)]
+        driver = source_of(lambda cursor: page(*(item for item in items if cursor is None or item[0] >= cursor[0])))
+        driver.poll(max_records=2)
+        driver.restart()
+        driver.drain()
+        self.assertEqual(values(driver.records), list(map(repr, items)))
+
+    def test_an_item_that_appears_late_with_the_same_time_is_emitted_once(self):
+        items = [(4, "x"), (5, "m"), (5, "z")]
+        driver = source_of(lambda cursor: page(*sorted(item for item in items if cursor is None or item[0] >= cursor[0])))
+        driver.drain()
+        for late in ([(5, "a")], [(5, "n"), (6, "a")]):
+            items += late
+            driver.restart()
+            self.assertEqual(values(driver.drain(max_records=1)), list(map(repr, late)))
+        self.assertEqual(driver.context.conditions, {})
+
+    def test_a_full_page_of_one_time_gets_a_warning(self):
+        driver = source_of(lambda cursor: page(*((5, n) for n in range(20))))
+        driver.drain()
+        self.assertIn(("paging.stuck", ""), driver.context.conditions)
+
+    def test_cursors_that_would_skip_records_are_refused(self):
+        self.assert_fails("paging.order", lambda cursor: page(3, 2, 1))
+        self.assert_fails("paging.order", lambda cursor: page(1, 2, 2))
+        self.assert_fails("paging.order", lambda cursor: page("2026-01-01", "2026-01-01"))
+        self.assert_fails("paging.order", lambda cursor: page(5, 6) if cursor is None else page(3, 4))
+        self.assert_fails("paging.cursor_kind", lambda cursor: page(5, None))
+
+    def test_a_page_without_a_new_cursor_is_not_repeated(self):
+        self.assert_fails("paging.stuck", lambda cursor: [sluice.Record("a")])
+        self.assert_fails("paging.stuck", lambda cursor: sluice.Page([sluice.Record("a")], cursor="same"))
+
+    def test_a_back_end_that_ignores_the_cursor_gets_a_warning(self):
+        driver = source_of(lambda cursor: page(1, 2, 3))
+        self.assertEqual(len(driver.drain()), 3)
+        self.assertIn(("paging.stuck", ""), driver.context.conditions)
+
+    def test_empty_pages_with_tokens_are_followed(self):
+        driver = source_of(lambda token: sluice.Page([sluice.Record("late")] if token == 3 else [], cursor=min((token or 0) + 1, 4)))
+        self.assertEqual(values(driver.drain()), ["late"])
+
+    def test_an_error_after_earlier_pages_keeps_them_and_is_reported(self):
+        def fetch(cursor):
+            if cursor == 2:
+                raise urllib.error.HTTPError("http://localhost/", 429, "slow down", {"Retry-After": "7"}, None)
+            return page(1, 2)
+
+        driver = source_of(fetch)
+        self.assertEqual(len(driver.poll()), 2)
+        with self.assertRaises(sluice.ConnectorError) as raised:
+            driver.poll()
+        self.assertEqual((raised.exception.http_status, raised.exception.retry_after), (429, 7))
+
+    def test_a_rejected_batch_rewinds_the_later_ones_in_flight(self):
+        source = source_of(lambda cursor: page(*range((cursor or 0) + 1, 10))).source
+
+        def poll(batch_id):
+            writer = SourceWriter(batch_id, max_records=2, max_bytes=1000, wait_until=0)
+            source.poll(writer)
+            return values(writer.records)
+
+        self.assertEqual([poll(1), poll(2), poll(3)], [["1", "2"], ["3", "4"], ["5", "6"]])
+        for batch_id, stored in ((1, True), (2, False), (3, False)):
+            source.on_result(batch_id, stored)
+        self.assertEqual(poll(4), ["3", "4"])
+
+
+class Sinks(unittest.TestCase):
+    def test_only_the_rejected_record_of_a_chunk_is_dead_lettered(self):
+        stored = []
+        sink = type("Strict", (sluice.ChunkedSink,), {"push": lambda self, batch, records: stored.extend([record.json() for record in records])})
+        driver = SinkDriver(sink, {})
+        driver.write(sluice.Record(text) for text in ("1", "2", "{", "4", "NaN"))
+        self.assertEqual((stored, [record.offset for record, _ in driver.dead_letters]), ([1, 2, 4], [2, 4]))
+
+    def test_a_sink_cannot_lose_records_by_omission(self):
+        for write, message in ((lambda self, batch, result: None, "no progress"), (lambda self, batch, result: result.accept_all(), "no flush")):
+            with self.assertRaisesRegex(sluice.FatalError, message):
+                SinkDriver(type("Careless", (sluice.Sink,), {"write": write}), {}).write([sluice.Record("a")])
+
+
+class Example(sluice.Settings):
+    url: str
+    mode: Literal["a", "b"] = "a"
+    wait: timedelta = sluice.setting("A wait.", default=timedelta(seconds=90), max=timedelta(hours=1))
+    size: sluice.Size = sluice.setting("A size.", default=sluice.Size(1 << 20))
+    headers: dict[str, sluice.Secret] = sluice.setting("Headers.", default={})
+    limit: int | None = None
+    connect: sluice.RetryPolicy = sluice.setting("Retries.", default=sluice.RetryPolicy(max_attempts=9))
+
+
+class Declarations(unittest.TestCase):
+    def test_values_are_typed(self):
+        parsed = Example.parse({"url": "u", "wait": "1m500ms", "size": "2KB", "headers": {"a": "hidden"}, "connect": {"max_delay": "1m"}})
+        self.assertEqual((parsed.wait.total_seconds(), parsed.size, parsed.limit, parsed.connect.max_attempts), (60.5, 2000, None, 9))
+        self.assertNotIn("hidden", repr(parsed))
+        self.assertRaisesRegex(TypeError, "reveal", "Bearer {}".format, parsed.headers["a"])
+
+    def test_an_error_points_to_its_key(self):
+        cases = {"/mode": {"mode": "c"}, "/wait": {"wait": "2h"}, "/size": {"size": "2"}, "/limit": {"limit": True}, "/uri": {"uri": ""},
+                 "/connect/base_delay": {"connect": {"base_delay": "1m"}}, "/connect/max_attempts": {"connect": {"max_attempts": 0}}}
+        for pointer, config in cases.items():
+            with self.assertRaises(sluice.ConfigError) as raised:
+                Example.parse({"url": "u"} | config)
+            self.assertEqual(raised.exception.pointer, pointer)
+
+    def test_the_schema_has_defaults_and_secrets(self):
+        schema = Example.schema()
+        keys = schema["properties"]
+        self.assertEqual((schema["required"], keys["wait"]["default"], keys["size"]["default"]), (["url"], "90s", "1MiB"))
+        self.assertTrue(keys["headers"]["additionalProperties"]["writeOnly"])
+
+
+class Values(unittest.TestCase):
+    def test_numbers_stay_exact(self):
+        text = b'{"a":[0.10000000000000000001,1.50,-18446744073709551616,' + b"9" * 5000 + b'],"b":"\\ud800"}'
+        self.assertEqual(sluice.to_json(sluice.from_json(text)), text)
+
+    def test_common_python_values_become_json(self):
+        self.assertEqual(sluice.to_json({1: datetime.date(2026, 1, 2), "d": Decimal("1.0")}), b'{"1":"2026-01-02","d":1.0}')
+        for value in (float("nan"), Decimal("Infinity"), {"a": object()}):
+            self.assertRaises((ValueError, TypeError), sluice.to_json, value)
+
+
+class Retries(unittest.TestCase):
+    def attempts(self, error):
+        context, calls = TestContext(), []
+
+        def probe():
+            calls.append(1)
+            raise error
+
+        self.assertRaises((sluice.SluiceError, type(error)), sluice.check_connectivity, context, sluice.RetryPolicy(), probe)
+        return len(calls), context.sleeps
+
+    def test_only_transient_errors_are_retried(self):
+        self.assertEqual(self.attempts(ConnectionResetError())[0], 3)
+        self.assertEqual(self.attempts(sluice.ConnectorError("a", "busy", http_status=503, retry_after=60)), (3, [2, 2]))
+        self.assertEqual(self.attempts(sluice.ConnectorError("a", "denied", http_status=401))[0], 1)
+        self.assertEqual(self.attempts(KeyError())[0], 1)
+
+
+if __name__ == "__main__":
+    main()
