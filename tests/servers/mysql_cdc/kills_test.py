@@ -68,10 +68,15 @@ class Kills(CaptureCase):
         chance = random.Random(seed)
         job = self.job(SCHEMA, snapshot_chunk_rows=20)
 
+        def progress():
+            applied = sum(partition["committed_next"] or 0 for partition in job.daemon.status(job.sink_key)["partitions"])
+            return len(written), job.records(), applied
+
         def flows():
-            """Waits for new events in the log and new transactions at the source, so that the next fault hits a moving stream."""
-            records, transactions = job.wait(lambda: [job.records()], "the topics")[0], len(written) + chance.randrange(5, 30)
-            job.wait(lambda: job.records() > records and len(written) > transactions, "the stream to flow")
+            """Waits until the load, the source and the sink have each advanced, so that the next fault hits a moving stream."""
+            job.wait(lambda: job.daemon.serving([job.source_key, job.sink_key]), "both connectors to run")
+            start, steps = progress(), (chance.randrange(5, 30), 0, 0)
+            job.wait(lambda: all(now > then + step for now, then, step in zip(progress(), start, steps, strict=True)), "the stream to flow")
 
         with load(job.source, seed) as written:
             job.start()
@@ -79,7 +84,7 @@ class Kills(CaptureCase):
                 if kill == 5:
                     job.snapshot("*")
                 if kill == 10:
-                    job.settle()
+                    job.wait(lambda: job.act("position") and all(job.state(job.source_key, t) == "streaming" for t in TABLES), "the snapshots")
                     snapshots = [job.snapshots(table) for table in TABLES]
                 if kill == 14:
                     flows()
