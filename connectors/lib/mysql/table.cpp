@@ -21,12 +21,6 @@ ColumnKind kind_of(std::string_view type) {
 
 }  // namespace
 
-std::string lower_case(std::string_view name) {
-  std::string out(name);
-  for (char& c : out) c = sql::ascii_lower(c);
-  return out;
-}
-
 Table::Table(Connection& sql, std::string_view name, Use use) : quoted_(quote_name(name)) {
   const std::string create = sql.query("SHOW CREATE TABLE " + quoted_).at(0).at(1);
   // Field, Type, Collation, Null, Key, Default, Extra

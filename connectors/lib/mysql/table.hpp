@@ -58,6 +58,6 @@ class Table {
   bool case_insensitive_key_ = false;
 };
 
-[[nodiscard]] std::string lower_case(std::string_view name);
+using sql::lower_case;
 
 }  // namespace sluice::mysql

@@ -30,6 +30,12 @@ inline void append_hex(std::string_view bytes, std::string& out) {
   return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
 }
 
+[[nodiscard]] inline std::string lower_case(std::string_view name) {
+  std::string out(name);
+  for (char& c : out) c = ascii_lower(c);
+  return out;
+}
+
 inline constexpr std::string_view kZeroDate = "0000-00-00";
 
 // MySQL's zero value of DATE, DATETIME and TIMESTAMP. PostgreSQL's -infinity stands for it.

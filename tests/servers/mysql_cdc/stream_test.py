@@ -16,6 +16,12 @@ UNKNOWN_EVENT = 99
 HUNDRED = "(WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM s WHERE n < 99) SELECT n FROM s)"
 
 
+def next_second(job):
+    """The times in the server's catalog have no fraction."""
+    now = job.source("SELECT NOW()")
+    wait_for(lambda: job.source("SELECT NOW()") > now, "the next second", interval=0.1)
+
+
 class Transactions(CaptureCase):
     def test_xa_rows_arrive_at_the_commit_also_after_a_kill(self):
         job = self.mirror()
@@ -128,22 +134,30 @@ class WritesWithoutRows(CaptureCase):
 
     def test_a_dump_that_is_restored_without_the_log_is_noticed(self):
         job = self.mirror()
-        created = "SELECT create_time FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = 'items'"
-        for statement in ("CREATE INDEX by_v ON items (v)", "OPTIMIZE TABLE items", "TRUNCATE items", None):
-            wait_for(lambda: job.source(f"SELECT NOW() > ({created}) + INTERVAL 1 SECOND")[0][0], "the next second", interval=0.1)
-            if statement:
-                job.source(statement)
-                job.converges("items")
+        for statement in ("CREATE INDEX by_v ON items (v)", "OPTIMIZE TABLE items", "TRUNCATE items"):
+            next_second(job)
+            job.source(statement)
+            job.converges("items")
+        next_second(job)
         self.assertEqual(job.snapshots("items"), 1)
         with job.down():
             job.source(f"SET @@SESSION.SQL_LOG_BIN = 0; DROP TABLE items; {THREE_ITEMS}")
         job.converges("items")
 
+    def test_a_change_of_file_permissions_at_a_restart_needs_no_snapshot(self):
+        job = self.mirror()
+        next_second(job)
+        job.source.server.stop()
+        for file in (job.source.server.directory / "data" / job.name).iterdir():
+            file.chmod(0o600)
+        job.source.server.start()
+        job.converges("items")
+        self.assertEqual(job.snapshots("items"), 1)
+
     def test_a_session_that_turns_the_log_off_causes_a_warning(self):
         job = self.mirror()
         self.assertEqual(job.complaints(), [])
-        [(started,)] = job.source("SELECT NOW()")
-        wait_for(lambda: job.source("SELECT NOW()")[0][0] > started, "the next second, as MariaDB keeps no fraction", interval=0.1)
+        next_second(job)
         job.source("SET sql_log_bin = OFF; DELETE FROM items WHERE id = 1")
         job.complains("mysql.unlogged")
         self.assertIn("set sql_log_bin", job.daemon.output("doctor"))

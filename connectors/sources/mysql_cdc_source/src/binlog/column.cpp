@@ -6,8 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/sql/text.hpp"
-
 namespace sluice::mysql_cdc {
 namespace {
 
@@ -38,12 +36,6 @@ Column column_of_type(std::string_view base) {
   if (base.ends_with("text") || base.ends_with("blob")) base.remove_prefix(base.size() - 4);
   const auto type = static_cast<Type>(std::find(kTypeNames.begin(), kTypeNames.end() - 1, base) - kTypeNames.begin());
   return {.type = type, .length = type == Type::kInet4 ? 4U : type == Type::kUuid || type == Type::kInet6 ? 16U : 0U};
-}
-
-std::string fold_case(std::string_view name) {
-  std::string out(name);
-  std::ranges::transform(out, out.begin(), sql::ascii_lower);
-  return out;
 }
 
 const Column* find_column(const Columns& columns, std::string_view name) {

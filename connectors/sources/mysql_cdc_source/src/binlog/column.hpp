@@ -6,7 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "connectors/lib/sql/text.hpp"
+
 namespace sluice::mysql_cdc {
+
+using sql::lower_case;
 
 struct TableName {
   std::string database = {};
@@ -70,7 +74,6 @@ using Columns = std::vector<Column>;
 
 // A column without a name. `base` is a type without its arguments, in lower case.
 [[nodiscard]] Column column_of_type(std::string_view base);
-[[nodiscard]] std::string fold_case(std::string_view name);
 // Ignores ASCII case. Null if there is no such column.
 [[nodiscard]] const Column* find_column(const Columns& columns, std::string_view name);
 // The positions of the key's columns, in the order of the index.

@@ -57,7 +57,7 @@ class AlterParser {
     }
     if (in.skip_past("engine")) {
       in.accept("=");
-      if (fold_case(in.take()) != "innodb") rewrites("its engine changed");
+      if (lower_case(in.take()) != "innodb") rewrites("its engine changed");
     } else if (!in.at({"alter",
                        "algorithm",
                        "lock",

@@ -157,7 +157,7 @@ std::vector<Tokens> Tokens::items() const {
 }
 
 Column take_type(Tokens& in) {
-  Column column = column_of_type(fold_case(in.take()));
+  Column column = column_of_type(lower_case(in.take()));
   std::vector<std::string> arguments;
   for (Tokens argument : in.take_group().items()) arguments.push_back(argument.take());
   const auto number = [&](std::size_t i) { return i < arguments.size() ? parse_number<std::uint32_t>(arguments[i]).value_or(0) : 0; };

@@ -72,7 +72,7 @@ void read_columns(Server& server, const std::string& where, Definition& table) {
     column.declared_type = row[1];
     column.nullable = row.at(2) == "YES";
     if (row.at(6) == "0") column.default_value = constant_default(row[5], server.is_mariadb());
-    if (fold_case(row[5]).starts_with("current_timestamp")) column.default_value = row[5];
+    if (lower_case(row[5]).starts_with("current_timestamp")) column.default_value = row[5];
     if (column.type == Type::kUnknown || row[1].ends_with("mariadb-5.3 */")) {
       table.blocked = {"mysql.table",
                        fmt::format("column {} of table {} has the unsupported type {}", quote_name(column.name), table.name.sql(), row[1]),
@@ -99,7 +99,8 @@ void read_definition(Server& server, Definition& table) {
   const std::string where =
       fmt::format(" WHERE table_schema = {} AND table_name = {}", sql.literal(table.name.database), sql.literal(table.name.table));
   add_cascades(server, table.name, table.cascades);  // takes the metadata lock
-  const auto facts = sql.query("SELECT table_type, UPPER(engine), table_rows, create_time + 0 FROM information_schema.tables" + where);
+  const auto facts =
+      sql.query("SELECT table_type, UPPER(engine), table_rows, UNIX_TIMESTAMP(create_time) FROM information_schema.tables" + where);
   table.is_table = !facts.empty() && facts[0].at(0) != "VIEW" && facts[0].at(0) != "SEQUENCE";
   table.is_sequence = !facts.empty() && facts[0].at(0) == "SEQUENCE";
   if (!table.is_table) return;

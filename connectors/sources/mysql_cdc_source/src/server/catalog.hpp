@@ -29,7 +29,7 @@ struct Definition {
   std::vector<bool> descending = {};  // for each column of the key
   std::set<Cascade> cascades = {};    // only those that the server does not log
   std::uint64_t rows_estimate = 0;
-  std::int64_t created = 0;  // CREATE_TIME as YYYYMMDDhhmmss; 0 if the server has none
+  std::int64_t created = 0;  // CREATE_TIME in seconds; 0 if the server has none
   Problem blocked = {};      // the log lacks its changes
   Problem unreadable = {};   // the other members are unknown
 };

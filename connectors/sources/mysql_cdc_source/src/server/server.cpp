@@ -104,6 +104,14 @@ bool Server::logs_database(std::string_view database) const {
   return logged_databases_.empty() ? !is_in(ignored_databases_) : is_in(logged_databases_);
 }
 
+bool Server::touched_files_at(std::int64_t time_s) {
+  constexpr int kStartSecondsMax = 600;
+  return is_mariadb() && !sql_->query(fmt::format("SELECT 1 FROM information_schema.global_status WHERE variable_name = 'UPTIME' AND "
+                                                  "UNIX_TIMESTAMP() - variable_value - {} BETWEEN 0 AND {}",
+                                                  time_s, kStartSecondsMax))
+                              .empty();
+}
+
 void Server::check_unlogged_sessions(std::int64_t since_us) {
   try {
     const auto rows =
@@ -118,7 +126,7 @@ void Server::check_unlogged_sessions(std::int64_t since_us) {
 
 std::string Server::fold(const std::string& name) {
   if (variable("lower_case_table_names") == "0") return name;
-  if (std::ranges::all_of(name, [](char c) { return static_cast<unsigned char>(c) < 0x80; })) return fold_case(name);
+  if (std::ranges::all_of(name, [](char c) { return static_cast<unsigned char>(c) < 0x80; })) return lower_case(name);
   return sql_->query(fmt::format("SELECT LOWER({})", sql_->literal(name))).at(0).at(0);
 }
 

@@ -42,6 +42,8 @@ class Server {
   [[nodiscard]] std::string variable(const std::string& name) const;
   [[nodiscard]] bool logs_database(std::string_view database) const;
   [[nodiscard]] bool filters_log() const { return !logged_databases_.empty() || !ignored_databases_.empty(); }
+  // MariaDB's CREATE_TIME is the time of a file's last change, and Kubernetes changes the owner of every file just before a start.
+  [[nodiscard]] bool touched_files_at(std::int64_t time_s);
   // Asks performance_schema, if the user may read it, whether a session has set sql_log_bin since this time.
   void check_unlogged_sessions(std::int64_t since_us);
   // When the last one did so, in UTC. Empty if none is known.

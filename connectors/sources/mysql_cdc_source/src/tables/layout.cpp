@@ -15,7 +15,7 @@ std::int64_t short_id(const cdc::Fingerprint& print) {
 }
 
 ColumnNote note_of(const TableState& table, const std::string& column) {
-  const std::string name = fold_case(column);
+  const std::string name = lower_case(column);
   const auto note = table.notes.find(name);
   return note != table.notes.end() ? note->second : ColumnNote{.id = short_id(cdc::Fingerprint().add(name))};
 }
@@ -122,14 +122,14 @@ std::string Layout::header() const {
 void trace_columns(TableState& table, const std::vector<ColumnChange>& changes, std::int64_t commit, const Selection& selection) {
   const TableState before = table;
   for (const ColumnChange& change : changes) {
-    if (change.from != change.to) table.notes.erase(fold_case(change.from));
+    if (change.from != change.to) table.notes.erase(lower_case(change.from));
   }
   for (const ColumnChange& change : changes) {
     if (change.to.empty() || change.from == change.to) continue;
     ColumnNote note =
         change.from.empty() ? ColumnNote{.id = short_id(cdc::Fingerprint().add(commit).add(change.to))} : note_of(before, change.from);
-    if (note.excluded_as.empty() && selection.excludes(before, change.from)) note.excluded_as = fold_case(change.from);
-    table.notes[fold_case(change.to)] = std::move(note);
+    if (note.excluded_as.empty() && selection.excludes(before, change.from)) note.excluded_as = lower_case(change.from);
+    table.notes[lower_case(change.to)] = std::move(note);
   }
 }
 

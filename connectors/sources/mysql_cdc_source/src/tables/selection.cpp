@@ -20,7 +20,7 @@ bool is_bookkeeping(const TableName& name) {
 Selection::Selection(const Settings& settings, Server& server) : database_(server.fold(settings.database)) {
   for (const std::string& entry : settings.tables) tables_.push_back(pattern_of(server.fold(entry)));
   for (const std::string& entry : settings.exclude_tables) excluded_tables_.push_back(pattern_of(server.fold(entry)));
-  for (const std::string& entry : settings.exclude_columns) excluded_columns_.push_back(pattern_of(fold_case(entry)));
+  for (const std::string& entry : settings.exclude_columns) excluded_columns_.push_back(pattern_of(lower_case(entry)));
 }
 
 bool Selection::entry_selects(std::size_t entry, const TableName& name) const {
@@ -38,11 +38,11 @@ bool Selection::selects(const TableName& name) const {
 }
 
 bool Selection::entry_excludes(std::size_t entry, const TableState& table, const std::string& column) const {
-  const std::string present = fold_case(column);
+  const std::string present = lower_case(column);
   const auto note = table.notes.find(present);
   const std::string& earlier = note == table.notes.end() || note->second.excluded_as.empty() ? present : note->second.excluded_as;
   const auto matches = [&](const TableName& name) {
-    const TableName folded{fold_case(name.database), fold_case(name.table)};
+    const TableName folded{lower_case(name.database), lower_case(name.table)};
     return excluded_columns_[entry].matches({folded.database, folded.table, present}) ||
            excluded_columns_[entry].matches({folded.database, folded.table, earlier});
   };

@@ -77,7 +77,8 @@ void TableTracker::adopt(const Definition& table) {
   Layout layout = Layout::of(*state_.table(table.name), table.columns, parts_.selection);
   compare(layout);
   // A dump that is restored with sql_log_bin = 0 drops the table and creates it again.
-  if (const std::int64_t created = state_.table(table.name)->created; created != 0 && table.created != 0 && created != table.created)
+  const std::int64_t created = state_.table(table.name)->created;
+  if (created != 0 && table.created != 0 && created != table.created && !parts_.server.touched_files_at(table.created))
     reread(table.name, "it was created again or rebuilt without a logged statement", Cause::kMigration);
   state_.update(table.name, [&](TableState& t) { t.created = table.created; });
   facts_[table.name].columns = table.columns;
