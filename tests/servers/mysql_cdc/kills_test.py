@@ -30,14 +30,14 @@ def transaction(draw):
 
 @contextlib.contextmanager
 def load(database, seed):
-    """Two sessions write without a break, and reconnect. Yields the list of their transactions."""
+    """Two sessions write all the time, and reconnect. Yields the list of their transactions."""
     written, errors, done = [], [], threading.Event()
 
     def write(draw):
         while not done.wait(0.02):
             try:
                 with database.server.connect(database.name) as connection, connection.cursor() as cursor:
-                    while not done.wait(0.02):
+                    while not done.wait(0.04):
                         cursor.execute(script := transaction(draw))
                         while cursor.nextset():
                             pass
