@@ -21,25 +21,33 @@ class ChunkedSink(Sink[S]):
 
     def write(self, batch: Batch, result: WriteResult) -> None:
         while result.accepted < len(batch):
-            chunk = batch.records[result.accepted:result.accepted + max(self.chunk_records, 1)]
-            size = 0
-            for index, record in enumerate(chunk):
+            end, size = result.accepted, 0
+            for record in batch.records[end:end + max(self.chunk_records, 1)]:
                 size += len(record.payload or b"") + len(record.key or b"") + sum(len(name) + len(value) for name, value in record.headers)
-                if size > self.chunk_bytes and index:
-                    chunk = chunk[:index]
+                if size > self.chunk_bytes and end > result.accepted:
                     break
-            self._deliver(batch, chunk, result)
+                end += 1
+            self._deliver(batch, self._cut(batch, end), result)
 
-    def _deliver(self, batch: Batch, chunk: Sequence[SinkRecord], result: WriteResult) -> None:
+    def _cut(self, batch: Batch, index: int) -> int:
+        """A transform can make several records with one offset. A sink that stores offsets must store those records together."""
+        while self.own_positions and index < len(batch) and batch.records[index].offset == batch.records[index - 1].offset:
+            index += 1
+        return index
+
+    def _deliver(self, batch: Batch, end: int, result: WriteResult) -> None:
         self.context.raise_if_cancelled()
+        begin = result.accepted
         try:
-            self.push(batch, chunk)
+            self.push(batch, batch.records[begin:end])
         except RecordError:
-            if len(chunk) == 1:
+            middle = self._cut(batch, (begin + end + 1) // 2)
+            middle = middle if middle < end else self._cut(batch, begin + 1)
+            if middle == end:
                 raise
         else:
-            result.deliver_until(result.accepted + len(chunk))
-            self.context.counter("delivered_records_total").add(len(chunk))
+            result.deliver_until(end)
+            self.context.counter("delivered_records_total").add(end - begin)
             return
-        self._deliver(batch, chunk[:len(chunk) // 2], result)
-        self._deliver(batch, chunk[len(chunk) // 2:], result)
+        self._deliver(batch, middle, result)
+        self._deliver(batch, end, result)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The base classes of sources and sinks."""
 import abc
+import inspect
 import typing
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, Generic, TypeVar
@@ -13,6 +14,8 @@ from .settings import Settings
 
 S = TypeVar("S", bound=Settings)
 
+_CALLS = ("open", "close", "connect", "fetch", "poll", "on_result", "pause", "resume", "assign", "revoke", "write", "push", "flush")
+
 
 class Connector(abc.ABC, Generic[S]):
     """Each restart gets a new object. Calls come one at a time. The first line of the docstring is the connector's summary."""
@@ -20,6 +23,14 @@ class Connector(abc.ABC, Generic[S]):
     id: ClassVar[str] = ""  # defaults to the class name in snake case
     node_local: ClassVar[bool] = False
     bulk: ClassVar[bool] = False
+
+    def __init_subclass__(cls) -> None:
+        """Refuses a method whose call would return at once without running, because its records would count as delivered."""
+        super().__init_subclass__()
+        for name in _CALLS:
+            method = getattr(cls, name, None)
+            if inspect.iscoroutinefunction(method) or inspect.isasyncgenfunction(method) or (name != "fetch" and inspect.isgeneratorfunction(method)):
+                raise TypeError(f"{cls.__name__}.{name} must be an ordinary function, without async or yield; use asyncio.run inside it")
 
     def __init__(self, settings: S, context: Context) -> None:
         self.settings, self.context = settings, context
@@ -79,7 +90,7 @@ class Sink(Connector[S]):
         """Connects."""
 
     def assign(self, assignments: Sequence[Assignment]) -> Mapping[Assignment, int] | None:
-        """The sink now also owns these partitions. With `own_positions`, return the first offset that the back end lacks, where it has one."""
+        """The sink now also owns these partitions. With `own_positions`, map each assignment with a stored offset to the first offset that the back end lacks."""
         return None
 
     @abc.abstractmethod

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The stored position of a PagedSource, and which records of a page lie after it."""
 import collections
+import datetime
 import itertools
 import operator
+import re
 from collections.abc import Sequence
 from decimal import Decimal
 from typing import Any, NamedTuple
@@ -12,6 +14,7 @@ from .exact_json import from_json, to_json
 from .records import Record
 
 _TIES_MAX = 1000
+_TIME = re.compile(r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d[\d:.]*(Z|[+-][\d:]+)?)?")
 _ORDER_HINT = "ask for ascending order; if items can share a value such as a time, use the cursor [value, id] and sort by both"
 
 
@@ -61,6 +64,8 @@ class Mark(NamedTuple):
             return records
         if type(None) in kinds:
             raise FatalError("paging.cursor_kind", "only some records of a page have a cursor", hint="give every record a cursor, or only the page")
+        if isinstance(cursors[0], datetime.date) or (isinstance(cursors[0], str) and _TIME.fullmatch(cursors[0])):
+            raise FatalError("paging.cursor_kind", f"the cursor {cursors[0]} is a time, and resuming after it would skip the items that share it", hint=_ORDER_HINT)
         if not kinds <= {int, str}:
             cursors = as_stored(cursors)
         if not isinstance(cursors[0], int | Decimal | list):

@@ -8,7 +8,8 @@ from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any
 
-_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+# The standard encoder cannot write a Decimal, so one becomes a string between these marks, which are then removed with its quotes.
+_NUMBER = uuid.uuid4().hex
 
 
 def _reject_constant(name: str) -> None:
@@ -29,26 +30,27 @@ def from_json(text: bytes | str) -> Any:
         return json.loads(text, parse_float=Decimal, parse_int=_parse_int, parse_constant=_reject_constant)
 
 
-def _encode_exactly(value: object) -> str:
+def _convert(value: object) -> object:
     if isinstance(value, Decimal):
         if not value.is_finite():
             raise ValueError(f"{value} is not valid JSON")
-        return str(value)
+        return f"{_NUMBER}{value}{_NUMBER}"
     if isinstance(value, Mapping):
-        members = (f"{_encode(key if isinstance(key, str) else _encode_exactly(key).strip(chr(34)))}:{_encode_exactly(item)}" for key, item in value.items())
-        return "{" + ",".join(members) + "}"
-    if isinstance(value, list | tuple):
-        return "[" + ",".join(map(_encode_exactly, value)) + "]"
+        return dict(value)
     if isinstance(value, datetime.date | datetime.time):
-        return _encode(value.isoformat())
-    return _encode(str(value) if isinstance(value, uuid.UUID) else value)
+        return value.isoformat()
+    if isinstance(value, uuid.UUID):
+        return str(value)
+    raise TypeError(f"a value of type {type(value).__name__} cannot be written as JSON")
+
+
+_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert).encode
 
 
 def to_json(value: object) -> bytes:
     """Returns compact JSON in UTF-8. A Decimal is written as a number, and a date, time or UUID as a string. NaN raises ValueError."""
-    try:
-        text = _encode(value)
-    except TypeError:
-        text = _encode_exactly(value)
+    text = _encode(value)
+    if _NUMBER in text:
+        text = text.replace(f'"{_NUMBER}', "").replace(f'{_NUMBER}"', "")
     # UTF-8 has no lone surrogates. Their backslash form is also their JSON escape.
     return text.encode(errors="backslashreplace")

@@ -13,7 +13,7 @@ from .errors import ConnectorError, FatalError
 from .records import Record
 from .results import SourceWriter
 
-_TIES_EXPECTED = 9
+_SMALLEST_PAGE_SIZE = 10  # a shorter page is probably not full
 _POLL_SECONDS = 0.05  # a poll fetches further pages until it is this old
 
 
@@ -92,6 +92,8 @@ class PagedSource(Source[S]):
             writer.set_state(position.mark.to_state())
         if writer.records or writer.state is not None:
             self.__in_flight[writer.batch_id] = before
+        if not writer.records and not self.__due:
+            self.context.wake()  # empty pages that advance the cursor are not the end
         self.__position = position
 
     def on_result(self, batch_id: int, stored: bool) -> None:
@@ -119,11 +121,12 @@ class PagedSource(Source[S]):
             raise ConnectorError("paging.stuck", "a page has records but no new cursor, so the next request would repeat them",
                                  hint="give each record a cursor, or give the page the cursor at which later items will appear")
         self.__largest_page = max(self.__largest_page, len(listed))
-        # An inclusive query repeats the last record, or a few that share its time.
-        repeats_max = max(self.__largest_page - 1, _TIES_EXPECTED) if mark.ties else 1
-        if not records and len(listed) > repeats_max:
+        # An inclusive query repeats the last record, or those that share its time. They hide later records only if they fill the page.
+        if not records and len(listed) > 1 and not page.caught_up and (not mark.ties or len(listed) == self.__largest_page):
             self.context.set_condition("paging.stuck", f"all {len(listed)} records of a page were already read, so later ones may be unreachable",
-                                       hint="check that fetch sends the cursor, and asks for later items in ascending order")
+                                       severity="warning" if mark.ties and len(listed) < _SMALLEST_PAGE_SIZE else "error",
+                                       hint="check that fetch sends the cursor and asks for ascending order; if a whole page shares one time, raise the "
+                                            "page size; if the page was not full, return Page(records, caught_up=True)")
         else:
             self.context.clear_condition("paging.stuck")
         self.__due = time.monotonic() + self.poll_interval.total_seconds() if page.caught_up or end == mark else 0.0

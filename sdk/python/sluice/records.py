@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The records that a source emits and a sink receives."""
 import enum
+import uuid
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -22,16 +23,22 @@ class Format(enum.IntEnum):
 _RAW, _JSON, _TEXT = Format.RAW, Format.JSON, Format.TEXT
 
 
+def _key_bytes(key: object) -> bytes:
+    if isinstance(key, bytes | bytearray | memoryview):
+        return bytes(key)
+    return str(key).encode() if isinstance(key, str | uuid.UUID) else to_json(key)
+
+
 class Record:
     """A record for a source to emit.
 
-    `value` is bytes, text, None for a tombstone, or anything else, which is written as JSON at once. `topic` is a topic in the connector's first
-    stream. `cursor` is for PagedSource: the position at which to resume after this record.
+    `value` is bytes, text, None for a tombstone, or anything else, which is written as JSON at once. So is `key`. `topic` is a topic in the
+    connector's first stream. `cursor` is for PagedSource: the position at which to resume after this record.
     """
 
     __slots__ = ("cursor", "event_time_us", "format", "headers", "key", "payload", "topic")
 
-    def __init__(self, value: object, *, key: bytes | str | int | None = None, cursor: Any = None, headers: Sequence[tuple[str, bytes | str]] = (),
+    def __init__(self, value: object, *, key: object = None, cursor: Any = None, headers: Sequence[tuple[str, bytes | str]] = (),
                  event_time_us: int = 0, topic: str = "", format: Format | None = None) -> None:
         self.payload: bytes | None
         if type(value) is dict:
@@ -45,7 +52,7 @@ class Record:
         else:
             self.payload, natural = to_json(value), _JSON
         self.format = natural if format is None else format
-        self.key = key if key is None or isinstance(key, bytes) else str(key).encode()
+        self.key = None if key is None else str(key).encode() if type(key) in (int, str) else _key_bytes(key)
         self.headers = [(name, text.encode() if isinstance(text, str) else text) for name, text in headers] if headers else ()
         self.cursor = cursor
         self.event_time_us = event_time_us

@@ -33,7 +33,7 @@ class Secret:
     def __repr__(self) -> str:
         return "***"
 
-    def __format__(self, spec: str) -> str:
+    def __str__(self) -> str:
         raise TypeError("a Secret is not text; call reveal()")
 
 

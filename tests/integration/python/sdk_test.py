@@ -46,7 +46,7 @@ class LedgerConforms(SinkConformance, WithFolder):
         return [n for (n,) in db.execute("select n from rows")]
 
     def test_the_kit_detects_a_false_claim_of_own_positions(self):
-        self.connector = type("Forgetful", (Ledger,), {"assign": lambda self, assignments: None})
+        self.connector = type("Forgetful", (Ledger,), {"assign": lambda self, assignments: {}})
         self.assertRaisesRegex(AssertionError, "duplicates", self.test_replay_keeps_the_declared_guarantee)
 
 
@@ -89,17 +89,18 @@ class Paging(unittest.TestCase):
             items += late
             driver.restart()
             self.assertEqual(values(driver.drain(max_records=1)), list(map(repr, late)))
-        self.assertEqual(driver.context.conditions, {})
 
-    def test_a_full_page_of_one_time_gets_a_warning(self):
+    def test_a_full_page_of_one_time_is_an_error(self):
         driver = source_of(lambda cursor: page(*((5, n) for n in range(20))))
         driver.drain()
-        self.assertIn(("paging.stuck", ""), driver.context.conditions)
+        self.assertEqual(driver.context.conditions["paging.stuck", ""]["severity"], "error")
 
     def test_cursors_that_would_skip_records_are_refused(self):
         self.assert_fails("paging.order", lambda cursor: page(3, 2, 1))
         self.assert_fails("paging.order", lambda cursor: page(1, 2, 2))
-        self.assert_fails("paging.order", lambda cursor: page("2026-01-01", "2026-01-01"))
+        self.assert_fails("paging.order", lambda cursor: page("a", "a"))
+        self.assert_fails("paging.cursor_kind", lambda cursor: page("2026-01-01T00:00:00Z"))
+        self.assert_fails("paging.cursor_kind", lambda cursor: page(datetime.datetime(2026, 1, 1)))
         self.assert_fails("paging.order", lambda cursor: page(5, 6) if cursor is None else page(3, 4))
         self.assert_fails("paging.cursor_kind", lambda cursor: page(5, None))
 
@@ -155,6 +156,33 @@ class Sinks(unittest.TestCase):
             with self.assertRaisesRegex(sluice.FatalError, message):
                 SinkDriver(type("Careless", (sluice.Sink,), {"write": write}), {}).write([sluice.Record("a")])
 
+    def test_records_before_a_rejected_one_need_a_flush_too(self):
+        def write(self, batch, result):
+            result.accept_until(1)
+            raise sluice.RecordError("bad", "the second record")
+
+        with self.assertRaisesRegex(sluice.FatalError, "no flush"):
+            SinkDriver(type("Careless", (sluice.Sink,), {"write": write}), {}).write([sluice.Record("a"), sluice.Record("b")])
+
+    def test_a_push_that_would_not_run_is_refused(self):
+        async def coroutine(self, batch, records):
+            pass
+
+        for push in (coroutine, lambda self, batch, records: (yield)):
+            self.assertRaisesRegex(TypeError, "ordinary function", type, "Lazy", (sluice.ChunkedSink,), {"push": push})
+
+    def test_stored_offsets_are_not_ignored(self):
+        for assign in (lambda self, assignments: None, lambda self, assignments: {assignments[0].partition: 5}):
+            sink = type("Wrong", (sluice.ChunkedSink,), {"own_positions": True, "push": None, "assign": assign})
+            self.assertRaisesRegex(sluice.FatalError, "assign returned", SinkDriver, sink, {})
+
+    def test_the_parts_of_an_offset_are_pushed_together_if_the_sink_stores_offsets(self):
+        chunks = []
+        sink = type("Exact", (sluice.ChunkedSink,), {"own_positions": True, "chunk_records": 2, "push": lambda self, batch, records: chunks.append(len(records))})
+        batch = sluice.Batch(SinkDriver.partition, 1, [sluice.SinkRecord(offset, None, b"") for offset in (7, 7, 7, 8)])
+        sink(sluice.Settings(), TestContext()).write(batch, sluice.WriteResult(batch, 7))
+        self.assertEqual(chunks, [3, 1])
+
 
 class Example(sluice.Settings):
     url: str
@@ -192,6 +220,10 @@ class Values(unittest.TestCase):
     def test_numbers_stay_exact(self):
         text = b'{"a":[0.10000000000000000001,1.50,-18446744073709551616,' + b"9" * 5000 + b'],"b":"\\ud800"}'
         self.assertEqual(sluice.to_json(sluice.from_json(text)), text)
+
+    def test_keys_keep_their_value(self):
+        keys = [sluice.Record("", key=key).key for key in (memoryview(b"a"), bytearray(b"a"), 7, ("a", 1))]
+        self.assertEqual(keys, [b"a", b"a", b"7", b'["a",1]'])
 
     def test_common_python_values_become_json(self):
         self.assertEqual(sluice.to_json({1: datetime.date(2026, 1, 2), "d": Decimal("1.0")}), b'{"1":"2026-01-02","d":1.0}')

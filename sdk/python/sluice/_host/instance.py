@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The life cycle of one connector object, as the daemon and the test kit drive it."""
 import contextlib
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, TypeVar
 
 from ..connector import Connector, Sink, Source
 from ..context import Context
 from ..errors import FatalError, SluiceError
 from ..exact_json import from_json
-from ..records import Batch
+from ..records import Assignment, Batch
 from ..results import WriteResult
 
 C = TypeVar("C", bound=Connector[Any])
@@ -37,6 +37,18 @@ def open_connector(connector_class: type[C], config: Mapping[str, Any], context:
     return connector
 
 
+def assign(sink: Sink[Any], assignments: Sequence[Assignment]) -> list[int]:
+    """Calls `assign`, and returns the offset at which each partition resumes."""
+    stored = sink.assign(assignments)
+    if sink.own_positions and stored is None:
+        raise FatalError("plugin.contract", "the sink declares own_positions, but assign returned no offsets",
+                         hint="return a dict from assignments to stored offsets; it is empty at the first start")
+    stored = stored or {}
+    if unknown := [key for key in stored if key not in assignments]:
+        raise FatalError("plugin.contract", f"assign returned an offset for {unknown[0]!r}, which is not one of its assignments")
+    return [stored.get(each, each.committed_next) for each in assignments]
+
+
 def write(sink: Sink[Any], batch: Batch, result: WriteResult) -> None:
     """Calls `write`, and attributes a raised record error to its record."""
     try:
@@ -47,9 +59,12 @@ def write(sink: Sink[Any], batch: Batch, result: WriteResult) -> None:
         if result.accepted == len(batch) or (result.failures and result.failures[-1][0] >= result.accepted):
             raise FatalError(error.code, f"write raised a record error, but no record is left to which it applies: {error.text}") from error
         result.fail(result.accepted, error)
-        return
     if not result.accepted and not result.failures:
         raise FatalError("plugin.contract", "write reported no progress and no error", hint="call result.deliver_all() once the records are durable")
-    if type(sink).flush is Sink.flush and result.durable_next < result.accepted_next and not result.failures and not result.durable_elsewhere:
+    failed = {index for index, _ in result.failures}
+    last_taken = next((index for index in reversed(range(result.accepted)) if index not in failed), None)
+    # Earlier parts of the offset at `accepted_next` are offered again, so they do not count.
+    is_buffered = last_taken is not None and result.durable_next <= batch.records[last_taken].offset < result.accepted_next
+    if is_buffered and not result.durable_elsewhere and type(sink).flush is Sink.flush:
         raise FatalError("plugin.contract", "write accepted records, but the sink has no flush that makes them durable",
                          hint="override flush, or call result.deliver_all() once the records are durable")

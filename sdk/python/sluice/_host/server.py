@@ -137,8 +137,7 @@ class Server:
     def _call_assign(self, arguments: wire.Reader) -> None:
         assignments = arguments.assignments()
         self._results = bytes(8 * len(assignments))
-        stored = self._connector.assign(assignments) or {}
-        self._results = b"".join(struct.pack("<Q", stored.get(each, each.committed_next)) for each in assignments)
+        self._results = struct.pack(f"<{len(assignments)}Q", *instance.assign(self._connector, assignments))
 
     def _call_revoke(self, arguments: wire.Reader) -> None:
         self._connector.revoke(arguments.assignments())

@@ -108,7 +108,7 @@ class SinkDriver:
         assignment = Assignment(self.partition, self._epoch, self.committed)
         with _as_daemon("open"):
             self.sink = instance.open_connector(self._class, self._config, self.context)
-            self._next = self._durable = (self.sink.assign([assignment]) or {}).get(assignment, self.committed)
+            self._next = self._durable = instance.assign(self.sink, [assignment])[0]
 
     def __enter__(self) -> Self:
         return self
