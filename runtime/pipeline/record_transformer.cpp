@@ -12,6 +12,7 @@
 #include "runtime/config/transforms/transform_config.hpp"
 #include "runtime/pipeline/sink/lane.hpp"
 #include "runtime/pipeline/transforms/transform_status.hpp"
+#include "runtime/transform/changes/change_records.hpp"
 #include "runtime/transform/changes/outbox_update.hpp"
 
 namespace sluice::pipeline {
@@ -48,7 +49,7 @@ Result<void> add_part(const transform::Output& output, std::string_view topic, s
 // postgres_sink drops a change event whose source position it has seen, so it would drop all but one copy.
 bool has_cdc_position(const transform::Output& output) {
   const std::string_view payload = as_text(output.record.payload.value_or(Bytes{}));
-  if (output.record.headers.find("sluice.position"))
+  if (output.record.headers.find(transform::kPositionHeader))
     return payload.contains("\"op\"") && (payload.contains("\"after\"") || payload.contains("\"before\""));
   return output.record.headers.find("postgres.generation") && payload.contains("\"commit_lsn\"");
 }

@@ -56,11 +56,11 @@ bool has_whole_key_changes(const Record& record, const ChangeEvent& event) {
   if (!event.source_columns.empty()) return true;
   if (event.envelope["source"]["connector"].text() != "postgresql") return false;  // only TOAST values need the old row
   return event.position && event.position->generation.find('@') == std::string_view::npos &&
-         !header_or_empty(record, "sluice.columns").empty();
+         !header_or_empty(record, cdc::kConnectColumnsHeader).empty();
 }
 
 std::optional<ChangePosition> read_position(const Record& record, JsonValue source) {
-  if (const std::string_view header = header_or_empty(record, "sluice.position"); !header.empty()) return parse_position_header(header);
+  if (const std::string_view header = header_or_empty(record, cdc::kPositionHeader); !header.empty()) return parse_position_header(header);
   const std::string_view generation = header_or_empty(record, cdc::kGenerationHeader);
   const auto commit = source["commit_lsn"].as_int64();
   const auto index = source["index"].as_int64();

@@ -159,6 +159,20 @@ class TrackedMirrorTests(Conditions):
         self.wait(lambda: len(self.mirrored()) == 2, "the next event")
         self.assertEqual(self.conditions(), {})
 
+    def test_mirror_marks_every_table_of_a_partition_at_the_marker_of_a_failover(self):
+        self.connect(self.create_mirror() | {"apply_truncates": False})
+        announcement = marker(7, "schema") | {"headers": headers({"fork": 8}, **{"sluice.marker": "schema 7 0"})}
+        self.deliver([event(2, "c", 1, n=1, big="a"), event(10, "c", 2, {"id": "2", "name": "notes"}, n=1, big="lost")])
+        self.restart_daemon()
+        self.daemon.produce([announcement])
+        self.wait(lambda: {found["subject"] for found in self.status()["conditions"] if "failover" in found["text"]} == {"public.items", "public.notes"},
+                  "both tables to be marked")
+
+    def test_mirror_skips_changes_that_a_snapshot_covers(self):
+        self.connect(self.create_mirror() | {"apply_truncates": False})
+        self.deliver([event(1, "c", 1, {"phase": "pending", "covered": True}, n=1, big="early"), event(2, "t"), event(3, "r", 2, n=2, big="read")])
+        self.assertEqual((self.mirrored(), self.conditions()), ({2: (2, "read")}, {}))
+
     def test_mirror_reports_a_failover_a_split_event_and_a_dropped_table(self):
         self.connect(self.create_mirror())
         self.deliver([event(10, "c", 1, n=1, big="lost"), event(9, "c", 2, {"fork": 8}, n=2, big="new")])

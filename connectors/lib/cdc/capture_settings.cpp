@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/cdc/capture_settings.hpp"
 
+#include <sluice/time/rfc3339.hpp>
 #include <sluice/topic_name.hpp>
 
 #include "connectors/lib/cdc/name_pattern.hpp"
@@ -32,6 +33,10 @@ void validate_debezium(const CaptureSettings& settings) {
     throw ConfigError("/truncate_events", R"(`truncate_events = false` contradicts `debezium.skipped_operations = "none"`)",
                       "Remove one of them.");
   }
+  if (const std::string& time = settings.debezium.acknowledge_gaps_before; !time.empty() && !rfc3339_to_us(time)) {
+    throw ConfigError("/debezium/acknowledge_gaps_before", "`" + time + "` is not an RFC 3339 time",
+                      "Copy the line from the warning's hint.");
+  }
   validate_column_patterns("/debezium/text_columns", settings.debezium.text_columns);
   validate_column_patterns("/debezium/lossy_columns", settings.debezium.lossy_columns);
 }
@@ -52,6 +57,8 @@ void DebeziumSettings::bind(Binding<DebeziumSettings>& b) {
   add("prefix_topics", &DebeziumSettings::prefix_topics, "Start topic names with `topic_prefix`. Turn it off if the stream has that name.");
   add("text_columns", &DebeziumSettings::text_columns, "Columns or patterns that are written as strings in the database's text format.");
   add("lossy_columns", &DebeziumSettings::lossy_columns, "Columns or patterns whose values the encoding may change without a warning.");
+  add("acknowledge_gaps_before", &DebeziumSettings::acknowledge_gaps_before,
+      "An RFC 3339 time. Ends the earlier warnings about dropped tables, failovers and skipped changes.");
 }
 
 void CaptureSettings::validate_capture() const {

@@ -75,6 +75,7 @@ struct DebeziumSettings {
   bool prefix_topics = true;
   std::vector<std::string> text_columns = {};
   std::vector<std::string> lossy_columns = {};
+  std::string acknowledge_gaps_before = {};
 
   static void bind(Binding<DebeziumSettings>& b);
   friend bool operator==(const DebeziumSettings&, const DebeziumSettings&) = default;

@@ -9,9 +9,6 @@
 
 namespace sluice::cdc {
 
-// The format connect_json describes the columns of a Debezium event in this header, in the form of kColumnsHeader.
-inline constexpr std::string_view kConnectColumnsHeader = "sluice.columns";
-
 // Notices Debezium events that no input format has converted. Their decimals and bytes are base64, and their times are numbers.
 class EncodingCheck {
  public:

@@ -26,7 +26,7 @@ std::string row_name(const Event& event) {
   return event.key && is_utf8(*event.key) ? "the row " + *event.key : "a row";
 }
 
-std::optional<Refusal> fit_event(Event&& event, std::uint64_t record_bytes_max, LargeEvents policy,
+std::optional<Refusal> fit_event(Event&& event, std::uint64_t record_bytes_max, const CaptureSettings& settings,
                                  const std::function<void(Event&&)>& push) {
   const std::string& payload = *event.payload;
   const std::uint64_t limit = record_bytes_max == 0 ? kDefaultRecordBytesMax : record_bytes_max;
@@ -36,10 +36,11 @@ std::optional<Refusal> fit_event(Event&& event, std::uint64_t record_bytes_max, 
     return std::nullopt;
   }
   const bool splittable = overhead < limit && payload.size() <= kSplitEventBytesMax;
-  if (policy != LargeEvents::kSplit || !splittable) {
+  if (settings.large_events != LargeEvents::kSplit || !splittable) {
+    const std::string_view remedy = settings.is_debezium() ? "Raise `max_record_bytes`" : R"(Set `large_events = "split"`)";
     return Refusal{fmt::format("{} makes an event of {} bytes, above the limit of {}", row_name(event), overhead + payload.size(),
                                payload.size() > kSplitEventBytesMax ? kSplitEventBytesMax : limit),
-                   splittable ? R"(Set `large_events = "split"`, or exclude the large column.)" : "Exclude the large column."};
+                   splittable ? fmt::format("{}, or exclude the large column.", remedy) : "Exclude the large column."};
   }
   const std::size_t size = std::min<std::size_t>(limit - overhead, kPartBytesMax);
   for (Part part{.count = static_cast<std::int64_t>((payload.size() + size - 1) / size)}; part.index < part.count; ++part.index) {

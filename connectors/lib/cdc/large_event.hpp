@@ -16,7 +16,7 @@ struct Refusal {
 };
 
 // Passes the event to `push`, in parts if it is too large and `policy` allows that. `record_bytes_max` is 0 if the host gave no limit.
-[[nodiscard]] std::optional<Refusal> fit_event(Event&& event, std::uint64_t record_bytes_max, LargeEvents policy,
+[[nodiscard]] std::optional<Refusal> fit_event(Event&& event, std::uint64_t record_bytes_max, const CaptureSettings& settings,
                                                const std::function<void(Event&&)>& push);
 // Names the event's row in a message.
 [[nodiscard]] std::string row_name(const Event& event);

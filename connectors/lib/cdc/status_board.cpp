@@ -17,7 +17,9 @@ void StatusBoard::show(Conditions conditions, Tables tables) {
     if (!conditions.contains(key)) context_.clear_condition(key.first, key.second);
   }
   for (const auto& [key, condition] : conditions) {
-    if (const auto shown = conditions_.find(key); shown != conditions_.end() && shown->second.text == condition.text) continue;
+    if (const auto shown = conditions_.find(key);
+        shown != conditions_.end() && shown->second.text == condition.text && shown->second.hint == condition.hint)
+      continue;
     context_.set_condition(condition);
   }
   for (const auto& [name, status] : tables_) {

@@ -37,6 +37,7 @@ std::string TableInfo::encode() const {
   if (has_column_ids) out += fmt::format(R"(,"columns":[{}])", fmt::join(column_ids, ","));
   if (!markers) out += R"(,"markers":false)";
   if (atomic) out += R"(,"atomic":true)";
+  if (covered) out += R"(,"covered":true)";
   if (fork != 0) out += fmt::format(R"(,"fork":{})", fork);
   return out + '}';
 }
@@ -59,7 +60,8 @@ TableInfo TableInfo::decode(std::string_view text) {
                  .has_column_ids = root["columns"].exists(),
                  .markers = root["markers"].as_bool().value_or(true),
                  .atomic = root["atomic"].as_bool().value_or(false),
-                 .fork = root["fork"].as_int64().value_or(0)};
+                 .fork = root["fork"].as_int64().value_or(0),
+                 .covered = root["covered"].as_bool().value_or(false)};
   for (const JsonValue column : root["columns"]) info.column_ids.push_back(column.as_int64().value_or(0));
   return info;
 }
@@ -86,9 +88,25 @@ Part Part::of(const Record& record) {
   return {.index = take_number(text), .count = take_number(text)};
 }
 
+const TableInfo* TableInfoReader::read(const Record& record) {
+  std::string_view header = header_or_empty(record, kTableHeader);
+  if (header.empty()) header = header_or_empty(record, kCaptureHeader);
+  if (header.empty()) return nullptr;
+  if (header != header_) {
+    info_ = TableInfo::decode(header);
+    header_ = header;
+  }
+  return &info_;
+}
+
+bool is_covered(const Record& record, const TableInfo* info) {
+  return info != nullptr && info->covered && header_or_empty(record, kMarkerHeader).empty();
+}
+
 bool row_may_be_missing(const Record& record) {
-  const std::string_view header = header_or_empty(record, kTableHeader);
-  return !header.empty() && TableInfo::decode(header).phase != Phase::kStreaming;
+  TableInfoReader reader;
+  const TableInfo* const info = reader.read(record);
+  return info != nullptr && info->phase != Phase::kStreaming;
 }
 
 std::string snapshot_command(std::string_view connector, std::string_view table) {

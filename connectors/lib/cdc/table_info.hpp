@@ -12,6 +12,8 @@
 namespace sluice::cdc {
 
 inline constexpr std::string_view kTableHeader = "sluice.table";
+// Has the value of kTableHeader in Debezium's envelope, whose events do not follow the rest of the protocol.
+inline constexpr std::string_view kCaptureHeader = "sluice.capture";
 inline constexpr std::string_view kMarkerHeader = "sluice.marker";
 inline constexpr std::string_view kPartHeader = "sluice.part";
 // Begins the type of a MySQL column in kColumnsHeader. Its base type is the PostgreSQL type that has the same values.
@@ -39,6 +41,7 @@ struct TableInfo {
   bool markers = true;                        // false if the source omits truncate events and snapshot markers
   bool atomic = false;                        // the event takes effect at the next commit marker
   std::int64_t fork = 0;                      // after a failover: the commit position at which the new server's history begins
+  bool covered = false;                       // the table's next snapshot covers the change, and a mirror must skip it
 
   [[nodiscard]] std::string label() const { return schema.empty() ? name : schema + '.' + name; }
   [[nodiscard]] std::string encode() const;
@@ -67,6 +70,19 @@ struct Part {
   [[nodiscard]] static Part of(const Record& record);
 };
 
+// Decodes the kTableHeader or kCaptureHeader of consecutive records.
+class TableInfoReader {
+ public:
+  // Null if the record has neither. Valid until the next call. Throws RecordError.
+  [[nodiscard]] const TableInfo* read(const Record& record);
+
+ private:
+  std::string header_;  // the text of info_
+  TableInfo info_;
+};
+
+// True if a mirror must skip the record, without noting its position. `info` may be null.
+[[nodiscard]] bool is_covered(const Record& record, const TableInfo* info);
 // True if the row that this event updates may not have reached the sink yet. A later snapshot event then delivers it.
 [[nodiscard]] bool row_may_be_missing(const Record& record);
 // The command that reads a table again, for hints.

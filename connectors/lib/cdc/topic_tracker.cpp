@@ -9,6 +9,7 @@
 #include <sluice/time/rfc3339.hpp>
 #include <sluice/utf8.hpp>
 
+#include "connectors/lib/cdc/failover.hpp"
 #include "connectors/lib/cdc/fingerprint.hpp"
 
 namespace sluice::cdc {
@@ -80,6 +81,10 @@ void TopicTracker::decode(std::string_view stored) {
   for (const JsonValue base : root["rebased"]) rebased_.emplace(stored_number(base["offset"]), stored_number(base["version"]));
   for (const JsonValue row : root["rejected"]) rejected_.emplace(row.key(), stored_number(row));
   for (const JsonValue table : root["emptied_until"]) emptied_until_.emplace(table.key(), stored_number(table));
+  for (const JsonValue table : root["tables"]) tables_.emplace(table.text());
+  if (root["tables"].exists()) return;
+  // An older checkpoint knows only the tables that have had a snapshot.
+  for (const auto& [table, offset] : emptied_until_) tables_.insert(table);
 }
 
 std::string TopicTracker::encode() const {
@@ -96,13 +101,15 @@ std::string TopicTracker::encode() const {
     return fmt::format(R"({{"table":{},"code":{},"text":{},"found_us":{},"offset":{}}})", json_quote(key.first), json_quote(key.second),
                        json_quote(found.text), found.found_us, found.offset);
   };
+  std::string tables;
+  for (const std::string& table : tables_) tables.append(tables.empty() ? "" : ",").append(json_quote(table));
   const std::string retried =
       retried_ ? fmt::format(R"({{"offset":{},"table":{}}})", retried_->first, json_quote(retried_->second)) : "null";
   return fmt::format(R"({{"log":{},"source":{},"first_version":{},"next_offset":{},"applied":{},"repeats":[{}],"emptied_until":{{{}}},)"
-                     R"("owners":{{{}}},"problems":[{}],"retried":{},"rejected":{{{}}},"rebased":[{}]}})",
+                     R"("owners":{{{}}},"problems":[{}],"retried":{},"rejected":{{{}}},"rebased":[{}],"tables":[{}]}})",
                      json_quote(log_.identity), json_quote(source_), first_version_, next_offset_, applied_.to_json(),
                      join(repeats_, range), join(emptied_until_, offset), join(owners_, owner), join(problems_, problem), retried,
-                     join(rejected_, offset), join(rebased_, base));
+                     join(rejected_, offset), join(rebased_, base), tables);
 }
 
 std::uint64_t TopicTracker::version_of(std::uint64_t offset) const {
@@ -132,14 +139,9 @@ void TopicTracker::save(const std::function<void(const std::string&)>& store) {
 }
 
 const TableInfo* TopicTracker::info_of(const Record& record) {
-  const std::string_view header = header_or_empty(record, kTableHeader);
-  if (header.empty()) return nullptr;
-  if (header != header_) {
-    info_ = TableInfo::decode(header);
-    header_ = header;
-    source_ = info_.connector;
-  }
-  return &info_;
+  const TableInfo* const info = infos_.read(record);
+  if (info != nullptr && source_ != info->connector) source_ = info->connector;
+  return info;
 }
 
 std::string TopicTracker::table_of(const Record& record, const ChangeEvent* event) {
@@ -152,7 +154,7 @@ std::string TopicTracker::table_of(const Record& record, const ChangeEvent* even
 }
 
 bool TopicTracker::admit(const Record& record, const ChangeEvent* event) {
-  if (record.is_redriven()) return true;
+  if (record.is_redriven()) return !is_covered(record);
   if (retried_ && record.offset() >= retried_->first) {
     const auto [offset, table] = *std::exchange(retried_, std::nullopt);
     changed_ = true;
@@ -162,17 +164,21 @@ bool TopicTracker::admit(const Record& record, const ChangeEvent* event) {
     }
   }
   const TableInfo* const info = info_of(record);
+  if (is_covered(record)) return false;
   if (event != nullptr) {
     const bool is_new = note_position(record, *event);
     keep_positions();
     return is_new;
   }
   const Marker marker = Marker::of(record);
+  // The source announces a failover with this marker, also for a table that has no further changes.
+  if (marker.kind == Marker::Kind::kSchema && record.offset() >= next_offset_) note_failover(record);
   if (info == nullptr || marker.kind != Marker::Kind::kGone) return true;
   const bool repeated = is_repeat(record, {header_or_empty(record, kGenerationHeader), marker.commit, marker.index});
   keep_positions();
   if (repeated) return false;
   const std::string table = info->label();
+  tables_.erase(table);
   std::erase_if(owners_, [&](const auto& owner) { return owner.second == table; });
   add_problem({table, kDroppedCode}, table + " was dropped or renamed, or is no longer captured. Its copy keeps the old rows",
               record.offset());
@@ -183,10 +189,19 @@ bool TopicTracker::note_position(const Record& record, const ChangeEvent& event)
   return record.is_redriven() || !event.position || !is_repeat(record, *event.position);
 }
 
-bool TopicTracker::follow_failover(const Record& record, std::string_view generation, AppliedChanges& applied) {
+bool TopicTracker::follow_failover(const Record& record, AppliedChanges& applied) {
   const TableInfo* const info = info_of(record);
-  return info != nullptr && info->fork != 0 && applied.advance(fmt::format("{}/fork", generation), info->fork, 0) &&
-         applied.rewind(generation, info->fork);
+  return info != nullptr && cdc::follow_failover(record, *info, applied);
+}
+
+// The tables of a partition share one position, so any of them may have a lost change.
+void TopicTracker::note_failover(const Record& record) {
+  const TableInfo* const info = info_of(record);
+  if (info == nullptr) return;
+  if (tables_.insert(info->label()).second) changed_ = true;
+  if (!follow_failover(record, applied_)) return;
+  for (const std::string& table : tables_)
+    add_problem({table, kIncompleteCode}, difference(table, "it has changes that the source lost in a failover"), record.offset());
 }
 
 bool TopicTracker::is_repeat(const Record& record, const ChangePosition& position) {
@@ -196,8 +211,7 @@ bool TopicTracker::is_repeat(const Record& record, const ChangePosition& positio
   }
   positions_changed_ = true;
   const std::uint64_t previous_end = std::exchange(next_offset_, offset + 1);
-  if (follow_failover(record, position.generation, applied_))
-    add_problem({info_.label(), kIncompleteCode}, difference(info_.label(), "it has changes that the source lost in a failover"), offset);
+  note_failover(record);
   if (applied_.advance(position.generation, position.commit, position.index)) return false;
   if (repeats_.empty() || repeats_.back().second != previous_end) repeats_.emplace_back(offset, offset);
   repeats_.back().second = next_offset_;

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -46,14 +47,16 @@ class TopicTracker {
   // Drops the problems found before `acknowledged`, an RFC 3339 time or empty, and shows the others as conditions.
   void show_problems(std::string_view acknowledged);
 
-  // Call for each record in order. `event` is null for a record without one. Returns false for a repeat.
+  // Call for each record in order. `event` is null for a record without one. Returns false for a repeat, and for a covered change.
   [[nodiscard]] bool admit(const Record& record, const ChangeEvent* event);
   // For a sink that calls admit without the event. Reports a failover and returns false for a repeat, as admit does. The new position is
   // saved only with another change or after keep_positions(), so that the sink need not save the tracker for each event.
   [[nodiscard]] bool note_position(const Record& record, const ChangeEvent& event);
   void keep_positions() { changed_ = changed_ || positions_changed_; }
   // Rewinds `applied` if the record is the first one after a failover that discarded applied changes, and returns whether it did.
-  bool follow_failover(const Record& record, std::string_view generation, AppliedChanges& applied);
+  bool follow_failover(const Record& record, AppliedChanges& applied);
+  // See cdc::is_covered.
+  [[nodiscard]] bool is_covered(const Record& record) { return cdc::is_covered(record, info_of(record)); }
   // The name of the record's source table. It is empty if neither a header nor `event` gives one.
   [[nodiscard]] std::string table_of(const Record& record, const ChangeEvent* event);
 
@@ -102,6 +105,8 @@ class TopicTracker {
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] const TableInfo* info_of(const Record& record);
   [[nodiscard]] bool is_repeat(const Record& record, const ChangePosition& position);
+  // Marks every table of the partition if a failover has discarded applied changes.
+  void note_failover(const Record& record);
   void add_problem(const ProblemKey& key, std::string text, std::uint64_t offset);
   void show(const ProblemKey& key, const Problem& problem) const;
 
@@ -113,6 +118,7 @@ class TopicTracker {
   AppliedChanges applied_;
   std::vector<std::pair<std::uint64_t, std::uint64_t>> repeats_;  // half-open ranges of offsets
   std::map<std::string, std::uint64_t> emptied_until_;
+  std::set<std::string> tables_;  // that the partition has had events of
   std::map<std::string, std::string> owners_;
   std::map<std::string, std::uint64_t> rejected_;  // offsets, by the fingerprint of the row
   std::map<ProblemKey, Problem> problems_;
@@ -120,8 +126,7 @@ class TopicTracker {
   std::optional<std::pair<std::uint64_t, std::string>> retried_;  // offset and table
   bool changed_ = true;
   bool positions_changed_ = false;
-  std::string header_;  // the text of info_
-  TableInfo info_;
+  TableInfoReader infos_;
 };
 
 // Requires a name template that gives all events of a table the same name. Throws ConfigError.

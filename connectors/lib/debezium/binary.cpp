@@ -7,6 +7,7 @@
 
 #include "connectors/lib/debezium/scan.hpp"
 #include "connectors/lib/debezium/values.hpp"
+#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::debezium {
 namespace {
@@ -14,13 +15,6 @@ namespace {
 // MySQL stores a geometry as its SRID and then its well-known binary form.
 constexpr std::size_t kSridBytes = 4;
 constexpr std::string_view kPointStart("\0\0\0\0\1\1\0\0\0", 9);
-
-std::string bytes_of_hex(std::string_view hex) {
-  const auto nibble = [](char c) { return (static_cast<unsigned>(c) & 15U) + (c > '9' ? 9 : 0); };
-  std::string bytes(hex.size() / 2, '\0');
-  for (std::size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<char>((nibble(hex[2 * i]) * 16) + nibble(hex[(2 * i) + 1]));
-  return bytes;
-}
 
 std::uint64_t little_endian(std::string_view bytes) {
   std::uint64_t value = 0;
@@ -51,7 +45,7 @@ Loss append_bytes(cdc::BinaryMode mode, std::string_view text, std::string& out)
   if (mode == cdc::BinaryMode::kHex) {
     append_json_string(text, out);
   } else {
-    append_base64(bytes_of_hex(text), out);
+    append_base64(sql::bytes_of_hex(text), out);
   }
   if (mode == cdc::BinaryMode::kBase64UrlSafe) {
     std::replace(out.begin() + start, out.end(), '+', '-');
@@ -61,18 +55,20 @@ Loss append_bytes(cdc::BinaryMode mode, std::string_view text, std::string& out)
 }
 
 // The bits become a little-endian number.
-Loss append_bit_string(Type type, std::string_view text, std::string& out) {
+Loss append_bit_string(const Column& column, std::string_view text, std::string& out) {
   std::string bytes((text.size() + 7) / 8, '\0');
   for (std::size_t i = 0; i < text.size(); ++i) {
     if (text[text.size() - 1 - i] == '1') bytes[i / 8] = static_cast<char>(static_cast<std::uint8_t>(bytes[i / 8]) | (1U << (i % 8)));
   }
-  if (type != Type::kPaddedBits) bytes.erase(bytes.find_last_not_of('\0') + 1);
+  if (column.type != Type::kPaddedBits) bytes.erase(bytes.find_last_not_of('\0') + 1);
   append_base64(bytes, out);
-  return type == Type::kVaryingBits && text.starts_with('0') ? Loss::kLeadingZeros : Loss::kNone;
+  // Consumers pad the number to the column's limit, or not at all.
+  const bool keeps_length = text.starts_with('1') && (column.precision == INT32_MAX || std::ssize(text) == column.precision);
+  return column.type == Type::kVaryingBits && !keeps_length ? Loss::kBitLength : Loss::kNone;
 }
 
 Loss append_geometry(Type type, std::string_view text, std::string& out) {
-  const std::string stored = take(text, "\\x") ? bytes_of_hex(text) : stored_point(text);
+  const std::string stored = take(text, "\\x") ? sql::bytes_of_hex(text) : stored_point(text);
   const std::string_view bytes = stored;
   const bool is_point = type != Type::kMysqlGeometry;
   if (is_point ? bytes.size() != kPointStart.size() + (2 * sizeof(double)) : bytes.size() < kSridBytes) return Loss::kUnrepresentable;

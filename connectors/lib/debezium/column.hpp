@@ -63,10 +63,11 @@ enum class Loss : std::uint8_t {
   kInvalidDate,
   kMonths,
   kZoneOffset,
-  kLeadingZeros,
+  kBitLength,
   kArrayShape,
   kUnchanged,
   kTruncate,
+  kFloatAsString,
 };
 
 }  // namespace sluice::debezium

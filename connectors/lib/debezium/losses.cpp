@@ -29,8 +29,10 @@ Explanation explain(Loss loss) {
       return {"the months of an interval were counted as 30.4375 days", R"(Set `debezium.interval_handling_mode = "string"`)"};
     case Loss::kZoneOffset:
       return {"a time lost its zone offset"};
-    case Loss::kLeadingZeros:
-      return {"a bit string lost its leading zeros"};
+    case Loss::kBitLength:
+      return {"a bit string lost its length, so consumers drop or add leading zeros"};
+    case Loss::kFloatAsString:
+      return {"NaN or infinity was written as a string, which Kafka's JsonConverter reads as 0"};
     case Loss::kArrayShape:
       return {"an array with several dimensions was replaced, or an array lost its lower bound"};
     case Loss::kUnchanged:
@@ -50,6 +52,10 @@ std::string pattern_part(std::string_view name) {
 
 }  // namespace
 
+std::string TableId::label() const {
+  return pattern_part(schema) + '.' + pattern_part(name);
+}
+
 bool TableId::lists(const std::vector<std::string>& patterns, std::string_view column) const {
   return std::ranges::any_of(patterns, [&](const std::string& text) {
     const auto pattern = cdc::NamePattern::parse(text, cdc::NamePattern::Syntax::kMysql);
@@ -67,7 +73,7 @@ void Losses::show(const cdc::CaptureSettings& settings, const TableId& table, st
                   cdc::StatusBoard::Conditions& conditions) const {
   const auto put = [&](const Condition& condition) { conditions[{condition.code, condition.subject}] = condition; };
   for (const auto& [column, loss] : by_column_) {
-    std::string subject = pattern_part(table.schema) + '.' + pattern_part(table.name);
+    std::string subject = table.label();
     if (loss == Loss::kTruncate && settings.truncate_events) {
       put({.code = "debezium.skipped_truncate",
            .subject = subject,

@@ -17,6 +17,8 @@ struct TableId {
   std::string schema;  // MySQL's database
   std::string name;
 
+  // Quoted as in a pattern.
+  [[nodiscard]] std::string label() const;
   // `patterns` is a validated list of columns from the settings.
   [[nodiscard]] bool lists(const std::vector<std::string>& patterns, std::string_view column) const;
 };

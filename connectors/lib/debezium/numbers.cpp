@@ -87,7 +87,7 @@ Loss append_real(std::string_view text, std::string& out) {
   } else {
     out += value < 0 ? R"("-Infinity")" : R"("Infinity")";
   }
-  return Loss::kNone;
+  return std::isfinite(value) ? Loss::kNone : Loss::kFloatAsString;
 }
 
 Loss append_decimal(const Column& column, cdc::DecimalMode mode, std::string_view text, std::string& out) {

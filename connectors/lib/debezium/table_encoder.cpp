@@ -6,13 +6,11 @@
 #include <sluice/topic_name.hpp>
 #include <sluice/utf8.hpp>
 
-#include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::debezium {
 namespace {
 
-constexpr std::string_view kPositionHeader = "sluice.position";
 // Starts with the release of Debezium that tests/servers/debezium compares with.
 constexpr std::string_view kFormatVersion = "3.7.1.Sluice";
 constexpr std::size_t kTypicalPayloadBytes = 1024;
@@ -90,12 +88,18 @@ std::string topic_of(const cdc::CaptureSettings& settings, const TableId& table)
   return to_topic_name((settings.debezium.prefix_topics ? settings.topic_prefix + '.' : "") + qualified_name(table));
 }
 
+std::shared_ptr<const cdc::Destination> destination_of(const cdc::CaptureSettings& settings, const TableId& table, cdc::TableInfo info) {
+  info.has_column_ids = false;
+  info.markers = settings.emits_truncates();
+  return std::make_shared<cdc::Destination>(
+      cdc::Destination{.topic = topic_of(settings, table), .route = {.partition = 0}, .headers = {{cdc::kCaptureHeader, info.encode()}}});
+}
+
 TableEncoder::TableEncoder(const cdc::CaptureSettings& settings, Table table, OnLoss on_loss)
     : settings_(settings.debezium),
       table_(std::move(table)),
       on_loss_(std::move(on_loss)),
       schema_name_(settings.topic_prefix + '.' + qualified_name(table_.id)),
-      destination_(std::make_shared<cdc::Destination>(cdc::Destination{.topic = topic_of(settings, table_.id), .route = {.partition = 0}})),
       source_start_(fmt::format(R"(,"source":{{"version":"{}","connector":"{}","name":"{}","ts_ms":)", kFormatVersion, table_.connector,
                                 settings.topic_prefix)),
       source_database_(fmt::format(R"(,"db":{},"sequence":)", cdc::json_quote(table_.database))) {
@@ -203,9 +207,9 @@ cdc::Event TableEncoder::event(const Change& change) {
   append_fine_times(change.now_us, out);
   out += settings_.schemas ? "}}" : "}";
 
-  cdc::Event record{.destination = destination_, .payload = std::move(out), .timestamp_us = change.time_us};
+  cdc::Event record{.payload = std::move(out), .timestamp_us = change.time_us};
   if (const cdc::Tuple* row = rows.after != nullptr ? rows.after : rows.before; row != nullptr && !key_.empty()) record.key = key(*row);
-  record.headers.emplace_back(kPositionHeader, fmt::format("{} {} {}", table_.generation, change.commit, change.index));
+  record.headers.emplace_back(cdc::kPositionHeader, fmt::format("{} {} {}", table_.generation, change.commit, change.index));
   return record;
 }
 

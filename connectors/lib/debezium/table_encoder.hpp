@@ -5,6 +5,7 @@
 #include <span>
 
 #include "connectors/lib/cdc/envelope.hpp"
+#include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/debezium/field.hpp"
 #include "connectors/lib/debezium/losses.hpp"
 
@@ -39,6 +40,8 @@ struct Change {
 };
 
 [[nodiscard]] std::string topic_of(const cdc::CaptureSettings& settings, const TableId& table);
+[[nodiscard]] std::shared_ptr<const cdc::Destination> destination_of(const cdc::CaptureSettings& settings, const TableId& table,
+                                                                     cdc::TableInfo info);
 
 // Writes the events of one table as Debezium and Kafka's JsonConverter do.
 class TableEncoder {
@@ -48,6 +51,7 @@ class TableEncoder {
   // `on_loss` is called for each value of a new row that the encoding changes.
   TableEncoder(const cdc::CaptureSettings& settings, Table table, OnLoss on_loss);
 
+  // The caller sets the result's destination.
   [[nodiscard]] cdc::Event event(const Change& change);
   // The value of cdc::kOldKeyHeader or cdc::kNewKeyHeader.
   [[nodiscard]] std::string key_header(const cdc::Tuple& row) const;
@@ -65,7 +69,6 @@ class TableEncoder {
   const Table table_;
   const OnLoss on_loss_;
   const std::string schema_name_;
-  const std::shared_ptr<const cdc::Destination> destination_;
   const std::string source_start_;
   const std::string source_database_;
   std::vector<Field> fields_;

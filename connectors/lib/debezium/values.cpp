@@ -106,7 +106,7 @@ Loss append_scalar(const Column& column, const Settings& settings, std::string_v
     case Type::kBits:
     case Type::kVaryingBits:
     case Type::kPaddedBits:
-      return append_bit_string(column.type, text, out);
+      return append_bit_string(column, text, out);
     case Type::kTime:
     case Type::kZonedTime:
       return append_time(column, settings.times, text, out);
@@ -127,7 +127,12 @@ Loss append_scalar(const Column& column, const Settings& settings, std::string_v
 }
 
 Loss append_value(const Column& column, const Settings& settings, std::string_view text, std::string& out) {
-  if (!column.is_array) return append_scalar(column, settings, text, out);
+  const auto append_one = [&](std::string_view item) {
+    const Loss found = append_scalar(column, settings, item, out);
+    // Without a schema, JsonConverter keeps the string.
+    return found == Loss::kFloatAsString && !settings.schemas ? Loss::kNone : found;
+  };
+  if (!column.is_array) return append_one(text);
   Loss loss = Loss::kNone;
   if (text.starts_with('[')) {
     loss = Loss::kArrayShape;
@@ -137,7 +142,7 @@ Loss append_value(const Column& column, const Settings& settings, std::string_vi
   out += '[';
   for (bool more = text != "}"; more;) {
     const std::size_t start = out.size();
-    if (const auto item = take_item(text)) loss = std::max(loss, append_scalar(column, settings, *item, out));
+    if (const auto item = take_item(text)) loss = std::max(loss, append_one(*item));
     if (out.size() == start) out += "null";
     more = take(text, ",");
     if (more) out += ',';

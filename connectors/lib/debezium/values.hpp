@@ -29,7 +29,7 @@ Loss append_interval(cdc::IntervalMode mode, std::string_view text, std::string&
 
 void append_base64(std::string_view bytes, std::string& out);
 Loss append_bytes(cdc::BinaryMode mode, std::string_view text, std::string& out);
-Loss append_bit_string(Type type, std::string_view text, std::string& out);
+Loss append_bit_string(const Column& column, std::string_view text, std::string& out);
 Loss append_geometry(Type type, std::string_view text, std::string& out);
 
 }  // namespace sluice::debezium

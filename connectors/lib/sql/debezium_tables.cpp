@@ -5,29 +5,158 @@
 
 #include <sluice/outcome.hpp>
 
-namespace sluice::sql {
+#include "connectors/lib/cdc/failover.hpp"
+#include "connectors/lib/cdc/fingerprint.hpp"
+#include "connectors/lib/sql/mirror/mirror_target.hpp"
 
-void DebeziumTables::note(const ChangeEvent& event, std::string_view columns) {
-  const std::string name = fmt::format("{}{}{}", event.schema, event.schema.empty() ? "" : ".", event.table);
-  const std::string_view database = event.envelope["source"]["db"].text();
-  Seen& seen = tables_[name];
-  if (seen.columns.empty()) seen = {.database = std::string(database), .columns = std::string(columns)};
-  if (seen.database != database) {
-    if (!settings_.apply_truncates) return;
-    throw ConfigError(
-        "/mode",
-        fmt::format("the databases {} and {} both have a table {}, and its rows would overwrite each other", seen.database, database, name),
-        R"(Give each database its own sink, or add the transform { type = "add_fields", copy = { "source.schema" = "source.db" } }. )"
-        "To merge the tables, set `apply_truncates = false`.");
+namespace sluice::sql {
+namespace {
+
+constexpr std::size_t kWatchedNameBytesMax = 1000;
+
+std::string watched_name(std::string_view schema, std::string_view table) {
+  return fmt::format("{}{}{}", schema, schema.empty() ? "" : ".", table);
+}
+
+}  // namespace
+
+std::string DebeziumTables::Table::encode() const {
+  return fmt::format(R"({{"database":{},"columns":{},"columns_changed":{},"lost_in_failover":{}}})", cdc::json_quote(database),
+                     cdc::json_quote(columns), columns_changed, lost_in_failover);
+}
+
+DebeziumTables::Table DebeziumTables::Table::decode(std::string_view text) {
+  JsonDocument document;
+  try {
+    const JsonValue root = document.parse(text);
+    return {.database = std::string(root["database"].text()),
+            .columns = std::string(root["columns"].text()),
+            .columns_changed = root["columns_changed"].as_bool().value_or(false),
+            .lost_in_failover = root["lost_in_failover"].as_bool().value_or(false)};
+  } catch (const RecordError&) {
+    throw FatalError("mirror.state", fmt::format("a row of {} for Debezium's events is corrupt", kTablesTable),
+                     {.hint = "Delete the row whose state is not JSON, and restart the connector."});
   }
-  if (seen.columns == columns) return;
-  seen.columns = columns;
-  context_.set_condition(
-      {.code = "mirror.columns_changed",
-       .subject = name,
-       .text = fmt::format("the columns of table {} have changed at the source, and Debezium sends no events for its existing rows", name),
-       .hint = "If the migration renamed, converted or filled a column, repeat that at the target or take a snapshot of the "
-               "table. Then restart the connector to clear this warning."});
+}
+
+// No connector key has a slash, so Mirror does not see these rows.
+std::string DebeziumTables::connector(const Session& sql) const {
+  return sql.literal(fmt::format("{}/debezium", context_.connector_key()));
+}
+
+std::string DebeziumTables::where(const Session& sql, const std::string& name) const {
+  return fmt::format("WHERE connector = {} AND target = {}", connector(sql), sql.literal(name));
+}
+
+std::string DebeziumTables::forget_hint(const Session& sql, const std::string& name) const {
+  if (!is_stored_) return "restart the connector";
+  return fmt::format("run `DELETE FROM {} {}` on the target and restart the connector", kTablesTable, where(sql, name));
+}
+
+void DebeziumTables::use_stored(Session& sql) {
+  is_stored_ = true;
+  for (const auto& row : sql.query(fmt::format("SELECT target, state FROM {} WHERE connector = {}", kTablesTable, connector(sql))))
+    show(sql, row[0], Table::decode(row[1]));
+}
+
+void DebeziumTables::start_transaction() {
+  if (is_stored_) tables_.clear();
+}
+
+RowChange* DebeziumTables::decode(Session& sql, RecordDecoder& decoder, const Record& record, std::string_view topic,
+                                  AppliedChanges& applied) {
+  if (settings_.mode != Mode::kCdc || record.is_tombstone()) return decoder.decode(record, topic, applied);
+  const cdc::TableInfo* const source = sources_.read(record);
+  if (cdc::is_covered(record, source)) return nullptr;
+  if (source != nullptr && !record.is_redriven() && cdc::follow_failover(record, *source, applied)) note_failover(sql, record);
+  RowChange* const change = decoder.decode(record, topic, applied);
+  if (change == nullptr) return nullptr;
+  change->source = source;
+  change->row_may_be_missing = source != nullptr && source->phase != cdc::Phase::kStreaming;
+  if (change->needs_value_check || source != nullptr) note(sql, *change);
+  return change;
+}
+
+void DebeziumTables::note_failover(Session& sql, const Record& record) {
+  ChangeEventReader reader(std::string(dialect_.record_error), KeyChanges::kDeleteAndInsert);
+  const ChangeEvent* const event = reader.read(record);
+  if (event != nullptr) update(sql, watched_name(event->schema, event->table), [](Table& table) { table.lost_in_failover = true; });
+}
+
+void DebeziumTables::note(Session& sql, const RowChange& change) {
+  if (change.is_debezium && change.source_columns != columns_) {
+    columns_ = change.source_columns;
+    fingerprint_ = fmt::format("{:x}", cdc::Fingerprint().add(columns_).value());
+  }
+  const std::string name = watched_name(change.schema, change.source_table);
+  update(sql, name, [&](Table& table) {
+    if (table.database.empty()) table.database = change.database;
+    if (table.database != change.database && !change.database.empty()) {
+      if (!settings_.apply_truncates) return;
+      throw ConfigError(
+          "/mode",
+          fmt::format("the databases {} and {} both have a table {}, and its rows would overwrite each other", table.database,
+                      change.database, name),
+          fmt::format(
+              R"(Give each database its own sink, or add the transform {{ type = "add_fields", copy = {{ "source.schema" = "source.db" }} }}. )"
+              "To merge the tables, set `apply_truncates = false`. If the first database is gone, {}.",
+              forget_hint(sql, name)));
+    }
+    if (change.operation == ChangeOperation::kTruncate && settings_.apply_truncates) table = {.database = table.database};
+    if (!change.is_debezium || table.columns == fingerprint_) return;
+    table.columns_changed = table.columns_changed || !table.columns.empty();
+    table.columns = fingerprint_;
+  });
+}
+
+DebeziumTables::Table DebeziumTables::load(Session& sql, const std::string& name, std::string_view locking) const {
+  const auto rows = sql.query(fmt::format("SELECT state FROM {} {}{}", kTablesTable, where(sql, name), locking));
+  return rows.empty() ? Table() : Table::decode(rows[0][0]);
+}
+
+void DebeziumTables::update(Session& sql, const std::string& name, const std::function<void(Table&)>& edit) {
+  if (name.size() > kWatchedNameBytesMax || name.find('\0') != std::string::npos) return;  // no database has such a table
+  const auto [known, is_first] = tables_.try_emplace(name);
+  if (is_first && is_stored_) known->second = load(sql, name, "");
+  Table table = known->second;
+  edit(table);
+  if (table == known->second && !is_first) return;
+  if (table != known->second && is_stored_) {
+    // The new row serializes two workers that find the same table.
+    sql.query(fmt::format("INSERT INTO {} (connector, target, state) VALUES ({}, {}, '{{}}') {}", kTablesTable, connector(sql),
+                          sql.literal(name), dialect_.keep_existing));
+    table = load(sql, name, " FOR UPDATE");
+    edit(table);
+    sql.query(fmt::format("UPDATE {} SET state = {} {}", kTablesTable, sql.literal(table.encode()), where(sql, name)));
+  }
+  known->second = table;
+  show(sql, name, table);
+}
+
+void DebeziumTables::show(const Session& sql, const std::string& name, const Table& table) {
+  const Table before = std::exchange(shown_[name], table);
+  if (before.columns_changed && !table.columns_changed) context_.clear_condition("mirror.columns_changed", name);
+  if (before.lost_in_failover && !table.lost_in_failover) context_.clear_condition("mirror.incomplete", name);
+  if (table.columns_changed && !before.columns_changed) {
+    context_.set_condition(
+        {.code = "mirror.columns_changed",
+         .subject = name,
+         .text =
+             fmt::format("the columns of table {} have changed at the source, and Debezium sends no events for its existing rows", name),
+         .hint = fmt::format("If the migration renamed, converted or filled a column, repeat that at the target or take a snapshot of the "
+                             "table. To clear this warning, {}.",
+                             forget_hint(sql, name))});
+  }
+  if (table.lost_in_failover && !before.lost_in_failover) {
+    context_.set_condition(
+        {.code = "mirror.incomplete",
+         .subject = name,
+         .severity = Severity::kError,
+         .text = fmt::format("table {} needs a snapshot: {}", name, kLostInFailover),
+         .hint = fmt::format(R"(Set `debezium.skipped_operations = "none"` on the source and run `sluice connector snapshot` )"
+                             "for the table. To accept the difference, {}.",
+                             forget_hint(sql, name))});
+  }
 }
 
 }  // namespace sluice::sql

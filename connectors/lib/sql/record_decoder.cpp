@@ -7,6 +7,19 @@
 
 namespace sluice::sql {
 
+std::optional<RowChange> split_key_change(RowChange& change) {
+  if (!change.changes_key || change.is_partial) return std::nullopt;
+  change.changes_key = false;
+  RowChange removal = change;
+  removal.operation = ChangeOperation::kDelete;
+  removal.values.clear();
+  change.operation = ChangeOperation::kUpsert;
+  for (Field& key : change.match) {
+    if (const auto value = std::ranges::find(change.values, key.name, &Field::name); value != change.values.end()) key = *value;
+  }
+  return removal;
+}
+
 RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, AppliedChanges& applied) {
   change_.values.clear();
   change_.match.clear();
@@ -45,7 +58,12 @@ RowChange* RecordDecoder::decode_event(const Record& record, AppliedChanges& app
   change_.row_may_be_missing = false;
   change_.source_columns = event->source_columns.empty() ? header_or_empty(record, cdc::kConnectColumnsHeader) : event->source_columns;
   change_.is_debezium = event->source_columns.empty() && !change_.source_columns.empty();
-  if (change_.is_debezium) debezium_tables_.note(*event, change_.source_columns);
+  change_.needs_value_check = change_.is_debezium || (change_.source_columns.empty() && change_.has_postgres_text);
+  const JsonValue source = event->envelope["source"];
+  const std::string_view connector = source["connector"].text();
+  change_.source_table = event->table;
+  change_.database = source["db"].text();
+  change_.is_from_mysql = connector == "mysql" || connector == "mariadb";
   for (const JsonValue member : event->values) change_.values.push_back({.name = member.key(), .value = member});
   for (const JsonValue member : event->match) change_.match.push_back({.name = member.key(), .value = member});
   return &change_;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "connectors/lib/cdc/encoding_check.hpp"
-#include "connectors/lib/sql/debezium_tables.hpp"
+#include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/sql/session.hpp"
 #include "connectors/lib/sql/sink_settings.hpp"
 
@@ -23,6 +24,7 @@ struct Column {
   ColumnKind kind = ColumnKind::kOther;
   bool generated = false;
   bool identity_always = false;
+  std::string base_type = {};  // like `type`, but that of a domain's values
 };
 
 struct Field {
@@ -44,22 +46,27 @@ struct RowChange {
   bool expect_new = false;       // an upsert that should find no row
   bool changes_key = false;
   bool is_snapshot_row = false;
-  bool is_partial = false;          // `values` lacks columns that did not change
-  bool row_may_be_missing = false;  // an update or delete that finds no row is not an error
-  bool has_postgres_text = false;   // an input format has written its strings as a PostgreSQL source would
-  bool is_debezium = false;         // `source_columns` comes from the schema of a Debezium event
-  std::string_view source_columns;  // input for describe_columns; empty unless a database source wrote the record
+  bool is_partial = false;                 // `values` lacks columns that did not change
+  bool row_may_be_missing = false;         // an update or delete that finds no row is not an error
+  bool has_postgres_text = false;          // an input format has written its strings as a PostgreSQL source would
+  bool is_debezium = false;                // `source_columns` comes from the schema of a Debezium event
+  std::string_view source_columns;         // input for describe_columns; empty unless a database source wrote the record
+  std::string_view database = {};          // the event's
+  std::string_view source_table = {};      // the event's, whatever `table` is
+  bool is_from_mysql = false;              // known only for an event
+  bool needs_value_check = false;          // an event whose values a format has converted, and which lacks the exact source types
+  const cdc::TableInfo* source = nullptr;  // set by DebeziumTables for an event of Sluice's sources
 };
+
+// For a key change whose old row may be missing, while the snapshot may have passed the new key already. If the change has the whole
+// row, this makes it an upsert, and returns the delete that must precede it.
+[[nodiscard]] std::optional<RowChange> split_key_change(RowChange& change);
 
 // Decodes records according to the sink's mode. Throws RecordError.
 class RecordDecoder {
  public:
   RecordDecoder(const Dialect& dialect, const SinkSettings& settings, const Context& context)
-      : dialect_(dialect),
-        settings_(settings),
-        events_(std::string(dialect.record_error)),
-        encoding_(context),
-        debezium_tables_(settings, context) {}
+      : dialect_(dialect), settings_(settings), events_(std::string(dialect.record_error)), encoding_(context) {}
 
   // The configured table, or else `fallback`.
   [[nodiscard]] std::string_view table_or(std::string_view fallback) const { return settings_.table_or(fallback); }
@@ -76,7 +83,6 @@ class RecordDecoder {
   const SinkSettings& settings_;
   ChangeEventReader events_;
   cdc::EncodingCheck encoding_;
-  DebeziumTables debezium_tables_;
   JsonDocument payload_;
   JsonDocument key_;
   JsonValue key_object_;  // parsed at its first use

@@ -37,6 +37,7 @@ void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t>
     offsets_.insert_or_assign(PartitionId(parts[i].stream(), parts[i].topic(), parts[i].partition()), std::move(row));
   }
   if (settings_.mode == Mode::kCdc) mirror_.assign(*session, parts);
+  if (mirror_.is_tracking()) debezium_tables_.use_stored(*session);
   session_ = std::move(session);
   if (settings_.mode == Mode::kCdc && !retrier_.joinable()) retrier_ = std::jthread(std::bind_front(&SqlSink::retry_held_tables, this));
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -24,6 +25,21 @@ inline void append_hex(std::string_view bytes, std::string& out) {
     out += kDigits[static_cast<unsigned char>(c) / 16U];
     out += kDigits[static_cast<unsigned char>(c) % 16U];
   }
+}
+
+// `hex` has only hexadecimal digits.
+[[nodiscard]] inline std::string bytes_of_hex(std::string_view hex) {
+  const auto nibble = [](char c) { return (static_cast<unsigned>(c) & 15U) + (c > '9' ? 9 : 0); };
+  std::string bytes(hex.size() / 2, '\0');
+  for (std::size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<char>((nibble(hex[2 * i]) * 16) + nibble(hex[(2 * i) + 1]));
+  return bytes;
+}
+
+// The digits after the first point of a number or time, without trailing zeros.
+[[nodiscard]] constexpr std::int64_t fraction_digits(std::string_view text) {
+  const std::size_t point = text.find('.');
+  if (point == std::string_view::npos) return 0;
+  return static_cast<std::int64_t>(text.substr(point, text.find_first_not_of("0123456789", point + 1) - point).find_last_not_of('0'));
 }
 
 [[nodiscard]] constexpr char ascii_lower(char c) {

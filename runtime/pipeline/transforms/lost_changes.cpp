@@ -6,6 +6,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/transform/changes/change_records.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace sluice::pipeline {
@@ -30,11 +31,14 @@ std::string member_text(const transform::Value& object, std::string_view name) {
 }  // namespace
 
 void LostChanges::observe(const RecordView& record, bool lost, std::vector<Observation>& out) {
-  const auto header = record.headers.find("sluice.table");
+  const auto capture = record.headers.find(transform::kCaptureHeader);
+  const auto header = capture ? capture : record.headers.find("sluice.table");
   if (!header) return;
+  const std::string_view payload = as_text(record.payload.value_or(Bytes()));
+  const bool removes = lost && capture && (payload.contains(R"("op":"d")") || payload.contains(R"("op":"t")"));
   const bool gone = !record.payload && as_text(record.headers.find("sluice.marker").value_or(Bytes())).starts_with("gone");
-  if (!out.empty() && !gone && out.back().lost == lost && out.back().table_header == as_text(*header)) return;
-  out.push_back({as_text(*header), lost, gone});
+  if (!out.empty() && !gone && !removes && out.back().lost == lost && out.back().table_header == as_text(*header)) return;
+  out.push_back({as_text(*header), lost, gone, removes});
 }
 
 LostChanges::Losses LostChanges::decode(const std::optional<client::SourceState>& state) {
@@ -44,9 +48,12 @@ LostChanges::Losses LostChanges::decode(const std::optional<client::SourceState>
   const transform::Value list = transform::parse_json(as_text(state->bytes), arena).value_or(transform::Value());
   for (const transform::Value& item : list.items()) {
     const auto text = [&](std::string_view name) { return std::string(member_or_null(item, name).text()); };
-    losses[text("source") + ' ' + text("table")] = {text("table"), text("source"), text("origin"),
+    losses[text("source") + ' ' + text("table")] = {text("table"),
+                                                    text("source"),
+                                                    text("origin"),
                                                     member_or_null(item, "version").to_int64().value_or(0),
-                                                    member_or_null(item, "since_us").to_int64().value_or(0)};
+                                                    member_or_null(item, "since_us").to_int64().value_or(0),
+                                                    member_or_null(item, "needs_truncate").is_true()};
   }
   return losses;
 }
@@ -54,8 +61,12 @@ LostChanges::Losses LostChanges::decode(const std::optional<client::SourceState>
 std::string LostChanges::encode(const Losses& losses) {
   boost::json::array items;
   for (const auto& [name, loss] : losses) {
-    items.emplace_back(boost::json::object{
-        {"table", loss.table}, {"source", loss.source}, {"origin", loss.origin}, {"version", loss.version}, {"since_us", loss.since_us}});
+    items.emplace_back(boost::json::object{{"table", loss.table},
+                                           {"source", loss.source},
+                                           {"origin", loss.origin},
+                                           {"version", loss.version},
+                                           {"since_us", loss.since_us},
+                                           {"needs_truncate", loss.needs_truncate}});
   }
   return boost::json::serialize(items);
 }
@@ -67,15 +78,23 @@ bool LostChanges::apply(const std::vector<Observation>& observations, Losses& lo
     if (!seen.lost && losses.empty()) continue;
     const auto info = transform::parse_json(seen.table_header, arena);
     if (!info || info->find("name") == nullptr) continue;
-    Loss loss{fmt::format("{}.{}", member_text(*info, "schema"), member_text(*info, "name")), member_text(*info, "connector"),
-              member_text(*info, "origin"), member_or_null(*info, "version").to_int64().value_or(0), clock_.wall().value()};
+    const std::string schema = member_text(*info, "schema");
+    Loss loss{fmt::format("{}{}{}", schema, schema.empty() ? "" : ".", member_text(*info, "name")),
+              member_text(*info, "connector"),
+              member_text(*info, "origin"),
+              member_or_null(*info, "version").to_int64().value_or(0),
+              clock_.wall().value(),
+              seen.removes_rows};
     const std::string name = loss.source + ' ' + loss.table;
     const auto known = losses.find(name);
     const bool is_newer = known == losses.end() || loss.origin != known->second.origin || loss.version > known->second.version;
-    if (seen.lost && is_newer && (known != losses.end() || losses.size() < kLostTablesMax)) {
+    const bool had_removal = known != losses.end() && known->second.needs_truncate;
+    const bool keeps_rows = had_removal && info->find("markers") != nullptr;  // the member is present only if it is false
+    loss.needs_truncate = loss.needs_truncate || keeps_rows;
+    if (seen.lost && (is_newer || (seen.removes_rows && !had_removal)) && (known != losses.end() || losses.size() < kLostTablesMax)) {
       losses[name] = std::move(loss);
       changed = true;
-    } else if (!seen.lost && known != losses.end() && (is_newer || seen.table_is_gone)) {
+    } else if (!seen.lost && known != losses.end() && ((is_newer && !keeps_rows) || seen.table_is_gone)) {
       losses.erase(known);
       changed = true;
     }
@@ -136,14 +155,15 @@ void LostChanges::replace(Losses losses) {
 std::vector<plugin::Condition> LostChanges::conditions() const {
   std::vector<plugin::Condition> all;
   for (const auto& [name, loss] : copy()) {
-    all.push_back(
-        {.code = "pipeline.change_not_transformed",
-         .subject = name,
-         .text = fmt::format("a transform failed on a change of table {}, so the destination lacks that change", loss.table),
-         .hint = fmt::format("Fix the transform; `sluice dlq list {}` shows the errors of dead letters. Then run `sluice connector "
-                             "snapshot {} {}`, which clears this warning.",
-                             connector_, loss.source, loss.table),
-         .since = TimestampUs(loss.since_us)});
+    all.push_back({.code = "pipeline.change_not_transformed",
+                   .subject = name,
+                   .text = fmt::format("a transform failed on a change of table {}, so the destination lacks that change", loss.table),
+                   .hint = fmt::format(
+                       "Fix the transform; `sluice dlq list {}` shows the errors of dead letters. Then run `sluice connector "
+                       "snapshot {} {}`, which clears this warning.{}",
+                       connector_, loss.source, loss.table,
+                       loss.needs_truncate ? R"( A delete was lost, so the source needs `debezium.skipped_operations = "none"`.)" : ""),
+                   .since = TimestampUs(loss.since_us)});
   }
   return all;
 }

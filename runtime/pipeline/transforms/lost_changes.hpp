@@ -19,9 +19,10 @@ namespace sluice::pipeline {
 class LostChanges {
  public:
   struct Observation {
-    std::string_view table_header;  // sluice.table
+    std::string_view table_header;  // sluice.table or sluice.capture
     bool lost = false;
     bool table_is_gone = false;
+    bool removes_rows = false;  // a lost delete or truncate event in Debezium's envelope
   };
 
   LostChanges(const store::Store& store, const Clock& clock, std::string connector)
@@ -43,6 +44,7 @@ class LostChanges {
     std::string origin{};
     std::int64_t version = 0;  // of the snapshot that the lost event followed
     std::int64_t since_us = 0;
+    bool needs_truncate = false;  // a snapshot without a truncate event leaves the removed rows in the copy
   };
   using Losses = std::map<std::string, Loss>;  // by source and table
 

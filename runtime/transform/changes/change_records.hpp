@@ -11,6 +11,10 @@
 
 namespace sluice::transform {
 
+// The headers that a change source adds to Debezium's envelope.
+inline constexpr std::string_view kPositionHeader = "sluice.position";
+inline constexpr std::string_view kCaptureHeader = "sluice.capture";
+
 [[nodiscard]] inline bool is_change_marker(const RecordView& record) {
   return !record.payload && record.headers.find("sluice.marker");
 }

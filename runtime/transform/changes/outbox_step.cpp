@@ -10,6 +10,7 @@
 #include <sluice/time/time_parser.hpp>
 
 #include "runtime/base/text.hpp"
+#include "runtime/transform/changes/change_records.hpp"
 #include "runtime/transform/changes/connect_codec.hpp"
 #include "runtime/transform/changes/outbox_update.hpp"
 #include "runtime/transform/json.hpp"
@@ -25,8 +26,9 @@ Value field_or_null(const Value& object, std::string_view name) {
 }
 
 bool is_capture_header(std::string_view name) {
-  constexpr auto kNames = std::to_array<std::string_view>({"postgres.columns", "postgres.generation", "postgres.slot", "sluice.table",
-                                                           "sluice.marker", "sluice.position", "sluice.values", kConnectColumnsHeader});
+  constexpr auto kNames =
+      std::to_array<std::string_view>({"postgres.columns", "postgres.generation", "postgres.slot", "sluice.table", "sluice.marker",
+                                       "sluice.values", kPositionHeader, kCaptureHeader, kConnectColumnsHeader});
   return name.starts_with("__debezium.") || std::ranges::count(kNames, name) > 0;
 }
 

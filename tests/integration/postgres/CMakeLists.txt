@@ -37,6 +37,7 @@ set_tests_properties(${tests} PROPERTIES LABELS integration TIMEOUT 400)
 
 sluice_mirror_test(availability availability_test.py 18)
 sluice_mirror_test(capture capture_test.py 13 18)
+sluice_mirror_test(debezium debezium_test.py Debian)
 sluice_mirror_test(dumped_schema dumped_schema_test.py quick 13 18)
 sluice_mirror_test(edge_cases edge_cases_test.py Debian)
 sluice_mirror_test(large_events large_events_test.py Debian)

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Snapshots in chunks: resuming, streaming meanwhile, requests, and migrations that need none."""
 import itertools
+import json
 import random
 
 from tests.integration.postgres.database import TOASTED, repeating
-from tests.integration.postgres.mirror_case import ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase, both_ways
+from tests.integration.postgres.mirror_case import ALL_TABLES, ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase, both_ways
 from tests.support.command_line import main
 from tests.support.daemon import ApiError
 
@@ -62,6 +63,17 @@ class FirstSnapshot(SnapshotCase):
         job.others_flow()
         self.assertEqual(job.state("capture", "items"), "snapshot")
         self.finish(job)
+
+    def test_changes_ahead_of_the_snapshot_are_sent_and_the_mirror_skips_them(self):
+        job = self.job(THREE_ITEMS + ALL_TABLES, publication="own")
+        job.sink["apply_truncates"] = False
+        job.start().converges("items")
+        with job.down():
+            job.source("CREATE TABLE late (n int); ALTER TABLE late REPLICA IDENTITY FULL; INSERT INTO late VALUES (1), (2); DELETE FROM late WHERE n = 1")
+        job.converges("late")
+        records = job.daemon.command("consume", "db/capture" if self.whole_transactions else "db/public.late").splitlines()
+        events = [json.loads(payload) for payload in (json.loads(record)["payload"] for record in records) if payload]
+        self.assertEqual("".join(event["op"] for event in events if event["source"]["table"] == "late"), "ccdtr")
 
     def interrupted_by(self, *statements):
         job = self.slow_job(ITEMS + FILL).start()

@@ -2,8 +2,10 @@
 """Values and settings that are troublesome in Debezium's format. A link names the public report that a case comes from."""
 import base64
 import datetime
+import json
 import os
 import random
+import re
 import unittest
 
 from tests.servers.debezium.capture import Capture
@@ -81,24 +83,55 @@ class Cases:
         self.start("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
         self.database.sql("TRUNCATE t; INSERT INTO t VALUES (2)")
         self.assertEqual(self.capture.rows("t", 2), [{"id": 1}, {"id": 2}])
-        self.capture.stop()
+        # PostgreSQL's source would take the TRUNCATE for a rewrite if it stopped before its next look at the catalog.
+        self.database.sql("CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1)")
+        self.capture.rows("later", 1)
+        self.capture.streaming().stop()
         self.capture.restart(debezium={"skipped_operations": "none"})
         self.capture.wait_for_warnings("t")
         self.capture.cli("connector", "snapshot", "capture", "t")
         self.assertEqual([record.event["op"] for record in self.capture.records("t", 4)], ["r", "c", "t", "r"])
         self.capture.wait_for_warnings()
 
-    def test_topic_has_the_prefix_and_events_have_only_a_position_header(self):
+    def test_topic_has_the_prefix_and_events_have_two_headers(self):
         self.start("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)", debezium={"prefix_topics": True})
         [record] = self.capture.read_topic(f"shop.{self.database.topic('t')}")
         self.assertRegex(record.headers.pop("sluice.position"), r"^\w+-0 \d+ \d+$")
+        self.assertEqual(json.loads(record.headers.pop("sluice.capture"))["name"], "t")
         self.assertEqual(record.headers, {})
+
+    def test_a_dropped_or_renamed_table_is_reported_until_it_is_acknowledged_or_truncated(self):
+        self.start("".join(f"CREATE TABLE {name} (id int PRIMARY KEY); INSERT INTO {name} VALUES (1);" for name in "abc"),
+                   debezium={"skipped_operations": "none"})
+        self.database.sql("DROP TABLE a; ALTER TABLE b RENAME TO d")
+        self.capture.wait_for_warnings("a", "b")
+        self.database.sql("CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (2)")
+        self.capture.rows("a", 4)
+        self.capture.streaming().restart(debezium={"skipped_operations": "none"})
+        time = re.search(r'acknowledge_gaps_before = "(.*?)"', self.capture.wait_for_warnings("b")["b"])[1]
+        self.capture.restart(debezium={"skipped_operations": "none", "acknowledge_gaps_before": time})
+        self.assertEqual(self.capture.warnings(), {})
+        self.database.sql("DROP TABLE c")
+        self.capture.wait_for_warnings("c")
+
+    def test_tables_that_share_a_topic_are_reported(self):
+        self.start("CREATE TABLE a$b (id int PRIMARY KEY); CREATE TABLE a_b (id int PRIMARY KEY)")
+        self.assertIn("topic_prefix", self.capture.wait_for_warnings("a_b")["a_b"])
+        self.capture.restart(exclude_tables=["a_b"], truncate_events=False)
+        self.capture.wait_for_warnings()
+
+    def test_the_hint_for_a_large_event_names_an_allowed_setting(self):
+        self.start(f"CREATE TABLE t (id int PRIMARY KEY, v {self.long_text})")
+        self.database.sql("INSERT INTO t VALUES (1, repeat('x', 9000000))")
+        [table] = wait_for(lambda: [found for found in self.capture.status("capture")["tables"] if found["state"] == "held"], "the held table", 60, 0.1)
+        self.assertRegex(table["hint"], "^Raise `max_record_bytes`")
 
     def test_impossible_settings_are_refused(self):
         database = self.database_type("SELECT 1")
         for text, settings in [("needs a `topic_prefix`", {"topic_prefix": ""}), ("final dot", {"topic_prefix": "shop."}),
                                ("commit markers", {"whole_transactions": True}), ("split events", {"large_events": "split"}),
                                ("contradicts", {"truncate_events": False, "debezium": {"skipped_operations": "none"}}),
+                               ("RFC 3339", {"debezium": {"acknowledge_gaps_before": "today"}}),
                                ("not a valid name", {"debezium": {"text_columns": ["v"]}}), ("options need", {"envelope": "sluice"})]:
             with self.subTest(text), Capture(database, **settings) as capture:
                 self.assertIn(text, capture.output("doctor"))
@@ -115,7 +148,7 @@ class Cases:
 
 
 class Postgres(Cases, unittest.TestCase):
-    database_type, require_v = PostgresDatabase, "ALTER v SET NOT NULL"
+    database_type, require_v, long_text = PostgresDatabase, "ALTER v SET NOT NULL", "text"
 
     def unchanged(self, sql_type, value, script="", **options):
         self.start(TOASTED.format(sql_type, value) + script, debezium=options)
@@ -126,6 +159,15 @@ class Postgres(Cases, unittest.TestCase):
         """https://github.com/artie-labs/reader/pull/508"""
         self.assertEqual(self.encoded("numeric(5,2)", "'NaN'"), [None])
         self.assertEqual(self.cured("decimal_handling_mode", "string"), "NAN")
+
+    def test_nan_in_a_float(self):
+        self.assertEqual(self.encoded("float8", "'NaN'"), ["NaN"])
+        self.assertEqual(self.cured("text_columns", ["t.v"]), "NaN")
+
+    def test_bit_strings_that_lose_their_length(self):
+        self.start("""CREATE TABLE t (id int PRIMARY KEY, empty varbit, short varbit(8), whole varbit(3), free varbit, fixed bit(3));
+                      INSERT INTO t VALUES (1, '', '101', '101', '101', '001')""")
+        self.capture.wait_for_warnings("empty", "short")
 
     def test_timestamp_in_the_year_1(self):
         """https://github.com/risingwavelabs/risingwave/issues/16895"""
@@ -176,7 +218,7 @@ class Postgres(Cases, unittest.TestCase):
 
 
 class Mysql(Cases, unittest.TestCase):
-    database_type, require_v = MysqlDatabase, "MODIFY v int NOT NULL"
+    database_type, require_v, long_text = MysqlDatabase, "MODIFY v int NOT NULL", "longtext"
 
     def test_unsigned_bigint_overflow(self):
         """https://github.com/debezium/debezium/pull/7568"""

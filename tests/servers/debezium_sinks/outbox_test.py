@@ -157,6 +157,25 @@ class Cases:
             self.assertIn(text, letter)
 
 
+class NewOutbox(unittest.TestCase):
+    def test_a_row_that_is_gone_before_the_first_snapshot_is_published(self):
+        for name, settings in (("native", {}), ("debezium", {"envelope": "debezium", "topic_prefix": "shop"})):
+            server, database = Postgresql.server, f"new_{name}"
+            server.sql("postgres", f"CREATE DATABASE {database}")
+            server.sql(database, "CREATE TABLE orders (id int PRIMARY KEY); CREATE PUBLICATION own FOR ALL TABLES")
+            source = connector_file("capture", Postgresql.plugin, 'topic = "state"', 'transforms = [{ type = "route_outbox" }]',
+                                    connection=server.uri(database), slot=database, publication="own", **settings)
+            with self.subTest(name), Daemon(BUILD, {"capture": source}) as daemon:
+                daemon.start()
+                wait_for(lambda: [table["state"] for table in daemon.status("capture").get("tables", [])] == ["streaming"], "the slot", interval=0.2)
+                daemon.kill()
+                server.sql(database, "CREATE TABLE box (id int PRIMARY KEY, aggregatetype text, aggregateid text, payload json);"
+                                     "INSERT INTO box VALUES (1, 'brief', 'k', '[1]'); DELETE FROM box")
+                daemon.start()
+                message = json.loads(wait_for(lambda: daemon.run("consume", "db/outbox.event.brief")[1], "the message", interval=0.2))
+                self.assertEqual((message["payload"], headers(message)), ("[1]", {"id": "1"}))
+
+
 class PostgresNative(Postgresql, Cases, unittest.TestCase):
     pass
 

@@ -216,6 +216,8 @@ class Sink(Conditions, catalogue.SinkCase):
 
     test_mirror_reports_an_ignored_truncate = TrackedMirrorTests.test_mirror_reports_an_ignored_truncate_until_it_is_acknowledged
     test_debezium_envelopes = TrackedMirrorTests.test_debezium_envelopes_are_applied_once_and_their_losses_are_shown
+    test_mirror_marks_every_table = TrackedMirrorTests.test_mirror_marks_every_table_of_a_partition_at_the_marker_of_a_failover
+    test_mirror_skips_covered_changes = TrackedMirrorTests.test_mirror_skips_changes_that_a_snapshot_covers
     test_mirror_reports_a_failover = TrackedMirrorTests.test_mirror_reports_a_failover_a_split_event_and_a_dropped_table
 
     def test_mirror_reports_a_failover_only_if_it_lost_changes_also_across_restarts(self):

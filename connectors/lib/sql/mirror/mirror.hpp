@@ -23,6 +23,8 @@ class Mirror {
 
   // Prepares the tracking tables and shows the stored state of the partitions' tables.
   void assign(Session& sql, std::span<const Assignment> parts);
+  // False if the tracking tables cannot be used. Known after assign.
+  [[nodiscard]] bool is_tracking() const { return tracking_; }
   // Whether write must handle these records.
   [[nodiscard]] bool accepts(Session& sql, const Batch& batch, std::uint32_t begin, std::uint32_t end);
   // Commits the records with their offset. Returns the error if a record without a table header is at fault. The session is in a

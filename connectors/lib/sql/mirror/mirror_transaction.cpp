@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/cdc/failover.hpp"
+
 namespace sluice::sql {
 namespace {
 
@@ -123,8 +125,8 @@ void MirrorTransaction::decode(const Record& record, std::string_view topic, App
   const cdc::TableInfo& info = source->info;
   const cdc::Marker marker = cdc::Marker::of(record);
   const std::string_view generation = header_or_empty(record, cdc::kGenerationHeader);
-  if (info.fork != 0 && !retrying_ && applied.advance(fmt::format("{}/fork", generation), info.fork, 0) &&
-      applied.rewind(generation, info.fork)) {
+  if (cdc::is_covered(record, &info)) return;
+  if (!retrying_ && cdc::follow_failover(record, info, applied)) {
     TrackedTable& table = tables_.lock(key_of(target_.target_of(info.schema, parts_.decoder.table_or(info.name)), info));
     table.incomplete = kLostInFailover;
     for (const auto& [key, other] : tables_.list()) {

@@ -6,17 +6,13 @@
 #include <fmt/format.h>
 
 #include "connectors/lib/sql/mirror/record_pack.hpp"
+#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
 namespace {
 
 constexpr std::size_t kQueueRowBytes = 1U << 20U;
 constexpr std::size_t kQueueBufferBytes = 8U << 20U;
-
-void append_unhexed(std::string_view hex, std::string& out) {
-  const auto digit = [](char c) { return c <= '9' ? c - '0' : (c | ' ') - 'a' + 10; };
-  for (std::size_t i = 0; i + 1 < hex.size(); i += 2) out += static_cast<char>((digit(hex[i]) * 16) + digit(hex[i + 1]));
-}
 
 }  // namespace
 
@@ -57,7 +53,7 @@ bool RecordQueues::take(const std::string& queue, std::size_t bytes_max, const s
     emptied = rows.empty();
     for (const auto& row : rows) {
       seq = row[0];
-      append_unhexed(row[1], buffer);
+      buffer += bytes_of_hex(row[1]);
       taken += row[1].size() / 2;
       std::string_view rest = buffer;
       for (std::size_t unread = rest.size(); unpacked.read(rest); unread = rest.size()) {

@@ -143,17 +143,8 @@ void TableMirror::write(const TrackedTable& table, const cdc::TableInfo& info, R
   }
   const MirrorTarget::WriteOptions options{.staging = staging, .optimistic = optimistic_, .atomic = info.atomic};
   const bool filling = staging || (!table.reloading && (info.phase == Phase::kSnapshot || info.phase == Phase::kReload));
-  if (filling && change.changes_key && !change.is_partial) {
-    // The old row may be missing, and the snapshot may have passed the new key already.
-    RowChange removal = change;
-    removal.operation = ChangeOperation::kDelete;
-    removal.changes_key = change.changes_key = false;
-    removal.values.clear();
-    target_.write(table.target, removal, options);
-    change.operation = ChangeOperation::kUpsert;
-    for (Field& key : change.match) {
-      if (const auto value = std::ranges::find(change.values, key.name, &Field::name); value != change.values.end()) key = *value;
-    }
+  if (auto removal = filling ? split_key_change(change) : std::nullopt) {
+    target_.write(table.target, *removal, options);
   } else if (filling && change.operation == ChangeOperation::kUpsert && !change.expect_new) {
     // The snapshot brings a missing row. Inserting it now would make the bulk load of its chunk fail.
     change.operation = ChangeOperation::kUpdate;

@@ -51,7 +51,8 @@ void Mirror::apply(const Record& record) {
   // The tracker gets no event, because `applied_` decides which ones are repeats.
   (void)tracker_.admit(record, nullptr);
   trackers_.save(tracker_);
-  if (!record.is_redriven()) tracker_.follow_failover(record, header_or_empty(record, cdc::kGenerationHeader), applied_);
+  if (tracker_.is_covered(record)) return;
+  if (!record.is_redriven()) tracker_.follow_failover(record, applied_);
   applied_before_ = applied_;
   const ChangeEvent* const event = reader_.read(record, &applied_);
   if (event == nullptr) return;

@@ -62,7 +62,7 @@ void ChangeWriter::prepare(const Table& table, RowChange& change) {
   } else {
     for (Field& field : change.match) field.column = &table.require(field.name);
   }
-  if (settings_.mode != Mode::kCdc || change.source_columns.empty()) return;
+  if (settings_.mode != Mode::kCdc || (change.source_columns.empty() && !change.needs_value_check)) return;
   auto& fits = fits_[&table];
   auto fit = fits.find(change.source_columns);
   if (fit == fits.end()) {

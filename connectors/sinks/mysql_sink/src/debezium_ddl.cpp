@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "schema_plan.hpp"
 #include "table_state.hpp"
-#include "type_map.hpp"
 
 namespace sluice::mysql_sink {
 namespace {
@@ -44,19 +44,13 @@ void DebeziumDdl::adapt(const std::string& table, const RowChange& change) {
     if (present == nullptr || present->find(field.name) == nullptr) missing.push_back(field.name);
   }
   if (missing.empty()) return;
-  const std::vector<sql::TrackedColumn> columns = columns_of_fields(missing, change);
-  const std::vector<std::string> types = map_types(columns);
   const std::string_view collation = writer_.exact_collation();
-  std::string list;
-  for (std::size_t i = 0; i < columns.size(); ++i)
-    sql::append_item(list, quote_name(columns[i].name) + ' ' + define_type(types[i], columns[i].key, collation));
+  const std::string columns = column_list(columns_of_fields(missing, change), collation);
   std::string key;
   for (const Field& field : change.match) sql::append_item(key, quote_name(field.name));
-  if (present == nullptr && !change.match_whole_row) sql::append_item(list, fmt::format("PRIMARY KEY ({})", key));
-  const std::string statement = present != nullptr
-                                    ? fmt::format("ALTER TABLE {} ADD COLUMN ({})", quote_name(table), list)
-                                    : fmt::format("CREATE TABLE IF NOT EXISTS {} ({}) ENGINE=InnoDB ROW_FORMAT=DYNAMIC COLLATE={}",
-                                                  quote_name(table), list, collation);
+  const std::string statement = present != nullptr ? fmt::format("ALTER TABLE {} ADD COLUMN ({})", quote_name(table), columns)
+                                                   : fmt::format("CREATE TABLE IF NOT EXISTS {} {} COLLATE={}", quote_name(table),
+                                                                 table_definition(columns, change.match_whole_row ? "" : key), collation);
   writer_.discard();
   writer_.forget();
   sql_.query("ROLLBACK");

@@ -54,6 +54,7 @@ void MirrorTables::committed() {
 }
 
 bool MirrorTables::prepare_tracking() {
+  staging_.forget();
   const std::map<std::string_view, std::string_view> definitions = {
       {sql::kTablesTable, "target VARBINARY(2000), state MEDIUMBLOB NOT NULL, PRIMARY KEY (connector, target)"},
       {sql::kHeldTable, "queue VARBINARY(2000), seq BIGINT UNSIGNED, records MEDIUMBLOB NOT NULL, PRIMARY KEY (connector, queue, seq)"}};

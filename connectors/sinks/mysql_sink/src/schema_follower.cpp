@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "connectors/lib/cdc/fingerprint.hpp"
-#include "type_map.hpp"
 
 namespace sluice::mysql_sink {
 namespace {
@@ -49,14 +48,8 @@ std::string SchemaFollower::run() {
 }
 
 bool SchemaFollower::create() {
-  const std::vector<std::string> types = map_types(change_.after, options_.narrow_rows);
-  std::string columns;
-  for (std::size_t i = 0; i < types.size(); ++i) {
-    const sql::TrackedColumn& column = change_.after[i];
-    sql::append_item(columns, quote_name(column.name) + ' ' + define_type(types[i], column.key, options_.collation));
-  }
-  if (const std::string key = key_list(change_.after); !key.empty()) sql::append_item(columns, fmt::format("PRIMARY KEY ({})", key));
-  const std::string statement = fmt::format("CREATE TABLE {} ({}) ENGINE=InnoDB ROW_FORMAT=DYNAMIC", table_, columns);
+  const std::string columns = column_list(change_.after, options_.collation, options_.narrow_rows);
+  const std::string statement = fmt::format("CREATE TABLE {} {}", table_, table_definition(columns, key_list(change_.after)));
   if (!change_.revision.empty()) lost_ = kDropped;
   if (settings_.create_tables) return execute(fmt::format("{} COLLATE={}", statement, options_.collation), "");
   throw ConnectorError(std::string(lost_.empty() ? "mysql.setup" : sql::kValuesLost), fmt::format("table {} does not exist", table_),

@@ -17,6 +17,19 @@ std::string key_list(const std::vector<sql::TrackedColumn>& columns) {
   return list;
 }
 
+std::string column_list(const std::vector<sql::TrackedColumn>& columns, std::string_view collation, bool narrow_rows) {
+  const std::vector<std::string> types = map_types(columns, narrow_rows);
+  std::string list;
+  for (std::size_t i = 0; i < columns.size(); ++i)
+    sql::append_item(list, quote_name(columns[i].name) + ' ' + define_type(types[i], columns[i].key, collation));
+  return list;
+}
+
+std::string table_definition(std::string columns, std::string_view key) {
+  if (!key.empty()) sql::append_item(columns, fmt::format("PRIMARY KEY ({})", key));
+  return fmt::format("({}) ENGINE=InnoDB ROW_FORMAT=DYNAMIC", columns);
+}
+
 SchemaPlan::SchemaPlan(const Table& table, const Settings& settings, const sql::SchemaChange& change, const std::vector<Tracked>& before,
                        Options options)
     : table_(table), settings_(settings), change_(change), before_(before), options_(options) {

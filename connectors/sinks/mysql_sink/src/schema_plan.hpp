@@ -71,5 +71,9 @@ class SchemaPlan {
 
 // The quoted names of the key columns, separated by commas.
 [[nodiscard]] std::string key_list(const std::vector<sql::TrackedColumn>& columns);
+// The columns with their mapped types, separated by commas.
+[[nodiscard]] std::string column_list(const std::vector<sql::TrackedColumn>& columns, std::string_view collation, bool narrow_rows = false);
+// What follows the name in CREATE TABLE. `key` may be empty.
+[[nodiscard]] std::string table_definition(std::string columns, std::string_view key);
 
 }  // namespace sluice::mysql_sink

@@ -28,9 +28,10 @@ bool is_mirror_value_error(unsigned code, std::string_view sqlstate) {
 
 }  // namespace
 
-SinkSession::SinkSession(const Settings& settings, const Context& context)
+SinkSession::SinkSession(const Settings& settings, const Context& context, sql::DebeziumTables& debezium_tables)
     : settings_(settings),
       context_(context),
+      debezium_tables_(debezium_tables),
       sql_(settings, context, settings.mode == Mode::kCdc ? is_mirror_value_error : is_value_error) {}
 
 sql::Session::Rows SinkSession::query(const std::string& statement) {
@@ -64,6 +65,7 @@ void SinkSession::create_offsets_table_if_missing() {
 
 void SinkSession::start_transaction() {
   mirror_.start_transaction();
+  debezium_tables_.start_transaction();
   if (context_.monotonic_ns() < tables_expire_ns_) return;
   writer_.forget();
   tables_expire_ns_ = context_.monotonic_ns() + kTableLifetimeNs;
@@ -84,16 +86,18 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   const bool mirrors = settings_.mode == Mode::kCdc;
   // The table comes first, so that no record is dead-lettered while the table is missing.
   const Table* table = mirrors ? nullptr : &writer_.table(decoder_.table_or(topic));
-  RowChange* const change = decoder_.decode(record, topic, applied);
+  RowChange* const change = debezium_tables_.decode(*this, decoder_, record, topic, applied);
   if (change == nullptr || (change->operation == ChangeOperation::kTruncate && !settings_.apply_truncates)) return;
   if (mirrors) {
     const TargetName target = mirror_.target_of(change->schema, change->table);
-    if (const std::string_view header = header_or_empty(record, cdc::kTableHeader); !header.empty())
-      mirror_.check_is_not_source(target, cdc::TableInfo::decode(header));
+    if (change->source != nullptr) mirror_.check_is_not_source(target, *change->source);
     if (settings_.create_tables && change->operation == ChangeOperation::kTruncate && !debezium_.exists(target.table)) return;
     if (settings_.create_tables && change->is_debezium) debezium_.adapt(target.table, *change);
     table = &writer_.table(target.table);
-    change->row_may_be_missing = cdc::row_may_be_missing(record);
+    if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) {
+      writer_.prepare(*table, *removal);
+      writer_.write(*table, *removal);
+    }
   }
   writer_.prepare(*table, *change);
   if (settings_.mode == Mode::kUpsert) add_upsert_key(*table, record);

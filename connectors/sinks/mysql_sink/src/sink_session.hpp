@@ -4,6 +4,7 @@
 #include <string>
 
 #include "change_writer.hpp"
+#include "connectors/lib/sql/debezium_tables.hpp"
 #include "debezium_ddl.hpp"
 #include "mirror_tables.hpp"
 #include "settings.hpp"
@@ -26,7 +27,7 @@ inline constexpr sql::Dialect kDialect{
 
 class SinkSession final : public sql::Session {
  public:
-  SinkSession(const Settings& settings, const Context& context);
+  SinkSession(const Settings& settings, const Context& context, sql::DebeziumTables& debezium_tables);
 
   Rows query(const std::string& statement) override;
   [[nodiscard]] std::string literal(std::string_view text) const override { return sql_.literal(text); }
@@ -44,6 +45,7 @@ class SinkSession final : public sql::Session {
 
   const Settings& settings_;
   const Context& context_;
+  sql::DebeziumTables& debezium_tables_;
   Connection sql_;
   sql::RecordDecoder decoder_{kDialect, settings_, context_};
   ChangeWriter writer_{sql_, settings_, context_};

@@ -30,6 +30,7 @@ std::string Staging::where_note(const std::string& table) const {
 // Columns that only the target has are left out, so that they keep their defaults.
 void Staging::begin(const sql::TrackedTable& tracked) {
   ddl_.acquire(tracked.target.table);
+  followed_.erase(tracked.target.table);
   const std::string name = sql::staging_table(tracked.target);
   const Table& live = writer_.table(tracked.target.table);
   std::string columns;
@@ -47,8 +48,17 @@ void Staging::begin(const sql::TrackedTable& tracked) {
 
 void Staging::follow(const sql::TargetName& target) {
   if (checked_.contains(target.table)) return;
-  const std::string name = sql::staging_table(target);
   const Table& live = writer_.table(target.table);
+  std::string columns;
+  for (const auto& [lower_name, column] : live.definitions()) sql::append_item(columns, define_like(column));
+  // Reading the staging table's definition takes a second connection on MySQL.
+  if (followed_[target.table] != columns) alter_like(live, target);
+  followed_[target.table] = columns;
+  checked_.insert(target.table);
+}
+
+void Staging::alter_like(const Table& live, const sql::TargetName& target) {
+  const std::string name = sql::staging_table(target);
   const Table staged(ddl_.catalog(), name);
   std::string clauses;
   for (const auto& [lower_name, column] : staged.definitions()) {
@@ -61,7 +71,6 @@ void Staging::follow(const sql::TargetName& target) {
     ddl_.query(fmt::format("ALTER TABLE {} {}", name, clauses));
     writer_.forget();
   }
-  checked_.insert(target.table);
 }
 
 void Staging::write(const sql::TargetName& target, RowChange& change) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 
@@ -18,6 +19,8 @@ class Staging {
       : sql_(sql), ddl_(ddl), writer_(writer), context_(context) {}
 
   void start_transaction() { checked_.clear(); }
+  // Call when another worker may have altered the staging tables.
+  void forget() { followed_.clear(); }
   // No rows may be buffered for these three.
   void begin(const sql::TrackedTable& tracked);
   void finish(const sql::TrackedTable& tracked);
@@ -30,13 +33,15 @@ class Staging {
  private:
   // Gives the staging table the types that the target has now. Invalidates references to tables.
   void follow(const sql::TargetName& target);
+  void alter_like(const Table& live, const sql::TargetName& target);
   [[nodiscard]] std::string where_note(const std::string& table) const;
 
   Connection& sql_;
   DdlConnection& ddl_;
   ChangeWriter& writer_;
   const Context& context_;
-  std::set<std::string> checked_;  // the targets that follow has seen in this transaction
+  std::set<std::string> checked_;                // the targets that follow has seen in this transaction
+  std::map<std::string, std::string> followed_;  // by target: its columns when the staging table last had their types
   bool may_have_notes_ = true;
 };
 

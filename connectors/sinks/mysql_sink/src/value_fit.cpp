@@ -7,47 +7,22 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/sql/decimal.hpp"
+
 namespace sluice::mysql_sink {
 namespace {
 
 using Family = SourceType::Family;
+using sql::Decimal, sql::parse_decimal;
 
 constexpr std::string_view kDigits = "0123456789";
 constexpr std::size_t kDateLength = 10;
-constexpr int kExponentMax = 1000;
 
 template <typename Number>
 std::optional<Number> parse(std::string_view text) {
   Number value{};
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   return error == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
-}
-
-// A finite number without its sign: 0.`digits` times ten to the power of `whole`.
-struct Decimal {
-  std::string digits = {};
-  std::int64_t whole = 0;
-
-  [[nodiscard]] std::int64_t scale() const { return std::ssize(digits) - whole; }
-  bool operator==(const Decimal&) const = default;
-};
-
-std::optional<Decimal> parse_decimal(std::string_view text) {
-  if (text.starts_with('-')) text.remove_prefix(1);
-  std::optional<int> exponent = 0;
-  if (const std::size_t mark = text.find_first_of("eE"); mark != std::string_view::npos) {
-    exponent = parse<int>(text.substr(mark + (text.substr(mark + 1).starts_with('+') ? 2 : 1)));
-    text = text.substr(0, mark);
-  }
-  const std::size_t point = std::min(text.find('.'), text.size());
-  std::string digits(text);
-  digits.erase(point, 1);
-  if (!exponent || *exponent > kExponentMax || digits.empty() || digits.find_first_not_of(kDigits) != std::string::npos)
-    return std::nullopt;
-  const std::size_t zeros = digits.find_first_not_of('0');
-  if (zeros == std::string::npos) return Decimal{};
-  return Decimal{.digits = digits.substr(zeros, digits.find_last_not_of('0') + 1 - zeros),
-                 .whole = static_cast<std::int64_t>(point) - static_cast<std::int64_t>(zeros) + *exponent};
 }
 
 // Reads amounts like -$1,234.56. In other formats the decimal mark is not certain.
@@ -73,13 +48,6 @@ bool fits_integer(const ColumnType& type, std::string_view text, const Decimal& 
   const bool negative = text.starts_with('-');
   const unsigned bits = type.integer_bits() - (type.is_unsigned ? 0 : 1);
   return magnitude && !(negative && type.is_unsigned) && (bits == 64 || (*magnitude - (negative ? 1 : 0)) >> bits == 0);
-}
-
-std::int64_t second_digits(std::string_view time) {
-  const std::size_t point = time.find('.');
-  if (point == std::string_view::npos) return 0;
-  const std::string_view fraction = time.substr(point, time.find_first_not_of(kDigits, point + 1) - point);
-  return static_cast<std::int64_t>(fraction.find_last_not_of('0'));
 }
 
 // The server drops trailing spaces that do not fit, even in strict mode.
@@ -114,6 +82,12 @@ ValueFit::ValueFit(const Table& table, std::string_view source_columns, std::str
     if (target == nullptr) continue;
     pairs_[columns[i].name] = {.target = target, .source = SourceType::of(columns[i]), .key = columns[i].key, .mapped = types[i]};
   }
+  if (!columns.empty()) return;
+  for (const auto& [name, target] : table.definitions()) {
+    const ColumnKind kind = target.column.kind;
+    const bool can_round = kind == ColumnKind::kNumber || kind == ColumnKind::kFloat || kind == ColumnKind::kDateTime;
+    if (can_round || target.type.base == "date" || target.type.base == "time") pairs_[target.column.name] = {.target = &target};
+  }
 }
 
 void ValueFit::apply(RowChange& change) {
@@ -124,7 +98,8 @@ void ValueFit::apply(RowChange& change) {
 
 void ValueFit::apply(Field& field) {
   if (field.value.kind() != JsonKind::kString && field.value.kind() != JsonKind::kNumber) return;
-  const auto pair = pairs_.find(field.name);
+  auto pair = pairs_.find(field.name);
+  if (pair == pairs_.end()) pair = pairs_.find(field.column->name);
   if (pair != pairs_.end() && !convert(pair->second, field)) reject(pair->second);
 }
 
@@ -179,7 +154,8 @@ bool ValueFit::convert_time(const Pair& pair, Field& field) {
   const ColumnType& type = pair.target->type;
   const Family family = pair.source.family;
   const std::string_view text = field.value.text();
-  if (second_digits(text) > type.length || (pair.key && family == Family::kText)) return false;
+  if (sql::fraction_digits(text) > type.length || (pair.key && family == Family::kText)) return false;
+  if (pair.mapped.empty() && type.base == "date") return text.find_first_of("123456789", kDateLength) == std::string_view::npos;
   if (family != Family::kDate && family != Family::kTimestamp) return true;
   if (type.base == "time" || text.size() < kDateLength || text[4] != '-' || text.ends_with("BC")) return false;
   if (type.base != "date" || family == Family::kDate) return true;
@@ -196,7 +172,9 @@ void ValueFit::reject(const Pair& pair) const {
   const Table::Definition& target = *pair.target;
   const bool is_mapped = target.type.name == pair.mapped;
   std::string hint = "The key is longer than InnoDB allows. Shorten it, or give the source table another replica identity.";
-  if (!is_mapped || !pair.key || !pair.mapped.starts_with("var")) {
+  if (pair.mapped.empty()) {
+    hint = "Give the column the source's type.";
+  } else if (!is_mapped || !pair.key || !pair.mapped.starts_with("var")) {
     const std::string_view widest = pair.key ? "varchar(255)" : kLongText;
     hint = fmt::format("Run ALTER TABLE {} MODIFY {} {} on the target.", table_.quoted(), target.column.quoted,
                        define_type(is_mapped ? widest : std::string_view(pair.mapped), pair.key, collation_));

@@ -15,7 +15,7 @@ namespace sluice::mysql_sink {
 // Converts the values of one PostgreSQL table for the columns of its target, and rejects each value that the server would change.
 class ValueFit {
  public:
-  // `table` outlives this object. `collation` is named in hints.
+  // `table` outlives this object. `collation` is named in hints. Without `source_columns`, only numbers and times are checked.
   ValueFit(const Table& table, std::string_view source_columns, std::string_view collation);
 
   // Converted fields point into this object until the next call. Throws RecordError with the migration as its hint.
@@ -26,7 +26,7 @@ class ValueFit {
     const Table::Definition* target = nullptr;
     SourceType source = {};
     bool key = false;
-    std::string mapped = {};  // the type that create_tables would choose
+    std::string mapped = {};  // the type that create_tables would choose; empty if the source type is unknown
   };
 
   void apply(Field& field);

@@ -41,7 +41,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     return;
   }
   const Statement& chosen = statement(change, options.staging);
-  if (change.is_debezium) fit_debezium_values(table(change.schema, change.table), config_.allow_rounding, change, fitted_);
+  if (change.needs_value_check) fit_debezium_values(table(change.schema, change.table), config_.allow_rounding, change, fitted_);
   chosen.bind(change, row_, scratch_);
   if (!change.has_postgres_text && change.source_columns.empty()) {
     for (const std::size_t field : chosen.binary_values()) base64_.check(change.table, change.values[field]);

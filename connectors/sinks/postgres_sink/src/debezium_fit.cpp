@@ -3,9 +3,10 @@
 
 #include <algorithm>
 #include <charconv>
-#include <limits>
 
 #include <fmt/format.h>
+
+#include "connectors/lib/sql/decimal.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -16,29 +17,40 @@ int number_after(std::string_view text, std::string_view marks, int fallback) {
   return fallback;
 }
 
-// Without trailing zeros.
-std::int64_t fraction_digits(std::string_view text) {
-  const std::size_t point = text.find('.');
-  if (point == std::string_view::npos) return 0;
-  return static_cast<std::int64_t>(text.substr(point, text.find_first_not_of("0123456789", point + 1) - point).find_last_not_of('0'));
+// Java can print more digits of a float than it needs, so the number may be any spelling of the stored value.
+template <typename Float>
+bool rounds_to(std::string_view text, const sql::Decimal& number) {
+  Float value = 0;
+  if (std::from_chars(text.data(), text.data() + text.size(), value).ec != std::errc()) return false;  // the server rejects it
+  return sql::parse_decimal(fmt::format("{}", value)) != number &&
+         sql::parse_decimal(fmt::format("{:.{}e}", static_cast<double>(value), number.digits.size() - 1)) != number;
 }
 
-std::int64_t significant_digits(std::string_view number) {
-  number = number.substr(0, number.find_first_of("eE"));
-  const std::size_t first = number.find_first_of("123456789");
-  if (first == std::string_view::npos) return 0;
-  number = number.substr(first, number.find_last_of("123456789") + 1 - first);
-  return std::ssize(number) - std::ranges::count(number, '.');
+bool rounds_number(std::string_view type, std::string_view text) {
+  constexpr int kMoneyDigits = 2;
+  const bool is_numeric = type.starts_with("numeric(");
+  if (!is_numeric && type != "real" && type != "double precision" && type != "money") return false;
+  const auto number = sql::parse_decimal(text);
+  if (!number || number->digits.empty()) return false;
+  if (is_numeric) return number->scale() > number_after(type, ",", 0);
+  if (type == "money") return number->scale() > kMoneyDigits;
+  return type == "real" ? rounds_to<float>(text, *number) : rounds_to<double>(text, *number);
 }
 
-bool rounds_value(std::string_view type, std::string_view text) {
+// JsonDocument bounds the depth of the recursion.
+bool rounds_value(std::string_view type, JsonValue value) {
   constexpr int kSecondDigitsMax = 6;
-  if (type.starts_with("numeric(")) return fraction_digits(text) - number_after(text, "eE", 0) > std::max(number_after(type, ",", 0), 0);
-  if (type.starts_with("time") || type.starts_with("interval")) return fraction_digits(text) > number_after(type, "(", kSecondDigitsMax);
-  if (type == "real") return significant_digits(text) > std::numeric_limits<float>::max_digits10;
-  // Java can print one digit more than a double needs.
-  if (type == "double precision") return significant_digits(text) > std::numeric_limits<double>::max_digits10 + 1;
-  return type == "date" && text.find_first_of("123456789", text.find('T')) != std::string_view::npos;
+  if (type.ends_with("[]")) type.remove_suffix(2);
+  if (value.kind() == JsonKind::kArray) {
+    bool rounds = false;
+    for (const JsonValue item : value) rounds = rounds || rounds_value(type, item);
+    return rounds;
+  }
+  const std::string_view text = value.text();
+  if (type.starts_with("time") || type.starts_with("interval"))
+    return sql::fraction_digits(text) > number_after(type, "(", kSecondDigitsMax);
+  if (type == "date") return text.find_first_of("123456789", text.find('T')) != std::string_view::npos;
+  return rounds_number(type, text);
 }
 
 std::string hstore_text(JsonValue pairs) {
@@ -66,7 +78,7 @@ void fit_debezium_values(const TargetTable& table, bool allow_rounding, RowChang
         field = {.name = field.name, .bytes = *flag ? "1" : "0"};
       } else if (field.value.kind() == JsonKind::kObject && column->type.ends_with("hstore")) {
         field = {.name = field.name, .bytes = texts.emplace_back(hstore_text(field.value))};
-      } else if (!allow_rounding && rounds_value(column->type, field.value.text())) {
+      } else if (!allow_rounding && rounds_value(column->base_type, field.value)) {
         throw ConnectorError("postgres.setup",
                              fmt::format("column {} of table {} is {}, which would round a value of the source", column->quoted,
                                          table.sql_name(), column->type),

@@ -143,7 +143,7 @@ bool MirrorTables::is_empty(const TargetName& target) {
 }
 
 void MirrorTables::check_is_not_source(const TargetName& target, const cdc::TableInfo& info) {
-  if (info.origin != origin_) return;
+  if (!is_origin(info)) return;
   // The publication tells the source database from a physical copy of it. Writing any published table can feed the source its own output.
   const Rows published = query("SELECT FROM pg_publication_tables WHERE pubname = $1 AND schemaname = $2 AND tablename = $3",
                                {info.publication, target.schema, target.table});

@@ -30,6 +30,8 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] TargetName target_of(std::string_view schema, std::string_view table) override;
   [[nodiscard]] sql::TargetState inspect(const TargetName& target) override;
   [[nodiscard]] bool is_empty(const TargetName& target) override;
+  // Whether the source reads this database, or a physical copy of it.
+  [[nodiscard]] bool is_origin(const cdc::TableInfo& info) const { return info.origin == origin_; }
   void check_is_not_source(const TargetName& target, const cdc::TableInfo& info) override;
 
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;

@@ -7,8 +7,9 @@
 
 namespace sluice::postgres {
 
-SinkSession::SinkSession(const SinkConfig& config, const Context& context)
+SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::DebeziumTables& debezium_tables)
     : config_(config),
+      debezium_tables_(debezium_tables),
       sql_(config, context),
       decoder_(kDialect, config, context),
       writer_(sql_, config, context),
@@ -77,18 +78,33 @@ bool SinkSession::is_table_fault(const ConnectorError& error) const {
   return error.outcome().code == "postgres.setup" || (response != nullptr && response->sqlstate().starts_with("42"));
 }
 
+void SinkSession::start_transaction() {
+  mirror_.start_transaction();
+  debezium_tables_.start_transaction();
+  checked_.clear();
+}
+
+void SinkSession::check_is_not_source(const RowChange& change) {
+  if (change.source == nullptr || !mirror_.is_origin(*change.source)) return;
+  const TargetName target = mirror_.target_of(change.schema, change.table);
+  if (!checked_.emplace(change.source->publication, target).second) return;
+  // A publication of all tables includes a table as soon as it is created.
+  if (change.operation != ChangeOperation::kTruncate) {
+    writer_.finish();
+    writer_.table(change.schema, change.table).adapt(change);
+  }
+  mirror_.check_is_not_source(target, *change.source);
+}
+
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) {
-  RowChange* const change = decoder_.decode(record, topic, applied);
+  RowChange* const change = debezium_tables_.decode(*this, decoder_, record, topic, applied);
   if (change == nullptr) return;
   if (!config_.schema.empty()) change->schema = config_.schema;
   if (!config_.payload_column.empty()) change->source_columns = {};
-  if (const std::string_view header = header_or_empty(record, cdc::kTableHeader); config_.mode == Mode::kCdc && !header.empty()) {
-    const cdc::TableInfo info = cdc::TableInfo::decode(header);
-    change->row_may_be_missing = info.phase != cdc::Phase::kStreaming;
-    mirror_.check_is_not_source(mirror_.target_of(change->schema, change->table), info);
-  }
+  check_is_not_source(*change);
   key_ = key_names(*change);  // a copy, because reloading the table's definition would invalidate the names
   for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1);
+  if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, {});
   writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader)});
 }
 

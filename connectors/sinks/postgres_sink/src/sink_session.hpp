@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "change_writer.hpp"
+#include "connectors/lib/sql/debezium_tables.hpp"
 #include "mirror_tables.hpp"
 
 namespace sluice::postgres {
@@ -21,14 +23,14 @@ inline constexpr sql::Dialect kDialect{
 
 class SinkSession final : public sql::Session {
  public:
-  SinkSession(const SinkConfig& config, const Context& context);
+  SinkSession(const SinkConfig& config, const Context& context, sql::DebeziumTables& debezium_tables);
 
   Rows query(const std::string& statement) override;
   [[nodiscard]] std::string literal(std::string_view text) const override;
   void check() override;
   [[nodiscard]] bool is_table_fault(const ConnectorError& error) const override;
   void create_offsets_table_if_missing() override;
-  void start_transaction() override { mirror_.start_transaction(); }
+  void start_transaction() override;
   // On the first attempt, rows that should be new are inserted without a conflict clause, which allows COPY.
   void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;
   void flush() override { writer_.finish(); }
@@ -38,13 +40,16 @@ class SinkSession final : public sql::Session {
 
  private:
   [[nodiscard]] const std::vector<std::string>& key_names(const RowChange& change);
+  void check_is_not_source(const RowChange& change);
 
   const SinkConfig& config_;
+  sql::DebeziumTables& debezium_tables_;
   Connection sql_;
   sql::RecordDecoder decoder_;
   ChangeWriter writer_;
   MirrorTables mirror_;
-  std::vector<std::string> key_;  // of the current record
+  std::set<std::pair<std::string, TargetName>> checked_;  // by publication, in this transaction
+  std::vector<std::string> key_;                          // of the current record
 };
 
 }  // namespace sluice::postgres

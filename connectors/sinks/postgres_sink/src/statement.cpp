@@ -44,7 +44,6 @@ std::string_view bytes_as_text(std::string_view bytes, ColumnKind kind, std::str
 
 std::string_view field_as_text(const Field& field, ColumnKind target, bool is_text, std::string& scratch) {
   const JsonKind kind = field.value.kind();
-  if (target == ColumnKind::kDateTime && is_text && sql::is_zero_date(field.value.text())) return "-infinity";
   // A key that is one converted value is bytea text already.
   if (kind == JsonKind::kMissing && is_text && !field.is_payload && sql::is_bytea_text(field.bytes)) return field.bytes;
   if (kind == JsonKind::kMissing) return bytes_as_text(field.bytes, target, scratch);
@@ -56,6 +55,12 @@ std::string_view field_as_text(const Field& field, ColumnKind target, bool is_te
     field.value.append_json(scratch);
   }
   return scratch;
+}
+
+// From another source, a zero date is bad input, which the server rejects.
+bool is_mysql_zero_date(const RowChange& change, const Field& field) {
+  return sql::is_zero_date(field.value.text()) &&
+         (change.is_from_mysql || change.source_columns.find(fmt::format("[\"{}", cdc::kMysqlTypePrefix)) != std::string_view::npos);
 }
 
 const Column* writable_column(const TargetTable& table, const Field& field) {
@@ -193,6 +198,7 @@ void Statement::bind(const RowChange& change, Tuple& row, std::vector<std::strin
     const Field& field = (source.from_match ? change.match : change.values)[source.field];
     if (field.value.is_null()) continue;
     row[i] = {.kind = Cell::Kind::kText, .text = field_as_text(field, source.kind, fields_are_text_, scratch[i])};
+    if (source.kind == ColumnKind::kDateTime && is_mysql_zero_date(change, field)) row[i].text = "-infinity";
     if (row[i].text.find('\0') != std::string_view::npos) {
       reject_record(fmt::format("the value for column {} contains a NUL character, which PostgreSQL cannot store", quote(field.name)));
     }

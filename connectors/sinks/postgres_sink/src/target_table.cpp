@@ -79,7 +79,11 @@ void TargetTable::load() {
   has_deferrable_key_ = table.flag(0, 3);
   primary_key_ = key_columns(sql_, static_cast<Oid>(table.number(0, 0)));
   const Rows rows = sql_.query(R"(
-      SELECT attname, format_type(atttypid, atttypmod), typoutput::text, attgenerated <> '', attidentity = 'a'
+      SELECT attname, format_type(atttypid, atttypmod), typoutput::text, attgenerated <> '', attidentity = 'a',
+        (WITH RECURSIVE base(type, modifier, depth) AS (
+           SELECT atttypid, atttypmod, 0
+           UNION ALL SELECT typbasetype, typtypmod, depth + 1 FROM base JOIN pg_type d ON d.oid = type AND d.typtype = 'd')
+         SELECT format_type(type, modifier) FROM base ORDER BY depth DESC LIMIT 1)
       FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = $1 AND attnum > 0)",
                                {table.text(0, 0)});
   columns_.clear();
@@ -89,7 +93,8 @@ void TargetTable::load() {
                                  .type = rows.text(i, 1),
                                  .kind = kind_of(rows.view(i, 2)),
                                  .generated = rows.flag(i, 3),
-                                 .identity_always = rows.flag(i, 4)};
+                                 .identity_always = rows.flag(i, 4),
+                                 .base_type = rows.text(i, 5)};
   }
 }
 
@@ -117,12 +122,18 @@ void TargetTable::create(const RowChange& change, const std::vector<ColumnDescri
   std::string key;
   for (const std::string& name : config_.key_columns) append_item(key, quote(name));
   const bool derive_key = key.empty() && config_.mode != Mode::kInsert;
-  for (const ColumnDescription& source : source_columns) {
-    append_item(columns, define({.name = source.name}, source_columns));
-    if (derive_key && source.key) append_item(key, quote(source.name));
-  }
-  if (change.source_columns.empty()) {
-    for (const Field& field : change.values.empty() ? change.match : change.values) append_item(columns, define(field, {}));
+  if (!change.source_columns.empty() && !change.is_debezium) {
+    for (const ColumnDescription& source : source_columns) {
+      append_item(columns, define({.name = source.name}, source_columns));
+      if (derive_key && source.key) append_item(key, quote(source.name));
+    }
+  } else {
+    // The columns of a Debezium event are those from before the transforms, so they give only the types.
+    for (const Field& field : change.match) {
+      if (std::ranges::count(change.values, field.name, &Field::name) == 0 && (change.values.empty() || !change.match_whole_row))
+        append_item(columns, define(field, source_columns));
+    }
+    for (const Field& field : change.values) append_item(columns, define(field, source_columns));
     for (const Field& field : change.match) {
       if (derive_key && !change.match_whole_row) append_item(key, checked_name(field.name));
     }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <limits>
 
+#include <sluice/change_event.hpp>
 #include <sluice/outcome.hpp>
 
 namespace sluice::kafka {
@@ -41,7 +42,7 @@ Message::Message(const rd_kafka_message_t& from, Position& in, bool metadata_hea
     while (rd_kafka_header_get_all(list, headers.size(), &name, &data, &size) == RD_KAFKA_RESP_ERR_NO_ERROR) {
       headers.emplace_back(name, std::string_view(static_cast<const char*>(data), size));
       // Sinks drop a change whose position is not above the last of its generation. Kafka keeps that order only within a partition.
-      if (auto& [header, text] = headers.back(); header == "sluice.position")
+      if (auto& [header, text] = headers.back(); header == cdc::kPositionHeader)
         text.insert(std::min(text.find(' '), text.size()), '@' + in.topic + '/' + std::to_string(in.partition));
     }
   } else if (error != RD_KAFKA_RESP_ERR__NOENT) {

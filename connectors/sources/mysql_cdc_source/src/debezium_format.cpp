@@ -122,6 +122,29 @@ cdc::Event DebeziumFormat::event(char op, const Stamp& stamp, const cdc::RowImag
                          .source = source_});
 }
 
+void note_dropped(const CaptureParts& parts, const TableName& table) {
+  if (!parts.settings.is_debezium()) return;
+  parts.progress.state.edit().notices.add(parts.settings, debezium::Notices::Kind::kDroppedTable,
+                                          debezium::TableId{table.database, table.table}.label(), parts.context.wall_us());
+}
+
+void forget_dropped(const CaptureParts& parts, const TableName& table) {
+  constexpr auto kDropped = debezium::Notices::Kind::kDroppedTable;
+  State& state = parts.progress.state;
+  const std::string label = debezium::TableId{table.database, table.table}.label();
+  if (state.capture->notices.has(parts.settings, kDropped, label)) state.edit().notices.remove(kDropped, label);
+}
+
+void show_notices(const CaptureParts& parts, cdc::StatusBoard::Conditions& conditions) {
+  const auto& capture = parts.progress.state.capture;
+  if (!capture) return;
+  std::vector<debezium::TableId> names;
+  names.reserve(capture->tables.size());
+  for (const auto& [name, table] : capture->tables) names.push_back({name.database, name.table});
+  debezium::show_shared_topics(parts.settings, names, conditions);
+  capture->notices.show(parts.settings, conditions);
+}
+
 void note_loss(State& state, const TableName& table, const std::string& column, debezium::Loss loss) {
   const auto known = state.table(table);
   if (known && !known->losses.has(column)) state.update(table, [&](TableState& t) { t.losses.add(column, loss); });

@@ -22,5 +22,9 @@ class DebeziumFormat {
 };
 
 void note_loss(State& state, const TableName& table, const std::string& column, debezium::Loss loss);
+// Consumers keep the rows of a table that is no longer captured under this name, until a snapshot begins with a truncate event.
+void note_dropped(const CaptureParts& parts, const TableName& table);
+void forget_dropped(const CaptureParts& parts, const TableName& table);
+void show_notices(const CaptureParts& parts, cdc::StatusBoard::Conditions& conditions);
 
 }  // namespace sluice::mysql_cdc

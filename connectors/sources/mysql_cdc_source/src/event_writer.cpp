@@ -71,6 +71,11 @@ const EventFormat& EventWriter::format(Layout& table, bool atomic) {
   if (std::exchange(cached.revision, state_.capture->revision) == state_.capture->revision && same_kind) return cached;
   const auto known = state_.capture->tables.at(table.name);
   if (std::exchange(cached.state, known) == known && same_kind) return cached;
+  if (parts_.settings.is_debezium()) {
+    cached.destination =
+        debezium::destination_of(parts_.settings, {table.name.database, table.name.table}, table_info(table, *known, atomic));
+    return cached;
+  }
   // One partition, because truncates and key changes must stay in order with every other event of the table.
   cached.destination =
       std::make_shared<cdc::Destination>(cdc::Destination{.topic = topic(table.name),
@@ -84,7 +89,9 @@ const EventFormat& EventWriter::format(Layout& table, bool atomic) {
 cdc::Event EventWriter::event(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
   if (parts_.settings.is_debezium()) {
     if (!table.debezium) table.debezium = std::make_shared<DebeziumFormat>(parts_, table);
-    return table.debezium->event(op, stamp, rows);
+    cdc::Event out = table.debezium->event(op, stamp, rows);
+    out.destination = format(table, /*atomic=*/false).destination;
+    return out;
   }
   transaction_open_ = transaction_open_ || stamp.atomic;
   const EventFormat& cached = format(table, stamp.atomic);
@@ -127,6 +134,7 @@ void EventWriter::truncate(Layout& table, const Stamp& stamp, bool begins_snapsh
   if (begins_snapshot && parts_.settings.emits_markers())
     out.headers.emplace_back(cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode());
   push(table, std::move(out));
+  if (begins_snapshot) forget_dropped(parts_, table.name);
 }
 
 void EventWriter::marker(Layout& table, cdc::Marker::Kind kind, const Stamp& stamp) {
@@ -171,8 +179,8 @@ void EventWriter::push(const Layout& table, cdc::Event event) {
   if (!is_utf8(std::string_view(*event.payload).substr(table.debezium ? table.debezium->encoder().schema_bytes() : 0)))
     return report(table.name, "mysql.invalid_text", cdc::row_name(event) + " has text that is not UTF-8",
                   "Correct the value or exclude its column.");
-  const auto refusal = cdc::fit_event(std::move(event), record_bytes_max_, parts_.settings.large_events,
-                                      [this](cdc::Event&& record) { enqueue(std::move(record)); });
+  const auto refusal =
+      cdc::fit_event(std::move(event), record_bytes_max_, parts_.settings, [this](cdc::Event&& record) { enqueue(std::move(record)); });
   if (refusal) report(table.name, "mysql.large_event", refusal->cause, refusal->cure);
 }
 

@@ -70,6 +70,8 @@ void Session::follow_failover() {
   state_.edit().server = server_.name();
   state_.edit().fork = position->commit + (state_.index == 0 ? 2 : 3);
   state_.position = std::move(position);
+  if (settings_.is_debezium() && !progress_.caught_up)
+    state_.edit().notices.add(settings_, debezium::Notices::Kind::kFailover, "", context_.wall_us());
   const auto capture = state_.capture;
   for (const auto& [name, table] : capture->tables) {
     state_.update(name, [](TableState& t) {
@@ -135,6 +137,7 @@ bool Session::work_between_transactions() {
   // Events of an earlier connection can lie anywhere in the backlog, and sinks skip an event that does not follow them.
   const Location location = reader_->location();
   if (location < backlog_end_) return false;
+  progress_.caught_up = true;
   tracker_.advance(location);
   const bool caught_up = wanted_ && location >= wanted_->first && definitions_.settled();
   if (caught_up) state_.confirmed = std::exchange(wanted_, std::nullopt)->second;

@@ -2,15 +2,15 @@
 #include "state.hpp"
 
 #include <fmt/format.h>
-#include <sluice/base64.hpp>
 
+#include "connectors/lib/cdc/stored_key.hpp"
 #include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::mysql_cdc {
 namespace {
 
-using cdc::json_quote;
+using cdc::encode_key, cdc::json_quote;
 
 constexpr auto kTableNumbers = std::to_array<std::pair<std::string_view, std::int64_t TableState::*>>({{"id", &TableState::id},
                                                                                                        {"version", &TableState::version},
@@ -42,19 +42,10 @@ std::string encode_list(const Range& items, const Encode& encode) {
   return list;
 }
 
-// A key need not be valid UTF-8.
-std::string encode_key(const Key& key) {
-  return '[' + encode_list(key, [](const std::string& value) { return json_quote(base64_encode(value)); }) + ']';
-}
-
 Key decode_key(JsonValue array) {
-  Key key;
-  for (const JsonValue item : array) {
-    const auto value = base64_decode(item.text());
-    if (!value) throw_foreign_state();
-    key.push_back(*value);
-  }
-  return key;
+  auto key = cdc::decode_key(array);
+  if (!key) throw_foreign_state();
+  return *std::move(key);
 }
 
 std::string encode_name(const TableName& name) {
@@ -145,12 +136,13 @@ void State::update(const TableName& name, const std::function<void(TableState&)>
 
 std::string State::encode() const {
   return fmt::format(R"({{"gtids":{},"commit":{},"open":{},"index":{},"last":{},"configured_generation":{},"origin":{},"generation":{},)"
-                     R"("server":{},"routing":{},"epoch":{},"fork":{},"prepared":{{{}}},"tables":[{}]}})",
+                     R"("server":{},"routing":{},"epoch":{},"fork":{},"prepared":{{{}}},"tables":[{}]{}}})",
                      json_quote(position->gtids.text()), position->commit, json_quote(position->open), index,
                      encode_bookmark(position->last), capture->configured_generation, json_quote(capture->origin),
                      json_quote(capture->generation), json_quote(capture->server), capture->routing, capture->epoch, capture->fork,
                      encode_list(capture->prepared, [](const auto& xa) { return json_quote(xa.first) + ':' + encode_bookmark(xa.second); }),
-                     encode_list(capture->tables, [](const auto& table) { return std::string_view(table.second->encoded); }));
+                     encode_list(capture->tables, [](const auto& table) { return std::string_view(table.second->encoded); }),
+                     capture->notices.encode());
 }
 
 State State::decode(std::string_view text) {
@@ -173,6 +165,7 @@ State State::decode(std::string_view text) {
                   .routing = number_of(root["routing"]),
                   .epoch = number_of(root["epoch"]),
                   .fork = number_of(root["fork"])};
+  state.edit().notices = debezium::Notices::decode(root);
   for (const JsonValue xa : root["prepared"]) state.edit().prepared.emplace(xa.key(), decode_bookmark(xa));
   for (const JsonValue table : root["tables"]) state.put(decode_table(table));
   return state;

@@ -9,7 +9,7 @@
 #include "binlog/gtid.hpp"
 #include "connectors/lib/cdc/outbox.hpp"
 #include "connectors/lib/cdc/problem.hpp"
-#include "connectors/lib/debezium/losses.hpp"
+#include "connectors/lib/debezium/notices.hpp"
 
 namespace sluice::mysql_cdc {
 
@@ -79,6 +79,7 @@ struct Capture {
   std::uint64_t revision = 0;  // grows with each edit; not stored
   std::map<TableName, std::shared_ptr<const TableState>> tables = {};
   std::map<std::string, Bookmark> prepared = {};  // XA transactions
+  debezium::Notices notices = {};
 };
 
 // Transactions are numbered in the order in which they are read. The numbers are even, and the odd ones are left for snapshots.
@@ -113,6 +114,7 @@ struct Progress {
   State resume;  // as of the last checkpoint. Events carry it, so a crash never stores half of a step.
   State stored;
   cdc::Outbox<State> outbox;
+  bool caught_up = false;  // no event of an earlier instance is ahead of `state`
 
   // A position alone is stored only with the next event, unless `force` is set.
   void checkpoint(bool force = false) {

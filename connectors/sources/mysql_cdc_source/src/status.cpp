@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include "debezium_format.hpp"
+
 namespace sluice::mysql_cdc {
 namespace {
 
@@ -110,6 +112,7 @@ CaptureStatus CaptureStatus::of(const CaptureParts& parts, const Snapshots* snap
                    "TRUNCATE performance_schema.events_statements_summary_by_digest on the server to clear this warning."},
                   Severity::kWarning);
   }
+  if (parts.settings.is_debezium()) show_notices(parts, status.conditions);
   if (parts.server.filters_log()) {
     add_condition(status, "",
                   {"mysql.setup", "the server omits a TRUNCATE or ALTER from its log if the session's default database is filtered",

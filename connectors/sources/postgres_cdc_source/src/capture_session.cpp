@@ -65,6 +65,9 @@ CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, 
   }
   ++capture.epoch;
   if (fork != 0) capture.fork = fork;
+  // After a crash, the log can have events past the stored position. Debezium's envelope has no marker that withdraws them.
+  if (fork != 0 && config_.is_debezium() && !progress.caught_up)
+    capture.notices.add(config_, debezium::Notices::Kind::kFailover, "", context_.wall_us());
   progress.latest.timeline = timeline;
   tracker_.start(std::move(first), progress.starts_over);
   const std::string undecodable = std::exchange(progress.undecodable, {});
@@ -187,6 +190,7 @@ void CaptureSession::read_stream(const PollRequest& request) {
 bool CaptureSession::work_between_transactions() {
   // Events of an earlier connection can lie anywhere in the backlog, and sinks skip an event that does not follow them.
   if (state_.position.lsn < backlog_end_) return false;
+  progress_.caught_up = true;
   tracker_.advance();
   if (tracker_.take_stream_restart()) restart_stream();
   return stream_share_ == 0 && snapshots_.step(progress_.stored.capture->revision);

@@ -63,6 +63,13 @@ void CaptureStatus::show(const View& view) {
   for (const auto& [subject, problem] : view.observation.warnings) {
     conditions[{problem.code, subject}] = {.code = problem.code, .subject = subject, .text = problem.text, .hint = problem.hint};
   }
+  if (config_.is_debezium()) {
+    std::vector<debezium::TableId> names;
+    names.reserve(view.observation.tables.size());
+    for (const auto& [oid, table] : view.observation.tables) names.push_back({table->name.schema, table->name.name});
+    debezium::show_shared_topics(config_, names, conditions);
+    if (view.state.capture) view.state.capture->notices.show(config_, conditions);
+  }
   std::map<std::string, TableStatus> tables;
   const auto add_table = [&](Oid oid) {
     TableStatus status = describe(view, oid, conditions);

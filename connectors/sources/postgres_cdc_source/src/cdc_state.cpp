@@ -6,8 +6,9 @@
 
 #include <fmt/format.h>
 
-#include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
+
+#include "connectors/lib/cdc/stored_key.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -50,21 +51,10 @@ std::int64_t leading_number(std::string_view text) {
   return number;
 }
 
-// A key of a SQL_ASCII database need not be UTF-8.
-std::string encode_key(const Key& key) {
-  std::string list;
-  for (const std::string& value : key) append_item(list, '"' + base64_encode(value) + '"', ",");
-  return '[' + list + ']';
-}
-
 Key decode_key(JsonValue array) {
-  Key key;
-  for (const JsonValue item : array) {
-    const auto value = base64_decode(item.text());
-    if (!value) throw_corrupt_state();
-    key.push_back(*value);
-  }
-  return key;
+  auto key = cdc::decode_key(array);
+  if (!key) throw_corrupt_state();
+  return *std::move(key);
 }
 
 // The state is written with every batch, so the shape is a short array that lists only the absent columns.
@@ -107,13 +97,14 @@ std::string encode_table(const TableState& table) {
                      cdc::json_quote(table.entry), table.version, encode_shape(*table.shape));
   if (table.step != TableState::Step::kStreaming) {
     out += fmt::format(R"(,"snapshot":[{},{},{},{},{},{}])", static_cast<int>(table.step), table.reload, table.drops,
-                       cdc::json_quote(table.reason), encode_key(table.cursor), table.rows);
+                       cdc::json_quote(table.reason), cdc::encode_key(table.cursor), table.rows);
   }
   std::string keys;
-  for (const Key& key : table.keys) append_item(keys, encode_key(key), ",");
+  for (const Key& key : table.keys) append_item(keys, cdc::encode_key(key), ",");
   if (!keys.empty()) out += fmt::format(R"(,"keys":[{}])", keys);
   if (!table.partitions.empty()) out += fmt::format(R"(,"partitions":[{}])", fmt::join(table.partitions, ","));
-  if (!table.labels.empty()) out += R"(,"labels":)" + encode_key(table.labels);
+  if (!table.labels.empty()) out += R"(,"labels":)" + cdc::encode_key(table.labels);
+  if (table.sent_early) out += R"(,"sent_early":true)";
   out += table.losses.encode();
   if (const Problem& trouble = table.trouble) {
     out += fmt::format(R"(,"trouble":[{},{},{}])", cdc::json_quote(trouble.code), cdc::json_quote(trouble.text),
@@ -147,6 +138,7 @@ TableState decode_table(JsonValue entry) {
     table.rows = state_number(snapshot[5]);
   }
   for (const JsonValue key : entry["keys"]) table.keys.push_back(decode_key(key));
+  table.sent_early = entry["sent_early"].as_bool().value_or(false);
   table.losses = debezium::Losses::decode(entry);
   if (entry["trouble"].exists()) {
     const auto trouble = state_items(entry["trouble"], 3);
@@ -194,10 +186,10 @@ std::string CdcState::encode() const {
     if (revision > capture->revision) requests.push_back(oid);
   }
   return fmt::format(R"({{"slot":{},"system_id":{},"generation":{},"lsn":{},"index":{},"last_snapshot_lsn":0,"epoch":{},"fork":{},)"
-                     R"("timeline":[{},{}],"unseen":[{}],"requests":[{}],"snapshots":{{{}}}}})",
+                     R"("timeline":[{},{}],"unseen":[{}],"requests":[{}],"snapshots":{{{}}}{}}})",
                      cdc::json_quote(capture->slot), cdc::json_quote(capture->system_id), cdc::json_quote(capture->generation),
                      position.lsn, position.index, capture->epoch, capture->fork, latest->timeline.id, latest->timeline.start, unseen,
-                     fmt::join(requests, ","), tables);
+                     fmt::join(requests, ","), tables, capture->notices.encode());
 }
 
 CdcState CdcState::decode(std::string_view text, Latest& latest) {
@@ -215,6 +207,7 @@ CdcState CdcState::decode(std::string_view text, Latest& latest) {
   stored.generation = state_text(root["generation"]);
   stored.epoch = optional_number(root["epoch"]);
   stored.fork = optional_number(root["fork"]);
+  stored.notices = debezium::Notices::decode(root);
   for (const JsonValue table : root["snapshots"]) state.put(decode_table(table));
   if (root["timeline"].exists()) {
     const auto timeline = state_items(root["timeline"], 2);

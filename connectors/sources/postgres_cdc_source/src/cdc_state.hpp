@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "catalog/table_definition.hpp"
-#include "connectors/lib/debezium/losses.hpp"
+#include "connectors/lib/debezium/notices.hpp"
 #include "visibility.hpp"
 
 namespace sluice::postgres {
@@ -40,7 +40,8 @@ struct TableState {
   std::shared_ptr<const Shape> shape = {};  // as of the position; null in a state of release 0.1
   Step step = Step::kStreaming;
   bool reload = false;        // consumers have rows of the table, so its snapshot ends with a marker
-  bool drops = false;         // while waiting, changes are dropped instead of sent
+  bool drops = false;         // while waiting, mirrors must not get its changes
+  bool sent_early = false;    // with `drops`: the consumers of Debezium's envelope have had changes
   std::string reason = {};    // for the snapshot
   std::uint64_t version = 0;  // the LSN at which the last snapshot began
   Key cursor = {};            // the snapshot has sent the rows up to this key
@@ -69,6 +70,7 @@ struct Capture {
   std::uint64_t fork = 0;       // where the server's history left that of the last server
   std::uint64_t revision = 0;   // grows with each edit; not stored
   std::map<Oid, std::shared_ptr<const TableState>> tables = {};
+  debezium::Notices notices = {};
 };
 
 struct Timeline {

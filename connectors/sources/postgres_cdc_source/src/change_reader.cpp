@@ -102,11 +102,30 @@ void ChangeReader::operator()(const pgoutput::Truncate& truncate) {
   }
 }
 
+// Whether to send a change that the table's next snapshot covers. Mirrors skip it, but an outbox row may be gone before the snapshot.
+bool ChangeReader::send_early(const Table& table, const pgoutput::Change* change) {
+  const TableLayout& layout = *table.mapping->layout;
+  if (table.mapping->withheld) return false;
+  if (std::ranges::none_of(layout.format.columns(), &ColumnDescription::key)) {
+    // Without a key and a truncate event, the snapshot would double the rows at the consumers.
+    if (!parts_.config.emits_truncates()) {
+      if (change != nullptr && change->kind == pgoutput::Change::Kind::kDelete)
+        parts_.events.notice(debezium::Notices::Kind::kSkippedChanges, layout.name);
+      return false;
+    }
+    if (change != nullptr && change->kind != pgoutput::Change::Kind::kInsert && change->old != pgoutput::Change::Old::kRow) return false;
+  }
+  if (parts_.config.is_debezium() && !state_.table(layout.name.oid)->sent_early)
+    state_.update(layout.name.oid, [](TableState& t) { t.sent_early = true; });
+  return true;
+}
+
 void ChangeReader::send(Table& table, const pgoutput::Change* change) {
   TableLayout& layout = *table.mapping->layout;
   const bool held_back = parts_.snapshots.intercept(layout.name.oid, change, stamp_, layout);
   const auto known = state_.table(layout.name.oid);
-  if (held_back || (known && known->step == TableState::Step::kWaiting && known->drops)) return advance(stamp_.position);
+  const bool is_covered = known && known->step == TableState::Step::kWaiting && known->drops;
+  if (held_back || (is_covered && !send_early(table, change))) return advance(stamp_.position);
   const bool needs_identity = change != nullptr && change->kind != pgoutput::Change::Kind::kInsert;
   if (table.mapping->withheld) {
     parts_.events.marker(layout, cdc::Marker::Kind::kSchema, stamp_);

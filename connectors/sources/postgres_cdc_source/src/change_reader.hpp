@@ -46,6 +46,7 @@ class ChangeReader {
 
   [[nodiscard]] Table* begin_change(Oid relation, std::uint64_t lsn);
   void send(Table& table, const pgoutput::Change* change);
+  [[nodiscard]] bool send_early(const Table& table, const pgoutput::Change* change);
   void advance(Position position);
 
   Parts parts_;

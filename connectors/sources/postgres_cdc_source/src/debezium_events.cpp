@@ -53,9 +53,16 @@ cdc::Event EventWriter::debezium_event(const TableLayout& table, char op, const 
                                .source = std::string_view(scratch_).substr(0, source_end)});
 }
 
+void EventWriter::notice(debezium::Notices::Kind kind, const TableName& table) {
+  const std::string label = debezium::TableId{table.schema, table.name}.label();
+  if (config_.is_debezium() && !state_.capture->notices.has(config_, kind, label))
+    state_.edit().notices.add(config_, kind, label, context_.wall_us());
+}
+
 void EventWriter::note_loss(Oid table, const std::string& column, debezium::Loss loss) {
   const auto known = state_.table(table);
-  if (known && !known->losses.has(column)) state_.update(table, [&](TableState& t) { t.losses.add(column, loss); });
+  if (config_.is_debezium() && known && !known->losses.has(column))
+    state_.update(table, [&](TableState& t) { t.losses.add(column, loss); });
 }
 
 }  // namespace sluice::postgres

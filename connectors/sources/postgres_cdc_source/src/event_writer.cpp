@@ -58,11 +58,13 @@ const std::shared_ptr<const cdc::Destination>& EventWriter::destination(TableLay
                             .column_ids = table.column_ids.value_or(Numbers()),
                             .markers = config_.truncate_events,
                             .atomic = atomic,
-                            .fork = static_cast<std::int64_t>(capture.fork)};
-  table.source = fmt::format(R"("connector":"postgresql","name":{},"db":{},"schema":{},"table":{})", cdc::json_quote(config_.slot),
-                             cdc::json_quote(database_), cdc::json_quote(table.name.schema), cdc::json_quote(table.name.name));
+                            .fork = static_cast<std::int64_t>(capture.fork),
+                            .covered = now && now->step == TableState::Step::kWaiting && now->drops};
   table.destination_state = std::move(now);
   table.destination_atomic = atomic;
+  if (config_.is_debezium()) return table.destination = debezium::destination_of(config_, {table.name.schema, table.name.name}, info);
+  table.source = fmt::format(R"("connector":"postgresql","name":{},"db":{},"schema":{},"table":{})", cdc::json_quote(config_.slot),
+                             cdc::json_quote(database_), cdc::json_quote(table.name.schema), cdc::json_quote(table.name.name));
   // One partition, because truncates and key changes must stay in order with every other event of the table.
   return table.destination =
              std::make_shared<cdc::Destination>(cdc::Destination{.topic = config_.whole_transactions ? "" : table.name.topic(config_),
@@ -73,7 +75,11 @@ const std::shared_ptr<const cdc::Destination>& EventWriter::destination(TableLay
 }
 
 cdc::Event EventWriter::event(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
-  if (table.encoder) return debezium_event(table, op, stamp, rows);
+  if (table.encoder) {
+    cdc::Event out = debezium_event(table, op, stamp, rows);
+    out.destination = destination(table, /*atomic=*/false);
+    return out;
+  }
   transaction_open_ = transaction_open_ || stamp.atomic;
   return cdc::make_event(destination(table, stamp.atomic), table.format, op, stamp.time_us, rows, [&](std::string& out) {
     out += table.source;
@@ -118,6 +124,9 @@ void EventWriter::truncate(TableLayout& table, const Stamp& stamp) {
   if (stamp.xid == 0 && config_.emits_markers())
     out.headers.emplace_back(cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode());
   push(table, std::move(out));
+  const std::string label = debezium::TableId{table.name.schema, table.name.name}.label();
+  constexpr auto kDropped = debezium::Notices::Kind::kDroppedTable;
+  if (stamp.xid == 0 && state_.capture->notices.has(config_, kDropped, label)) state_.edit().notices.remove(kDropped, label);
 }
 
 void EventWriter::commit() {
@@ -168,7 +177,7 @@ void EventWriter::push(const TableLayout& table, cdc::Event event) {
     return report(table.name, "postgres.invalid_text", cdc::row_name(event) + " has text that is not UTF-8",
                   "Correct the value or exclude its column.");
   }
-  const auto refusal = cdc::fit_event(std::move(event), record_bytes_max_, config_.large_events,
+  const auto refusal = cdc::fit_event(std::move(event), record_bytes_max_, config_,
                                       [this](cdc::Event&& record) { outbox_.push(std::move(record), state_); });
   if (refusal) report(table.name, "postgres.large_event", refusal->cause, refusal->cure);
 }

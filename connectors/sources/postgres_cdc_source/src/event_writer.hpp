@@ -64,6 +64,9 @@ class EventWriter {
   void row(TableLayout& table, const Tuple& row);
   void absent_row(TableLayout& table, const Tuple& key);
 
+  // These two do nothing without Debezium's envelope.
+  void notice(debezium::Notices::Kind kind, const TableName& table);
+  void note_loss(Oid table, const std::string& column, debezium::Loss loss);
   // Records that consumers lack rows of the table. Keeps an earlier problem.
   void report(const TableName& table, std::string code, std::string_view cause, std::string_view cure);
 
@@ -71,7 +74,6 @@ class EventWriter {
   [[nodiscard]] const std::shared_ptr<const cdc::Destination>& destination(TableLayout& table, bool atomic);
   [[nodiscard]] cdc::Event event(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
   [[nodiscard]] cdc::Event debezium_event(const TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
-  void note_loss(Oid table, const std::string& column, debezium::Loss loss);
   void push(const TableLayout& table, cdc::Event event);
   void push_delete(const TableLayout& table, cdc::Event event);
 

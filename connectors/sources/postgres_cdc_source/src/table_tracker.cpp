@@ -28,6 +28,10 @@ bool describes(const StreamedRelation& relation, const TableState& table) {
          signature_of(relation.columns) == shape.signature && has_key(relation, shape.columns, shape);
 }
 
+bool consumers_have_rows(const TableState& table) {
+  return table.version != 0 || table.step == Step::kStreaming || table.reload || table.sent_early;
+}
+
 bool has_member(const TableDefinition& table, std::int64_t oid) {
   return std::ranges::binary_search(table.members, static_cast<Oid>(oid), {}, &TableDefinition::Member::oid);
 }
@@ -99,6 +103,8 @@ void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, co
   const bool same = known->shape && *known->shape == table->shape && known->name == table->name;
   if (table->partitioned && (!known->shape || known->shape->basis != table->shape.basis)) stale_roots_.insert(oid);
   if (!same || !facts.definition) facts.valid_from = from.visibility.horizon();
+  if (known->shape && known->name != table->name && consumers_have_rows(*known))
+    events_.notice(debezium::Notices::Kind::kDroppedTable, known->name);
   facts.definition = table;
   facts.observed_xmin = from.visibility.xmin();
   if (same && known->entry == table->entry && known->legacy_version == table->legacy_version && known->partitions.empty() &&
@@ -201,6 +207,7 @@ void TableTracker::release(const TableState& table) {
     TableLayout layout{.name = table.name, .format = RowFormat({}, sql_), .column_ids = {}};
     events_.marker(layout, cdc::Marker::Kind::kGone, events_.next_stamp());
   }
+  if (consumers_have_rows(table)) events_.notice(debezium::Notices::Kind::kDroppedTable, table.name);
   facts_.erase(table.name.oid);
   state_.edit().tables.erase(table.name.oid);
 }
@@ -342,6 +349,8 @@ void TableTracker::reread(Oid table, const std::string& reason, bool requested, 
     return events_.report(known->name, "postgres.snapshot_needed",
                           reason + ", and a snapshot without a truncate event would repeat its rows", "Delete its rows at the consumers.");
   }
+  // The cause may have removed rows that consumers have had.
+  if (known->sent_early && !requested && !config_.emits_truncates()) events_.note_loss(table, "", debezium::Loss::kTruncate);
   if (known->step != Step::kWaiting || (drops && !known->drops)) {
     if (known->step == Step::kStreaming)
       context_.log(LogLevel::kInfo, fmt::format("table {} needs a snapshot: {}", known->name.label(), reason));

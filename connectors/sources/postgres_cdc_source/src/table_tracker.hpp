@@ -62,8 +62,8 @@ class TableTracker {
   void saw_labels(Oid table, const std::vector<EnumColumn>& columns, const Tuple& row);
   void saw_truncate(Oid table, Transaction transaction) { facts_[table].truncated_by = transaction.xid; }
 
-  // Schedules a snapshot, or reports the need for one if `snapshot` is off and the user has not `requested` it. With `drops`, the table's
-  // changes are not sent until it begins.
+  // Schedules a snapshot, or reports the need for one if `snapshot` is off and the user has not `requested` it. With `drops`, mirrors
+  // get none of the table's changes until it begins.
   void reread(Oid table, const std::string& reason, bool requested = false, bool drops = false);
   // Schedules the interrupted snapshot of a table without a key again.
   void restart_keyless(Oid table);

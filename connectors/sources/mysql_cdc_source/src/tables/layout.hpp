@@ -23,7 +23,7 @@ struct Layout {
   std::int64_t key_signature = 0;
   Problem blocked = {};
   std::shared_ptr<EventFormat> format = {};       // cached by EventWriter
-  std::shared_ptr<DebeziumFormat> debezium = {};  // instead, for Debezium's envelope
+  std::shared_ptr<DebeziumFormat> debezium = {};  // also, for Debezium's envelope
 
   [[nodiscard]] static Layout of(const TableState& table, const Columns& all, const Selection& selection);
   // Points `values` at the layout's columns in a whole row.

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "connectors/lib/cdc/fingerprint.hpp"
+#include "debezium_format.hpp"
 
 namespace sluice::mysql_cdc {
 
@@ -52,8 +53,10 @@ void TableTracker::release(const TableName& name, const Stamp& stamp) {
   const auto known = state_.table(name);
   if (!known) return;
   parts_.context.log(LogLevel::kInfo, fmt::format("table {} is no longer captured", name.sql()));
-  if (Layout layout{.name = name}; known->version != 0 || known->reload || known->step == Step::kStreaming)
+  if (Layout layout{.name = name}; known->version != 0 || known->reload || known->step == Step::kStreaming) {
     events_.marker(layout, cdc::Marker::Kind::kGone, stamp);
+    note_dropped(parts_, name);
+  }
   if (!parts_.settings.exclude_columns.empty()) predecessors_[name] = known;
   state_.edit().tables.erase(name);
   facts_.erase(name);
@@ -202,6 +205,7 @@ void TableTracker::rename(const Effect& effect, Stamp& stamp) {
   if (!parts_.selection.selects(to)) return release(effect.table, stamp);
   release(to, stamp);
   if (const auto known = state_.table(effect.table)) {
+    note_dropped(parts_, effect.table);
     TableState moved = *known;
     moved.name = to;
     state_.edit().tables.erase(effect.table);

@@ -77,7 +77,7 @@ void TableSnapshot::begin() {
     const bool is_exact = !key_.empty() && !t.trouble && t.reason == "it was requested";
     t.losses.begin_snapshot(parts_.config, t.reload ? !is_exact || t.drops : t.version != 0);
     t.step = SnapshotStep::kReading;
-    t.drops = false;
+    t.drops = t.sent_early = false;
     t.version = parts_.state.position.lsn;
     t.trouble = {};
   });

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/debezium/notices.hpp"
+
+#include <fmt/format.h>
+#include <sluice/time/rfc3339.hpp>
+
+#include "connectors/lib/debezium/table_encoder.hpp"
+#include "connectors/lib/sql/text.hpp"
+
+namespace sluice::debezium {
+namespace {
+
+// The state has a size limit. Further tables share a notice without a name.
+constexpr std::size_t kNoticesMax = 100;
+
+std::int64_t acknowledged_us(const cdc::CaptureSettings& settings) {
+  return rfc3339_to_us(settings.debezium.acknowledge_gaps_before).value_or(0);
+}
+
+// The hint lacks the acknowledgement.
+Condition describe_notice(Notices::Kind kind, const std::string& subject) {
+  const std::string table = subject.empty() ? "a further table" : "table " + subject;
+  if (kind == Notices::Kind::kDroppedTable) {
+    return {.code = "debezium.dropped_table",
+            .subject = subject,
+            .text = fmt::format("consumers keep the rows of {}, which was dropped or renamed, or is no longer captured", table),
+            .hint = "Delete or keep its rows at the consumers."};
+  }
+  if (kind == Notices::Kind::kSkippedChanges) {
+    return {.code = "debezium.skipped_changes",
+            .subject = subject,
+            .text = fmt::format("{} has no key, and a row that was deleted ahead of its snapshot has no events", table),
+            .hint = "Copies of the table are right. If consumers need every change, as from an outbox, give the table a primary key."};
+  }
+  return {.code = "debezium.failover",
+          .text = "the server failed over while the connector was not caught up, so consumers may have changes that the new server lacks",
+          .hint =
+              "Nothing is wrong if the new server has every commit of the old one, or if the connector had stopped cleanly. Otherwise "
+              R"(set `debezium.skipped_operations = "none"` and run `sluice connector snapshot` for every table.)"};
+}
+
+}  // namespace
+
+bool Notices::has(const cdc::CaptureSettings& settings, Kind kind, const std::string& table) const {
+  const auto found = found_us_.find({kind, table});
+  return found != found_us_.end() && found->second >= acknowledged_us(settings);
+}
+
+void Notices::add(const cdc::CaptureSettings& settings, Kind kind, const std::string& table, std::int64_t now_us) {
+  std::erase_if(found_us_, [before = acknowledged_us(settings)](const auto& entry) { return entry.second < before; });
+  found_us_[{kind, found_us_.size() < kNoticesMax ? table : ""}] = now_us;
+}
+
+void Notices::show(const cdc::CaptureSettings& settings, cdc::StatusBoard::Conditions& conditions) const {
+  for (const auto& [key, found_us] : found_us_) {
+    if (found_us < acknowledged_us(settings) || (key.first == Kind::kDroppedTable && !settings.truncate_events)) continue;
+    Condition condition = describe_notice(key.first, key.second);
+    condition.hint += fmt::format(R"( Then set `debezium.acknowledge_gaps_before = "{}"`.)", us_to_rfc3339(found_us + 1));
+    conditions[{condition.code, condition.subject}] = condition;
+  }
+}
+
+std::string Notices::encode() const {
+  std::string items;
+  for (const auto& [key, found_us] : found_us_) {
+    sql::append_item(
+        items, fmt::format(R"({{"kind":{},"table":{},"found_us":{}}})", static_cast<int>(key.first), cdc::json_quote(key.second), found_us),
+        ",");
+  }
+  return items.empty() ? "" : fmt::format(R"(,"notices":[{}])", items);
+}
+
+Notices Notices::decode(JsonValue state) {
+  Notices notices;
+  for (const JsonValue item : state["notices"]) {
+    const auto kind = static_cast<Kind>(item["kind"].as_int64().value_or(0));
+    notices.found_us_[{kind, std::string(item["table"].text())}] = item["found_us"].as_int64().value_or(0);
+  }
+  return notices;
+}
+
+void show_shared_topics(const cdc::CaptureSettings& settings, const std::vector<TableId>& tables,
+                        cdc::StatusBoard::Conditions& conditions) {
+  std::map<std::string, const TableId*> owners;
+  for (const TableId& table : tables) {
+    const auto [owner, is_first] = owners.emplace(topic_of(settings, table), &table);
+    if (is_first) continue;
+    const Condition condition{
+        .code = "debezium.shared_topic",
+        .subject = table.label(),
+        .text = fmt::format("the tables {} and {} share the topic {}, so consumers and compaction can take one's rows for the other's",
+                            owner->second->label(), table.label(), owner->first),
+        .hint = "Rename one of them, or exclude it and capture it with a second connector that has another `topic_prefix`."};
+    conditions[{condition.code, condition.subject}] = condition;
+  }
+}
+
+}  // namespace sluice::debezium

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "connectors/lib/debezium/losses.hpp"
+
+namespace sluice::debezium {
+
+// What has happened at the source without an event, because Debezium's format has none for it. A source stores the notices with its
+// state. Each is a warning until the operator acknowledges it.
+class Notices {
+ public:
+  // The numbers are stored.
+  enum class Kind : std::uint8_t { kDroppedTable, kFailover, kSkippedChanges };
+
+  // `table` is a TableId::label, or empty.
+  [[nodiscard]] bool has(const cdc::CaptureSettings& settings, Kind kind, const std::string& table) const;
+  void add(const cdc::CaptureSettings& settings, Kind kind, const std::string& table, std::int64_t now_us);
+  void remove(Kind kind, const std::string& table) { found_us_.erase({kind, table}); }
+
+  void show(const cdc::CaptureSettings& settings, cdc::StatusBoard::Conditions& conditions) const;
+
+  // The member ,"notices":[...] of the state, or nothing.
+  [[nodiscard]] std::string encode() const;
+  [[nodiscard]] static Notices decode(JsonValue state);
+
+ private:
+  std::map<std::pair<Kind, std::string>, std::int64_t> found_us_;
+};
+
+// Adds a warning for each topic that several of the tables have.
+void show_shared_topics(const cdc::CaptureSettings& settings, const std::vector<TableId>& tables, cdc::StatusBoard::Conditions& conditions);
+
+}  // namespace sluice::debezium

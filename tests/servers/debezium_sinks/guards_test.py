@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the SQL sinks notice in modelled Debezium events, and in those of mysql_cdc_source. No case needs Debezium itself."""
+import json
+import re
+import unittest
+
+from tests.servers.debezium_sinks.databases import MysqlDatabase, PostgresDatabase, empty_targets
+from tests.servers.debezium_sinks.sinks_test import CONNECT, TOPIC, dead_letters, produce, rows_or_none, sink_file, wait_for_status
+from tests.support.command_line import BUILD, main
+from tests.support.connector_files import connector_file
+from tests.support.daemon import Daemon
+from tests.support.mysql_server import MysqlServer
+from tests.support.waiting import wait_for
+
+CAPTURE = {"connector": "capture", "origin": "o", "id": "1", "name": "t", "phase": "streaming"}
+
+
+def record(payload, key=None, **headers):
+    return {"key": key and json.dumps(key), "payload": json.dumps(payload),
+            "headers": [{"name": f"sluice.{name}", "value": value} for name, value in headers.items()]}
+
+
+def event(row, op="c", db="shop", **headers):
+    """An event of a table without a key, whose columns are integers."""
+    after = {"type": "struct", "field": "after", "optional": True, "fields": [{"type": "int32", "field": name} for name in row or {}]}
+    return record({"schema": {"type": "struct", "fields": [after]}, "payload": {"op": op, "after": row, "source": {"db": db, "table": "t"}}}, **headers)
+
+
+def converted(value, connector="postgresql", number=1):
+    """As the format avro leaves an event with connect_types."""
+    return record({"op": "c", "after": {"id": number, "v": value}, "source": {"connector": connector, "table": "t"}}, {"id": number},
+                  values="postgres_text")
+
+
+def positioned(commit, fork=0, route=""):
+    return event({"n": commit}, position=f"g-{fork}{route} {commit} 0", capture=json.dumps(CAPTURE | {"fork": fork}))
+
+
+class Job(unittest.TestCase):
+    def start(self, target, top=CONNECT):
+        self.target = target
+        self.daemon = self.enterContext(Daemon(BUILD, {target.name: sink_file(target, top)})).start()
+
+    def deliver(self, *records):
+        produce(self.daemon, "db/changes", records)
+        [end] = [topic["partitions"][0]["next_offset"] for topic in self.daemon.get("topics")["topics"] if topic["name"] == "db/changes"]
+        wait_for(lambda: [part["committed_next"] for part in self.daemon.status(self.target.name)["partitions"]] == [end],
+                 "the events", interval=0.1)
+
+    def restart(self):
+        self.daemon.kill()
+        self.daemon.start()
+
+    def hints(self):
+        return {found["code"]: found["hint"] for found in self.daemon.status(self.target.name)["conditions"] if found["code"].startswith("mirror.")}
+
+
+class Tables(Job):
+    def test_a_migration_during_a_restart_is_shown_until_it_is_accepted(self):
+        for target in empty_targets():
+            self.start(target)
+            self.deliver(event({"a": 1}))
+            self.restart()
+            self.deliver(event({"b": 1}))
+            self.restart()
+            hint = wait_for(lambda: self.hints().get("mirror.columns_changed"), "the warning", interval=0.1)
+            target.sql(re.search("`(DELETE .*?)`", hint)[1])
+            self.deliver(event({"b": 2}))
+            self.assertEqual(self.hints(), {})
+
+    def test_a_second_database_after_a_restart_stops_the_sink(self):
+        for target in empty_targets():
+            self.start(target)
+            self.deliver(event({"a": 1}))
+            self.restart()
+            produce(self.daemon, "db/changes", [event({"a": 2}, db="other")])
+            wait_for_status(self.daemon, target, "overwrite each other")
+            self.assertEqual(target.rows("t"), [{"a": 1}])
+
+
+class Failovers(Job):
+    def numbers(self):
+        return [row["n"] for row in self.target.rows("t")]
+
+    def test_repeats_are_dropped_across_a_failover(self):
+        for target, route in zip(empty_targets(), ("", "@shop.a-1/0"), strict=True):
+            self.start(target)
+            self.deliver(*(positioned(commit, fork, route) for commit, fork in ((2, 0), (4, 0), (2, 5), (4, 5), (6, 5), (4, 0), (6, 7), (8, 7))))
+            self.assertEqual((self.numbers(), self.hints()), ([2, 4, 6, 8], {}))
+
+    def test_lost_commits_are_shown_until_a_truncate_event(self):
+        for target in empty_targets():
+            self.start(target)
+            self.deliver(positioned(2), positioned(8), positioned(6, fork=5))
+            self.assertEqual(self.numbers(), [2, 6, 8])
+            self.restart()
+            wait_for(lambda: "mirror.incomplete" in self.hints(), "the error", interval=0.1)
+            self.deliver(event(None, "t"), positioned(10, fork=5))
+            self.assertEqual((self.numbers(), self.hints()), ([10], {}))
+
+    def test_mysql_source_reports_another_server(self):
+        server = MysqlServer.launch(self.addCleanup, "mariadb")
+        server.sql("CREATE DATABASE shop; CREATE TABLE shop.t (id int PRIMARY KEY)")
+        source = connector_file("capture", "mysql_cdc_source", TOPIC, **server.login("shop"), envelope="debezium", topic_prefix="shop")
+        daemon = self.enterContext(Daemon(BUILD, {"capture": source})).start()
+        wait_for(lambda: [table["state"] for table in daemon.status("capture").get("tables", [])] == ["streaming"], "the snapshot", interval=0.1)
+        daemon.stop()
+        server.sql("SET GLOBAL server_id = 4242")
+        daemon.start()
+        wait_for(lambda: "debezium.failover" in json.dumps(daemon.status("capture")), "the warning", interval=0.1)
+
+
+class Values(Job):
+    def test_postgres_waits_for_a_column_that_would_round(self):
+        target = PostgresDatabase("CREATE DOMAIN price AS numeric(9,2); CREATE DOMAIN fee AS price; CREATE TABLE t (id int PRIMARY KEY, v text)")
+        self.start(target, "")
+        for number, (kind, exact, rounded) in enumerate([
+                ("real", 16777216, 16777217), ("real", 1.100000023841858, 0.123456789), ("float8", 0.1, 2**53 + 1), ("numeric(9,-2)", 1200, 1234),
+                ("fee", 1.25, 1.255), ("real[]", [0.1], [0.1, 16777217]), ("money", 1.25, 1.255), ("time(0)", "01:00:00.000", "01:00:00.500")]):
+            with self.subTest(kind):
+                target.sql(f"TRUNCATE t; ALTER TABLE t DROP v, ADD v {kind}")
+                self.restart()
+                self.deliver(converted(exact, number=number))
+                produce(self.daemon, "db/changes", [converted(rounded, number=number)])
+                wait_for_status(self.daemon, target, "would round")
+                target.sql("ALTER TABLE t DROP v, ADD v text")
+                self.restart()
+                self.deliver(converted("last", number=number))
+
+    def test_mysql_rejects_a_value_that_it_would_round(self):
+        for kind, exact, rounded in (("float", 16777216, 16777217), ("decimal(9,2)", 1.25, 1.255), ("date", "2024-03-01", "2024-03-01T12:00:00"),
+                                     ("datetime", "2024-03-01T12:00:00.000", "2024-03-01T12:00:00.500")):
+            target = MysqlDatabase(f"CREATE TABLE t (id int PRIMARY KEY, v {kind})")
+            self.start(target, "")
+            self.deliver(converted(exact), converted(rounded, number=2))
+            self.assertEqual(([row["id"] for row in target.rows("t")], len(dead_letters(self.daemon, target.name))), ([1], 1), kind)
+            self.daemon.kill()
+
+    def test_only_the_zero_date_of_mysql_is_minus_infinity(self):
+        target = PostgresDatabase("CREATE TABLE t (id int PRIMARY KEY, v date)")
+        self.start(target, "")
+        self.deliver(converted("0000-00-00", "mysql"), converted("0000-00-00", "sqlserver", 2))
+        self.assertEqual((target.sql("TABLE t"), len(dead_letters(self.daemon, target.name))), ("1|-infinity", 1))
+
+
+class MysqlSource(Job):
+    def test_the_source_database_is_not_written(self):
+        origin = MysqlDatabase("CREATE TABLE t (n int); INSERT INTO t VALUES (1)")
+        files = {origin.name: sink_file(origin, topics='topic_pattern = "shop.*"'),
+                 "capture": connector_file("capture", origin.plugin, TOPIC, **origin.login(), tables=["t"], envelope="debezium", topic_prefix="shop")}
+        wait_for_status(self.enterContext(Daemon(BUILD, files)).start(), origin, "refusing to write")
+        self.assertEqual(origin.rows("t"), [{"n": 1}])
+
+    def test_a_reload_into_mysql_keeps_its_connection(self):
+        rows = 300
+        origin = PostgresDatabase(f"CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, {rows})")
+        target = MysqlDatabase("DO 0")
+        files = {target.name: sink_file(target, "batching.max_records = 2", 'topic = "public.t"'),
+                 "capture": connector_file("capture", origin.plugin, TOPIC, **origin.settings())}
+        daemon = self.enterContext(Daemon(BUILD, files)).start()
+        wait_for(lambda: len(rows_or_none(target, "t") or []) == rows, "the rows", interval=0.2)
+
+        def connections():
+            return int(re.search(r"\d+", str(target.sql("SHOW GLOBAL STATUS LIKE 'Connections'")))[0])
+
+        before = connections()
+        daemon.cli("connector", "snapshot", "capture", "t")
+        wait_for(lambda: daemon.delivered(target.name) >= 2 * rows + 3, "the reload", 120, 0.2)
+        self.assertLess(connections() - before, 20)
+
+
+if __name__ == "__main__":
+    main()
