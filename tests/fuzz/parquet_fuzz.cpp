@@ -30,6 +30,7 @@ void store_parquet_rows(std::istream& lines, sluice::parquet::RowGroup& group) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   namespace columnar = sluice::parquet;
   std::istringstream lines(std::string(reinterpret_cast<const char*>(data), size));

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/parquet/file_writer.hpp"
 
+#include <sluice/outcome.hpp>
+
 #include "connectors/lib/parquet/library.hpp"
 
 namespace sluice::parquet {
@@ -8,16 +10,24 @@ namespace {
 
 constexpr std::size_t kBytesPerOpenColumn = 128;
 
-int append_to_body(void* body, const char* bytes, std::size_t size) {
+}  // namespace
+
+// Compressing a row group can take seconds, so each page checks for a stop.
+int FileWriter::append_to_body(void* self, const char* bytes, std::size_t size) {
+  auto& writer = *static_cast<FileWriter*>(self);
+  if (writer.stop_.stop_requested()) return 1;
   try {
-    static_cast<std::string*>(body)->append(bytes, size);
+    writer.body_.append(bytes, size);
     return 0;
   } catch (const std::bad_alloc&) {
     return 1;
   }
 }
 
-}  // namespace
+void FileWriter::check(const char* error) const {
+  if (error != nullptr && stop_.stop_requested()) throw CancelledError();
+  check_call(error);
+}
 
 FileWriter::~FileWriter() {
   if (writer_ != nullptr) library().writer_free(writer_);
@@ -44,17 +54,16 @@ void FileWriter::write_group() {
   static constexpr std::array kCodecNames{"uncompressed", "snappy", "gzip", "zstd"};
   ExportedRows rows(group_);
   if (writer_ == nullptr) {
-    check_call(
-        library().writer_open(rows.schema(), kCodecNames[static_cast<std::size_t>(settings_.codec)], {&body_, append_to_body}, &writer_));
+    check(library().writer_open(rows.schema(), kCodecNames[static_cast<std::size_t>(settings_.codec)], {this, append_to_body}, &writer_));
   }
-  check_call(library().writer_write(writer_, rows.array()));
+  check(library().writer_write(writer_, rows.array()));
   encoded_input_bytes_ += group_.bytes();
   group_.clear();
 }
 
 std::string FileWriter::finish() {
   if (group_.rows() > 0) write_group();
-  check_call(library().writer_finish(writer_));
+  check(library().writer_finish(writer_));
   return std::move(body_);
 }
 

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <stop_token>
+
 #include "connectors/lib/parquet/row_group.hpp"
 #include "connectors/lib/parquet/settings.hpp"
 
 namespace sluice::parquet {
 
-// Builds one Parquet file in memory. Throws LibraryError, and cannot be used afterwards.
+// Builds one Parquet file in memory. Throws LibraryError or CancelledError, and cannot be used afterwards.
 class FileWriter {
  public:
-  FileWriter(const WriterSettings& settings, SchemaPtr schema) : settings_(settings), group_(std::move(schema)) {}
+  FileWriter(const WriterSettings& settings, SchemaPtr schema, std::stop_token stop)
+      : settings_(settings), stop_(std::move(stop)), group_(std::move(schema)) {}
   FileWriter(const FileWriter&) = delete;
   FileWriter& operator=(const FileWriter&) = delete;
   ~FileWriter();
@@ -26,9 +29,12 @@ class FileWriter {
   [[nodiscard]] std::size_t memory_bytes() const;
 
  private:
+  static int append_to_body(void* self, const char* bytes, std::size_t size);
+  void check(const char* error) const;
   void write_group();
 
   const WriterSettings& settings_;
+  std::stop_token stop_;
   RowGroup group_;
   sluice_parquet_writer* writer_ = nullptr;
   std::string body_;

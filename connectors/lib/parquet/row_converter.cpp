@@ -7,6 +7,7 @@
 #include <charconv>
 #include <cstring>
 #include <set>
+#include <utility>
 
 #include <sluice/base64.hpp>
 #include <sluice/change_event.hpp>
@@ -163,6 +164,19 @@ void RowConverter::add_members(ColumnId id, JsonValue object, unsigned depth) {
       reject_fields(fmt::format("the field {:.200} occurs twice", schema_->path(member)));
     add(member, value, depth);
   }
+  if (id == kRoot && schema_->absent_list() != kRoot) add_absent_names(serial);
+}
+
+void RowConverter::add_absent_names(std::uint64_t serial) {
+  const ColumnId list = schema_->absent_list();
+  if (seen_in_[list] == serial) reject_fields(fmt::format("the field name {} is reserved", column(list).name));
+  bool is_first = true;
+  for (const ColumnId member : column(kRoot).children) {
+    if (member == list) break;
+    if (seen_in_[member] == serial) continue;
+    if (std::exchange(is_first, false)) row_->cells.push_back({.column = list});
+    add_bytes(column(list).children.front(), row_->decoded.emplace_back(column(member).name));
+  }
 }
 
 void RowConverter::add_entries(ColumnId id, JsonValue object, unsigned depth) {
@@ -266,6 +280,8 @@ bool RowConverter::add_time(ColumnId id, JsonKind kind, std::string_view text) {
 
 bool RowConverter::add_binary(ColumnId id, std::string_view text) {
   if (text == cdc::kUnavailableValue) return add_bytes(id, text);
+  // Any other text for a database's column comes from a transform, and need not be base64.
+  if (column(id).origin == Origin::kDatabase && !text.starts_with("\\x")) return false;
   auto bytes = text.starts_with("\\x") ? decode_hex_bytes(text.substr(2)) : base64_decode(text);
   return bytes && add_bytes(id, row_->decoded.emplace_back(std::move(*bytes)));
 }

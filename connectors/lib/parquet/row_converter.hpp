@@ -21,6 +21,7 @@ class RowConverter {
   [[nodiscard]] const Column& column(ColumnId id) const { return (*schema_)[id]; }
   void add(ColumnId id, JsonValue value, unsigned depth);
   void add_members(ColumnId id, JsonValue object, unsigned depth);
+  void add_absent_names(std::uint64_t serial);
   void add_entries(ColumnId id, JsonValue object, unsigned depth);
   void add_array_text(ColumnId id, JsonValue value);
   [[nodiscard]] bool add_scalar(ColumnId id, JsonKind kind, std::string_view text);

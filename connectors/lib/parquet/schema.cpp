@@ -25,7 +25,9 @@ class TypeParser {
   TypeParser(Schema& schema, std::string_view text, Origin origin) : schema_(schema), rest_(text), origin_(origin) {}
 
   void parse(ColumnId id) {
-    type(id, 0);
+    unsigned depth = 0;
+    for (ColumnId at = id; at != kRoot; at = schema_[at].parent) ++depth;
+    type(id, depth);
     skip_blanks();
     if (!rest_.empty()) fail("the end");
   }
@@ -156,6 +158,13 @@ void Schema::set_type(ColumnId id, Type type, Origin origin) {
 
 void Schema::declare(ColumnId id, std::string_view text, Origin origin) {
   TypeParser(*this, text, origin).parse(id);
+}
+
+void Schema::list_absent_members(std::string_view name) {
+  std::string unused(name);
+  while (columns_[kRoot].members.contains(unused)) unused += '_';
+  absent_list_ = member(kRoot, unused);
+  declare(absent_list_, "list<string>", Origin::kDeclared);
 }
 
 std::string Schema::describe(ColumnId id) const {

@@ -67,6 +67,11 @@ class Schema {
   // Throws std::invalid_argument.
   void declare(ColumnId id, std::string_view text, Origin origin);
 
+  // Adds a list column in which each row names those of the root's current members that its record lacks.
+  void list_absent_members(std::string_view name);
+  // That column, or kRoot.
+  [[nodiscard]] ColumnId absent_list() const { return absent_list_; }
+
   // The type in the form that declare() reads.
   [[nodiscard]] std::string describe(ColumnId id) const;
   // Such as "order.items[].price".
@@ -76,6 +81,7 @@ class Schema {
 
  private:
   std::vector<Column> columns_;
+  ColumnId absent_list_ = kRoot;
 };
 
 }  // namespace sluice::parquet

@@ -51,13 +51,11 @@ std::string decimal_of_modifier(std::string_view text) {
 }  // namespace
 
 std::string type_of_source_column(const ColumnDescription& column) {
-  if (column.native_type == "mysql:bigint unsigned") return "decimal(20,0)";
   const bool has_base = !column.base_type.empty();
   const std::string& oid = has_base ? column.base_type : column.native_type;
   const auto found = std::ranges::find_if(kSourceTypes, [&](const SourceType& type) { return type.oid == oid || type.array_oid == oid; });
-  // MySQL's TIME is a duration. Debezium's events describe it as an interval.
-  const bool is_duration = oid == "1083" && (column.native_type.starts_with("mysql:") || column.native_type == "1186");
-  if (found == kSourceTypes.end() || is_duration) return "string";
+  // Debezium's events describe MySQL's TIME as an interval with the base type time, although it can exceed a day.
+  if (found == kSourceTypes.end() || column.native_type == "1186") return "string";
   const std::string type =
       found->type == "decimal" ? decimal_of_modifier(has_base ? column.base_modifier : column.native_modifier) : std::string(found->type);
   return found->oid == oid ? type : "list<" + type + '>';

@@ -60,9 +60,12 @@ SchemaPtr Tables::build(Description kind, std::string_view text, JsonValue paylo
       schema->declare(schema->member(row, column.name), type, origin);
     }
   }
+  // unwrap_envelope removes an unchanged TOAST value, which must not pass for a null.
+  if (kind == Description::kUnwrappedColumns) schema->list_absent_members("__absent");
   // A configured column that the table lacks may come from a transform.
   for (const auto& [name, type] : settings_.columns) {
-    if (kind == Description::kColumns || payload[name].exists()) schema->declare(schema->member(kRoot, name), type, Origin::kDeclared);
+    if (kind != Description::kEnvelopeColumns || payload[name].exists())
+      schema->declare(schema->member(kRoot, name), type, Origin::kDeclared);
   }
   return schema;
 }
@@ -70,8 +73,10 @@ SchemaPtr Tables::build(Description kind, std::string_view text, JsonValue paylo
 const TablePtr& Tables::find(const Record& record, JsonValue payload) {
   if (record.headers().empty()) return undescribed_;
   std::string_view text = header_or_empty(record, cdc::kColumnsHeader);
+  const bool is_change = text.empty() || !header_or_empty(record, cdc::kGenerationHeader).empty();
   if (text.empty()) text = header_or_empty(record, "sluice.columns");
-  Description kind = !text.empty() && is_change_envelope(payload) ? Description::kEnvelopeColumns : Description::kColumns;
+  Description kind = is_change ? Description::kUnwrappedColumns : Description::kColumns;
+  if (!text.empty() && is_change_envelope(payload)) kind = Description::kEnvelopeColumns;
   if (text.empty()) {
     text = header_or_empty(record, kTypesHeader);
     kind = Description::kTypes;

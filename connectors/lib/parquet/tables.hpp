@@ -32,7 +32,7 @@ class Tables {
   [[nodiscard]] bool restore(std::string_view inferred);
 
  private:
-  enum class Description : char { kColumns = 'c', kEnvelopeColumns = 'e', kTypes = 't' };
+  enum class Description : char { kColumns = 'c', kUnwrappedColumns = 'u', kEnvelopeColumns = 'e', kTypes = 't' };
 
   [[nodiscard]] SchemaPtr build(Description kind, std::string_view text, JsonValue payload) const;
   void declare_configured(Schema& schema, ColumnId row) const;

@@ -96,7 +96,7 @@ TEST(ParquetValues, EarlierRowsFollowAnExtendedSchema) {
 TEST(ParquetValues, SourceColumnsGetTypesThatHoldThem) {
   std::string types;
   for (const auto& column : describe_columns(
-           R"({"a":[1700,655366,0],"b":[1700,-1,0],"c":[1231,329730,0],"d":["mysql:time",-1,0,1083,-1],"e":["public.id",-1,0,20,-1]})")) {
+           R"({"a":[1700,655366,0],"b":[1700,-1,0],"c":[1231,329730,0],"d":[1186,-1,0,1083,-1],"e":["public.id",-1,0,20,-1]})")) {
     types += type_of_source_column(column) + ' ';
   }
   EXPECT_EQ(types, "decimal(10,2) string list<decimal(7,0)> string int64 ");

@@ -8,9 +8,9 @@ from decimal import Decimal
 
 import pyarrow.parquet as pq
 
-from tests.servers.parquet.lake import LakeTest
+from tests.servers.parquet.lake import LakeTest, settings
 from tests.support.command_line import main
-from tests.support.connector_files import connector_file
+from tests.support.connector_files import connector, connector_file
 from tests.support.postgres_server import Postgres
 
 
@@ -74,6 +74,18 @@ class Types(LakeTest):
     def test_empty_objects_and_lists_differ_from_null(self):
         self.assertEqual(self.convert([{"o": {}, "l": [], "n": [None]}, {"o": None, "l": None}]), {})
         self.assertEqual(self.query("SELECT o IS NULL, l, n FROM lake"), [(False, [], [None]), (True, None, None)])
+
+    def test_unusual_field_names(self):
+        row = {"": 1, "a.b": 2, "a": {"b": 3}, "Id": 4, "id": 5, "with space,=": 6, "é😀": 7, "list": [{"element": 8}]}
+        self.assertEqual(self.convert([row]), {})
+        self.assertEqual(pq.ParquetFile(self.files()[0]).read().to_pylist(), [row])
+        self.assertEqual(self.query("FROM lake"), [tuple(row.values())])
+
+    def test_a_dead_letter_is_written_after_its_column_is_declared(self):
+        self.assertEqual(list(self.convert([{"v": 1}, {"v": "n/a"}])), [1])
+        self.sink(flush="0s", parquet={"columns": {"v": "string"}})
+        self.daemon.start().cli("dlq", "retry", "out")
+        self.wait(lambda: self.query("SELECT v::text FROM lake ORDER BY 1") == [("1",), ("n/a",)], "the retried record")
 
     def test_random_documents_read_back_equal(self):
         seed = int(os.environ.get("SEED", random.randrange(2**32)))
@@ -174,12 +186,16 @@ class Schemas(LakeTest):
         self.daemon.deploy("in", connector_file("in", "postgres_cdc_source", 'topic = "capture"', connection=server.uri("postgres"),
                                                 tables=["orders"]))
         self.sink(flush="0s", topic="db/public.orders")
+        self.daemon.deploy("rows", connector("rows", "s3_sink", "db/public.orders", 'transforms = [{ type = "unwrap_envelope", when = { field = "op", '
+                                             'equals = "u" } }]', settings(directory="../rows", format="parquet", path_template="op={field.op}")))
         self.daemon.start()
         self.wait(lambda: self.files() and self.query("SELECT count(*) FROM lake WHERE op = 'r'") == [(2,)], "the snapshot")
         server.sql("postgres", "UPDATE orders SET price = 1 WHERE id = 2; ALTER TABLE orders ADD note date")
         server.sql("postgres", "INSERT INTO orders (id, placed, note) VALUES (3, '0044-03-15 12:00Z BC', '2024-01-02'); DELETE FROM orders WHERE id = 3")
         self.wait(lambda: self.query("SELECT before.id FROM lake WHERE op = 'd'") == [(3,)], "the delete")
+        self.wait(lambda: self.daemon.status("rows")["partitions"][0]["in"] >= self.daemon.delivered("out"), "the second sink")
         self.assertEqual(self.finish(), {})
+        self.assertEqual(self.db.execute(f"SELECT price, doc, __absent FROM '{self.root}/rows/op=__*/*.parquet'").fetchall(), [(1, None, ["tags", "doc"])])
         self.assertEqual(self.query("SELECT after.id, after.price, after.free, after.placed, after.tags, after.raw, after.doc, after.ok, "
                                     "isnan(after.ratio) FROM lake WHERE after.id > 3"),
                          [(2**63 - 1, Decimal("12345678901234567890123456.7891"), f"0.{'0' * 49}1", datetime(2024, 3, 1, 8, 0, 0, 1, UTC),

@@ -111,6 +111,7 @@ const char* writer_open(ArrowSchema* schema, const char* codec, sluice_parquet_o
     parquet::WriterProperties::Builder properties;
     properties.memory_pool(pool())->compression(compression)->enable_page_checksum();
     properties.max_row_group_length(std::numeric_limits<std::int32_t>::max());
+    if (compression == arrow::Compression::GZIP) properties.compression_level(6);  // zlib's default; Arrow's is 9
     // A column of unique values gives up its dictionary at this size.
     properties.dictionary_pagesize_limit(256 << 10);
     ARROW_ASSIGN_OR_RAISE(writer->file,

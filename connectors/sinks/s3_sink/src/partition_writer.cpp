@@ -153,7 +153,7 @@ bool PartitionWriter::has_space_for_entries() const {
 
 std::size_t PartitionWriter::encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object) {
   if (const parquet::TablePtr& table = entries_[index].target.table) {
-    if (!object.file) object.file = std::make_unique<parquet::FileWriter>(settings_.parquet, table->schema);
+    if (!object.file) object.file = std::make_unique<parquet::FileWriter>(settings_.parquet, table->schema, context_.stop());
     object.file->extend(table->schema);
     object.file->append(rows_.row(index));
     return object.file->uncompressed_bytes();
