@@ -19,12 +19,10 @@ import duckdb
 
 from tests.bench.job_runs import Running
 from tests.support.connector_files import connector
-from tests.support.daemon import UNAVAILABLE, Daemon
-from tests.support.waiting import wait_for
+from tests.support.daemon import Daemon
 
 AIM_RATIO = 0.5
 AIM_MIB = 256
-TIMEOUT_S = 3600
 DIGEST = "count(*), sum(hash(id, placed::timestamptz, shop::bigint, price, status, customer, tags, note))"
 
 
@@ -66,12 +64,19 @@ def convert_with_sluice(daemon: Daemon, key: str, rows: int, by_shop: bool) -> C
     started = time.monotonic()
     running = Running(daemon.spawn(), started)
 
-    def total(counter: str) -> int:
-        return sum(partition["accounting"][counter] for partition in daemon.status(key)["partitions"])
+    def has_read_all() -> bool:
+        time.sleep(0.02)  # frequent status requests would slow the daemon
+        status = daemon.status(key)
+        return sum(partition["in"] for partition in status["partitions"]) >= rows and not status["queue_records"]
 
-    wait_for(lambda: total("in") >= rows, "the sink to take every row", TIMEOUT_S, tolerate=UNAVAILABLE)
-    daemon.post(f"connectors/{key}/pause")  # writes the open files
-    wait_for(lambda: total("delivered") >= rows, "the last file", TIMEOUT_S)
+    running.wait_until(daemon.is_ready)
+    while True:
+        running.wait_until(has_read_all)
+        daemon.post(f"connectors/{key}/pause")  # writes the open files, but not the records that are still queued
+        running.wait_until(lambda: daemon.status(key)["state"] == "paused")
+        if daemon.delivered(key) >= rows:
+            break
+        daemon.post(f"connectors/{key}/resume")
     cost = Cost(time.monotonic() - started, running.cpu_seconds(), running.counter("status", "VmHWM") / 1024)
     daemon.stop()
     (daemon.root / f"connectors.d/{key}.toml").unlink()
