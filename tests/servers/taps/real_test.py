@@ -26,7 +26,7 @@ PER_DAY = 300
 class Orders(QuietHandler):
     def do_GET(self):
         day = urllib.parse.parse_qs(urllib.parse.urlsplit(self.path).query)["day"][0]
-        rows = [{"id": DAYS.index(day) * PER_DAY + i + 1, "day": day, "text": "x" * 500} for i in range(PER_DAY)]
+        rows = [{"id": DAYS.index(day) * PER_DAY + i + 1, "day": day, "text": "x" * 500} for i in range(PER_DAY if day in DAYS else 0)]
         body = json.dumps(rows).encode()
         self.send_response(200 if self.headers["Authorization"] == "Bearer orders-token" else 401)
         self.send_header("Content-Length", str(len(body)))
@@ -37,8 +37,9 @@ class Orders(QuietHandler):
 def manifest(url):
     requester = {"type": "HttpRequester", "url_base": url, "path": "/orders",
                  "authenticator": {"type": "BearerAuthenticator", "api_token": "{{ config.token }}"}}
+    # The CDK requests no slice that starts at end_datetime, so the end lies after the last day.
     cursor = {"type": "DatetimeBasedCursor", "cursor_field": "day", "datetime_format": "%Y-%m-%d", "start_datetime": DAYS[0],
-              "end_datetime": DAYS[-1], "step": "P1D", "cursor_granularity": "P1D",
+              "end_datetime": "2024-01-21", "step": "P1D", "cursor_granularity": "P1D",
               "start_time_option": {"type": "RequestOption", "inject_into": "request_parameter", "field_name": "day"}}
     stream = {"type": "DeclarativeStream", "name": "orders", "primary_key": "id", "incremental_sync": cursor,
               "schema_loader": {"type": "InlineSchemaLoader", "schema": {"type": "object", "properties": {"id": {"type": "integer"}}}},
