@@ -19,3 +19,5 @@ file(GLOB fuzzer_definitions CONFIGURE_DEPENDS *_fuzz.cmake)
 foreach(definition IN LISTS fuzzer_definitions)
   include(${definition})
 endforeach()
+
+sluice_add_subdirectories()
