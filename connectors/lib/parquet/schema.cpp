@@ -108,6 +108,9 @@ class TypeParser {
       schema_[*id].scale = parsed.scale;
       schema_[*id].has_unit = parsed.has_unit;
     }
+    // Each partition stores the inferred types at its own time, so the later type can come second.
+    const bool is_later = origin_ == Origin::kInferred && (parsed.type == Type::kInt64 || parsed.type == Type::kDouble);
+    if (id && schema_[*id].type == Type::kInteger && is_later) schema_[*id].type = parsed.type;
     if (id && schema_[*id].type != parsed.type) id.reset();
     if (parsed.type < Type::kList) return;
     expect('<');

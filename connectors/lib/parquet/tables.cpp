@@ -27,6 +27,17 @@ void Tables::declare_configured(Schema& schema, ColumnId row) const {
   for (const auto& [name, type] : settings_.columns) schema.declare(schema.member(row, name), type, Origin::kDeclared);
 }
 
+std::string Tables::inferred() const {
+  Schema schema = *undescribed_->schema;
+  // A declaration must end when it is removed from the configuration.
+  for (ColumnId id = 0; id < schema.size(); ++id) {
+    if (schema[id].origin == Origin::kInferred || schema[id].type >= Type::kList) continue;
+    schema[id].type = Type::kUnknown;
+    schema[id].has_unit = false;
+  }
+  return schema.describe(kRoot);
+}
+
 bool Tables::restore(std::string_view inferred) {
   const auto schema = std::make_shared<Schema>(*undescribed_->schema);
   try {

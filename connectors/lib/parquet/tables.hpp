@@ -27,7 +27,7 @@ class Tables {
   [[nodiscard]] const TablePtr& find(const Record& record, JsonValue payload);
 
   // The columns of the records without a description. They are stored, so that a restart does not infer other types.
-  [[nodiscard]] std::string inferred() const { return undescribed_->schema->describe(kRoot); }
+  [[nodiscard]] std::string inferred() const;
   // Adds the columns that are missing. Returns false if the text is invalid.
   [[nodiscard]] bool restore(std::string_view inferred);
 

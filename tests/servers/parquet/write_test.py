@@ -71,6 +71,17 @@ class Types(LakeTest):
         self.assertEqual(len({pq.read_schema(file).to_string() for file in self.files()}), 1)
         self.assertEqual(self.query("SELECT amount FROM lake ORDER BY 1"), [(0.5,), (2.0,)])
 
+    def test_the_later_of_two_stored_types_wins(self):
+        self.convert([{"id": 1}])
+        [state] = (self.root / "lake/_sluice").rglob("*.json")
+        state.write_text(json.dumps(json.loads(state.read_text()) | {"columns": "struct<id:auto_int,id:int64>"}))
+        self.assertEqual(list(self.convert([{"id": 1.5}])), [1])
+
+    def test_a_removed_declaration_ends(self):
+        self.convert([{"code": "abcd"}], parquet={"columns": {"code": "binary"}})
+        self.convert([{"code": "abcd"}])
+        self.assertEqual([pq.read_table(file)["code"].to_pylist() for file in self.files()], [[b"i\xb7\x1d"], ["abcd"]])
+
     def test_empty_objects_and_lists_differ_from_null(self):
         self.assertEqual(self.convert([{"o": {}, "l": [], "n": [None]}, {"o": None, "l": None}]), {})
         self.assertEqual(self.query("SELECT o IS NULL, l, n FROM lake"), [(False, [], [None]), (True, None, None)])
@@ -173,6 +184,12 @@ class Schemas(LakeTest):
         self.assertEqual(self.convert([{"schema": schema, "payload": payload}], 'input_format = "connect_json"'), {})
         self.assertEqual(self.types("after.*"), {"id": "INTEGER", "day": "DATE", "at": "TIMESTAMP", "price": "DECIMAL(10,2)"})
         self.assertEqual(self.query("SELECT after.* FROM lake"), [(1, date(2024, 3, 1), datetime(1970, 1, 1, 0, 0, 1, 500000), Decimal("19.90"))])
+
+    def test_an_unwrapped_delete_is_dead_lettered(self):
+        steps = ('transforms = [{ type = "set_key", field = "before.id" }, '
+                 '{ type = "add_fields", fields = { "$headers.postgres.generation" = "1" } }, { type = "unwrap_envelope" }]')
+        rejected = self.convert([{"op": "d", "before": {"id": 1}, "after": None}], steps)
+        self.assertIn("a delete arrived as a tombstone", rejected[0])
 
     def test_postgres_changes(self):
         server = self.enterContext(Postgres())

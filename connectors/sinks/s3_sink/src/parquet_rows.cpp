@@ -9,9 +9,8 @@ namespace {
 
 constexpr std::size_t kSlotsKept = 64;
 
-// A change source follows a delete event with a tombstone, and its markers have no payload.
-bool is_change_tombstone(const Record& record) {
-  return !header_or_empty(record, cdc::kGenerationHeader).empty() || !header_or_empty(record, "sluice.marker").empty();
+bool has_change_header(const Record& record) {
+  return !header_or_empty(record, cdc::kGenerationHeader).empty();
 }
 
 }  // namespace
@@ -27,8 +26,18 @@ void ParquetRows::begin() {
 
 JsonValue ParquetRows::parse(std::size_t index, const Record& record) {
   while (slots_.size() <= index) slots_.emplace_back();
-  if (!record.is_tombstone()) return slots_[index].payload = slots_[index].document.parse(record.payload_or_empty());
-  if (settings_.skip_tombstones || is_change_tombstone(record)) return {};
+  if (!record.is_tombstone()) {
+    const JsonValue payload = slots_[index].payload = slots_[index].document.parse(record.payload_or_empty());
+    gets_delete_events_ = gets_delete_events_ || (has_change_header(record) && payload["op"].text() == "d" && payload["before"].exists());
+    return payload;
+  }
+  if (settings_.skip_tombstones || !header_or_empty(record, "sluice.marker").empty()) return {};
+  if (has_change_header(record)) {
+    // The tombstone after a delete event adds nothing. After unwrap_envelope, it is all that is left of the delete.
+    if (gets_delete_events_) return {};
+    throw RecordError("s3.tombstone", "a delete arrived as a tombstone, which has no fields to write as a Parquet row",
+                      {.hint = "set deletes = \"rewrite\" in unwrap_envelope"});
+  }
   throw RecordError("s3.tombstone", "a tombstone has no fields to write as a Parquet row", {.hint = "set parquet.skip_tombstones = true"});
 }
 

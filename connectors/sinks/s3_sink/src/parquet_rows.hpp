@@ -39,6 +39,7 @@ class ParquetRows {
   std::deque<Slot> slots_;
   std::vector<std::size_t> selected_;
   parquet::TablePtr table_;
+  bool gets_delete_events_ = false;
 };
 
 }  // namespace sluice::s3
