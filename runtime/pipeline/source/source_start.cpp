@@ -28,6 +28,10 @@ Ending SourceWorker::work(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
     pacer_ = PollPacer(batching.min_interval);
     context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) { status.plugin_version = descriptor_.version; });
     if (auto stopped = prepare_outputs()) return stopped;
+    // A source in a child process sends a whole poll before it learns that the batch is full, and would send the same poll for ever.
+    const bool is_in_child = config().isolation == config::Isolation::kProcess || plugin->description().file.extension() == ".py";
+    if (records_max_ > config().batching.records_max && !context_.store->writer.has_transactions() && !is_in_child)
+      batch_->limit_growth_beyond(config().batching.records_max);
     if (auto stopped = create_instance(plugin)) return stopped;
     return restore_and_open();
   }();
@@ -60,8 +64,6 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
                                                               .refused = config().failure.record,
                                                               .seed = system_random().next(),
                                                               .open_topic = open_topic});
-  if (records_max_ > config().batching.records_max && !context_.store->writer.has_transactions())
-    batch_->limit_growth_beyond(config().batching.records_max);
   if (transformer_) transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, records_max_);
   partitions_.clear();
   for (std::uint32_t output = 0; output < config().streams.size(); ++output) {

@@ -84,7 +84,7 @@ std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
   const std::uint64_t allowed = draining ? records_max_ : rate_.available(now());
   if (allowed == 0) return std::nullopt;
 
-  woken_->store(false, std::memory_order_release);
+  const bool was_woken = woken_->exchange(false, std::memory_order_acq_rel);
   plugin::PollRequest request;
   request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(allowed, records_max_));
   if (transforms_) request.records_max = std::min(request.records_max, transforms_->records_max());
@@ -100,7 +100,8 @@ std::optional<SourceWorker::Polled> SourceWorker::poll(Instant wait_until) {
   PolledRecords records = transforms_ ? transforms_->take() : batch_->take();
   context_.board->update([&](ConnectorStatus& status, StateTracker& tracker, Instant at) {
     tracker.call_ends();
-    const bool empty = report.records == 0 && !report.full && !report.failure;
+    // A paged source that passes over empty pages asks for the next poll at once, and its state advances.
+    const bool empty = report.records == 0 && !report.full && !report.failure && !(was_woken && report.state);
     idle_since_ = empty ? std::optional(idle_since_.value_or(at)) : std::nullopt;
     status.idle_for = at - idle_since_.value_or(at);
   });
