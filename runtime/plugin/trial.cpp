@@ -117,7 +117,8 @@ Result<TrialReport> try_open(const HostCommand& program, const std::filesystem::
                                                         .timeout = request.deadline + kTrialGrace,
                                                         .name = name,
                                                         .doing = "opening",
-                                                        .done = "opened"}));
+                                                        .done = "opened",
+                                                        .secrets = request.secrets}));
   return trial_from_json(answer, name, request.secrets);
 }
 
@@ -131,7 +132,8 @@ Result<std::optional<Outcome>> try_validate(const HostCommand& program, const st
                                                         .timeout = timeout,
                                                         .name = name,
                                                         .doing = "validating the configuration",
-                                                        .done = "checked"}));
+                                                        .done = "checked",
+                                                        .secrets = request.secrets}));
   SLUICE_TRY(TrialReport report, trial_from_json(answer, name, request.secrets));
   return std::move(report.failure);
 }

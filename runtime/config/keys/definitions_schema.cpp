@@ -88,9 +88,17 @@ std::optional<ProviderConfig> bind_provider(const Tree& table, const std::filesy
 void refuse_daemon_paths(const std::filesystem::path& allowed, const DaemonConfig& daemon, const Origin& origin,
                          std::vector<Finding>& findings) {
   const std::filesystem::path bin = files::own_program().value_or("").parent_path();
-  std::vector<std::filesystem::path> own{
-      daemon.file,        daemon.connectors_dir,         daemon.runtime_dir,       daemon.data_dir, bin, bin / "plugins",
-      bin / "../plugins", bin / "../lib/sluice/plugins", "/usr/lib/sluice/plugins"};
+  std::vector<std::filesystem::path> own{daemon.file,
+                                         daemon.connectors_dir,
+                                         daemon.runtime_dir,
+                                         daemon.data_dir,
+                                         bin,
+                                         bin / "plugins",
+                                         bin / "../plugins",
+                                         bin / "../lib/sluice/plugins",
+                                         "/usr/lib/sluice/plugins",
+                                         bin / "../share/sluice/python",
+                                         daemon.plugin_python};
   if (daemon.data_dir.is_absolute() && is_within(daemon.data_dir, allowed)) own.push_back(allowed);
   own.insert(own.end(), daemon.plugin_path.begin(), daemon.plugin_path.end());
   const auto exposed = std::ranges::find_if(own, [&](const auto& path) { return path.is_absolute() && is_within(allowed, path); });

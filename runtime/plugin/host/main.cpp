@@ -170,13 +170,14 @@ int main(int argc, char** argv) {
     return kUsageExit;
   }
   follow_the_parent();
+  const bool serves = std::string_view(words[0]) == "--serve";
+  if (!serves) limit_this_process();
   if (interpreter != nullptr) {
     fmt::print(stderr, "{}\n", sluice::plugin::exec_python(interpreter, words).message());
     std::_Exit(EXIT_FAILURE);
   }
   // No destructors of the plugin at the end, here and below: they are not what was asked for, and may hang or crash.
-  if (std::string_view(words[0]) == "--serve") std::_Exit(sluice::isolation::serve(words[1], std::strtoull(words[2], nullptr, 10)));
-  limit_this_process();
+  if (serves) std::_Exit(sluice::isolation::serve(words[1], std::strtoull(words[2], nullptr, 10)));
   // What the plugin prints while it is loaded goes to standard error, not into the answer.
   const int answer = ::dup(STDOUT_FILENO);
   ::dup2(STDERR_FILENO, STDOUT_FILENO);

@@ -21,6 +21,7 @@ extern "C" {
 
 #include <fmt/format.h>
 
+#include "runtime/base/text.hpp"
 #include "runtime/plugin/child_process.hpp"
 
 namespace sluice::plugin {
@@ -103,15 +104,16 @@ Result<std::string> ask_plugin_host(const HostCall& call) {
   auto ran = run(call);
   if (!ran) return fail(Errc::kLoadFailed, fmt::format("{} was not {}: {}", call.name, call.done, ran.error().message()));
   if (ran->timed_out) {
-    return fail(Errc::kProbeTimeout, fmt::format("{} did not finish {} within {} ms in the process that {} it; {}", call.name, call.doing,
-                                                 call.timeout.count(), call.done, last_words(ran->err)));
+    return fail(Errc::kProbeTimeout,
+                fmt::format("{} did not finish {} within {} ms in the process that {} it; {}", call.name, call.doing, call.timeout.count(),
+                            call.done, clean_text(last_words(ran->err), 4 * kHostStderrBytesKept, call.secrets)));
   }
   if (ran->too_much) {
     return fail(Errc::kBadDescriptor, fmt::format("{} returned a description larger than {} bytes", call.name, kHostOutputBytesMax));
   }
   if (ran->exit.si_code != CLD_EXITED || ran->exit.si_status != 0 || ran->out.empty()) {
-    return fail(Errc::kProbeCrashed,
-                fmt::format("the process that {} {} {}; {}", call.done, call.name, how_it_ended(ran->exit), last_words(ran->err)));
+    return fail(Errc::kProbeCrashed, fmt::format("the process that {} {} {}; {}", call.done, call.name, how_it_ended(ran->exit),
+                                                 clean_text(last_words(ran->err), 4 * kHostStderrBytesKept, call.secrets)));
   }
   return std::move(ran->out);
 }

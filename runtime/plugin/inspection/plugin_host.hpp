@@ -20,9 +20,10 @@ struct HostCall {
   std::vector<std::string> arguments;
   std::string_view input{};  // its standard input; never on the command line, which anybody can read
   std::chrono::milliseconds timeout{};
-  std::string_view name;   // of the plugin, for messages
-  std::string_view doing;  // what happens to it there, for messages: "loading"
-  std::string_view done;   // "inspected"
+  std::string_view name;               // of the plugin, for messages
+  std::string_view doing;              // what happens to it there, for messages: "loading"
+  std::string_view done;               // "inspected"
+  std::vector<std::string> secrets{};  // masked in an error
 };
 
 // Runs the program in a process group of its own and gives back what it printed. Whatever the plugin does there is the plugin's error:

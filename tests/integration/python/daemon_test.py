@@ -49,6 +49,15 @@ class Records(unittest.TestCase):
         self.assertEqual([record[1] for record in dumped(daemon)], [b"x", 3 << 20, 3 << 20, 3 << 20, b"xx"])
         self.assertIn("record.too_large", daemon.start().command("dlq", "list", "faulty"))
 
+    def test_a_poll_of_several_mebibytes_is_stored(self):
+        daemon = self.enterContext(python_daemon(faulty(fault="bulk") | {"drain": connector("drain", "null_sink", "s/t")})).start()
+        wait_for(lambda: daemon.delivered("drain") == 9000, "every record")
+
+    def test_empty_pages_that_advance_do_not_end_a_batch_job(self):
+        daemon = self.enterContext(python_daemon(faulty(fault="sparse") | DUMP))
+        daemon.command("run", "--until-drained")
+        self.assertEqual([record[1] for record in dumped(daemon)], [b"last"])
+
 
 class Faults(unittest.TestCase):
     def test_each_fault_is_named_and_harms_no_other_connector(self):
@@ -95,7 +104,8 @@ class Commands(unittest.TestCase):
             self.assertIn(text, out + err)
 
     def test_doctor_opens_the_connector(self):
-        report = self.enterContext(python_daemon(faulty("up") | faulty("down", fault="refuse"))).output("doctor")
+        report = self.enterContext(python_daemon(faulty("up") | faulty("down", fault="refuse") | faulty("leak", fault="leak", token=TOKEN))).output("doctor")
+        self.assertIn("token ***", report)
         self.assertIn("nobody listens", report)
         self.assertIn("a lasting note", report)
 

@@ -17,7 +17,7 @@ print("printed at import")
 
 
 class FaultSettings(sluice.Settings):
-    fault: Literal["none", "raise", "segfault", "hang", "exit", "refuse", "large", "memory", "children"] = sluice.setting("What to do.", default="none")
+    fault: Literal["none", "raise", "segfault", "hang", "exit", "refuse", "large", "memory", "children", "bulk", "sparse", "leak"] = sluice.setting("What to do.", default="none")
     token: sluice.Secret = sluice.setting("A secret.", default=sluice.Secret())
     size: int = sluice.setting("A number.", default=5, min=1, max=10)
     connect: sluice.RetryPolicy = sluice.setting("Retries of the connectivity check.", default=sluice.RetryPolicy())
@@ -39,6 +39,9 @@ class Faulty(sluice.PagedSource[FaultSettings]):
         self.context.set_condition("faulty.note", "a lasting note")
 
     def probe(self):
+        if self.settings.fault == "leak":
+            print("token", self.settings.token.reveal())
+            os._exit(1)
         if self.settings.fault == "refuse":
             raise ConnectionRefusedError("nobody listens")
 
@@ -60,6 +63,11 @@ class Faulty(sluice.PagedSource[FaultSettings]):
                 subprocess.run(["echo", "a child's output"], check=True)
                 with multiprocessing.Pool(1) as pool:
                     return [sluice.Record(pool.apply(str.upper, ("forked",)), key=subprocess.Popen(["sleep", "600"]).pid, cursor=1)]
+            case "bulk" if cursor is None:
+                return [sluice.Record(b"x" * 500, cursor=n) for n in range(9000)]
+            case "sparse" if (cursor or 0) < 40:
+                time.sleep(0.1)
+                return sluice.Page([sluice.Record("last")] if cursor == 39 else [], cursor=(cursor or 0) + 1)
             case "memory":
                 bytearray(2 << 30)
         if cursor is not None:
