@@ -5,6 +5,7 @@ import os
 import random
 from datetime import datetime
 from decimal import Decimal
+from pathlib import Path
 
 import pyarrow as pa
 import pyarrow.parquet as pq
@@ -71,6 +72,14 @@ class Read(LakeTest):
         pq.write_table(table, self.root / "in/spark.parquet", use_deprecated_int96_timestamps=True, store_schema=False)
         self.drain()
         self.assertEqual(self.rows(), [{"far": ["9999-12-31T23:59:59.999999", "0001-01-01T00:00:00.000000"], "fine": "2017-08-23T01:36:23.230000001"}])
+
+    def test_a_repeated_large_value_is_decoded_in_small_batches(self):
+        repeated = pa.DictionaryArray.from_arrays([0] * 1024, ["x" * 900_000])
+        pq.write_table(pa.table({"text": repeated}), self.root / "in/small.parquet", store_schema=False)
+        self.daemon.start()
+        self.wait(lambda: self.daemon.delivered("out") >= 20, "the second batch")
+        status = Path(f"/proc/{self.daemon.process.pid}/status").read_text()
+        self.assertLess(int(status.split("VmHWM:")[1].split()[0]) * 1024, 1024 * 900_000)
 
     def test_bad_files_are_named_and_block_no_other(self):
         pq.write_table(numbered(0, 100), self.root / "whole", write_page_checksum=True, compression="none")

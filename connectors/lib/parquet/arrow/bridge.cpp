@@ -6,6 +6,7 @@
 #include <arrow/io/interfaces.h>
 #include <arrow/memory_pool.h>
 #include <arrow/record_batch.h>
+#include <arrow/util/byte_size.h>
 #include <arrow/util/compression.h>
 #include <parquet/arrow/reader.h>
 #include <parquet/arrow/writer.h>
@@ -31,6 +32,7 @@ using arrow::Result;
 using arrow::Status;
 
 constexpr std::int64_t kBatchBytes = 4 << 20;
+constexpr std::int64_t kBatchRowsMin = 16;
 constexpr std::int64_t kBatchRowsMax = 1024;
 constexpr std::int64_t kStreamBuffersBytes = 32 << 20;  // of all columns together
 
@@ -186,9 +188,7 @@ const char* reader_describe(sluice_parquet_reader* reader, std::int32_t index, s
 const char* reader_start(sluice_parquet_reader* reader, std::int32_t index) {
   return guarded([&]() -> Status {
     reader->batches.reset();
-    const auto group = reader->file->parquet_reader()->metadata()->RowGroup(index);
-    const std::int64_t row_bytes = group->total_byte_size() / std::max<std::int64_t>(1, group->num_rows());
-    reader->file->set_batch_size(std::clamp<std::int64_t>(kBatchBytes / std::max<std::int64_t>(1, row_bytes), 1, kBatchRowsMax));
+    reader->file->set_batch_size(kBatchRowsMin);
     ARROW_ASSIGN_OR_RAISE(reader->batches, reader->file->GetRecordBatchReader({index}));
     return Status::OK();
   });
@@ -199,6 +199,9 @@ const char* reader_next(sluice_parquet_reader* reader, ArrowSchema* schema, Arro
     ARROW_ASSIGN_OR_RAISE(const auto batch, reader->batches->Next());
     if (!batch) return Status::OK();
     ARROW_RETURN_NOT_OK(batch->Validate());
+    // The footer has only encoded sizes, and a dictionary can expand without limit.
+    const std::int64_t fitting = batch->num_rows() * kBatchBytes / std::max<std::int64_t>(1, arrow::util::TotalBufferSize(*batch));
+    reader->file->set_batch_size(std::clamp(std::min(fitting, 4 * batch->num_rows()), kBatchRowsMin, kBatchRowsMax));
     return arrow::ExportRecordBatch(*batch, rows, schema);
   });
 }
