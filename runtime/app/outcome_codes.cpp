@@ -313,6 +313,8 @@ std::span<const ErrorInfo> outcome_codes() {
       {"tap.no_streams", kRetry, "The program offered or read no stream. Check its config, and `catalog_flag` for a Singer tap."},
       {"tap.not_in_catalog", kInvalidInput,
        "A setting names a stream or field that discovery did not find. The connector's action `discover` lists them."},
+      {"tap.output_left_open", kInvalidInput, "A child outlived the program and was killed, so output may be missing. Wait for the child."},
+      {"tap.stream_gone", kInvalidInput, "A stream that matches `select` has left the catalog. Restore it, or narrow `select`."},
       {"tap.run_failed", kRetry,
        "The program failed. The message ends with its standard error. The run is repeated from the stored state."},
       {"tap.stream_incomplete", kRetry, "An Airbyte source did not finish a selected stream. The run is repeated from the stored state."},

@@ -38,7 +38,7 @@ bool is_blank_line(std::string_view line) {
 
 }  // namespace
 
-Invocation::Invocation(const ProcessSpec& spec, const TapSettings& settings, const SecretMask& mask, Context& context)
+Invocation::Invocation(const ProcessSpec& spec, const TapSettings& settings, SecretMask& mask, Context& context)
     : settings_(settings), mask_(mask), context_(context), process_(spec) {}
 
 std::optional<std::string_view> Invocation::next_line(std::uint64_t deadline_ns) {
@@ -94,12 +94,26 @@ bool Invocation::read_output() {
 bool Invocation::read_errors() {
   std::array<char, kReadBytes> bytes;
   const std::string_view read = read_available(process_.errors(), bytes);
+  if (!read.empty()) mask_rewritten_config();
   for (const char c : read) {
     if (c == '\n') log_error_line();
     if (c != '\n' && c != '\r' && error_line_.size() < kErrorLineBytesKept) error_line_ += c;
   }
   if (!process_.errors()) log_error_line();
   return !read.empty();
+}
+
+// A program can log a token that it has just rotated.
+void Invocation::mask_rewritten_config() {
+  std::string content = process_.read_file(0);
+  if (content == config_) return;
+  config_ = std::move(content);
+  try {
+    JsonDocument document;
+    mask_.add_config(document.parse(config_));
+  } catch (const RecordError&) {
+    config_.clear();  // the program is still writing it
+  }
 }
 
 void Invocation::log_error_line() {

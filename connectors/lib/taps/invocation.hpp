@@ -19,7 +19,7 @@ namespace sluice::taps {
 // during next_line, so a caller that does not keep up blocks the program.
 class Invocation {
  public:
-  Invocation(const ProcessSpec& spec, const TapSettings& settings, const SecretMask& mask, Context& context);
+  Invocation(const ProcessSpec& spec, const TapSettings& settings, SecretMask& mask, Context& context);
 
   // Returns the next line that is not blank, valid until the next call. Returns nothing at the deadline or once ended() holds. Throws
   // an OutcomeError for a hang or a line that is too long.
@@ -31,6 +31,8 @@ class Invocation {
   [[nodiscard]] bool ended() const { return ended_; }
   // Whether the latest line was the last one and had no line break.
   [[nodiscard]] bool line_is_unterminated() const { return unterminated_; }
+  // After the end: whether a descendant still had the standard output open.
+  [[nodiscard]] bool left_output_open() { return process_.output().is_open(); }
   // After the end: how the program failed, or an empty string.
   [[nodiscard]] std::string exit_failure();
   // The last lines of the standard error, masked.
@@ -43,13 +45,15 @@ class Invocation {
   bool read_output();
   bool read_errors();
   void log_error_line();
+  void mask_rewritten_config();
   void wait(std::uint64_t deadline_ns);
   [[nodiscard]] bool output_has_ended();
 
   const TapSettings& settings_;
-  const SecretMask& mask_;
+  SecretMask& mask_;
   Context& context_;
   ProcessGroup process_;
+  std::string config_;  // the first file, as last read
   std::string buffer_;
   std::size_t line_begin_ = 0;
   std::size_t scanned_ = 0;  // no line break lies between line_begin_ and here

@@ -9,6 +9,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
@@ -144,8 +145,10 @@ ProcessGroup::ProcessGroup(const ProcessSpec& spec) {
   errors_ = std::move(errors.read);
 }
 
-std::string ProcessGroup::read_file(std::size_t index, std::size_t bytes_max) const {
-  std::string content(bytes_max, '\0');
+std::string ProcessGroup::read_file(std::size_t index) const {
+  constexpr off_t kBytesMax = 2 << 20;
+  const off_t length = ::lseek(files_.at(index).get(), 0, SEEK_END);
+  std::string content(static_cast<std::size_t>(std::clamp<off_t>(length, 0, kBytesMax)), '\0');
   const ssize_t size = ::pread(files_.at(index).get(), content.data(), content.size(), 0);
   content.resize(size < 0 ? 0 : static_cast<std::size_t>(size));
   return content;

@@ -37,7 +37,7 @@ class ProcessGroup {
   // The program's wait status once it has ended.
   [[nodiscard]] std::optional<int> status() { return members_.reap(); }
   // The start of a file, which the program may have rewritten.
-  [[nodiscard]] std::string read_file(std::size_t index, std::size_t bytes_max) const;
+  [[nodiscard]] std::string read_file(std::size_t index) const;
 
  private:
   // A member, so that a constructor that throws ends the processes too.

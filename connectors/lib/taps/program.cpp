@@ -8,7 +8,6 @@
 namespace sluice::taps {
 namespace {
 
-constexpr std::size_t kConfigBytesMax = 2U << 20;
 constexpr std::size_t kFailureBytesMax = 700;
 constexpr std::size_t kLoggedBytesMax = 4096;
 constexpr std::size_t kQuotedBytesMax = 200;
@@ -102,6 +101,11 @@ void Program::finish() {
   if (auto reported = protocol_.end(exit_failure.empty(), *this)) throw OutcomeError(*std::move(reported));
   if (!exit_failure.empty())
     throw ConnectorError("tap.run_failed", exit_failure, {.hint = "the daemon's log has all of the program's standard error"});
+  if (invocation_->left_output_open()) {
+    warn({"tap.output_left_open", "", Severity::kWarning,
+          "a child still had the standard output open 5s after the program exited, and was killed; its remaining output is missing",
+          "make the program wait for its children, or redirect the output of a child that writes no messages"});
+  }
   adopt_rewritten_config();
   (void)invocation_->error_tail();  // logs the rest
   invocation_.reset();
@@ -117,7 +121,7 @@ void Program::fail(Outcome outcome) {
 
 // Programs store a rotated OAuth token in their config file.
 void Program::adopt_rewritten_config() {
-  const std::string content = invocation_->process().read_file(0, kConfigBytesMax);
+  const std::string content = invocation_->process().read_file(0);
   if (content == given_config_) return;
   try {
     Message rewritten;

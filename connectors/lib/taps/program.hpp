@@ -31,6 +31,7 @@ class Program final : private Listener {
   bool advance(std::uint64_t deadline_ns);
   [[nodiscard]] bool active() const { return invocation_ != nullptr; }
   [[nodiscard]] Output& output() { return output_; }
+  [[nodiscard]] Listener& listener() { return *this; }
   // Runs a whole discovery.
   void discover();
 

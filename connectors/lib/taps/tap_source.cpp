@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/taps/tap_source.hpp"
 
+#include <fnmatch.h>
+
 #include <algorithm>
 
 #include <fmt/format.h>
@@ -27,7 +29,9 @@ void Schedule::open(std::optional<std::string_view> state) {
   if (state) {
     JsonDocument document;
     try {
-      protocol_.restore(document.parse(*state));
+      const JsonValue stored = document.parse(*state);
+      protocol_.restore(stored);
+      for (const JsonValue name : stored["selected"]) tracked_.emplace(name.text());
     } catch (const RecordError&) {
       throw_foreign_state();
     }
@@ -51,9 +55,31 @@ void Schedule::configure() {
   std::vector<Stream> streams = protocol_.streams();
   if (!streams.empty()) select_streams(settings_, streams);
   protocol_.configure(streams);
+  track_streams(streams);
   const auto selected = std::ranges::count(streams, true, &Stream::selected);
   show_running(streams.empty() ? "a run has not finished"
                                : fmt::format("a run of {} of {} streams has not finished", selected, streams.size()));
+}
+
+// A pattern keeps matching other streams after one is renamed or its privilege is revoked.
+void Schedule::track_streams(const std::vector<Stream>& streams) {
+  std::set<std::string> tracked;
+  std::set<std::string> gone = tracked_;
+  for (const Stream& stream : streams) {
+    gone.erase(stream.name);
+    if (stream.selected) tracked.insert(stream.name);
+    program_.listener().clear_warning("tap.stream_gone", stream.name);
+  }
+  for (const std::string& name : gone) {
+    const auto matches = [&](const std::string& pattern) { return ::fnmatch(pattern.c_str(), name.c_str(), FNM_NOESCAPE) == 0; };
+    if (streams.empty() || std::ranges::none_of(settings_.select, matches)) continue;
+    tracked.insert(name);
+    program_.listener().warn({"tap.stream_gone", name, Severity::kWarning,
+                              fmt::format("the stream {} is no longer read, because discovery does not find it", name),
+                              "restore it or its permissions at the origin, or narrow `select` so that it does not match"});
+  }
+  if (tracked != tracked_) program_.output().state_changed = true;
+  tracked_ = std::move(tracked);
 }
 
 // `run --until-drained` waits while source.run_pending is set, and needs no idle time after source.run_finished.
@@ -125,7 +151,10 @@ void Schedule::emit(SourceWriter& writer) {
                             .topic = record.topic};
     if (writer.append(view) == AppendResult::kFull) return;
   }
-  if (output.state_changed) writer.checkpoint(protocol_.state());
+  if (!output.state_changed) return;
+  std::string state = protocol_.state();
+  state.insert(state.size() - 1, ",\"selected\":" + json_strings(std::vector(tracked_.begin(), tracked_.end())));
+  writer.checkpoint(state);
 }
 
 void Schedule::on_result(BatchResult result) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,6 +30,7 @@ class Schedule {
   enum class Phase : std::uint8_t { kWaiting, kDiscovering, kReading, kEnded };
 
   void configure();
+  void track_streams(const std::vector<Stream>& streams);
   void fill(const PollRequest& request);
   void step(std::uint64_t deadline_ns, bool& has_read);
   void emit(SourceWriter& writer);
@@ -41,6 +43,7 @@ class Schedule {
   Program program_;
   Counter runs_;
   Counter failed_runs_;
+  std::set<std::string> tracked_;  // selected streams of this or an earlier catalog; stored with the state
   Phase phase_ = Phase::kDiscovering;
   std::uint64_t due_ns_ = 0;
   std::optional<Outcome> failure_;  // of the latest run

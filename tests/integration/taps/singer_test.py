@@ -153,9 +153,22 @@ class Singer(TapTest):
         self.assertEqual(self.daemon.stop(), 0)
         wait_for(lambda: not any(map(is_alive, tap.lines("pids"))), "the end of the child")
 
+    def test_a_vanished_stream_and_a_killed_writer_are_reported(self):
+        steps = [record(1), record(1, "b")]
+        shrinking = self.tap("shrinking", steps, discover=catalog(entry("a"), entry("b")))
+        leaving = self.tap("leaving", [record(1), ["child"]])
+        self.daemon.start()
+        self.assertEqual(list(shrinking.finished().conditions()), ["source.run_finished"])
+        self.assertIn("tap.output_left_open", leaving.finished().conditions())
+        self.daemon.stop()
+        (shrinking.directory / "script.json").write_text(json.dumps({"discover": catalog(entry("a")), "runs": [steps[:1]]}))
+        self.daemon.start()
+        self.assertEqual(shrinking.finished().conditions()["tap.stream_gone"]["subject"], "db-b")
+
     def test_secrets(self):
         marks = {"password": "mark1'\"é-mark2", "private_key": "BEGIN\nmark3mark3\nEND", "url": "db://u:mark4@h/d", "size": 10**25}
-        tap = self.tap("secret", [{"type": "SCHEMA", "stream": "a"}, ["print_config"], ["rewrite", '{"token": "mark6"}'], ["exit", 1]],
+        tap = self.tap("secret", [{"type": "SCHEMA", "stream": "a"}, ["print_config"], ["rewrite", '{"token": "mark6"}'],
+                                  ["stderr", "mark6"], ["exit", 1]],
                        [["print_config"]], config=json.dumps(marks), secrets={"login.code": 'mark5"'}, env={"OWN": "1"})
         self.daemon.prefix = ["env", "SLUICE_TEST_PRIVATE=1"]
         self.daemon.start()

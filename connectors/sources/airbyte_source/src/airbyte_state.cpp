@@ -43,6 +43,7 @@ std::string SourceState::encode() const {
   if (!legacy_.empty()) own.set("legacy", legacy_);
   if (!shared_.empty()) own.set("shared_state", shared_);
   std::vector<std::string> streams;
+  streams.reserve(streams_.size());
   for (const auto& [id, entry] : streams_)
     streams.push_back(stream_state_object(id, entry.state).set("selection", json_string(entry.selection)).text());
   return ObjectText().set("airbyte", own.set("streams", taps::json_array(streams)).text()).text();
