@@ -116,6 +116,7 @@ TEST_F(Cdc, AnInterruptedTableWithoutAKeyStartsAgain) {
   take(2);
   db_("INSERT INTO t VALUES (3); DELETE FROM t WHERE n = 1");
   ASSERT_EQ(open(), "");
+  EXPECT_EQ(take(2), (Lines{R"(public.t c {"n":3})", "public.t d null"}));
   EXPECT_EQ(take(3), (Lines{"public.t t null", R"(public.t r {"n":2})", R"(public.t r {"n":3})"}));
   EXPECT_EQ(catch_up(), Lines{});
 }
@@ -157,7 +158,8 @@ TEST_F(Cdc, ANewTableGetsASnapshotWithItsRowFilterAndColumnList) {
   take(3);
   db_("CREATE TABLE u (n int PRIMARY KEY, hidden text); INSERT INTO u TABLE t; ALTER PUBLICATION p ADD TABLE u (n) WHERE (n > 1)");
   db_("INSERT INTO u VALUES (3); INSERT INTO t VALUES (3)");
-  EXPECT_EQ(take(4), (Lines{R"(public.t c {"n":3})", "public.u t null", R"(public.u r {"n":2})", R"(public.u r {"n":3})"}));
+  EXPECT_EQ(take(2), (Lines{R"(public.u c {"n":3})", R"(public.t c {"n":3})"}));
+  EXPECT_EQ(take(3), (Lines{"public.u t null", R"(public.u r {"n":2})", R"(public.u r {"n":3})"}));
 }
 
 TEST_F(Cdc, AKeyChangeIsADeleteATombstoneAndACreate) {
