@@ -82,6 +82,18 @@ std::optional<Real> parse_real(std::string_view text) {
   return std::nullopt;
 }
 
+// An integer may be an id, so its trailing zeros are digits too.
+template <typename Real>
+std::optional<Real> parse_exact_real(std::string_view text) {
+  const auto value = parse_real<Real>(text);
+  if (!value || !std::isfinite(*value) || text.size() <= std::numeric_limits<Real>::digits10 ||
+      text.find_first_of(".eE") != std::string_view::npos)
+    return value;
+  std::array<char, 320> buffer{};
+  const char* const end = std::to_chars(buffer.data(), buffer.data() + buffer.size(), *value, std::chars_format::fixed, 0).ptr;
+  return std::string_view(buffer.data(), end) == text ? value : std::nullopt;
+}
+
 }  // namespace
 
 std::optional<Int128> parse_decimal(std::string_view text, int precision, int scale) {
@@ -108,16 +120,11 @@ std::optional<std::int64_t> parse_integer(std::string_view text) {
 }
 
 std::optional<double> parse_double(std::string_view text) {
-  const auto value = parse_real<double>(text);
-  // An integer may be an id, so its trailing zeros are digits too.
-  if (!value || text.size() <= 15 || text.find_first_of(".eE") != std::string_view::npos) return value;
-  std::array<char, 320> buffer{};
-  const char* const end = std::to_chars(buffer.data(), buffer.data() + buffer.size(), *value, std::chars_format::fixed, 0).ptr;
-  return std::string_view(buffer.data(), end) == text ? value : std::nullopt;
+  return parse_exact_real<double>(text);
 }
 
 std::optional<float> parse_float(std::string_view text) {
-  return parse_real<float>(text);
+  return parse_exact_real<float>(text);
 }
 
 void append_decimal(std::string_view bytes, int scale, std::string& out) {

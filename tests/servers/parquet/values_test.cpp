@@ -62,6 +62,7 @@ TEST(ParquetValues, AreStoredExactlyOrRejected) {
       {"double", "1152921504606847000", "rejected"},
       {"double", "1e-400", "rejected"},
       {"float", "16777217", "rejected"},
+      {"float", "123456000000", "rejected"},
       {"float", R"("-Infinity")", R"("-Infinity")"},
       {"auto", "18446744073709551615", "18446744073709551615"},
       {"auto", "0.12345678901234567890123", "0.12345678901234567890123"},
