@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -32,6 +33,21 @@ constexpr std::size_t kSyncedDirectoriesMax = 10'000;
 void sync_directory(const path& directory) {
   const FileDescriptor handle(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!handle || ::fsync(handle.get()) != 0) throw_file_error("sync", directory);
+}
+
+// During a failover, two nodes may write the same temporary file in a shared directory. The lock keeps their bytes apart.
+FileDescriptor create_locked(const path& temporary) {
+  FileDescriptor file(::open(temporary.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0666));
+  if (!file) throw_file_error("create", temporary);
+  if (::flock(file.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) throw_file_error("lock", temporary);
+  // The previous holder may have renamed the file into place since it was opened.
+  struct stat opened{};
+  struct stat named{};
+  errno = EWOULDBLOCK;
+  if (::fstat(file.get(), &opened) != 0 || ::stat(temporary.c_str(), &named) != 0 || opened.st_ino != named.st_ino)
+    throw_file_error("lock", temporary);
+  if (::ftruncate(file.get(), 0) != 0) throw_file_error("truncate", temporary);
+  return file;
 }
 
 // A file is written and synced beside the connector's state, where readers do not look, and then renamed.
@@ -102,8 +118,7 @@ class DirectoryStore final : public ObjectStore {
   void replace(const path& temporary, const path& target, std::string_view body) {
     create_directory(scratch_);
     create_directory(target.parent_path());
-    const FileDescriptor file(::open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666));
-    if (!file) throw_file_error("create", temporary);
+    const FileDescriptor file = create_locked(temporary);
     while (!body.empty()) {
       context_.throw_if_cancelled();
       const ssize_t size = ::write(file.get(), body.data(), std::min(body.size(), kWriteSliceBytes));
