@@ -162,7 +162,7 @@ void restrict_plugin_config(const AllowList& allowed, const PluginConnector& plu
   // The client libraries of these connectors reach the host in ways that a schema cannot describe.
   if (plugin.id.starts_with("kafka_")) check.kafka(settings);
   if (plugin.id.starts_with("postgres_")) check.postgres(settings);
-  if (plugin.id.starts_with("s3_")) check.s3(settings);
+  if (plugin.id.starts_with("s3_") && (settings.find("bucket") != nullptr || string_at(settings, "directory").empty())) check.s3(settings);
 }
 
 }  // namespace sluice::config
