@@ -7,7 +7,7 @@ import tempfile
 from pathlib import Path
 
 from sdk.blog import check_post
-from tests.support import installation, kafka_broker
+from tests.support import installation, kafka_broker, python_wheels
 
 
 def take_screenshot(folder: Path, pid: int, comment: str) -> None:
@@ -27,10 +27,18 @@ def kafka_variables(post: Path) -> list[str]:
     return [f"START_KAFKA=env PYTHONPATH={root} XDG_CACHE_HOME={kafka_broker.JARS.parents[1]} python3 -m tests.docs.start_kafka"]
 
 
+def pip_variables(post: Path) -> list[str]:
+    """Downloads pytest if the post installs it, because the post has no network."""
+    if "share/sluice/python pytest" not in post.read_text():
+        return []
+    subprocess.run([Path(__file__).resolve().parents[1] / "servers/python/install.sh"], check=True, stdout=subprocess.DEVNULL)
+    return [f"{name}={value}" for name, value in python_wheels.PIP_VARIABLES.items()]
+
+
 def play(path: str, build: str, screenshots: bool) -> tuple[int, int]:
     """Returns the number of commands run and of blocks marked `not run`. Raises check_post.Failed."""
     with tempfile.TemporaryDirectory(prefix="sluice-tutorial-") as prefix:
         compiler = installation.install(build, prefix)
         camera = functools.partial(take_screenshot, Path(path).parent) if screenshots else None
-        variables = ([f"CXX={compiler}"] if compiler else []) + kafka_variables(Path(path))
+        variables = ([f"CXX={compiler}"] if compiler else []) + kafka_variables(Path(path)) + pip_variables(Path(path))
         return check_post.check(Path(path), check_post.Options(Path(prefix), variables=variables, camera=camera))

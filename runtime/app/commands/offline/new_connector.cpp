@@ -44,6 +44,35 @@ bool has_sdk(const fs::path& prefix) {
   return false;
 }
 
+// Where CMake and the shell look by themselves.
+bool is_system_prefix(const fs::path& prefix) {
+  return prefix == "/usr" || prefix == "/usr/local";
+}
+
+std::vector<std::string> cpp_project_commands(const Console& console, const fs::path& folder, const fs::path& prefix) {
+  const std::string build = quoted((folder / "build").string());
+  const bool sdk_is_here = is_system_prefix(prefix) || has_sdk(prefix);
+  const std::string sdk_prefix = sdk_is_here ? quoted(prefix.string()) : "PREFIX";
+  const std::string prefix_option = is_system_prefix(prefix) ? "" : fmt::format(" -DCMAKE_PREFIX_PATH={}", sdk_prefix);
+  if (!sdk_is_here) {
+    console.warn(
+        fmt::format("the SDK is not installed in {}: run `cmake --install BUILD --component sdk --prefix PREFIX` and use that PREFIX below",
+                    prefix.string()));
+  }
+  return {fmt::format("cmake -S {} -B {} -DCMAKE_BUILD_TYPE=Debug{}", quoted(folder.string()), build, prefix_option),
+          fmt::format("cmake --build {}", build), fmt::format("ctest --test-dir {} --no-tests=error --output-on-failure", build)};
+}
+
+std::vector<std::string> python_project_commands(const fs::path& folder, const std::string& name, const fs::path& prefix) {
+  const fs::path environment = folder / ".venv";
+  return {fmt::format("python3 -m venv {}", quoted(environment.string())),
+          fmt::format("{} install {} pytest", quoted((environment / "bin" / "pip").string()),
+                      quoted((prefix / "share" / "sluice" / "python").string())),
+          fmt::format("{} {}", quoted((environment / "bin" / "pytest").string()), quoted(folder.string())),
+          fmt::format("{} {} &", quoted((environment / "bin" / "python").string()),
+                      quoted((folder / "example" / (name + "_api.py")).string()))};
+}
+
 }  // namespace
 
 Result<ExitCode> new_connector(const Console& console, const NewConnector& wanted) {
@@ -57,23 +86,13 @@ Result<ExitCode> new_connector(const Console& console, const NewConnector& wante
   SLUICE_TRY(const fs::path program, files::own_program());
   const fs::path prefix = program.parent_path().parent_path();
   const fs::path from = prefix / "share" / "sluice" / "templates" / (wanted.kind + "_template");
-  SLUICE_TRY(const fs::path folder, write_scaffold({.from = from, .name = wanted.name, .into = wanted.dir}));
+  const bool python = wanted.lang == "python";
+  SLUICE_TRY(const fs::path folder, write_scaffold({.from = from, .name = wanted.name, .into = wanted.dir, .python = python}));
   const fs::path shown = folder.lexically_normal();
-  const std::string build = quoted((shown / "build").string());
-  const bool in_system = prefix == "/usr" || prefix == "/usr/local";  // where CMake and the shell look by themselves
-  const bool sdk_is_here = in_system || has_sdk(prefix);
-  const std::string sdk_prefix = sdk_is_here ? quoted(prefix.string()) : "PREFIX";
-  const std::string prefix_option = in_system ? "" : fmt::format(" -DCMAKE_PREFIX_PATH={}", sdk_prefix);
-  const std::vector<std::string> commands{
-      fmt::format("cmake -S {} -B {} -DCMAKE_BUILD_TYPE=Debug{}", quoted(shown.string()), build, prefix_option),
-      fmt::format("cmake --build {}", build), fmt::format("ctest --test-dir {} --no-tests=error --output-on-failure", build),
-      fmt::format("{} run --config {}", in_system ? "sluice" : quoted(program.string()),
-                  quoted((shown / "example" / "sluice.toml").string()))};
-  if (!sdk_is_here) {
-    console.warn(
-        fmt::format("the SDK is not installed in {}: run `cmake --install BUILD --component sdk --prefix PREFIX` and use that PREFIX below",
-                    prefix.string()));
-  }
+  std::vector<std::string> commands =
+      python ? python_project_commands(shown, wanted.name, prefix) : cpp_project_commands(console, shown, prefix);
+  commands.push_back(fmt::format("{} run --config {}", is_system_prefix(prefix) ? "sluice" : quoted(program.string()),
+                                 quoted((shown / "example" / "sluice.toml").string())));
   if (console.json()) {
     json::object out;
     out["folder"] = shown.string();
@@ -84,7 +103,7 @@ Result<ExitCode> new_connector(const Console& console, const NewConnector& wante
     return ExitCode::kOk;
   }
   console.print(fmt::format("Created {}, a {} project. Implement the parts marked TODO(connector-author) in {}\n\nnext:\n", shown.string(),
-                            wanted.kind, (shown / "src" / "back_end.cpp").string()));
+                            wanted.kind, (python ? shown / (wanted.name + ".py") : shown / "src" / "back_end.cpp").string()));
   for (const std::string& command : commands) console.print(fmt::format("  {}\n", command));
   return ExitCode::kOk;
 }

@@ -35,6 +35,7 @@ struct PluginPlaces {
 struct NewConnector {
   std::string kind;  // "sink" or "source"
   std::string name;
+  std::string lang = "cpp";         // or "python"
   std::filesystem::path dir = ".";  // the connector's folder is made in it
 };
 // Copies a template of the installation out, renames it and says what to do next.

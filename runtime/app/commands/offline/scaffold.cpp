@@ -35,6 +35,25 @@ constexpr auto kReserved = std::to_array<std::string_view>(
 // The template's own targets and test files.
 constexpr auto kTemplateNames = std::to_array<std::string_view>({"conformance", "readme", "todo", "valid_config"});
 
+// Python's keywords, and the modules that a file of the same name would hide from the interpreter, pip, pytest or the SDK.
+constexpr std::string_view kPythonNames =
+    " "
+    "abc aifc antigravity any argparse array as assert ast async asynchat asyncio asyncore atexit audioop await base64 bdb binascii bisect "
+    "builtins bz2 calendar cgi cgitb chunk cmath cmd code codecs codeop collections colorsys compileall concurrent configparser "
+    "conftest contextlib contextvars copy copyreg crypt csv ctypes curses dataclasses datetime dbm decimal def del difflib dis "
+    "distutils doctest elif email encodings ensurepip errno example except faulthandler fcntl filecmp fileinput finally fnmatch "
+    "fractions from ftplib functools gc genericpath getopt getpass gettext glob global graphlib grp gzip hashlib heapq hmac html http "
+    "idlelib imaplib imghdr imp import importlib in iniconfig inspect io ipaddress is itertools json keyword lambda lib2to3 linecache "
+    "locale logging lzma mailbox mailcap marshal math mimetypes mmap modulefinder msilib msvcrt multiprocessing netrc nis nntplib "
+    "nonlocal nt ntpath nturl2path numbers opcode optparse os ossaudiodev packaging pass pathlib pdb pickle pickletools pip pipes "
+    "pkgutil platform plistlib pluggy poplib posix posixpath pprint profile pstats pty pwd py py_compile pyclbr pydoc pydoc_data "
+    "pyexpat pygments pytest queue quopri raise re readline reprlib resource rlcompleter runpy sched secrets selectors setuptools "
+    "shelve shlex shutil site smtpd smtplib sndhdr socketserver spwd sqlite3 sre_compile sre_constants sre_parse ssl statistics string "
+    "stringprep subprocess sunau symtable sys sysconfig syslog tabnanny tarfile telnetlib tempfile termios tests textwrap threading "
+    "timeit tkinter token tokenize tomllib trace traceback tracemalloc tty turtle turtledemo types typing unicodedata unittest urllib "
+    "uu uuid venv warnings wave weakref webbrowser winreg winsound with wsgiref xdrlib xml xmlrpc yield zipapp zipfile zipimport zlib "
+    "zoneinfo ";
+
 bool is_lower(char c) {
   return c >= 'a' && c <= 'z';
 }
@@ -58,6 +77,11 @@ Error path_error(std::string what, const fs::path& path, const std::error_code& 
   return errno_error(error.value(), std::move(what)).with("path", path.string());
 }
 
+// The other language's project, and what running a template in its place leaves behind.
+bool is_left_out(std::string_view name, int depth) {
+  return name == "__pycache__" || (depth == 0 && (name == "python" || name == ".venv" || name == ".pytest_cache"));
+}
+
 Result<void> copy_folder(const fs::path& from, const fs::path& to, const Scaffold& scaffold, int depth) {
   if (depth > kTemplateDepthMax) {
     return fail(Errc::kLimit, fmt::format("the template has folders more than {} deep at {}", kTemplateDepthMax, from.string()));
@@ -66,6 +90,7 @@ Result<void> copy_folder(const fs::path& from, const fs::path& to, const Scaffol
   if (!fs::create_directory(to, error)) return fail(path_error("cannot create the directory", to, error));
   fs::directory_iterator entries(from, error);
   for (; !error && entries != fs::directory_iterator(); entries.increment(error)) {
+    if (is_left_out(entries->path().filename().string(), depth)) continue;
     const fs::path target = to / renamed(entries->path().filename().string(), scaffold);
     std::error_code unknown;
     if (entries->is_directory(unknown)) {
@@ -77,6 +102,12 @@ Result<void> copy_folder(const fs::path& from, const fs::path& to, const Scaffol
   }
   if (error) return fail(path_error("cannot read the template's folder", from, error));
   return {};
+}
+
+Result<void> copy_python_project(const fs::path& to, const Scaffold& scaffold) {
+  SLUICE_CHECK(copy_folder(scaffold.from / "python", to, scaffold, 0));
+  SLUICE_TRY(const std::string licence, files::read(scaffold.from / "LICENSE"));
+  return files::write_atomically(to / "LICENSE", licence);
 }
 
 }  // namespace
@@ -107,6 +138,10 @@ std::string renamed(std::string text, const Scaffold& scaffold) {
 
 Result<fs::path> write_scaffold(const Scaffold& scaffold) {
   SLUICE_CHECK(judge_connector_name(scaffold.name));
+  if (scaffold.python && kPythonNames.contains(fmt::format(" {} ", scaffold.name))) {
+    return fail(Errc::kInvalidArgument,
+                fmt::format("'{0}' cannot be the name of a connector: it is a Python keyword or module; try {0}_io", scaffold.name));
+  }
   std::error_code error;
   if (!fs::is_directory(scaffold.from, error)) {
     return fail(Errc::kNotFound, fmt::format("there is no template at {}; install the SDK beside this program: the package sluice-sdk, or "
@@ -126,7 +161,7 @@ Result<fs::path> write_scaffold(const Scaffold& scaffold) {
                   fmt::format("{} already exists; remove it, or choose another name or another --dir", path.string()));
     }
   }
-  auto copied = copy_folder(scaffold.from, half, scaffold, 0);
+  auto copied = scaffold.python ? copy_python_project(half, scaffold) : copy_folder(scaffold.from, half, scaffold, 0);
   if (copied) {
     fs::rename(half, folder, error);
     if (error) copied = fail(path_error("cannot move the new folder into place", folder, error));

@@ -14,6 +14,7 @@ struct Scaffold {
   std::filesystem::path from;  // the template's folder, named as the template: sink_template
   std::string name;            // of the new connector
   std::filesystem::path into;  // an existing folder; the connector's becomes one of it
+  bool python = false;         // copies the template's python/ folder in place of the C++ project
 };
 
 // The name becomes a plugin id, a connector key, a namespace, a target and file names. An error says what is wrong with it.

@@ -1,0 +1,37 @@
+# SPDX-License-Identifier: Apache-2.0
+import urllib.parse
+import urllib.request
+from datetime import timedelta
+from typing import Any
+
+import sluice
+
+
+class SourceTemplateSettings(sluice.Settings):
+    url: str = sluice.setting("Base URL of the API.")
+    token: sluice.Secret = sluice.setting("Bearer token for every request.")
+    page_size: int = sluice.setting("Maximum items per request.", default=500, min=1, max=10_000)
+    poll_interval: timedelta = sluice.setting("Wait after an empty page.", default=timedelta(seconds=5))
+    connect: sluice.RetryPolicy = sluice.setting("Retries of the connectivity check.")
+
+    def validate(self) -> None:
+        if not self.url.startswith(("http://", "https://")):
+            raise sluice.ConfigError("/url", "url must start with http:// or https://")
+
+
+class SourceTemplate(sluice.PagedSource[SourceTemplateSettings]):
+    """Reads the items of a paged JSON API."""
+
+    def connect(self) -> None:
+        sluice.check_connectivity(self.context, self.settings.connect, lambda: self.get(limit=1))
+
+    def fetch(self, cursor: int | None) -> list[sluice.Record]:
+        # TODO(connector-author): ask your API for the items after `cursor`, oldest first.
+        page = self.get(after=cursor or 0, limit=self.settings.page_size)
+        return [sluice.Record(item, key=item["id"], cursor=item["id"]) for item in page["items"]]
+
+    def get(self, **query: object) -> Any:
+        request = urllib.request.Request(f"{self.settings.url}/items?{urllib.parse.urlencode(query)}")
+        request.add_unredirected_header("Authorization", f"Bearer {self.settings.token.reveal()}")
+        with urllib.request.urlopen(request, timeout=20) as response:
+            return sluice.from_json(response.read())

@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: Apache-2.0
+from decimal import Decimal
+
+import pytest
+import sluice
+from sluice.testing import SourceConformance, SourceDriver
+
+from source_template import SourceTemplate
+
+
+class TestConformance(SourceConformance):
+    """The SDK's cases: restarts, rejected batches and corrupt state."""
+
+    connector = SourceTemplate
+
+    @pytest.fixture(autouse=True)
+    def back_end(self, api, config):
+        self.api, self.plugin_config = api, config
+
+    def config(self):
+        return self.plugin_config
+
+    def produce(self, count):
+        for _ in range(count):
+            self.api.add(name="tea")
+
+
+def test_an_item_becomes_a_record_with_exact_numbers(api, config):
+    api.add(name="tea", price=Decimal("19.90"))
+    with SourceDriver(SourceTemplate, config) as driver:
+        assert [(record.key, record.payload) for record in driver.drain()] == [(b"1", b'{"id":1,"name":"tea","price":19.90}')]
+
+
+def test_an_outage_loses_no_item(api, config):
+    api.add(name="tea")
+    with SourceDriver(SourceTemplate, config) as driver:
+        api.failures = [503]
+        with pytest.raises(sluice.ConnectorError):
+            driver.poll()
+        assert len(driver.drain()) == 1
+
+
+def test_the_connectivity_check_retries(api, config):
+    api.failures = [503, 503]
+    with SourceDriver(SourceTemplate, config) as driver:
+        assert len(driver.context.sleeps) == 2
+
+
+def test_a_wrong_token_fails_the_start(config):
+    with pytest.raises(sluice.ConnectorError, match="401"):
+        SourceDriver(SourceTemplate, config | {"token": "wrong"})
+
+
+def test_the_url_needs_a_scheme(config):
+    with pytest.raises(sluice.ConfigError):
+        SourceDriver(SourceTemplate, config | {"url": "example.com"})
