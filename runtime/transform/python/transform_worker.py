@@ -48,14 +48,14 @@ class UsageError(Exception):
 
 
 class SpelledDecimal(decimal.Decimal):
-    """A number that Decimal would write differently, such as 1e3. Arithmetic on it gives a plain Decimal."""
+    """A number that the worker would write differently, such as 1e3. Arithmetic on it gives a plain Decimal."""
 
     text = ""
 
 
 def read_decimal(text: str) -> decimal.Decimal:
     number = decimal.Decimal(text)
-    if str(number) == text:
+    if str(number) == text and "E" not in text:
         return number
     spelled = SpelledDecimal(text)
     spelled.text = text
@@ -119,7 +119,7 @@ def metadata_field(name: str) -> property:
 class Record:
     """What the script's function receives and returns. Metadata is decoded on first use."""
 
-    __slots__ = ("_codec", "_line", "_metadata", "tombstone", "value")
+    __slots__ = ("_codec", "_line", "_metadata", "_was_tombstone", "tombstone", "value")
 
     key = metadata_field("key")
     headers = metadata_field("headers")
@@ -130,7 +130,7 @@ class Record:
         self._line = metadata_line
         self._metadata: dict[str, Any] | None = None
         self.value = value
-        self.tombstone = tombstone
+        self.tombstone = self._was_tombstone = tombstone
 
     @property
     def topic(self) -> Any:
@@ -275,7 +275,8 @@ class Script:
     def _lines(self, record: Record, metadata: str) -> bytes:
         if record._line is not metadata:
             raise UsageError("the function returned a record of an earlier call; use record.copy(value=...) on the current one")
-        payload = b"-" if record.tombstone else self.codec.write(record.value)
+        revived = record._was_tombstone and record.value is not None
+        payload = b"-" if record.tombstone and not revived else self.codec.write(record.value)
         if len(payload) > OUTPUT_BYTES_MAX:
             raise UsageError(f"the result is larger than {OUTPUT_BYTES_MAX >> 20} MiB")
         return b"%b\n%b\n" % (record._changes(), payload)

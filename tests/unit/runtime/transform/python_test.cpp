@@ -60,7 +60,7 @@ TEST_F(Python, ChangesDropsAndMultipliesRecords) {
 
 TEST_F(Python, LeavesUntouchedValuesExact) {
   const std::string fields =
-      "`z`:123456789012345678901234567890,`y`:[1.10,1e3,-0,-0.0,0.0000001,1E+400,0.1234567890123456789012345678901],"
+      "`z`:123456789012345678901234567890,`y`:[1.10,1e3,1E+5,1.5E-7,-0,-0.0,0.0000001,1E+400,0.1234567890123456789012345678901],"
       "`x`:[1,null,[],{}],`w`:null,`v`:`é😀\\n\\u0000`,`u`:" +
       std::string(5000, '7');
   EXPECT_EQ(run_one(body("v['a'] = 1"), "{" + fields + "}", {}), "{" + fields + ",`a`:1}");
@@ -98,6 +98,7 @@ TEST_F(Python, ATombstoneCannotMissAChangeOfKeys) {
   check(body("r.key = 'k'"), {{"{}", "{} key=k"}, {"TOMBSTONE", "!would delete the wrong one"}});
   check(body("r.key = 'k'", "`tombstones`:`pass`"), {{"{}", "{} key=k"}, {"TOMBSTONE", "TOMBSTONE"}});
   check(body("r.key = str(r.tombstone)", "`tombstones`:`call`"), {{"{}", "{} key=False"}, {"TOMBSTONE", "TOMBSTONE key=True"}});
+  check(body("r.value = {'deleted': r.tombstone}", "`tombstones`:`call`"), {{"TOMBSTONE", "{`deleted`:true}"}});
 }
 
 TEST_F(Python, KeepsUnchangedToastColumns) {
