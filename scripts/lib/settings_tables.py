@@ -39,6 +39,8 @@ def type_name(field: Json) -> str:
 def allowed(field: Json) -> str:
     if "enum" in field:
         return ", ".join(f"`{name}`" for name in field["enum"] if name not in field.get("x-sluice-deprecated-values", []))
+    if field["type"] == "object" and "enum" in field["additionalProperties"]:
+        return allowed(field["additionalProperties"])
     for prefix in "", "x-sluice-":
         if f"{prefix}minimum" in field:
             return f"{field[f'{prefix}minimum']} … {field[f'{prefix}maximum']}"

@@ -143,7 +143,11 @@ Value read_map(const Field& field, const std::string& pointer, const json::value
   if (object == nullptr) wrong_type(pointer, "a table of strings", value);
   check_length(field, pointer, object->size(), "entries");
   TextPairs pairs;
-  for (const auto& entry : *object) pairs.emplace_back(entry.key(), read_text(child_pointer(pointer, entry.key()), entry.value()));
+  for (const auto& entry : *object) {
+    const std::string at = child_pointer(pointer, entry.key());
+    pairs.emplace_back(entry.key(),
+                       field.names.empty() ? read_text(at, entry.value()) : std::get<std::string>(read_enum(field, at, entry.value())));
+  }
   return pairs;
 }
 

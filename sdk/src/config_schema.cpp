@@ -44,6 +44,12 @@ json::object string_schema(bool secret) {
   return out;
 }
 
+json::object map_value_schema(const Field& field) {
+  json::object out = string_schema(is_secret(field.type));
+  if (!field.names.empty()) out["enum"] = written(field.names, FieldType::kTextList);
+  return out;
+}
+
 void describe_type(const Field& field, json::object& out) {
   switch (field.type) {
     case FieldType::kBool:
@@ -93,7 +99,7 @@ void describe_type(const Field& field, json::object& out) {
     case FieldType::kTextMap:
     case FieldType::kSecretMap:
       out["type"] = "object";
-      out["additionalProperties"] = string_schema(is_secret(field.type));
+      out["additionalProperties"] = map_value_schema(field);
       out["minProperties"] = written(*field.min, FieldType::kInteger);
       out["maxProperties"] = written(*field.max, FieldType::kInteger);
       break;
@@ -222,7 +228,7 @@ std::string plain(const json::value& value) {
 }
 
 std::string allowed(const Field& field) {
-  if (field.type == FieldType::kEnum) {
+  if (!field.names.empty()) {
     std::string all;
     for (const std::string& name : field.names) all += (all.empty() ? "`" : ", `") + name + '`';
     return all;

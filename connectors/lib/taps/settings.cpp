@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <sluice/json_pointer.hpp>
 
 #include "connectors/lib/taps/json_text.hpp"
@@ -44,17 +42,13 @@ std::string TapSettings::config_json() const {
   }
 }
 
-void TapSettings::check(const std::vector<std::string>& modes) const {
+void TapSettings::check() const {
   (void)config_json();
   if (command.front().empty() || std::ranges::any_of(command, has_nul))
     throw ConfigError("/command", "must start with a program and contain no NUL character");
   for (const auto& [name, value] : env) {
     if (name.empty() || name.find('=') != std::string::npos || has_nul(name) || has_nul(value))
       throw ConfigError(child_pointer("/env", name), "is not a valid environment variable");
-  }
-  for (const auto& [stream, mode] : sync_modes) {
-    if (std::ranges::count(modes, mode) == 0)
-      throw ConfigError(child_pointer("/sync_modes", stream), fmt::format("must be one of {}", fmt::join(modes, ", ")));
   }
 }
 

@@ -5,6 +5,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <initializer_list>
 #include <map>
 #include <string>
 #include <vector>
@@ -38,12 +39,13 @@ struct TapSettings {
 
   // `config` with `secrets` inserted. Throws ConfigError.
   [[nodiscard]] std::string config_json() const;
-  // Throws ConfigError. `modes` are the values that sync_modes may have.
-  void check(const std::vector<std::string>& modes) const;
+  // Throws ConfigError.
+  void check() const;
 };
 
-template <typename S>
-void bind_tap(Binding<S>& b, const char* modes_description) {
+// `modes` are the values that an entry of sync_modes may have.
+template <typename S, typename Mode>
+void bind_tap(Binding<S>& b, std::initializer_list<Mode> modes) {
   using namespace std::chrono_literals;
   using Texts = std::vector<std::string>;
   using PerStream = TapSettings::PerStream;
@@ -62,7 +64,8 @@ void bind_tap(Binding<S>& b, const char* modes_description) {
   b.template optional<PerStream>("cursor_fields", &S::cursor_fields, {}, kEntries, "For each stream, the field for incremental reads.");
   b.template optional<PerStream>("key_fields", &S::key_fields, {}, kEntries,
                                  "For each stream, the key's fields, separated by commas. Replaces the program's key.");
-  b.template optional<PerStream>("sync_modes", &S::sync_modes, {}, kEntries, modes_description);
+  b.template optional<PerStream>("sync_modes", &S::sync_modes, {}, kEntries, "For each stream, how it is read.");
+  b.choices(modes);
   b.template optional<Duration>("interval", &S::interval, 1h, {1s, 8760h}, "Time from the end of a successful run to the next run.");
   b.template optional<Duration>("idle_timeout", &S::idle_timeout, 30min, {1s, 168h},
                                 "A run fails after this long without a record or a state. Also limits discovery.");

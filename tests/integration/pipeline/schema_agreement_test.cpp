@@ -107,7 +107,8 @@ class Values {
     if (type == "array")
       return list(schema, between(count(schema, "minItems"), std::min(count(schema, "maxItems"), count(schema, "minItems") + 3)));
     if (type == "object")
-      return map(between(count(schema, "minProperties"), std::min(count(schema, "maxProperties"), count(schema, "minProperties") + 3)));
+      return map(schema,
+                 between(count(schema, "minProperties"), std::min(count(schema, "maxProperties"), count(schema, "minProperties") + 3)));
     if (const json::value* choices = schema.if_contains("enum")) return choices->get_array()[random_.below(choices->get_array().size())];
     if (const auto limits = measured(schema)) return written(schema, between(limits->min, limits->max));
     const std::int64_t min = count(schema, "minLength");
@@ -128,7 +129,9 @@ class Values {
       return beyond({schema.at("minimum").to_number<std::int64_t>(), schema.at("maximum").to_number<std::int64_t>()}, true);
     if (type == "number") return schema.at("maximum").to_number<double>() + 1;
     if (type == "array") return made(schema, "minItems", "maxItems", [&](std::int64_t n) { return json::value(list(schema, n)); });
-    if (type == "object") return made(schema, "minProperties", "maxProperties", [this](std::int64_t n) { return json::value(map(n)); });
+    if (type == "object" && map_values(schema).contains("enum") && random_.below(2) == 0) return json::object{{"k0", "none of them"}};
+    if (type == "object")
+      return made(schema, "minProperties", "maxProperties", [&](std::int64_t n) { return json::value(map(schema, n)); });
     if (schema.contains("enum")) return "none of them";
     if (const auto limits = measured(schema)) {
       const auto value = beyond(*limits, false);
@@ -184,9 +187,12 @@ class Values {
     for (std::int64_t i = 0; i < entries; ++i) out.push_back(of_integers ? json::value(i) : json_text("/" + text(3)));
     return out;
   }
-  json::object map(std::int64_t entries) {
+  static const json::object& map_values(const json::object& schema) { return schema.at("additionalProperties").as_object(); }
+  json::object map(const json::object& schema, std::int64_t entries) {
+    const json::object& values = map_values(schema);
     json::object out;
-    for (std::int64_t i = 0; i < entries; ++i) out.emplace("k" + std::to_string(i), json_text(text(3)));
+    for (std::int64_t i = 0; i < entries; ++i)
+      out.emplace("k" + std::to_string(i), values.contains("enum") ? valid(values) : json_text(text(3)));
     return out;
   }
 
@@ -261,7 +267,8 @@ class Judged {
 
 // What no single value can tell, such as limits the wrong way round, is in no schema: only the binding knows it.
 bool is_about_one_value(const plugin::Outcome& refusal, const Property& property) {
-  // A plain string has no grammar in the schema, though its connector may read it as a duration or "never".
+  // A plain string has no grammar in the schema, though its connector may read it as JSON, a duration or "never".
+  if (refusal.text.starts_with("invalid JSON at byte") && text_at(property.schema, "type") == "string") return false;
   if (refusal.text.contains("is not a duration") && !Values::is_measured(property.schema)) return false;
   return std::ranges::any_of(std::array{"expected ", "out of range", "must be one of", "must not be empty", ": it must have from",
                                         "unknown key", "required key", "is not a duration", "is not a size"},

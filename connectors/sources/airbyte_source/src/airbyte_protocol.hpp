@@ -11,9 +11,14 @@
 
 namespace sluice::airbyte {
 
+enum class SyncMode : std::uint8_t { kIncremental, kFullRefresh };
+constexpr auto enum_names(SyncMode /*unused*/) {
+  return std::to_array<EnumName<SyncMode>>({{"incremental", SyncMode::kIncremental}, {"full_refresh", SyncMode::kFullRefresh}});
+}
+
 struct Settings : taps::TapSettings {
-  static void bind(Binding<Settings>& b) { taps::bind_tap(b, "For each stream, incremental or full_refresh."); }
-  void validate() const { check({"incremental", "full_refresh"}); }
+  static void bind(Binding<Settings>& b) { taps::bind_tap(b, {SyncMode::kIncremental, SyncMode::kFullRefresh}); }
+  void validate() const { check(); }
 };
 
 class AirbyteProtocol final : public taps::Protocol {

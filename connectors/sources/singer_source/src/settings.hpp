@@ -17,12 +17,18 @@ constexpr auto enum_names(ActivateVersion /*unused*/) {
       {{"warn", ActivateVersion::kWarn}, {"emit", ActivateVersion::kEmit}, {"ignore", ActivateVersion::kIgnore}});
 }
 
+enum class Method : std::uint8_t { kFullTable, kIncremental, kLogBased };
+constexpr auto enum_names(Method /*unused*/) {
+  return std::to_array<EnumName<Method>>(
+      {{"FULL_TABLE", Method::kFullTable}, {"INCREMENTAL", Method::kIncremental}, {"LOG_BASED", Method::kLogBased}});
+}
+
 struct Settings : taps::TapSettings {
   CatalogFlag catalog_flag = CatalogFlag::kCatalog;
   ActivateVersion activate_version = ActivateVersion::kWarn;
 
   static void bind(Binding<Settings>& b) {
-    taps::bind_tap(b, "For each stream, the replication method: FULL_TABLE, INCREMENTAL or LOG_BASED.");
+    taps::bind_tap(b, {Method::kFullTable, Method::kIncremental, Method::kLogBased});
     b.optional("catalog_flag", &Settings::catalog_flag, CatalogFlag::kCatalog,
                "The option through which the tap takes its catalog. Use none for a tap without discovery.");
     b.optional("activate_version", &Settings::activate_version, ActivateVersion::kWarn,
@@ -30,7 +36,7 @@ struct Settings : taps::TapSettings {
   }
 
   void validate() const {
-    check({"FULL_TABLE", "INCREMENTAL", "LOG_BASED"});
+    check();
     if (catalog_flag == CatalogFlag::kNone && (select != std::vector<std::string>{"*"} || !cursor_fields.empty() || !sync_modes.empty()))
       throw ConfigError("/catalog_flag", "select, cursor_fields and sync_modes need a catalog");
   }
