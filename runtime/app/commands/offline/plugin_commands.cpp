@@ -142,7 +142,7 @@ Result<ExitCode> plugin_list(const Console& console, const PluginPlaces& places)
   bool all_usable = true;
   for (const auto& [file, outcome] : found) {
     if (!outcome) {
-      all_usable = false;
+      all_usable = all_usable && outcome.error().is(plugin::Errc::kNoInterpreter);  // Python is optional
       json::object row;
       row["file"] = file.string();
       row["problem"] = outcome.error().to_string();
