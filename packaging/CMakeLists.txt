@@ -96,6 +96,8 @@ foreach(package IN LISTS connector_packages)
   set(CPACK_DEBIAN_${component}_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_${component}_PACKAGE_DEPENDS "sluice (= ${SLUICE_VERSION}), libcurl4 (>= ${SLUICE_CURL_MINIMUM})")
 endforeach()
+set(CPACK_DEBIAN_ICEBERG_PACKAGE_SHLIBDEPS OFF)
+set(CPACK_DEBIAN_ICEBERG_PACKAGE_DEPENDS "sluice (= ${SLUICE_VERSION}), python3 (>= 3.11), python3-venv")
 
 add_library(sluice_archive_paths SHARED archive/paths.c)
 install(TARGETS sluice_archive_paths LIBRARY DESTINATION lib/sluice/lib COMPONENT archive EXCLUDE_FROM_ALL)

@@ -59,7 +59,8 @@ def rows(schema: Json, prefix: str) -> Iterator[str]:
 
 
 def update(readme: Path, build: Path) -> None:
-    plugin = build / "plugins" / f"{readme.parent.name}.so"
+    suffix = ".py" if (readme.parent / f"{readme.parent.name}.py").exists() else ".so"
+    plugin = build / "plugins" / f"{readme.parent.name}{suffix}"
     page = readme.read_text(encoding="utf-8")
     old = TABLE.search(page)
     if not old or not plugin.exists():

@@ -67,7 +67,7 @@ class Archive(InstallationTest):
             self.assertRegex((notices / licence).read_text(), "(?i)copyright|licen[sc]e", name)
 
     def test_every_connector_loads(self) -> None:
-        self.assertCountEqual([path.stem for path in self.prefix.glob("lib/sluice/plugins/*")], CONNECTORS)
+        self.assertCountEqual([path.stem for path in self.prefix.glob("lib/sluice/plugins/*.so")], CONNECTORS)
         self.assert_every_connector_loads(PROGRAM)
 
     def test_a_jq_job_is_right_with_and_without_isolation(self) -> None:

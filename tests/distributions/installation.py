@@ -8,7 +8,8 @@ from pathlib import Path
 from tests.distributions.system import System
 
 SOURCE = Path(__file__).resolve().parents[2]
-CONNECTORS = sorted(path.parent.name for kind in ("sources", "sinks") for path in SOURCE.glob(f"connectors/{kind}/*/CMakeLists.txt"))
+# The compiled ones. A system need not have Python.
+CONNECTORS = sorted(path.parent.name for kind in ("sources", "sinks") for path in SOURCE.glob(f"connectors/{kind}/*/src"))
 JQ_STEP = """transforms = [{type = "jq", program = '{id, price, next: (.a + 1), large: (.a > 5), sorted: ([3, .a] | sort), text: "\\(.a * 2.5)"}'}]"""
 JQ_INPUT = '{"a":1,"id":9007199254740993,"price":1.10}\n{"a":7,"id":2,"price":0.5}\n'
 JQ_OUTPUT = ('{"id":9007199254740993,"price":1.10,"next":2,"large":false,"sorted":[1,3],"text":"2.5"}\n'

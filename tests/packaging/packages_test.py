@@ -36,7 +36,8 @@ class Packages(unittest.TestCase):
 
     def test_each_plugin_is_in_exactly_one_package(self):
         contents = "".join(subprocess.check_output(["dpkg-deb", "--contents", path], text=True) for path in PACKAGES.values())
-        self.assertCountEqual(re.findall(r"/lib/sluice/plugins/(\S+)", contents), [path.name for path in BUILD.glob("plugins/*.so")])
+        self.assertCountEqual(re.findall(r"/lib/sluice/plugins/([^\s/]+)\s", contents),
+                              [path.name for path in BUILD.glob("plugins/*") if path.suffix in (".so", ".py")])
 
 
 if __name__ == "__main__":

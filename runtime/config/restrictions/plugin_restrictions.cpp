@@ -102,6 +102,13 @@ class PluginRestrictions {
     needs_ambient(settings, "`aws.access_key_id`, `aws.file` or `aws.web_identity_token_file`");
   }
 
+  // pyiceberg's properties can select a profile, a role or signed requests.
+  void iceberg(const Tree& settings) {
+    const Tree* keys = settings.find("s3");
+    if (keys == nullptr || string_at(*keys, "access_key_id").empty() || settings.find("properties") != nullptr)
+      needs_ambient(settings, "`s3.access_key_id` and no `properties`");
+  }
+
  private:
   [[nodiscard]] Denial check_libpq_files(const std::string& text, bool is_uri) const {
     constexpr const char* kSpace = " \t\n\v\f\r";
@@ -160,6 +167,7 @@ void restrict_plugin_config(const AllowList& allowed, const PluginConnector& plu
   boost::system::error_code no_schema;
   check.paths(settings, boost::json::parse(plugin.config_schema_json, no_schema), "plugin_config");
   // The client libraries of these connectors reach the host in ways that a schema cannot describe.
+  if (plugin.id == "iceberg_sink") check.iceberg(settings);
   if (plugin.id.starts_with("kafka_")) check.kafka(settings);
   if (plugin.id.starts_with("postgres_")) check.postgres(settings);
   if (plugin.id.starts_with("s3_") && (settings.find("bucket") != nullptr || string_at(settings, "directory").empty())) check.s3(settings);

@@ -98,6 +98,8 @@ class AllowList(StandaloneTest):
         for name, problem in [("client.id", None), ("ssl.key.location", "only in connector files")]:
             self.check(definition("c", "kafka_source", brokers=[self.host], topics=["t"], properties={name: "x"}), problem)
         self.check(definition("c", "kafka_sink", brokers=[self.host], tls={"enabled": True}, sasl={"mechanism": "AWS_MSK_IAM"}), "ambient")
+        for settings in {}, {"s3": {"access_key_id": "id", "secret_access_key": "test-secret"}, "properties": {"s3.role-arn": "role"}}:
+            self.check(definition("c", "iceberg_sink", url=url, namespace="n", **settings), "ambient")
 
     def test_a_listed_command_must_be_absolute_and_out_of_reach(self):
         original = self.config.read_text()

@@ -66,8 +66,7 @@ class Vocabulary(unittest.TestCase):
         cls.folders = {folder.name: folder for kind in ("sources", "sinks") for folder in (ROOT / "connectors" / kind).glob("*/")}
         cls.keys = {}
         for name in cls.folders:
-            plugin = Path(BUILD) / "plugins" / f"{name}.so"
-            if plugin.exists():
+            for plugin in Path(BUILD).glob(f"plugins/{name}.*"):
                 description = json.loads(sluice("plugin", "inspect", plugin, "--json").stdout)
                 cls.keys[name] = all_keys(description["connectors"][0]["config_schema"])
 

@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: Apache-2.0
+# mypy: disable-error-code="import-not-found, import-untyped"
+"""A table that gets one row per record."""
+from collections.abc import Callable, Iterable
+from typing import Any
+
+import pyarrow as pa
+from pyiceberg.schema import Schema
+from pyiceberg.types import NestedField
+from sluice import RecordError
+
+from .arrays import to_columns, to_table
+from .checkpoint import Checkpoint
+from .column_types import can_widen, check_new_names, infer_type, parse_type, source_types
+from .data_files import FileWriter
+from .message import Log, Message
+from .snapshot import FileChanges
+from .target import Session, Target
+from .values import Column, Row
+
+_OPEN_BYTES_MAX = 2 << 20
+_VALUE_OVERHEAD = 100  # of a Python object in a dict
+
+
+class Appender(Target):
+    def __init__(self, session: Session, name: str) -> None:
+        super().__init__(session, name)
+        self._schema = Schema()
+        self._columns: dict[str, Column] = {}
+        self._required: list[Column] = []
+        self._layout: tuple[int, bytes] | None = None  # the schema id and the header that were compared last
+        self._checked_logs: set[Log] = set()
+        self.clear_buffer()
+
+    def buffered_bytes(self) -> int:
+        return self._open_bytes + self._sealed_bytes
+
+    def clear_buffer(self) -> None:
+        self._rows: list[Row] = []
+        self._sealed: list[tuple[dict[int, pa.Array], int]] = []
+        self._open_bytes = self._sealed_bytes = 0
+
+    def write_files(self) -> FileChanges:
+        self._seal()
+        writer = FileWriter(self.table)
+        for columns, length in self._sealed:
+            writer.add(to_table(columns, length, self.table.schema()))
+        return FileChanges(writer.finish())
+
+    def prepare(self, message: Message, fields: dict[str, Any], later: Callable[[], Iterable[dict[str, Any]]]) -> Callable[[], None] | None:
+        """Returns the function that buffers the row, or None if the table has it. `later` gives the rest of the batch."""
+        header = message.headers.get("postgres.columns", b"")
+        is_envelope = fields.keys() >= {"op", "source"} and isinstance(fields["source"], dict) and "table" in fields["source"]
+        # unwrap_envelope leaves out an unchanged TOAST value, which must not pass for a null.
+        if header and not is_envelope and (absent := [name for name in source_types(header) if name not in fields]):
+            fields = fields | {"__absent": absent}
+        self.claim(lambda: self._first_columns(header, fields, later))
+        if self.has(message):
+            return None
+        if message.log not in self._checked_logs:
+            self._check_restore(message)
+        if self._layout != (self.table.metadata.current_schema_id, header) or any(
+                fields[name] is not None for name in fields.keys() - self._columns.keys()):
+            self._fit(header, fields, later)
+        row = {column.id: column.convert(value) for name, value in fields.items() if (column := self._columns.get(name))}
+        for column in self._required:
+            if column.id not in row:
+                column.convert(None)
+        return lambda: self._add(message, row)
+
+    def _add(self, message: Message, row: Row) -> None:
+        self._rows.append(row)
+        self._open_bytes += len(message.payload or b"") + _VALUE_OVERHEAD * (len(row) + 2)
+        self.advance(message)
+        if self._open_bytes > _OPEN_BYTES_MAX:
+            self._seal()
+
+    def _seal(self) -> None:
+        """Arrow's arrays take a fraction of the memory."""
+        if self._rows:
+            columns = to_columns(self._rows, self._schema)
+            self._sealed.append((columns, len(self._rows)))
+            self._sealed_bytes += sum(column.nbytes for column in columns.values())
+            self._rows, self._open_bytes = [], 0
+
+    def _check_restore(self, message: Message) -> None:
+        """A restore keeps the first half of the cluster id."""
+        log = message.log
+        self._checked_logs.add(log)
+        if log.id not in self.state.offsets and any(
+                other.startswith(f"{log.name}@{log.cluster[:16]}") and not other.startswith(f"{log.name}@{log.cluster}") and end > message.offset
+                for other, end in self.state.offsets.items()):
+            self.report("iceberg.repeated_rows", f"Sluice was restored from a backup, so table {self.label} may get the records of {log.name} "
+                        f"from offset {message.offset} on a second time", "Remove the repeated rows.")
+
+    def _new_columns(self, known: Iterable[str], header: bytes, fields: dict[str, Any],
+                     later: Callable[[], Iterable[dict[str, Any]]]) -> dict[str, str]:
+        declared, known = self.session.settings.columns, set(known)
+        described = source_types(header) | dict(declared)
+        new = {name: described.get(name) or infer_type(value, (other.get(name) for other in later()))
+               for name, value in fields.items() if name not in known and (value is not None or name in described)}
+        check_new_names(known, new)
+        for name, kind in new.items():  # a record that is rejected for a new field adds no column
+            Column(NestedField(1, name, parse_type(kind))).convert(fields[name])
+        return new
+
+    def _first_columns(self, header: bytes, fields: dict[str, Any], later: Callable[[], Iterable[dict[str, Any]]]) -> dict[str, str]:
+        columns = self._new_columns((), header, fields, later) | dict(self.session.settings.columns)
+        if not columns:
+            raise RecordError("iceberg.column", f"the record has no value from which to create table {self.label}")
+        return columns
+
+    def _fit(self, header: bytes, fields: dict[str, Any], later: Callable[[], Iterable[dict[str, Any]]]) -> None:
+        def plan(_: Checkpoint | None = None) -> Schema:
+            old = self.table.schema().fields
+            new = self._new_columns((field.name for field in old), header, fields, later)
+            if not self.session.settings.create_tables:
+                if unknown := [name for name in new if fields[name] is not None]:
+                    raise RecordError("iceberg.column", f"table {self.label} has no column {unknown[0]}", hint="Add it, or set `create_tables`.")
+                return Schema(*old)
+            wanted = {name: parse_type(kind) for name, kind in (source_types(header) | dict(self.session.settings.columns)).items()}
+            kept = [field.model_copy(update={"field_type": wanted[field.name]})
+                    if field.name in wanted and can_widen(field.field_type, wanted[field.name]) else field for field in old]
+            first_id = self.table.metadata.last_column_id + 1
+            return Schema(*kept, *(NestedField(number, name, parse_type(kind)) for number, (name, kind) in enumerate(new.items(), first_id)))
+
+        # Without create_tables, alter() only looks for a column that somebody has added.
+        if not self.session.settings.create_tables or plan().fields != self.table.schema().fields:
+            self.alter(plan)
+        if self._schema.fields != self.table.schema().fields:
+            self._seal()
+            self._schema = self.table.schema()
+            self._columns = {field.name: Column(field) for field in self._schema.fields}
+            self._required = [column for column in self._columns.values() if column.field.required]
+        self._layout = (self.table.metadata.current_schema_id, header)

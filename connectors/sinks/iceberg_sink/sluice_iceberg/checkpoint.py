@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+# mypy: disable-error-code="import-not-found, import-untyped"
+"""What a connector stores in each of its tables, in the same commit as the rows."""
+import dataclasses
+import json
+from typing import Any
+
+from pyiceberg.table.metadata import TableMetadata
+from pyiceberg.table.snapshots import Operation, ancestors_of
+from sluice import FatalError
+
+
+@dataclasses.dataclass
+class Checkpoint:
+    writer: str = ""  # the instance that claimed the table last
+    epochs: dict[str, int] = dataclasses.field(default_factory=dict)  # by Log.id, like the offsets
+    offsets: dict[str, int] = dataclasses.field(default_factory=dict)  # this table has its records below them
+    settled: dict[str, int] = dataclasses.field(default_factory=dict)  # every table has its records below them
+    snapshot: int = 0  # the connector's last snapshot: its id, sequence number and row count
+    sequence: int = 0
+    rows: int = 0
+    # The remaining fields belong to mirrors.
+    positions: dict[str, list[int]] = dataclasses.field(default_factory=dict)  # the last applied event, by partition and generation
+    source: list[str] = dataclasses.field(default_factory=list)  # the connector and table that the table mirrors
+    emptied_us: int = 0
+    layout: dict[str, Any] = dataclasses.field(default_factory=dict)  # see migration.py
+
+    def encode(self, with_layout: bool = True) -> str:
+        fields = {name: value for name, value in vars(self).items() if value and (with_layout or name != "layout")}
+        return json.dumps(fields, separators=(",", ":"))
+
+
+def read_checkpoint(metadata: TableMetadata, key: str, table: str) -> Checkpoint | None:
+    """The table property outlives the expiry of snapshots. A summary serves if somebody has removed the property."""
+    summaries = (snapshot.summary[key] for snapshot in ancestors_of(metadata.current_snapshot(), metadata) if snapshot.summary)
+    text = metadata.properties.get(key) or next(filter(None, summaries), None)
+    if text is None:
+        return None
+    try:
+        checkpoint = Checkpoint(**json.loads(text))
+        if any(type(value) is not type(default) for value, default in zip(vars(checkpoint).values(), vars(Checkpoint()).values(), strict=True)):
+            raise TypeError("a field has the wrong type")
+    except (ValueError, TypeError) as error:
+        raise FatalError("iceberg.state", f"the property {key} of table {table} is corrupt: {error}",
+                         hint="Remove the property. The sink then uses the copy in its last snapshot's summary.") from None
+    return checkpoint
+
+
+def find_interference(metadata: TableMetadata, checkpoint: Checkpoint, is_mirror: bool) -> str | None:
+    """Says how the table has lost the content of the connector's last snapshot, if it has. Compaction and expiry lose nothing."""
+    oldest = None
+    for snapshot in ancestors_of(metadata.current_snapshot(), metadata):
+        if snapshot.snapshot_id == checkpoint.snapshot:
+            return None
+        if (snapshot.sequence_number or 0) < checkpoint.sequence:
+            return f"it was rolled back to before snapshot {checkpoint.snapshot}"
+        if is_mirror and snapshot.summary and snapshot.summary.operation != Operation.REPLACE:
+            return f"another writer changed its rows in snapshot {snapshot.snapshot_id}"
+        oldest = snapshot
+    if oldest is None:
+        return f"it was replaced after snapshot {checkpoint.snapshot}"
+    if oldest.parent_snapshot_id == checkpoint.snapshot:
+        return None
+    # The snapshots in between have expired, or the table was replaced. Only the row count is left to compare.
+    rows = int(oldest.summary["total-records"] or checkpoint.rows) if oldest.summary else checkpoint.rows
+    if rows < checkpoint.rows or (is_mirror and rows != checkpoint.rows):
+        return f"it has {rows} rows instead of {checkpoint.rows}, and its history no longer shows why"
+    return None

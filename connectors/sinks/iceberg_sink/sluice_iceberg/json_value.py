@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Parses JSON without changing a number."""
+import json
+from typing import Any
+
+from sluice import RecordError
+
+
+class Number(str):
+    """A JSON number, as it was written."""
+
+    __slots__ = ()
+
+    def is_integer(self) -> bool:
+        return self.lstrip("-").isdigit()
+
+
+def _members(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    members = dict(pairs)
+    if len(members) != len(pairs):
+        raise ValueError("an object has two members with the same name")
+    return members
+
+
+def _refuse_constant(text: str) -> None:
+    raise ValueError(f"{text} is not a JSON value")
+
+
+_DECODER = json.JSONDecoder(parse_int=Number, parse_float=Number, parse_constant=_refuse_constant, object_pairs_hook=_members)
+
+
+def parse_object(data: bytes, what: str) -> dict[str, Any]:
+    try:
+        value = _DECODER.decode(data.decode().removeprefix("\ufeff"))
+    except (ValueError, RecursionError) as error:
+        raise RecordError("record.invalid_json", f"{what} is not valid JSON: {error}") from None
+    if not isinstance(value, dict):
+        raise RecordError("record.invalid_payload", f"{what} is not a JSON object")
+    return value
+
+
+def to_text(value: Any) -> str:
+    """The JSON text of a parsed value."""
+    if isinstance(value, Number):
+        return str(value)
+    if isinstance(value, dict):
+        return "{" + ",".join(f"{to_text(name)}:{to_text(item)}" for name, item in value.items()) + "}"
+    if isinstance(value, list):
+        return "[" + ",".join(map(to_text, value)) + "]"
+    return json.dumps(value, ensure_ascii=False)

@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: Apache-2.0
+# mypy: disable-error-code="import-not-found, import-untyped"
+"""The namespace in the REST catalog."""
+import contextlib
+from collections.abc import Iterator
+from typing import Any
+
+import requests
+from pyiceberg import exceptions
+from pyiceberg.catalog.rest import RestCatalog
+from pyiceberg.io.pyarrow import PyArrowFileIO
+from pyiceberg.partitioning import PartitionField, PartitionSpec
+from pyiceberg.schema import Schema
+from pyiceberg.table import Table
+from pyiceberg.table.update import AssertTableUUID, TableRequirement, TableUpdate
+from pyiceberg.transforms import parse_transform
+from pyiceberg.types import NestedField
+from sluice import ConfigError, ConnectorError
+
+from .column_types import parse_type
+from .settings import Settings
+
+_TABLE_PROPERTIES = {"write.metadata.delete-after-commit.enabled": "true", "write.metadata.previous-versions-max": "100"}
+_CREDENTIALS = (".access-key-id", ".secret-access-key", ".session-token", ".role-arn", ".profile-name", ".anonymous")
+
+
+class _S3FileIO(PyArrowFileIO):  # type: ignore[misc]
+    """A table's location must not lead to the daemon's own files."""
+
+    def _initialize_fs(self, scheme: str, netloc: str | None = None) -> Any:
+        if scheme not in ("s3", "s3a", "s3n"):
+            raise OSError(f"the table has a {scheme}: location, and the sink supports only S3")
+        return super()._initialize_fs(scheme, netloc)
+
+
+class _Catalog(RestCatalog):  # type: ignore[misc]
+    """Adds timeouts, and keeps the catalog's responses from choosing code, files or the daemon's credentials."""
+
+    def __init__(self, timeout: float, properties: dict[str, Any]) -> None:
+        self._timeout = timeout
+        self._own = properties
+        super().__init__("sluice", **properties)
+
+    def _load_file_io(self, properties: dict[str, str], location: str | None = None) -> _S3FileIO:
+        """The settings take precedence over the catalog's properties. pyiceberg would import the class that an `impl` names."""
+        has_key = "s3.access-key-id" in self._own
+        offered = {name: value for name, value in {**self.properties, **properties}.items()
+                   if not name.endswith("impl") and not (has_key and name.endswith(_CREDENTIALS))}
+        return _S3FileIO(offered | self._own)
+
+    def _create_session(self) -> requests.Session:
+        for name in ("auth", "ssl", "rest.sigv4-enabled"):
+            self.properties.pop(name, None)
+            if name in self._own:
+                self.properties[name] = self._own[name]
+        return super()._create_session()
+
+    def _config_headers(self, session: requests.Session) -> None:
+        super()._config_headers(session)
+        session.trust_env = False  # REQUESTS_CA_BUNDLE would override tls.ca_file
+        send = session.send
+        session.send = lambda request, **options: send(request, **options | {"timeout": self._timeout})
+
+
+@contextlib.contextmanager
+def retried_errors() -> Iterator[None]:
+    """Turns a failure of the catalog or the storage into an error that the daemon retries."""
+    try:
+        yield
+    except (exceptions.UnauthorizedError, exceptions.ForbiddenError, exceptions.OAuthError, exceptions.AuthorizationExpiredError) as error:
+        raise ConnectorError("iceberg.denied", f"the catalog refused the request: {error}", hint="Check the credentials and their privileges.") from error
+    except (requests.RequestException, exceptions.RESTError, exceptions.CommitFailedException, exceptions.NoSuchNamespaceError,
+            exceptions.NoSuchTableError, exceptions.TableAlreadyExistsError) as error:
+        raise ConnectorError("iceberg.catalog", f"a request to the catalog failed: {error}", hint="Check `url` and the catalog's log.") from error
+    except OSError as error:
+        raise ConnectorError("iceberg.storage", f"cannot access a table's files: {error}", hint="Check the [s3] settings and the bucket.") from error
+
+
+def _partition_spec(schema: Schema, partitions: list[tuple[str, str]], table: str) -> PartitionSpec:
+    fields = []
+    columns = {field.name: field for field in schema.fields}
+    for number, (transform_name, name) in enumerate(partitions):
+        transform = parse_transform(transform_name)
+        if name not in columns or not transform.can_transform(columns[name].field_type):
+            raise ConfigError("/partition_by", f"the new table {table} has no column {name} to which {transform_name} applies",
+                              hint="Declare the column and its type in `columns`.")
+        suffix = "" if transform_name == "identity" else "_" + transform_name.partition("[")[0]
+        fields.append(PartitionField(columns[name].field_id, 1000 + number, transform, name + suffix))
+    return PartitionSpec(*fields)
+
+
+class Lake:
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._namespace = tuple(settings.namespace.split("."))
+        try:
+            self._catalog = _Catalog(settings.timeout.total_seconds(), settings.catalog_properties())
+        except ValueError as error:
+            raise ConnectorError("iceberg.catalog", f"`url` did not respond like a REST catalog: {str(error)[:300]}",
+                                 hint="Give the part of the URL before /v1.") from error
+
+    def label(self, name: str) -> str:
+        return f"{self._settings.namespace}.{name}"
+
+    def load(self, name: str) -> Table | None:
+        try:
+            return self._checked(self._catalog.load_table((*self._namespace, name)))
+        except (exceptions.NoSuchTableError, exceptions.NoSuchNamespaceError):
+            return None
+
+    def create(self, name: str, columns: dict[str, str], is_data: bool = True) -> Table:
+        schema = Schema(*(NestedField(number, column, parse_type(kind)) for number, (column, kind) in enumerate(columns.items(), 1)))
+        spec = _partition_spec(schema, self._settings.partitions() if is_data else [], self.label(name))
+        properties = _TABLE_PROPERTIES | (dict(self._settings.table_properties) if is_data else {}) | {"format-version": "2"}
+        for depth in range(1, len(self._namespace) + 1):
+            if not self._catalog.namespace_exists(self._namespace[:depth]):
+                self._catalog.create_namespace_if_not_exists(self._namespace[:depth])
+        return self._checked(self._catalog.create_table((*self._namespace, name), schema, partition_spec=spec, properties=properties))
+
+    def _checked(self, table: Table) -> Table:
+        table.metadata.properties.pop("write.py-location-provider.impl", None)  # pyiceberg would import that class
+        return table
+
+    def commit(self, table: Table, requirements: list[TableRequirement], updates: list[TableUpdate]) -> None:
+        """Makes one attempt, and updates `table` if it succeeds."""
+        response = self._catalog.commit_table(table, (AssertTableUUID(uuid=table.metadata.table_uuid), *requirements), tuple(updates))
+        table.metadata, table.metadata_location = response.metadata, response.metadata_location
+        self._checked(table)

@@ -1,0 +1,165 @@
+# SPDX-License-Identifier: Apache-2.0
+# mypy: disable-error-code="import-not-found, import-untyped"
+"""Collects the changes of a mirrored table, and applies them by rewriting the data files that hold a changed row."""
+import bisect
+import collections
+import dataclasses
+import math
+from collections.abc import Callable, Collection, Iterator
+from typing import Any
+
+import pyarrow as pa
+import pyarrow.compute as pc
+from pyiceberg.schema import Schema
+from pyiceberg.table import FileScanTask, Table
+from pyiceberg.types import NestedField
+from sluice import FatalError
+
+from .arrays import storage_of, to_tuples
+from .data_files import FileWriter, read_file
+from .snapshot import FileChanges
+from .values import Row
+
+Key = tuple[Any, ...]
+_INTEGERS = ("int", "long", "date", "time", "timestamp", "timestamptz")
+
+
+def _comparable(key: Key) -> Key:
+    """Tuples compare their items by identity first, so one NaN object equals itself."""
+    return tuple(math.nan if isinstance(item, float) and math.isnan(item) else item for item in key)
+
+
+class _Matcher:
+    """Finds the rows that have one of the keys. The first column of the key rules out most files and rows."""
+
+    def __init__(self, table: Table, key_ids: tuple[int, ...], keys: Collection[Key]) -> None:
+        fields: dict[int, NestedField] = {field.field_id: field for field in table.schema().fields}
+        if not fields.keys() >= set(key_ids):
+            raise FatalError("iceberg.migration", f"a column that identifies the rows of {table.name()[-1]} was dropped",
+                             hint="Restart the connector, and request a snapshot of the source table.")
+        self.schema = Schema(*(fields[field_id] for field_id in key_ids))
+        self._keys = keys
+        self._first = fields[key_ids[0]]
+        self._kind = str(self._first.field_type)
+        self._has_floats = any(str(field.field_type) in ("float", "double") for field in self.schema.fields)
+        firsts = {key[0] for key in keys}
+        self._can_filter = None not in firsts and (self._kind in (*_INTEGERS, "string", "binary", "uuid") or self._kind.startswith("decimal"))
+        self._firsts = sorted(firsts) if self._can_filter else []
+        self._first_array: pa.Array | None = None
+
+    def may_match(self, task: FileScanTask) -> bool:
+        low, high = ((bounds or {}).get(self._first.field_id) for bounds in (task.file.lower_bounds, task.file.upper_bounds))
+        if not self._can_filter or low is None or high is None:
+            return True
+        if self._kind in _INTEGERS:
+            low, high = (int.from_bytes(bound, "little", signed=True) for bound in (low, high))
+        elif self._kind == "string":
+            low, high = low.decode(), high.decode()
+        elif self._kind != "binary":
+            return True
+        at = bisect.bisect_left(self._firsts, low)
+        return at < len(self._firsts) and self._firsts[at] <= high
+
+    def matches(self, piece: pa.Table) -> Iterator[tuple[int, Key]]:
+        """`piece` has the columns of `schema`. Yields row numbers and keys."""
+        numbers: Any = range(len(piece))
+        if self._can_filter:
+            first = storage_of(piece.column(0))
+            if self._first_array is None:
+                self._first_array = pa.array(self._firsts, first.type)
+            candidates = pc.indices_nonzero(pc.is_in(first, self._first_array))
+            numbers, piece = candidates.to_pylist(), piece.take(candidates)
+        keys = map(_comparable, to_tuples(piece)) if self._has_floats else to_tuples(piece)
+        return ((number, key) for number, key in zip(numbers, keys, strict=True) if key in self._keys)
+
+
+@dataclasses.dataclass(slots=True)
+class _Pending:
+    values: Row
+    base: Key | None = None  # the stored row that has the remaining values
+    must_exist: bool = True
+
+
+class ChangeBuffer:
+    """Holds the net effect of the changes since the last commit. A table without a key is identified by all its columns."""
+
+    def __init__(self, report_missing: Callable[[str], None]) -> None:
+        self._report_missing = report_missing
+        self.key_ids: tuple[int, ...] = ()
+        self.has_key = True
+        self.clear()
+
+    def clear(self) -> None:
+        self.size = 0
+        self.is_truncated = False
+        self._rows: dict[Key, _Pending | None] = {}  # None is a deleted row
+        self._counts: collections.Counter[Key] = collections.Counter()  # without a key: how many copies to add or remove
+
+    def has_rows(self) -> bool:
+        return bool(self._rows or self._counts)
+
+    def key_of(self, row: Row) -> Key:
+        return tuple(map(row.get, self.key_ids))
+
+    def truncate(self) -> None:
+        self.clear()
+        self.is_truncated = True
+
+    def count(self, row: Row, copies: int) -> None:
+        self._counts[self.key_of(row)] += copies
+
+    def delete(self, key: Key) -> None:
+        self._rows[key] = None
+
+    def put(self, key: Key, row: Row) -> None:
+        self._rows[key] = _Pending(row)
+
+    def patch(self, old_key: Key, key: Key, row: Row, must_exist: bool) -> None:
+        """Takes the values that `row` lacks from the row with `old_key`."""
+        old = self._rows.get(old_key, _Pending({}, old_key))
+        self._rows[old_key] = None
+        # No stored row has the empty key.
+        self._rows[key] = _Pending(old.values | row, old.base, must_exist) if old else _Pending(row, (), must_exist)
+
+    def write(self, table: Table) -> FileChanges:
+        """Leaves the buffer as it is, because the commit can fail."""
+        writer = FileWriter(table)
+        heirs = {row.base: row for row in self._rows.values() if row and row.base}
+        surplus = -self._counts
+        keys = self._rows.keys() if self.has_key else set(surplus)
+        removed = set()
+        if keys and not self.is_truncated:
+            matcher = _Matcher(table, self.key_ids, keys)
+            for task in filter(matcher.may_match, table.scan().plan_files()):
+                found = (key for piece in read_file(table, task, matcher.schema) for _, key in matcher.matches(piece))
+                if any(self.has_key or surplus[key] > 0 for key in found):
+                    removed.add(task.file.file_path)
+                    for piece in read_file(table, task, table.schema()):
+                        self._copy(piece, table.schema(), matcher, heirs, surplus, writer)
+        # While a snapshot is running, an update can precede its row. The snapshot then delivers the whole row.
+        orphans = [row.values for row in self._rows.values() if row and row.must_exist and (row.base == () or row.base in heirs)]
+        if orphans:
+            self._report_missing("an update left out an unchanged TOAST value, and the table did not have the row")
+        if +surplus:
+            self._report_missing("the table did not have a row that the source updated or deleted")
+        writer.add_rows([row.values for row in self._rows.values() if row and row.base is None] + orphans)
+        writer.add_rows([dict(zip(self.key_ids, key, strict=True)) for key in self._counts.elements()])
+        return FileChanges(writer.finish(), removed, self.is_truncated)
+
+    def _copy(self, piece: pa.Table, schema: Schema, matcher: _Matcher, heirs: dict[Key, _Pending], surplus: collections.Counter[Key],
+              writer: FileWriter) -> None:
+        keep = [True] * len(piece)
+        inherited = {}
+        for number, key in matcher.matches(piece.select(matcher.schema.column_names)):
+            if self.has_key:
+                keep[number] = False
+                if key in heirs:
+                    inherited[number] = heirs.pop(key).values
+            elif surplus[key] > 0:
+                keep[number] = False
+                surplus[key] -= 1
+        writer.add(piece.filter(pa.array(keep, pa.bool_())))
+        if inherited:
+            ids = [field.field_id for field in schema.fields]
+            stored = to_tuples(piece.take(list(inherited)))
+            writer.add_rows([dict(zip(ids, old, strict=True)) | new for old, new in zip(stored, inherited.values(), strict=True)])

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A record and its place in the log."""
+import dataclasses
+
+
+@dataclasses.dataclass(frozen=True)
+class Log:
+    """A partition. Its offsets are valid only for one cluster id and one incarnation of the topic."""
+
+    name: str  # STREAM/TOPIC/PARTITION
+    cluster: str
+    incarnation: int
+    epoch: int  # grows with each new owner
+
+    @property
+    def id(self) -> str:
+        return f"{self.name}@{self.cluster}.{self.incarnation}"
+
+
+@dataclasses.dataclass(slots=True)
+class Message:
+    log: Log
+    offset: int
+    stream: str  # of the original, if this is a retried dead letter
+    topic: str
+    key: bytes | None
+    payload: bytes | None
+    headers: dict[str, bytes]
+    is_redriven: bool

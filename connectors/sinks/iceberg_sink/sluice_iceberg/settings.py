@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The keys of [plugin_config]."""
+import datetime
+import re
+from pathlib import Path
+from typing import Any, Literal
+
+import sluice
+from sluice import ConfigError, Secret, Size, setting
+
+from .names import TableTemplate
+
+_TYPE = re.compile(r"boolean|int|long|float|double|date|time|timestamp|timestamptz|string|uuid|binary|decimal\(([1-9][0-9]?), ?([0-9]{1,2})\)")
+_PARTITION = re.compile(r"(?P<unit>year|month|day|hour)\((?P<time>.+)\)|(?P<sized>bucket|truncate)\((?P<size>[1-9][0-9]{0,8}), ?(?P<value>.+)\)|[^()]+")
+
+
+class S3Settings(sluice.Settings):
+    endpoint: str = setting("URL of the storage. Empty uses the catalog's, or AWS.", default="")
+    region: str = setting("Region of the bucket. Empty uses the catalog's, or asks AWS.", default="")
+    access_key_id: str = setting("Access key ID. Empty uses the credentials that the catalog vends, or those of the environment.", default="")
+    secret_access_key: Secret = setting("Secret access key.", default=Secret())
+
+    def validate(self) -> None:
+        if bool(self.access_key_id) != bool(self.secret_access_key.reveal()):
+            raise ConfigError("/secret_access_key", "`access_key_id` and `secret_access_key` must be set together")
+
+
+class TlsSettings(sluice.Settings):
+    ca_file: Path | None = setting("PEM file of CA certificates to trust for the catalog.", default=None)
+    cert_file: Path | None = setting("PEM file with the client certificate chain, for mutual TLS.", default=None)
+    key_file: Path | None = setting("PEM file with the client's private key, if cert_file does not contain it.", default=None)
+
+    def validate(self) -> None:
+        if self.key_file and not self.cert_file:
+            raise ConfigError("/key_file", "`key_file` needs `cert_file`")
+
+    def properties(self) -> dict[str, Any]:
+        client = {name: str(path) for name, path in (("cert", self.cert_file), ("key", self.key_file)) if path}
+        return {"cabundle": self.ca_file and str(self.ca_file), "client": client}
+
+
+class Settings(sluice.Settings):
+    url: str = setting("URL of the REST catalog, without `/v1`.")
+    warehouse: str = setting("Warehouse to ask the catalog for.", default="")
+    namespace: str = setting("Namespace of the tables, with dots between its levels. The sink creates it if it is missing.")
+    table: str = setting("Name template of the table. Empty means `{topic}`, or `{field.source.table}` in `cdc` mode.", default="")
+    mode: Literal["append", "cdc"] = setting("Append each record as a row, or apply it as a change event.", default="append")
+    create_tables: bool = setting("Create tables and alter their columns.", default=True)
+    columns: dict[str, str] = setting("Iceberg types of columns, such as `timestamptz` or `decimal(12, 2)`.", default={})
+    partition_by: list[str] = setting("Partitioning of new tables: `COLUMN`, `day(COLUMN)` and likewise `year`, `month` and `hour`, "
+                                      "`bucket(N, COLUMN)` or `truncate(N, COLUMN)`.", default=[])
+    table_properties: dict[str, str] = setting("Properties of new tables.", default={})
+    max_tables: int = setting("Most tables that the connector writes. A record for a further one is dead-lettered.", default=1000, min=1, max=100000)
+    buffer_size: Size = setting("Memory for the uncommitted rows of all tables.", default=Size(128 << 20), min=Size(64 << 10), max=Size(16 << 30))
+    acknowledge_gaps_before: str = setting("Clears the conditions that were found before this RFC 3339 time.", default="")
+    token: Secret = setting("Fixed bearer token for the catalog.", default=Secret())
+    credential: Secret = setting("OAuth2 client for the catalog, as `ID:SECRET`.", default=Secret())
+    properties: dict[str, Secret] = setting("Further catalog and storage properties of pyiceberg, such as `scope` or `oauth2-server-uri`.", default={})
+    timeout: datetime.timedelta = setting("Timeout for connecting to the catalog or S3, and for each wait for data.", default=datetime.timedelta(seconds=30),
+                                          min=datetime.timedelta(seconds=1), max=datetime.timedelta(hours=1))
+    tls: TlsSettings = setting("TLS for the catalog.")
+    s3: S3Settings = setting("Access to the tables' files.")
+
+    @property
+    def mirrors(self) -> bool:
+        return self.mode == "cdc"
+
+    def validate(self) -> None:
+        if not re.match(r"https?://[^/@]+(/|$)", self.url):
+            raise ConfigError("/url", "`url` must start with http:// or https:// and a host, without a user name")
+        if not all(re.fullmatch(r"[\w-]+", level) for level in self.namespace.split(".")):
+            raise ConfigError("/namespace", f"{self.namespace!r} is not a valid namespace", hint="Use letters, digits, _ and -, and dots between levels.")
+        for name, kind in self.columns.items():
+            found = _TYPE.fullmatch(kind)
+            if not name or not found or (found[1] and not int(found[2]) <= int(found[1]) <= 38):
+                raise ConfigError("/columns", f"{kind!r} is not a type for column {name!r}",
+                                  hint="Use boolean, int, long, float, double, decimal(P, S), date, time, timestamp, timestamptz, string, uuid or binary.")
+        # pyiceberg imports the classes that these name, and a connector's definition must not choose code to run.
+        for pointer, properties in (("/properties", self.properties), ("/table_properties", self.table_properties)):
+            if chosen := [name for name in properties if name.endswith("impl")]:
+                raise ConfigError(pointer, f"the property {chosen[0]} is not supported")
+        self.table_template()
+        self.partitions()
+        self.acknowledged_us()
+
+    def table_template(self) -> TableTemplate:
+        return TableTemplate(self.table or ("{field.source.table}" if self.mirrors else "{topic}"), self.mirrors)
+
+    def partitions(self) -> list[tuple[str, str]]:
+        """Iceberg's name of each transform, and its column."""
+        partitions = []
+        for text in self.partition_by:
+            if not (found := _PARTITION.fullmatch(text)):
+                raise ConfigError("/partition_by", f"{text!r} is not a partition field", hint="Write it like region, day(created_at) or bucket(16, id).")
+            transform = found["unit"] or (f"{found['sized']}[{found['size']}]" if found["sized"] else "identity")
+            partitions.append((transform, found["time"] or found["value"] or text))
+        return partitions
+
+    def acknowledged_us(self) -> int:
+        epoch = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
+        try:
+            return (datetime.datetime.fromisoformat(self.acknowledge_gaps_before or epoch.isoformat()) - epoch) // datetime.timedelta(microseconds=1)
+        except (ValueError, TypeError):
+            raise ConfigError("/acknowledge_gaps_before", "`acknowledge_gaps_before` must be an RFC 3339 time, such as 2025-01-31T12:00:00Z") from None
+
+    def catalog_properties(self) -> dict[str, Any]:
+        seconds = str(self.timeout.total_seconds())
+        named = {"uri": self.url, "warehouse": self.warehouse, "token": self.token.reveal(), "credential": self.credential.reveal(),
+                 "ssl": self.tls.properties(), "s3.endpoint": self.s3.endpoint, "s3.region": self.s3.region,
+                 "s3.access-key-id": self.s3.access_key_id, "s3.secret-access-key": self.s3.secret_access_key.reveal(),
+                 "s3.connect-timeout": seconds, "s3.request-timeout": seconds}
+        return {name: value for name, value in named.items() if value} | {name: value.reveal() for name, value in self.properties.items()}

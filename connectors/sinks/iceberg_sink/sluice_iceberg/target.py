@@ -1,0 +1,235 @@
+# SPDX-License-Identifier: Apache-2.0
+# mypy: disable-error-code="import-not-found, import-untyped"
+"""One table of a connector, and the commit protocol. docs/adr/0051-iceberg-commits.md explains it."""
+import contextlib
+import copy
+import dataclasses
+import uuid
+from collections.abc import Callable
+
+from pyiceberg.exceptions import CommitFailedException
+from pyiceberg.schema import Schema
+from pyiceberg.table import Table
+from pyiceberg.table import update as rest
+from sluice import ConfigError, ConnectorError, Context, FatalError
+
+from .checkpoint import Checkpoint, find_interference, read_checkpoint
+from .lake import Lake
+from .message import Log, Message
+from .registry import Registry
+from .settings import Settings
+from .snapshot import FileChanges, SnapshotWriter
+
+_ATTEMPTS = 5
+
+
+class Session:
+    """What the tables of one instance share."""
+
+    def __init__(self, settings: Settings, context: Context) -> None:
+        self.settings = settings
+        self.context = context
+        self.writer = str(uuid.uuid4())
+        self.lake = Lake(settings)
+        self.registry = Registry(self.lake, context, settings.acknowledged_us())
+        self.logs: dict[str, Log] = {}  # the assigned partitions, by id
+        self.settled: Callable[[Target], dict[str, int]] = lambda _: {}  # Checkpoint.settled, once this table has committed
+        self.commits = context.counter("commits_total")
+        self.conflicts = context.counter("commit_conflicts_total")
+        self.written_bytes = context.counter("written_bytes_total")
+
+
+@dataclasses.dataclass
+class _Attempt:
+    snapshot: int
+    paths: list[str]
+    data_bytes: int
+
+
+class Target:
+    """A subclass buffers the rows. `state` describes the table together with that buffer."""
+
+    def __init__(self, session: Session, name: str) -> None:
+        self.session = session
+        self.name = name
+        self.label = session.lake.label(name)
+        self.state = Checkpoint()
+        self.buffered_logs: set[str] = set()
+        self._table: Table | None = None
+        self._is_claimed = False
+        self._attempts: list[_Attempt] = []  # to commit the buffer; each may have succeeded
+
+    @property
+    def table(self) -> Table:
+        assert self._table
+        return self._table
+
+    def exists(self) -> bool:
+        return self._table is not None
+
+    def buffered_bytes(self) -> int:
+        raise NotImplementedError
+
+    def write_files(self) -> FileChanges:
+        """Writes the buffer on top of `table`, and keeps it."""
+        raise NotImplementedError
+
+    def clear_buffer(self) -> None:
+        raise NotImplementedError
+
+    def replaces_all_rows(self) -> bool:
+        return False
+
+    def cure(self) -> str:
+        """How to get back rows that the table has lost."""
+        return ("To write them again, pause the connector, set `table` to a new name, run `sluice reload` and "
+                f"`sluice connector seek {self.session.context.connector_key} --offset earliest`, and resume it.")
+
+    def report(self, code: str, text: str, cure: str = "") -> None:
+        self.session.registry.report(self.name, code, text, cure or self.cure(), self.state.emptied_us)
+
+    def inspect(self) -> None:
+        """Loads the table and its checkpoint, and reports what has happened to them. Changes nothing."""
+        table = self._table = self.session.lake.load(self.name)
+        stored = read_checkpoint(table.metadata, self._property, self.label) if table else None
+        self.state = stored or Checkpoint()
+        self.session.registry.note_emptied(self.name, self.state.emptied_us)
+        known = self.session.registry.tables.get(self.name)
+        if known and not stored:
+            self.report("iceberg.table_dropped", f"table {self.label} was dropped, renamed or replaced, and lacks the rows written before")
+            self.session.registry.note_table(self.name, "")
+        elif stored:
+            self._check_history(stored)
+
+    def claim(self, columns: Callable[[], dict[str, str]]) -> None:
+        """Call it before each use. Creates the table if necessary, and commits an empty snapshot to fence every earlier writer."""
+        if self._attempts:
+            self.commit()
+        if not self._is_claimed:
+            self._retry(lambda: self._try_claim(columns))
+            self.session.registry.note_table(self.name, str(self.table.metadata.table_uuid))
+            self.session.registry.save()
+            self._is_claimed = True
+
+    def has(self, message: Message) -> bool:
+        return message.offset < self.state.offsets.get(message.log.id, 0)
+
+    def advance(self, message: Message) -> None:
+        self.state.offsets[message.log.id] = message.offset + 1
+        self.buffered_logs.add(message.log.id)
+
+    def commit(self) -> None:
+        if not self.buffered_logs:
+            return
+        done = self._retry(self._try_commit)
+        assert done
+        # The table has moved on, so the other attempts can no longer succeed.
+        for path in (path for attempt in self._attempts if attempt is not done for path in attempt.paths):
+            with contextlib.suppress(OSError):
+                self.table.io.delete(path)
+        self._attempts = []
+        self.buffered_logs.clear()
+        self.clear_buffer()
+        self.session.registry.note_emptied(self.name, self.state.emptied_us)
+        self.session.commits.add(1)
+        self.session.written_bytes.add(done.data_bytes)
+
+    def alter(self, plan: Callable[[Checkpoint], Schema]) -> None:
+        """`plan` derives the schema from `table`, and may edit the stored checkpoint that it gets. Buffered rows stay buffered."""
+
+        def attempt() -> None:
+            stored = self._refresh()
+            before, old = stored.encode(), self.table.schema()
+            schema = plan(stored)
+            updates: list[rest.TableUpdate] = []
+            if schema.fields != old.fields:
+                identifiers = [field_id for field_id in old.identifier_field_ids if field_id in schema.field_ids]
+                schema = Schema(*schema.fields, schema_id=max(self.table.schemas()) + 1, identifier_field_ids=identifiers)
+                updates = [rest.AddSchemaUpdate(schema=schema), rest.SetCurrentSchemaUpdate(schema_id=-1)]
+            if updates or stored.encode() != before:
+                self._send(stored, updates)
+            self.state.layout = stored.layout
+
+        self._retry(attempt)
+
+    @property
+    def _property(self) -> str:
+        return f"sluice.checkpoint.{self.session.context.connector_key}"
+
+    def _retry(self, attempt: Callable[[], _Attempt | None]) -> _Attempt | None:
+        for _ in range(_ATTEMPTS):
+            self.session.context.raise_if_cancelled()
+            try:
+                return attempt()
+            except CommitFailedException as error:
+                self.session.conflicts.add(1)
+                reason = str(error)
+        raise ConnectorError("iceberg.conflict", f"table {self.label} changed during {_ATTEMPTS} commits in a row: {reason}",
+                             hint="Run its other writers and its maintenance less often.")
+
+    def _check_history(self, stored: Checkpoint) -> None:
+        if how := find_interference(self.table.metadata, stored, self.session.settings.mirrors):
+            self.report("iceberg.table_changed", f"table {self.label} no longer has the rows that the connector wrote: {how}")
+
+    def _fenced(self) -> FatalError:
+        return FatalError("iceberg.fenced", f"a newer instance of this connector has taken over table {self.label}",
+                          hint="Give each connector that writes the table its own key. If an older data directory was put back, run "
+                               "`sluice restore --in-place`.")
+
+    def _try_claim(self, columns: Callable[[], dict[str, str]]) -> None:
+        self.inspect()
+        if not self._table:
+            if not self.session.settings.create_tables:
+                raise ConnectorError("iceberg.no_table", f"table {self.label} does not exist", hint="Create it, or set `create_tables`.")
+            self.session.registry.save()
+            self._table = self.session.lake.create(self.name, columns())
+        if self.table.format_version != 2:
+            raise ConfigError("/table", f"table {self.label} has format version {self.table.format_version}", hint="Use a table of version 2.")
+        if any(log.epoch < self.state.epochs.get(log.id, 0) for log in self.session.logs.values()):
+            raise self._fenced()
+        self.state.writer = self.session.writer
+        self._send_snapshot(FileChanges(), [])
+
+    def _refresh(self) -> Checkpoint:
+        """Reloads the table, and returns its checkpoint if this instance may still write it."""
+        table = self.session.lake.load(self.name)
+        stored = read_checkpoint(table.metadata, self._property, self.label) if table else None
+        if not table or not stored or table.metadata.table_uuid != self.table.metadata.table_uuid:
+            raise FatalError("iceberg.table_dropped", f"table {self.label} was dropped, renamed or replaced",
+                             hint="Restore the table, or restart the connector to go on without its rows.")
+        if stored.writer != self.session.writer:
+            raise self._fenced()
+        self._table = table
+        if not self.replaces_all_rows():
+            self._check_history(stored)
+        return stored
+
+    def _try_commit(self) -> _Attempt:
+        stored = self._refresh()
+        for attempt in self._attempts:
+            if attempt.snapshot == stored.snapshot:
+                return attempt
+        self.state.settled.update(self.session.settled(self))
+        self._send_snapshot(self.write_files(), self._attempts)
+        return self._attempts[-1]
+
+    def _send_snapshot(self, changes: FileChanges, attempts: list[_Attempt]) -> None:
+        writer = SnapshotWriter(self.table, changes)
+        snapshot = writer.write()
+        state = copy.copy(self.state)
+        state.snapshot, state.sequence, state.rows = writer.id, writer.sequence, int(snapshot.summary["total-records"] or 0)
+        state.epochs = state.epochs | {log.id: log.epoch for log in self.session.logs.values() if log.id in state.offsets}
+        snapshot.summary[self._property] = state.encode(with_layout=False)
+        main = self.table.metadata.refs.get("main")
+        retention = main.model_dump(include={"min_snapshots_to_keep", "max_snapshot_age_ms", "max_ref_age_ms"}) if main else {}
+        attempts.append(_Attempt(writer.id, writer.paths, sum(file.file_size_in_bytes for file in changes.added)))
+        self._send(state, [rest.AddSnapshotUpdate(snapshot=snapshot),
+                           rest.SetSnapshotRefUpdate(ref_name="main", type="branch", snapshot_id=writer.id, **retention)])
+
+    def _send(self, state: Checkpoint, updates: list[rest.TableUpdate]) -> None:
+        self.session.registry.save()
+        metadata = self.table.metadata
+        requirements = [rest.AssertRefSnapshotId(ref="main", snapshot_id=metadata.current_snapshot_id),
+                        rest.AssertCurrentSchemaId(current_schema_id=metadata.current_schema_id),
+                        rest.AssertLastAssignedFieldId(last_assigned_field_id=metadata.last_column_id)]
+        self.session.lake.commit(self.table, requirements, [*updates, rest.SetPropertiesUpdate(updates={self._property: state.encode()})])

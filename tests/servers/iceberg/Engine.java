@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+import java.io.IOException;
+import java.math.BigDecimal;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.apache.iceberg.FileScanTask;
+import org.apache.iceberg.PartitionKey;
+import org.apache.iceberg.RewriteFiles;
+import org.apache.iceberg.Table;
+import org.apache.iceberg.data.IcebergGenerics;
+import org.apache.iceberg.data.InternalRecordWrapper;
+import org.apache.iceberg.data.Record;
+import org.apache.iceberg.data.parquet.GenericParquetReaders;
+import org.apache.iceberg.data.parquet.GenericParquetWriter;
+import org.apache.iceberg.deletes.PositionDelete;
+import org.apache.iceberg.deletes.PositionDeleteWriter;
+import org.apache.iceberg.expressions.Expressions;
+import org.apache.iceberg.io.CloseableIterable;
+import org.apache.iceberg.io.DataWriter;
+import org.apache.iceberg.io.OutputFile;
+import org.apache.iceberg.parquet.Parquet;
+import org.apache.iceberg.types.Comparators;
+
+/** Reads and maintains a table with Iceberg's Java library, as a query engine does. */
+final class Engine {
+  private final Table table;
+
+  Engine(Table table) {
+    this.table = table;
+  }
+
+  Object run(String operation, String argument) throws IOException {
+    switch (operation) {
+      case "read": return plain(rows(IcebergGenerics.read(table)));
+      case "find": return plain(rows(IcebergGenerics.read(table).where(Expressions.equal(argument.split("=")[0], argument.split("=")[1]))));
+      case "misplaced": return plain(misplacedRows());
+      case "compact": compact(); break;
+      case "delete_first_row": deleteFirstRow(); break;
+      case "expire": table.expireSnapshots().expireOlderThan(Long.MAX_VALUE).retainLast(1).commit(); break;
+      case "roll_back": table.manageSnapshots().rollbackTo(Long.parseLong(argument)).commit(); break;
+      case "drop_column": table.updateSchema().deleteColumn(argument).commit(); break;
+      case "rename_column": table.updateSchema().renameColumn(argument, argument + "_renamed").commit(); break;
+      case "partition": table.updateSpec().addField(argument).commit(); break;
+      case "remove_property": table.updateProperties().remove(argument).commit(); break;
+      default: throw new IllegalArgumentException(operation);
+    }
+    return Map.of();
+  }
+
+  private static List<Record> rows(IcebergGenerics.ScanBuilder scan) throws IOException {
+    List<Record> rows = new ArrayList<>();
+    try (CloseableIterable<Record> found = scan.build()) {
+      found.forEach(rows::add);
+    }
+    return rows;
+  }
+
+  private static Object plain(Object value) {
+    if (value instanceof Record row) {
+      Map<String, Object> fields = new LinkedHashMap<>();
+      row.struct().fields().forEach(field -> fields.put(field.name(), plain(row.getField(field.name()))));
+      fields.remove("_pos");
+      return fields;
+    }
+    if (value instanceof Map<?, ?> map) {
+      Map<String, Object> entries = new LinkedHashMap<>();
+      map.forEach((key, item) -> entries.put(key.toString(), plain(item)));
+      return entries;
+    }
+    if (value instanceof List<?> list) return list.stream().map(Engine::plain).toList();
+    if (value instanceof BigDecimal number) return number.toPlainString();
+    if (value instanceof ByteBuffer buffer) {
+      byte[] bytes = new byte[buffer.remaining()];
+      buffer.get(bytes);
+      return "\\x" + HexFormat.of().formatHex(bytes);
+    }
+    return value == null || value instanceof Number || value instanceof Boolean ? value : value.toString();
+  }
+
+  private OutputFile newFile() {
+    return table.io().newOutputFile(table.locationProvider().newDataLocation(UUID.randomUUID() + ".parquet"));
+  }
+
+  private List<FileScanTask> files() throws IOException {
+    List<FileScanTask> tasks = new ArrayList<>();
+    try (CloseableIterable<FileScanTask> planned = table.newScan().planFiles()) {
+      planned.forEach(tasks::add);
+    }
+    return tasks;
+  }
+
+  /** The rows that are in the file of another partition. A query with a filter would miss them. */
+  private List<Record> misplacedRows() throws IOException {
+    List<Record> misplaced = new ArrayList<>();
+    InternalRecordWrapper wrapper = new InternalRecordWrapper(table.schema().asStruct());
+    for (FileScanTask task : files()) {
+      PartitionKey key = new PartitionKey(task.spec(), table.schema());
+      try (CloseableIterable<Record> rows = Parquet.read(table.io().newInputFile(task.file())).project(table.schema())
+          .createReaderFunc(type -> GenericParquetReaders.buildReader(table.schema(), type)).build()) {
+        for (Record row : rows) {
+          key.partition(wrapper.wrap(row));
+          if (Comparators.forType(task.spec().partitionType()).compare(key, task.file().partition()) != 0) misplaced.add(row);
+        }
+      }
+    }
+    return misplaced;
+  }
+
+  private void compact() throws IOException {
+    RewriteFiles rewrite = table.newRewrite().validateFromSnapshot(table.currentSnapshot().snapshotId());
+    files().forEach(task -> rewrite.deleteFile(task.file()));
+    DataWriter<Record> writer = Parquet.writeData(newFile()).forTable(table).createWriterFunc(GenericParquetWriter::create).build();
+    try (writer) {
+      rows(IcebergGenerics.read(table)).forEach(writer::write);
+    }
+    rewrite.addFile(writer.toDataFile()).commit();
+  }
+
+  private void deleteFirstRow() throws IOException {
+    PositionDeleteWriter<Record> writer = Parquet.writeDeletes(newFile()).withSpec(table.spec()).buildPositionWriter();
+    try (writer) {
+      writer.write(PositionDelete.<Record>create().set(files().get(0).file().location(), 0));
+    }
+    table.newRowDelta().addDeletes(writer.toDeleteFile()).commit();
+  }
+}

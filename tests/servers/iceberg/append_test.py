@@ -1,0 +1,305 @@
+# SPDX-License-Identifier: Apache-2.0
+"""iceberg_sink in append mode: values, commits, and what other writers do to its tables."""
+import json
+import os
+import random
+import re
+import shutil
+import ssl
+import subprocess
+import sys
+
+from tests.servers.iceberg.job import QUICK, SinkCase
+from tests.servers.iceberg.servers import PYTHON, CommitProxy, LakeTable, shared_catalog
+from tests.support.certificates import write_certificate
+from tests.support.command_line import BUILD, SOURCE, main
+from tests.support.connector_files import connector_file
+from tests.support.daemon import Daemon
+
+SLOW = 'batching.flush_interval = "1h"'
+
+
+class Values(SinkCase):
+    def test_infers_and_adds_columns(self):
+        self.start()
+        self.write('\ufeff{"id": 9223372036854775807, "price": 10, "later": null}', '{"id": 2, "price": 10.5, "ok": true}')
+        self.write('{"id": 3, "later": "x", "tags": [1.10, {"a": "ü"}], "huge": 18446744073709551615, "a.b c": "odd"}')
+        self.assertEqual(self.table.columns(), {"id": "long", "price": "double", "ok": "boolean", "later": "string", "tags": "string",
+                                                "huge": "decimal(38, 0)", "a.b c": "string"})
+        rows = {row.pop("id"): {name: value for name, value in row.items() if value is not None} for row in self.table.rows()}
+        self.assertEqual(rows, {9223372036854775807: {"price": 10}, 2: {"price": 10.5, "ok": True},
+                                3: {"later": "x", "tags": '[1.10,{"a":"ü"}]', "huge": "18446744073709551615", "a.b c": "odd"}})
+        self.assertEqual(json.loads(self.table.engine("find", "a.b c=odd"))[0]["id"], 3)
+
+    def test_a_value_fits_exactly_or_is_dead_lettered(self):
+        kinds = {"i": "int", "f": "float", "d": "double", "m": "decimal(38, 2)", "day": "date", "t": "time", "ts": "timestamp", "tz": "timestamptz",
+                 "b": "binary", "u": "uuid", "ok": "boolean", "s": "string"}
+        good = [("i", "-2147483648", -2147483648), ("i", "1.0e2", 100), ("f", "0.1", 0.1), ("d", "0.10000000000000001", 0.1), ("d", '"NaN"', "NaN"),
+                ("d", "5e-324", 5e-324), ("m", "9" * 36 + ".990", "9" * 36 + ".99"), ("m", '"-0.5"', "-0.50"), ("day", '"0001-01-01"', "0001-01-01"),
+                ("t", '"23:59:59.999999000"', "23:59:59.999999"), ("ts", '"1969-12-31 23:59:59.5"', "1969-12-31T23:59:59.500"),
+                ("tz", '"2024-03-01T00:30:01-0530"', "2024-03-01T06:00:01Z"), ("b", '"AP8="', "\\x00ff"), ("s", "1.50", "1.50"),
+                ("u", '"f0000000-0000-4000-8000-000000000001"', "f0000000-0000-4000-8000-000000000001")]
+        bad = [("i", "2147483648"), ("i", "1.5"), ("i", "true"), ("i", "1e999999999"), ("i", "9" * 5000), ("f", "16777217"), ("f", "1e39"),
+               ("d", "9007199254740993"), ("d", "90071992547409.93"), ("i", '"01234"'), ("i", '"1e3"'),
+               ("d", "1e400"), ("d", "1e-400"), ("d", "0.1234567890123456789012"), ("m", "0.001"), ("m", "1e36"),
+               ("m", '"NaN"'), ("day", '"2023-02-29"'), ("day", '"2024-01-01T10:00:00"'), ("t", '"24:00:00"'), ("ts", '"2024-01-01T00:00:00+01:00"'),
+               ("tz", '"2024-01-01T00:00:00"'), ("tz", '"2024-01-01T00:00:00.1234567Z"'), ("tz", "1700000000"), ("b", '"!"'), ("u", '"x"'),
+               ("ok", "1"), ("s", '"\\ud800"'), ("S", '"case"'), ("", "1"), ("n", "1"), ("s", "[" * 5000 + "]" * 5000), ("d", "NaN")]
+        self.start(QUICK, **{f"columns__{name}": kind for name, kind in kinds.items()})
+        self.write(*(f'{{"n": {n}, "{name}": {text}}}' for n, (name, text, *_) in enumerate(good + bad)), "[1]", '{"n": 1')
+        rows = sorted(self.table.rows(), key=lambda row: row["n"])
+        self.assertEqual([row["n"] for row in rows], list(range(len(good))))
+        self.assertEqual([row[name] for row, (name, *_) in zip(rows, good, strict=True)], [expected for *_, expected in good])
+        self.assertEqual(self.dead_letters(), len(bad) + 2)
+
+    def test_mutated_records_are_converted_or_rejected(self):
+        seed = os.environ.get("SLUICE_TEST_SEED", str(random.randrange(10**6)))
+        done = subprocess.run([PYTHON, "-m", "tests.servers.iceberg.random_inputs", seed], capture_output=True, text=True, cwd=SOURCE,
+                              env={"PYTHONPATH": f"{SOURCE}/sdk/python:{SOURCE}/connectors/sinks/iceberg_sink"})
+        self.assertEqual(done.returncode, 0, f"seed {seed}\n{done.stderr}")
+        self.assertGreater(int(done.stdout), 1000)
+
+    def test_fills_an_existing_table_with_nested_and_required_columns(self):
+        point = {"type": "struct", "fields": [{"id": 5, "name": "at", "type": "timestamptz", "required": False}]}
+        self.table.create([{"id": 1, "name": "id", "type": "long", "required": True},
+                           {"id": 2, "name": "points", "required": False, "type": {"type": "list", "element-id": 4, "element": point, "element-required": False}},
+                           {"id": 3, "name": "sums", "required": False,
+                            "type": {"type": "map", "key-id": 6, "key": "string", "value-id": 7, "value": "decimal(5, 2)", "value-required": True}}])
+        self.start(create_tables=False)
+        row = {"id": 1, "points": [{"at": "2024-01-01T10:11:12Z"}, None], "sums": {"a": "1.50"}}
+        self.write(row, {"points": []}, {"id": 2, "points": [{"other": 1}]}, {"id": 3, "sums": {"a": None}}, {"id": 4, "new": 1})
+        self.assertEqual((self.table.rows(), self.dead_letters()), ([row], 4))
+
+    def test_routes_by_field_into_partitioned_tables(self):
+        self.start(table="of_{field.kind}", partition_by=["day(at)", "bucket(4, n)"], columns__at="timestamptz", max_tables=2)
+        self.write(*({"kind": kind, "n": n, "at": f"2024-01-0{1 + n % 2}T10:00:00Z"} for n, kind in enumerate(["a", "a", "../b", "a", "c"])), {"n": 9})
+        self.assertEqual([LakeTable(self.namespace, name).values("n") for name in ("of_a", "of____b")], [[0, 1, 3], [2]])
+        self.assertEqual([field["transform"] for field in LakeTable(self.namespace, "of_a").metadata()["partition-specs"][0]["fields"]], ["day", "bucket[4]"])
+        self.assertEqual(self.dead_letters(), 2)
+
+    def test_a_missing_source_column_is_named(self):
+        self.start()
+        record = {"payload": '{"id": 1}', "headers": [{"name": "postgres.columns", "value": '{"id": [23, -1, 1], "body": [25, -1, 0]}'}]}
+        self.daemon.command("produce", "db/events", stdin=json.dumps(record) + "\n")
+        self.settle()
+        self.assertEqual(self.table.rows(), [{"id": 1, "__absent": '["body"]'}])
+
+    def test_a_retried_dead_letter_arrives_once(self):
+        self.start(columns__n="int")
+        self.write({"n": 1}, {"n": 1 << 40}, {"n": 2})
+        self.start(columns__n="long")
+        self.wait(lambda: self.daemon.run("dlq", "retry", "lake")[0] == 0, "the retry to start")
+        self.wait(lambda: self.table.values("n") == [1, 2, 1 << 40], "the widened column to take the record")
+        self.assertEqual(self.conditions(), {})
+
+
+class Partitions(SinkCase):
+    def check(self, partition_by, kinds, rows):
+        """Java's library must compute the same partition for each row."""
+        self.start(partition_by=partition_by, **{f'columns."{name}"': kind for name, kind in kinds.items()})
+        self.write(*(row | {"n": n} for n, row in enumerate(rows)))
+        self.assertEqual((self.table.values("n"), self.table.engine("misplaced"), self.conditions()), (list(range(len(rows))), "[]", {}))
+
+    def test_unusual_names_and_values(self):
+        texts = ["a#b?c", "50%", "../x", "", "null", "é😀" * 300]
+        self.check(["1 a.b#😀", "d"], {"1 a.b#😀": "string", "d": "double"},
+                   [{"1 a.b#😀": text} for text in texts] + [{"d": value} for value in ("NaN", "NaN", 0.0, -0.0, None)])
+        self.assertEqual([row["1 a.b#😀"] for row in sorted(self.table.rows(), key=lambda row: row["n"])][:len(texts)], texts)
+
+    def test_every_transform(self):
+        cases = {"u": ("uuid", ["f0000000-0000-4000-8000-000000000001"], ["u", "bucket(4, u)"]),
+                 "at": ("timestamptz", ["1969-12-31T23:59:59.5Z", "9999-12-31T23:59:59Z"], ["hour(at)", "bucket(9, at)"]),
+                 "day": ("date", ["0001-01-01", "1969-12-31"], ["month(day)"]), "ts": ("timestamp", ["1969-12-31T23:59:59"], ["year(ts)", "ts"]),
+                 "m": ("decimal(9, 2)", ["-1.05", "1.28", "-1.28", "0"], ["truncate(10, m)", "bucket(9, m)"]), "t": ("time", ["01:02:03"], ["bucket(9, t)"]),
+                 "b": ("binary", ["AP8="], ["truncate(1, b)"]), "i": ("long", [-1 << 63, -1], ["truncate(10, i)"]),
+                 "s": ("string", ["é😀x"], ["truncate(2, s)", "bucket(9, s)"])}
+        self.check([field for *_, fields in cases.values() for field in fields], {name: kind for name, (kind, *_) in cases.items()},
+                   [{name: value} for name, (_, values, _) in cases.items() for value in values])
+
+    def test_a_member_of_a_struct(self):
+        place = {"type": "struct", "fields": [{"id": 3, "name": "land", "type": "string", "required": False}]}
+        self.table.create([{"id": 1, "name": "n", "type": "long", "required": False}, {"id": 2, "name": "place", "type": place, "required": False}])
+        self.table.engine("partition", "place.land")
+        self.check([], {}, [{"place": {"land": "de"}}, {"place": {"land": "fr"}}, {"place": {}}])
+
+
+class Commits(SinkCase):
+    def test_commits_by_size_and_merges_manifests(self):
+        self.start(SLOW + "\nbatching.max_records = 1", buffer_size="64KiB")
+        self.produce(*({"n": n, "text": "x" * 70_000} for n in range(41)))
+        self.wait(lambda: self.table.snapshot()["summary"]["total-records"] == "40", "40 commits")
+        self.assertEqual(self.daemon.stop(), 0)
+        self.assertEqual(self.table.values("n"), list(range(41)))
+
+    def test_a_commit_with_an_unknown_outcome_is_applied_once(self):
+        proxy, late = self.enterContext(CommitProxy()), []
+
+        def overtaken(forward):
+            self.assertEqual(late.pop()()[0], 200)
+            return forward()
+
+        self.start(url=proxy.url)
+        cases = {"lost response": [lambda forward: forward() and None], "lost request": [lambda _: None],
+                 "gateway timeout": [lambda forward: forward() and (504, b"")], "repeated by a proxy": [lambda forward: forward() and forward()],
+                 "late request": [late.append, overtaken], "refused": [lambda _: (403, b"{}"), lambda _: (503, b"busy")]}
+        for number, (name, faults) in enumerate(cases.items()):
+            with self.subTest(name):
+                proxy.faults = faults
+                self.write_numbers(number, number + 1)
+                self.assertEqual((self.table.values("n"), proxy.faults), (list(range(number + 1)), []))
+        self.assertEqual(self.table.data_objects(), len(cases))
+
+    def test_the_commit_of_a_killed_daemon_cannot_arrive_late(self):
+        proxy, late = self.enterContext(CommitProxy()), []
+        self.start(url=proxy.url)
+        proxy.faults = [lambda forward: late.append(forward)] * 100
+        self.produce({"n": 0})
+        self.wait(lambda: late, "a commit")
+        self.daemon.kill()
+        claim = self.table.snapshot()
+        self.start(SLOW)
+        self.wait(lambda: self.table.snapshot() != claim, "the new instance to claim the table")
+        self.assertEqual(late[-1]()[0], 409)
+        self.assertEqual(self.daemon.stop(), 0)
+        self.assertEqual(self.table.values("n"), [0])
+
+    def test_a_stale_writer_is_fenced(self):
+        self.start(SLOW)
+        self.daemon.post("connectors/lake/pause")
+        self.produce({"n": 0}, {"n": 1})
+        self.daemon.post("connectors/lake/resume")
+        self.wait(self.table.snapshot, "the first instance to claim the table")
+        stale, self.daemon = self.daemon, self.new_daemon()
+        shutil.copytree(stale.data, self.daemon.data, ignore=shutil.ignore_patterns("*.sock"))
+        self.start()
+        self.start()
+        self.write_numbers(2, 3)
+        current, self.daemon = self.daemon, stale
+        stale.post("connectors/lake/pause")  # flushes
+        self.stops_with("iceberg.fenced")
+        self.daemon = current
+        self.write_numbers(3, 4)
+        self.assertEqual(self.table.values("n"), [0, 1, 2, 3])
+
+    def test_offsets_survive_compaction_and_expiry(self):
+        proxy = self.enterContext(CommitProxy())
+        self.start(url=proxy.url)
+        self.write_numbers(0, 2)
+        self.assertEqual(list(json.loads(self.table.snapshot()["summary"]["sluice.checkpoint.lake"])["offsets"].values()), [2])
+        proxy.faults = [lambda forward: self.table.engine("compact") and forward()]
+        self.write_numbers(2, 4)
+        for operation in ("compact", "compact", "expire"):
+            self.table.engine(operation)
+        self.assertEqual(len(self.table.metadata()["snapshots"]), 1)
+        self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
+        self.write_numbers(4, 5)
+        self.table.engine("remove_property", "sluice.checkpoint.lake")
+        self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
+        self.write_numbers(5, 6)
+        self.assertEqual((self.table.values("n"), self.conditions()), (list(range(6)), {}))
+
+    def test_a_new_log_is_not_skipped(self):
+        self.start()
+        self.write_numbers(0, 5)
+        self.assertEqual(self.daemon.stop(), 0)
+        self.daemon = self.new_daemon()
+        self.start()
+        self.write_numbers(5, 7)
+        self.assertEqual(self.table.values("n"), list(range(7)))
+
+    def test_a_rollback_is_shown_until_it_is_acknowledged(self):
+        self.start()
+        self.write_numbers(0, 1)
+        first = self.table.snapshot()["snapshot-id"]
+        self.write_numbers(1, 2)
+        self.table.engine("roll_back", first)
+        self.write_numbers(2, 3)
+        self.start()
+        condition = self.conditions()["iceberg.table_changed"]
+        self.assertIn("rolled back", condition["text"])
+        self.start(acknowledge_gaps_before=re.search(r'before = "(.*)"', condition["hint"])[1])
+        self.assertEqual(self.conditions(), {})
+        self.daemon.command("connector", "pause", "lake")
+        self.deploy(table="again")
+        self.daemon.command("reload")
+        self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
+        self.daemon.command("connector", "resume", "lake")
+        self.wait(lambda: LakeTable(self.namespace, "again").values("n") == [0, 1, 2], "a new table to get every record")
+
+    def test_a_dropped_table_stops_the_sink_and_stays_visible(self):
+        self.start()
+        self.write_numbers(0, 1)
+        self.table.drop()
+        self.produce({"n": 1})
+        self.stops_with("iceberg.table_dropped")
+        self.start()
+        self.settle()
+        self.start()
+        self.assertEqual((self.table.values("n"), list(self.conditions())), ([1], ["iceberg.table_dropped"]))
+        self.assertEqual(self.daemon.stop(), 0)
+        self.table.drop()
+        LakeTable(self.namespace, "sluice_registry").drop()
+        self.start()
+        self.assertEqual(list(self.conditions()), ["iceberg.late_start"])
+
+
+class Setup(SinkCase):
+    def check(self, daemon, command="check", **settings):
+        daemon.deploy("lake", connector_file("lake", "iceberg_sink", 'topic = "events"', **shared_catalog().settings("unused") | settings))
+        code, out, err = daemon.run(command)
+        self.assertNotEqual(code, 0, out)
+        return out + err
+
+    def test_check_names_what_to_install(self):
+        daemon = self.enterContext(Daemon(BUILD))
+        daemon.write("sluice.toml", daemon.read("sluice.toml") + f'python = "{sys.executable}"\n')
+        self.assertIn("pip install", self.check(daemon))
+
+    def test_check_names_a_bad_setting(self):
+        for name, value in {"table": "a.b", "partition_by": ["week(at)"], "columns.a": "varchar", "url": "localhost", "namespace": "a..b",
+                            "acknowledge_gaps_before": "today", "s3.secret_access_key": ""}.items():
+            with self.subTest(name):
+                self.assertIn(name.removeprefix("s3.").split(".")[0], self.check(self.daemon, **{name: value}))
+
+    def test_the_catalog_needs_a_trusted_certificate_and_the_token(self):
+        certificate, key = self.daemon.root / "certificate.pem", self.daemon.root / "key.pem"
+        write_certificate(certificate, key, "test")
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(certificate, key)
+        proxy = self.enterContext(CommitProxy(tls, token="right-token"))
+        trusted = {"url": proxy.url, "tls.ca_file": str(certificate)}
+        self.assertIn("certificate verify failed", self.check(self.daemon, "doctor", url=proxy.url))
+        self.assertIn("refused the request", self.check(self.daemon, "doctor", token="wrong-token", **trusted))
+        self.start(token="right-token", **trusted)
+        self.write_numbers(0, 1)
+        self.assertEqual(self.table.values("n"), [0])
+
+    def test_the_catalog_cannot_choose_code_or_replace_the_storage_settings(self):
+        proxy = self.enterContext(CommitProxy())
+        proxy.properties = {"py-io-impl": "absent.FileIO", "s3.endpoint": proxy.url, "s3.access-key-id": "other", "s3.session-token": "other",
+                            "auth": {"type": "custom", "impl": "absent.Manager"}}
+        self.start(url=proxy.url)
+        self.write_numbers(0, 1)
+        self.table.catalog.request("POST", self.table.path, {"requirements": [], "updates": [
+            {"action": "set-properties", "updates": {"write.py-location-provider.impl": "absent.Provider"}}]})
+        self.write_numbers(1, 2)
+        self.assertEqual((self.table.values("n"), self.status()["last_error"]), ([0, 1], None))
+
+    def test_a_local_location_is_refused(self):
+        self.start(**{'table_properties."write.data.path"': f"file://{self.daemon.root}/local"})
+        self.produce({"n": 0})
+        self.wait(lambda: "only S3" in (self.status()["last_error"] or {}).get("text", ""), "the error")
+        self.assertFalse((self.daemon.root / "local").exists())
+
+    def test_a_wrong_storage_key_is_retried_and_not_shown(self):
+        self.start(s3__secret_access_key="wrong-secret")
+        self.produce({"n": 0})
+        self.wait(lambda: (self.status()["last_error"] or {}).get("code") == "iceberg.storage", "the error")
+        self.assertNotIn("wrong-secret", self.daemon.log())
+        self.start()
+        self.settle()
+        self.assertEqual((self.table.values("n"), self.conditions()), ([0], {}))
+
+
+if __name__ == "__main__":
+    main()
