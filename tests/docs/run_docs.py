@@ -18,6 +18,7 @@ from tests.docs import tutorial
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../.."))
 TIMEOUT_S = 600
+POSTS_OF_SUITES = ["postgres-to-iceberg.md"]  # their servers are installed by a suite of .ci/suites.toml, which also runs them
 
 
 def blocks(path):
@@ -85,6 +86,7 @@ def main():
     if not files:
         files = [os.path.join(ROOT, n) for n in ("README.md", "CONTRIBUTING.md")]
         files += sorted(glob.glob(os.path.join(ROOT, "docs/**/*.md"), recursive=True))
+        files = [f for f in files if os.path.basename(f) not in POSTS_OF_SUITES]
     failed, total, total_skipped = [], 0, 0
     for path in files:
         ran, skipped, ok = play(path, "--screenshots" in sys.argv) if is_tutorial(path) else run_file(path)

@@ -35,10 +35,17 @@ def pip_variables(post: Path) -> list[str]:
     return [f"{name}={value}" for name, value in python_wheels.PIP_VARIABLES.items()]
 
 
+def lake_variables(post: Path) -> list[str]:
+    """A post that has a hidden `$START_LAKE` needs the installations of the suite `iceberg`."""
+    cache = os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache"
+    start = f"env PYTHONPATH={Path(__file__).resolve().parents[2]} XDG_CACHE_HOME={cache} /usr/bin/python3 -m tests.servers.iceberg.start_lake"
+    return [f"START_LAKE={start}"] if "$START_LAKE" in post.read_text() else []
+
+
 def play(path: str, build: str, screenshots: bool) -> tuple[int, int]:
     """Returns the number of commands run and of blocks marked `not run`. Raises check_post.Failed."""
     with tempfile.TemporaryDirectory(prefix="sluice-tutorial-") as prefix:
         compiler = installation.install(build, prefix)
         camera = functools.partial(take_screenshot, Path(path).parent) if screenshots else None
-        variables = ([f"CXX={compiler}"] if compiler else []) + kafka_variables(Path(path)) + pip_variables(Path(path))
+        variables = ([f"CXX={compiler}"] if compiler else []) + kafka_variables(Path(path)) + pip_variables(Path(path)) + lake_variables(Path(path))
         return check_post.check(Path(path), check_post.Options(Path(prefix), variables=variables, camera=camera))
