@@ -4,11 +4,14 @@
 #include <fnmatch.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+
+#include "runtime/transform/python/script_files.hpp"
 
 namespace sluice::config {
 namespace {
@@ -75,7 +78,8 @@ Denial check_matches(const AllowList& allowed, const fs::path& root, const std::
   return std::nullopt;
 }
 
-// The files and directories from which a command loads code: the paths in its words, and the program's Python environment.
+// The files and directories from which a command loads code: the paths in its words, the modules beside a Python script, and the program's
+// Python environment.
 std::vector<fs::path> code_locations(const std::vector<std::string>& command) {
   std::vector<fs::path> out;
   for (const std::string& word : command) {
@@ -92,6 +96,7 @@ std::vector<fs::path> code_locations(const std::vector<std::string>& command) {
       if (prefix.is_absolute() && (fs::exists(prefix / "pyvenv.cfg", absent) || fs::exists(prefix / "conda-meta", absent)))
         out.push_back(prefix);
     }
+    if (path.extension() == ".py") std::ranges::copy(transform::python_script_files(path), std::back_inserter(out));
   }
   return out;
 }

@@ -41,6 +41,10 @@ void disguise(Value& value, Arena& arena) {
   }
 }
 
+Error depends_on_placeholder(std::string_view what, const Value& columns) {
+  return {Errc::kDecode, fmt::format("{} depends on '{}', but {}", what, clean_text(columns.fields()[0].name, 80), kUnchangedHint)};
+}
+
 // `real` and `again` come from the same input. Where they differ, the step reads a clock and the probe shows nothing.
 Result<void> restore_placeholders(const Value& columns, std::string_view name, Value& real, const Value& probed, const Value& again) {
   if (is_unchanged(real) || same_value(real, probed)) return {};
@@ -62,7 +66,25 @@ Result<void> restore_placeholders(const Value& columns, std::string_view name, V
   }
   // A row that was written as JSON text still has its placeholders.
   if (!same_value(real, again) || real.text().contains(fmt::format("\"{}\"", unchanged_placeholder().text()))) return {};
-  return fail(Errc::kDecode, fmt::format("the output depends on '{}', but {}", clean_text(columns.fields()[0].name, 80), kUnchangedHint));
+  return fail(depends_on_placeholder("the output", columns));
+}
+
+// Like restore_placeholders, but for metadata, where a sink does not recognize a placeholder.
+bool follows_probe(const Value& real, const Value& probed, const Value& again) {
+  const std::size_t size = real.fields().size();
+  if (size == 0 || again.fields().size() != size) return same_value(real, again) && !same_value(real, probed);
+  if (probed.fields().size() != size) return true;
+  for (std::size_t i = 0; i < size; ++i) {
+    const Field& field = real.fields()[i];
+    if (field.name != again.fields()[i].name) continue;
+    if (field.name != probed.fields()[i].name || follows_probe(field.value, probed.fields()[i].value, again.fields()[i].value)) return true;
+  }
+  return false;
+}
+
+// Takes a copy, because an event whose metadata has been loaded encodes it again.
+Value metadata_of(Event event, Arena& arena) {
+  return event.metadata(arena);
 }
 
 class UnchangedGuard final : public Step {
@@ -110,7 +132,12 @@ class UnchangedGuard final : public Step {
       return all;
     };
     Value real = payloads(std::span(out).subspan(first));
-    return restore_placeholders(twins.columns, "", real, payloads(probed), payloads(again));
+    SLUICE_CHECK(restore_placeholders(twins.columns, "", real, payloads(probed), payloads(again)));
+    for (std::size_t i = 0; i < std::min({out.size() - first, probed.size(), again.size()}); ++i) {
+      if (follows_probe(metadata_of(out[first + i], arena), metadata_of(probed[i], arena), metadata_of(again[i], arena)))
+        return fail(depends_on_placeholder("the key, timestamp or a header", twins.columns));
+    }
+    return {};
   }
 
  private:

@@ -36,11 +36,13 @@ std::string_view python_worker_source() {
 
 }  // namespace
 
-// The script's path is an argument only so that `ps` shows it.
+// The script's path is an argument only so that `ps` shows it. With -c, Python can import from the working directory before the worker
+// runs, so that must not be a directory that a sink can write.
 PythonProcess::PythonProcess(PythonSettings settings)
     : WorkerProcess({.language = "Python",
                      .words = {settings.interpreter, "-B", "-u", "-X", "utf8", "-c", kPythonBootstrap,
                                std::to_string(python_worker_source().size() + 1), settings.script.string()},
+                     .directory = "/",
                      .patience = std::chrono::minutes(1) + 2 * settings.timeout}),
       settings_(std::move(settings)) {}
 

@@ -20,8 +20,6 @@ namespace {
 constexpr std::string_view kPythonTombstone = "-";
 constexpr std::string_view kPythonSameMetadata = "=";
 
-enum class PythonTombstones : std::uint8_t { kUnset, kPass, kCall };
-
 bool is_same_python_value(const Value& a, const Value& b) {
   const auto same_field = [](const Field& x, const Field& y) { return x.name == y.name && is_same_python_value(x.value, y.value); };
   return a.kind() == b.kind() && a.text() == b.text() && std::ranges::equal(a.items(), b.items(), is_same_python_value) &&
@@ -42,23 +40,14 @@ Result<void> check_other_key_header(const Value& metadata, const Value& changes)
 
 class PythonStep final : public WorkerStep {
  public:
-  PythonStep(PythonSettings settings, MarkedJson json, PythonTombstones tombstones)
-      : process_(std::move(settings)), json_(std::move(json)), tombstones_(tombstones) {}
+  PythonStep(PythonSettings settings, MarkedJson json, bool sends_tombstones)
+      : process_(std::move(settings)), json_(std::move(json)), sends_tombstones_(sends_tombstones) {}
 
   Result<void> start() { return process_.start(); }
   void cancel() override { process_.cancel(); }
 
  private:
-  [[nodiscard]] bool sends(const Event& event) const override { return !event.tombstone || tombstones_ == PythonTombstones::kCall; }
-
-  Result<void> pass(const Event& event, Events& out) override {
-    if (changes_keys_ && tombstones_ == PythonTombstones::kUnset) {
-      return fail(Errc::kDecode,
-                  "the script changes keys, so this tombstone would delete the wrong one; "
-                  R"(set tombstones = "call" and change its key too, or tombstones = "pass")");
-    }
-    return WorkerStep::pass(event, out);
-  }
+  [[nodiscard]] bool sends(const Event& event) const override { return !event.tombstone || sends_tombstones_; }
 
   Result<void> write_record(Event& event, Arena& arena, std::string& request) override {
     // A copy, so that the event's key and headers need not be encoded again if the script leaves them alone.
@@ -111,18 +100,14 @@ class PythonStep final : public WorkerStep {
       *headers = repeatable;
     }
     Value& metadata = output.metadata(arena);
-    if (changes.find("key") != nullptr) {
-      changes_keys_ = true;
-      SLUICE_CHECK(check_other_key_header(metadata, changes));
-    }
+    if (changes.find("key") != nullptr) SLUICE_CHECK(check_other_key_header(metadata, changes));
     for (const Field& field : changes.fields()) metadata.set(arena, field.name, field.value);
     return {};
   }
 
   PythonProcess process_;
   MarkedJson json_;
-  PythonTombstones tombstones_;
-  bool changes_keys_ = false;
+  bool sends_tombstones_;
 };
 
 // The daemon reads the script once, so a process that restarts never runs a half-edited file.
@@ -144,6 +129,8 @@ Result<std::string> python_setup(Options& options, const PythonSettings& setting
   setup.append(arena, "source", Value::bytes(source));
   setup.append(arena, "function", options.get("function"));
   setup.append(arena, "settings", options.get("settings"));
+  // A tombstone that skips the function keeps its key, and would delete the wrong row. The user must choose.
+  setup.append(arena, "may_change_keys", Value::boolean(options.find("tombstones") != nullptr));
   setup.append(arena, "timeout_ms", Value::integer(arena, settings.timeout.count()));
   setup.append(arena, "memory_bytes", Value::unsigned_integer(arena, settings.memory.bytes));
   std::string message = json.mark() + '\n';
@@ -173,12 +160,9 @@ StepPtr make_python(Options& options, const ChainOptions& chain) {
   if (!setup) options.reject("settings", setup.error().message());
   if (!options.ok()) return nullptr;
   settings.setup = *std::move(setup);
-  const PythonTombstones given = options.text("tombstones") == "call" ? PythonTombstones::kCall : PythonTombstones::kPass;
-  auto step = std::make_unique<PythonStep>(std::move(settings), std::move(json),
-                                           options.find("tombstones") != nullptr ? given : PythonTombstones::kUnset);
+  auto step = std::make_unique<PythonStep>(std::move(settings), std::move(json), options.text("tombstones") == "call");
   if (const auto started = step->start(); !started) options.reject("script", started.error().message());
-  // A script that names the placeholder or the list of unchanged columns deals with them itself.
-  if (source.contains("unavailable_value") || source.contains("\"unchanged\"") || source.contains("'unchanged'")) return step;
+  if (options.text("unchanged") == "trust") return step;
   return guard_unchanged(std::move(step));
 }
 
@@ -188,7 +172,7 @@ StepTypes python_steps() {
   return {{"python",
            {required_key("script"), optional_key("function", KeyKind::kString, R"("transform")"), optional_key("interpreter"),
             optional_key("settings", KeyKind::kMap), choice_key("tombstones", {"pass", "call"}),
-            ranged_key("timeout", KeyKind::kDuration, R"("10s")", 10, 600'000),
+            choice_key("unchanged", {"guard", "trust"}), ranged_key("timeout", KeyKind::kDuration, R"("10s")", 10, 600'000),
             ranged_key("memory_limit", KeyKind::kSize, R"("2GiB")", 64LL << 20, 1LL << 40)},
            make_python}};
 }

@@ -13,12 +13,14 @@ from __future__ import annotations
 
 import sys
 
-# `python -c` searches the daemon's working directory, where a file could shadow the modules below.
+# `python -c` searches the working directory, where a file could shadow the modules below.
 sys.path[:] = [entry for entry in sys.path if entry]
 
+import ast  # noqa: E402
 import binascii  # noqa: E402
 import copy  # noqa: E402
 import decimal  # noqa: E402
+import errno  # noqa: E402
 import faulthandler  # noqa: E402
 import inspect  # noqa: E402
 import json  # noqa: E402
@@ -26,10 +28,11 @@ import linecache  # noqa: E402
 import os  # noqa: E402
 import resource  # noqa: E402
 import signal  # noqa: E402
+import socket  # noqa: E402
 import time  # noqa: E402
 import traceback  # noqa: E402
 import types  # noqa: E402
-from typing import Any, Callable, Iterable  # noqa: E402
+from typing import Any, Callable, Generator, Iterable, Iterator  # noqa: E402
 
 EXIT_MEMORY = 11
 LOAD_SECONDS_MIN = 30.0
@@ -40,7 +43,11 @@ OUTPUTS_MAX = 100_000
 DECIMAL_DIGITS = 78  # enough for a 256-bit integer
 MESSAGE_CHARACTERS = 600
 FRAMES_MAX = 8
-TRANSIENT = (ImportError, ConnectionError, TimeoutError)
+TRANSIENT = (ImportError, ConnectionError, TimeoutError, socket.gaierror, socket.timeout)
+TRANSIENT_ERRNOS = (errno.ENETDOWN, errno.ENETUNREACH, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.EADDRNOTAVAIL, errno.EMFILE, errno.ENFILE,
+                    errno.ENOSPC)
+TRANSIENT_STATUSES = (408, 429, 502, 503, 504)
+KEY_CHANGE = 'the script changes keys, so set tombstones = "call" and change their keys too, or set tombstones = "pass"'
 
 
 class UsageError(Exception):
@@ -138,8 +145,9 @@ class Record:
 
     def copy(self, **changes: Any) -> Record:
         """Returns an independent record, with the given attributes replaced."""
+        tombstone = self.tombstone and changes["value"] is None if "value" in changes else self._is_tombstone()
         value = changes.pop("value") if "value" in changes else copy.deepcopy(self.value)
-        other = Record(self._codec, self._line, value, self.tombstone and value is None)
+        other = Record(self._codec, self._line, None if tombstone else value, tombstone)
         other._metadata = copy.deepcopy(self._metadata)
         for name, item in changes.items():
             setattr(other, name, item)
@@ -148,13 +156,17 @@ class Record:
     def __repr__(self) -> str:
         return f"Record(value={self.value!r}, key={self.key!r}, headers={self.headers!r}, tombstone={self.tombstone})"
 
+    def _is_tombstone(self) -> bool:
+        """A tombstone that has been given a value is an ordinary record."""
+        return self.tombstone and not (self._was_tombstone and self.value is not None)
+
     def _fields(self) -> dict[str, Any]:
         if self._metadata is None:
             self._metadata = self._codec.read(self._line)
             self._metadata["headers"] = self._metadata.get("headers") or {}
         return self._metadata
 
-    def _changes(self) -> bytes:
+    def _changes(self, may_change_key: bool) -> bytes:
         if self._metadata is None:
             return b"="
         write = self._codec.write
@@ -162,6 +174,8 @@ class Record:
         # Unlike ==, the encoded form tells 1 from True and 1.0.
         changes = {name: self._metadata.get(name) for name in ("key", "timestamp")
                    if write(self._metadata.get(name)) != write(before.get(name))}
+        if "key" in changes and not may_change_key:
+            raise UsageError(KEY_CHANGE)
         if "timestamp" in changes and type(changes["timestamp"]) is not int:
             raise UsageError("record.timestamp must be an int of microseconds since 1970")
         if self.headers != (before.get("headers") or {}):
@@ -203,14 +217,52 @@ def describe(error: BaseException, script: str) -> bytes:
     return text.replace("\n", " ").replace("\0", "\\0").encode(errors="backslashreplace")
 
 
+def is_outage(error: BaseException) -> bool:
+    if isinstance(error, TRANSIENT) or (isinstance(error, OSError) and error.errno in TRANSIENT_ERRNOS):
+        return True
+    # urllib's error has the HTTP status itself; those of requests and httpx have a response.
+    members = vars(error)
+    status = members.get("code") if isinstance(error, OSError) and "code" in members else getattr(members.get("response"), "status_code", None)
+    return status in TRANSIENT_STATUSES
+
+
 def is_transient(error: BaseException) -> bool:
     """Libraries such as urllib and requests wrap a connection error in their own."""
     link: BaseException | None = error
     for _ in range(FRAMES_MAX):
-        if link is None or isinstance(link, TRANSIENT):
+        if link is None or is_outage(link):
             return link is not None
         link = link.__cause__ or (None if link.__suppress_context__ else link.__context__)
     return False
+
+
+def assigns_key(source: bytes, function: str) -> bool:
+    """Whether the function plainly changes its record's key. Other ways to change it are found when they happen."""
+    for definition in ast.parse(source).body:
+        if not (isinstance(definition, ast.FunctionDef) and definition.name == function and definition.args.args):
+            continue
+        record = definition.args.args[0].arg
+        for node in ast.walk(definition):
+            if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) and ast.unparse(node) == f"{record}.key":
+                return True
+            if isinstance(node, ast.Call) and any(word.arg == "key" for word in node.keywords) and ast.unparse(node.func) == f"{record}.copy":
+                return True
+    return False
+
+
+def produced(result: object) -> Iterator[object]:
+    """The items of a function's result. A generator's return value follows the items that it yields."""
+    if isinstance(result, Record):
+        yield result
+    elif isinstance(result, Generator):
+        returned = yield from result
+        if returned is not None:
+            yield from produced(returned)
+    elif isinstance(result, Iterable) and not isinstance(result, (dict, str, bytes)):
+        yield from result
+    else:
+        raise UsageError(f"the function returned {'None' if result is None else 'a ' + type(result).__name__}; "
+                         "return the record, a list of records, or [] to drop it")
 
 
 class Script:
@@ -222,6 +274,7 @@ class Script:
         self.setup = self.codec.read(line)
         self.path = os.fsdecode(self.setup["path"])
         self.timeout = self.setup["timeout_ms"] / 1000
+        self.may_change_keys: bool = self.setup["may_change_keys"]
         self.function: Callable[[Record], object] = lambda record: record
 
     def load(self) -> None:
@@ -239,6 +292,8 @@ class Script:
         module.__file__ = self.path
         exec(compile(source, self.path, "exec", dont_inherit=True), module.__dict__)
         self.function = self._bind(getattr(module, self.setup["function"], None))
+        if not self.may_change_keys and assigns_key(source, self.setup["function"]):
+            raise UsageError(KEY_CHANGE)
 
     def _bind(self, function: Any) -> Callable[[Record], object]:
         name = self.setup["function"]
@@ -260,11 +315,8 @@ class Script:
         result = self.function(Record(self.codec, metadata, None if tombstone else self.codec.read(payload), tombstone))
         if isinstance(result, Record):
             return self._lines(result, metadata)
-        if not isinstance(result, Iterable) or isinstance(result, (dict, str, bytes)):
-            raise UsageError(f"the function returned {'None' if result is None else 'a ' + type(result).__name__}; "
-                             "return the record, a list of records, or [] to drop it")
         lines = bytearray()
-        for count, record in enumerate(result):
+        for count, record in enumerate(produced(result)):
             if not isinstance(record, Record):
                 raise UsageError(f"the function produced a {type(record).__name__} instead of a record; use record.copy(value=...)")
             lines += self._lines(record, metadata)
@@ -275,11 +327,10 @@ class Script:
     def _lines(self, record: Record, metadata: str) -> bytes:
         if record._line is not metadata:
             raise UsageError("the function returned a record of an earlier call; use record.copy(value=...) on the current one")
-        revived = record._was_tombstone and record.value is not None
-        payload = b"-" if record.tombstone and not revived else self.codec.write(record.value)
+        payload = b"-" if record._is_tombstone() else self.codec.write(record.value)
         if len(payload) > OUTPUT_BYTES_MAX:
             raise UsageError(f"the result is larger than {OUTPUT_BYTES_MAX >> 20} MiB")
-        return b"%b\n%b\n" % (record._changes(), payload)
+        return b"%b\n%b\n" % (record._changes(self.may_change_keys), payload)
 
     def serve(self, request: bytes) -> bytearray:
         reply = bytearray()

@@ -62,6 +62,7 @@ int spawn_worker(pid_t& pid, WorkerCommand& command, const std::array<int, kWork
     posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO);
   }
   posix_spawn_file_actions_addclosefrom_np(&actions, kWorkerLifelineFd + 1);
+  if (!command.directory.empty()) posix_spawn_file_actions_addchdir_np(&actions, command.directory.c_str());
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t signals;

@@ -17,6 +17,7 @@ namespace sluice::transform {
 struct WorkerCommand {
   std::string language{};            // for messages
   std::vector<std::string> words{};  // the program's path and its arguments
+  std::string directory{};           // the working directory; empty for the daemon's
   bool sealed = false;               // it gets an empty environment, and what it prints is discarded
   Duration patience{};               // how long a reply may take. The process enforces the step's timeout itself
 };

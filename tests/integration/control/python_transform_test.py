@@ -113,6 +113,17 @@ cases = [{name = "doubles", input = '{"net": 0.10}', expect = ["0.20"]}, {name =
         self.assertEqual(code, 5)
         self.assertRegex(out, r"out.toml:7:\d+: error: `transforms\[0\].script`: .*No module named 'rates'")
 
+    def test_a_sink_cannot_replace_a_module_of_an_allowed_script(self):
+        for directory in ("rules", "data"):
+            (self.root / directory).mkdir()
+        self.daemon.write("rules/eu.py", "")
+        self.daemon.write("total.py", "from rules import eu\n")
+        commands = json.dumps([[sys.executable, str(self.root / "total.py")]])
+        for directory, overlaps in (("rules", True), ("data", False)):
+            node = self.enterContext(Daemon(BUILD, {}, f'[definitions]\nallowed_commands = {commands}\nallowed_paths = ["{self.root / directory}"]'))
+            code, out, err = node.run("check")
+            self.assertEqual((code != 0, "eu.py` overlaps" in out + err), (overlaps, overlaps), out + err)
+
     def test_the_api_runs_only_allowed_scripts(self):
         allowed, other, ran = self.root / "total.py", self.root / "other.py", self.root / "ran"
         other.write_text(f"open({str(ran)!r}, 'w')\n")

@@ -30,7 +30,7 @@ class Python : public testing::Test {
   // Runs each record's `do` as a statement.
   [[nodiscard]] std::string obedient(const std::string& keys = "`timeout`:`1m`") const {
     return script(
-        "import ctypes, datetime, decimal, os, re, signal, sys\n"
+        "import ctypes, datetime, decimal, errno, os, re, signal, socket, sys\n"
         "def transform(r):\n  exec(r.value.pop('do', ''), globals(), {'r': r})\n  return r\n",
         keys);
   }
@@ -58,6 +58,16 @@ TEST_F(Python, ChangesDropsAndMultipliesRecords) {
                                                                         {"{`result`:[{}]}", "!a dict instead of a record"}});
 }
 
+TEST_F(Python, EmitsWhatAGeneratorReturns) {
+  check(script("def transform(r):\n  for item in r.value.get('items', []):\n    yield r.copy(value=item)\n"
+               "  return eval(r.value.pop('result'))\n"),
+        {{"{`result`:`r`}", "{}"},
+         {"{`items`:[1],`result`:`[r.copy(value=2), r.copy(value=3)]`}", "1 | 2 | 3"},
+         {"{`items`:[1],`result`:`None`}", "1"},
+         {"{`result`:`[]`}", ""},
+         {"{`items`:[1],`result`:`r.value`}", "!returned a dict"}});
+}
+
 TEST_F(Python, LeavesUntouchedValuesExact) {
   const std::string fields =
       "`z`:123456789012345678901234567890,`y`:[1.10,1e3,1E+5,1.5E-7,-0,-0.0,0.0000001,1E+400,0.1234567890123456789012345678901],"
@@ -67,6 +77,12 @@ TEST_F(Python, LeavesUntouchedValuesExact) {
   check(body("r.value = [v[0] + v[1], v[2] + 1, v[3] * 1]"),
         {{"[0.10,0.2,12345678901234567890123456789012345.5,1e-7]", "[0.30,12345678901234567890123456789012346.5,0.0000001]"}});
   check(body("pass"), {{"{ `a` : 1 }", "{ `a` : 1 }"}, {"plain", "plain"}, {"-", "-"}, {"", ""}});
+}
+
+TEST_F(Python, PassesLongRecordsAndExactTimestamps) {
+  const std::string text(3 << 20, 'x');
+  EXPECT_TRUE(run_one(body("r.value = v['text'] + '!'"), "{`text`:`" + text + "`}", {}) == text + "!");
+  check(body("r.timestamp = 1582135200001000; r.timestamp += 1"), {{"{}", "{} time=1582135200001001"}});
 }
 
 TEST_F(Python, BytesStayBytes) {
@@ -83,28 +99,47 @@ TEST_F(Python, BytesStayBytes) {
 }
 
 TEST_F(Python, ReadsAndChangesMetadata) {
+  const std::string pass = "`tombstones`:`pass`";
   const Metadata metadata{.key = "\xff", .headers = {{"a", "1"}, {"b", "\xfe"}, {"a", "2"}, {"c", "3"}}};
   EXPECT_EQ(run_one(body("r.value = [r.key.hex(), r.headers['a'], r.topic]"), "{}", metadata),
             "[`ff`,`2`,`in`] key=\xff a:1 b:\xfe a:2 c:3");
-  EXPECT_EQ(run_one(body("r.key = 7; r.headers['d'] = r.headers.pop('c'); r.timestamp = 5"), "{}", metadata),
+  EXPECT_EQ(run_one(body("r.key = 7; r.headers['d'] = r.headers.pop('c'); r.timestamp = 5", pass), "{}", metadata),
             "{} key=7 a:1 b:\xfe a:2 d:3 time=5");
-  EXPECT_EQ(run_one(body("return [r.copy(key=None, headers={}), r.copy(tombstone=True, headers={'a': 'x'})]"), "{}", metadata),
+  EXPECT_EQ(run_one(body("return [r.copy(key=None, headers={}), r.copy(tombstone=True, headers={'a': 'x'})]", pass), "{}", metadata),
             "{} | TOMBSTONE key=\xff a:x");
-  EXPECT_THAT(run_one(body("r.key = 'new'"), "{}", {.key = "k", .headers = {{"__debezium.oldkey", "o"}}}),
+  EXPECT_THAT(run_one(body("r.key = 'new'", pass), "{}", {.key = "k", .headers = {{"__debezium.oldkey", "o"}}}),
               testing::HasSubstr("must change or delete the header __debezium.oldkey"));
 }
 
 TEST_F(Python, ATombstoneCannotMissAChangeOfKeys) {
-  check(body("r.key = 'k'"), {{"{}", "{} key=k"}, {"TOMBSTONE", "!would delete the wrong one"}});
+  for (const char* const line : {"r.key = 'k'", "r = r.copy(key='k')"}) check_rejected(body(line), "/script", "set tombstones =");
+  check(body("setattr(r, 'key', v.get('key')); sorted(v, key=len)"),
+        {{"TOMBSTONE", "TOMBSTONE"}, {"{`key`:`k`}", "!set tombstones ="}, {"{}", "{}"}, {"TOMBSTONE", "TOMBSTONE"}});
   check(body("r.key = 'k'", "`tombstones`:`pass`"), {{"{}", "{} key=k"}, {"TOMBSTONE", "TOMBSTONE"}});
   check(body("r.key = str(r.tombstone)", "`tombstones`:`call`"), {{"{}", "{} key=False"}, {"TOMBSTONE", "TOMBSTONE key=True"}});
   check(body("r.value = {'deleted': r.tombstone}", "`tombstones`:`call`"), {{"TOMBSTONE", "{`deleted`:true}"}});
+}
+
+TEST_F(Python, ACopyIsATombstoneIfItsOriginalIs) {
+  check(body("r.tombstone = True; return [r, r.copy(), r.copy(value=1)]"), {{"{}", "TOMBSTONE | TOMBSTONE | 1"}});
+  check(body("first = r.copy(); r.value = 1; return [first, r, r.copy()]", "`tombstones`:`call`"), {{"TOMBSTONE", "TOMBSTONE | 1 | 1"}});
 }
 
 TEST_F(Python, KeepsUnchangedToastColumns) {
   const std::string event = "{`op`:`u`,`after`:{`t`:`__debezium_unavailable_value`}}";
   check(body("v['after']['t'] = v['after']['t'].upper()"), {{event, event}});
   check(body("v['after']['n'] = len(v['after']['t'])"), {{event, "!REPLICA IDENTITY FULL"}});
+  check(body("v['after']['t'] += '!'  # \"unchanged\", 'unchanged', unavailable_value"), {{event, event}});
+  check(body("r.value = len(v['after']['t'])", "`unchanged`:`trust`"), {{event, "28"}});
+}
+
+TEST_F(Python, MetadataCannotDependOnAnUnchangedToastColumn) {
+  const std::string event = "{`op`:`u`,`after`:{`id`:7,`t`:`__debezium_unavailable_value`}}";
+  for (const std::string line : {"r.key = t", "r.headers['t'] = t[:2]", "r.headers[t[:2]] = 'x'", "r.timestamp = len(t)",
+                                 "r.headers = {'a': 'b'} if ' ' in t else {}", "r.headers = {'at': str(time.time_ns()), 'n': len(t)}"})
+    check(body("import time; t = v['after']['t']; " + line, "`tombstones`:`call`"), {{event, "!a header depends on 't'"}});
+  EXPECT_THAT(run_one(body("import uuid; r.key = v['after']['id']; r.headers['id'] = uuid.uuid4().hex", "`tombstones`:`call`"), event, {}),
+              testing::StartsWith(event + " key=7 id:"));
 }
 
 TEST_F(Python, AnUnusableResultFailsOnlyItsRecord) {
@@ -168,6 +203,20 @@ TEST_F(Python, FaultsOfTheEnvironmentAreRetried) {
   EXPECT_EQ(run_batch(*chain, {"{`do`:`import sluice_absent`}"}).front(), "{}");
 }
 
+TEST_F(Python, AnOutageFailsNoRecord) {
+  const auto chain = chain_of(obedient());
+  const std::string urllib = "import urllib.error as u; raise u.HTTPError('', {}, '', None, None)";
+  const std::string requests = "import types; e = ValueError(); e.response = types.SimpleNamespace(status_code={}); raise e";
+  const auto is_retried = [&](const std::string& fault) { return retries(*chain, fmt::format("{{`do`:`{}`}}", fault)).front(); };
+  for (const char* const fault : {"raise socket.gaierror(socket.EAI_AGAIN, '')", "raise OSError(errno.EHOSTUNREACH, '')"})
+    EXPECT_TRUE(is_retried(fault)) << fault;
+  EXPECT_FALSE(is_retried("open('absent')"));
+  for (const std::string& fault : {urllib, requests}) {
+    EXPECT_TRUE(is_retried(fmt::format(fmt::runtime(fault), 503))) << fault;
+    EXPECT_FALSE(is_retried(fmt::format(fmt::runtime(fault), 404))) << fault;
+  }
+}
+
 TEST_F(Python, CancelInterruptsTheFunction) {
   const auto chain = chain_of(obedient("`timeout`:`10m`"));
   const std::jthread canceller([&](const std::stop_token& stop) {
@@ -197,9 +246,9 @@ TEST_F(Python, AScriptThatCannotRunIsAConfigurationError) {
 
 TEST_F(Python, PrefersTheEnvironmentBesideTheScript) {
   std::filesystem::create_directories(folder_ / ".venv/bin");
-  write(".venv/bin/python", "#!/bin/sh\nCHOSEN=venv exec python3 \"$@\"\n");
+  write(".venv/bin/python", "#!/bin/sh\nCHOSEN=venv:$(pwd) exec python3 \"$@\"\n");
   std::filesystem::permissions(folder_ / ".venv/bin/python", std::filesystem::perms::owner_all);
-  check(body("import os; r.value = os.environ['CHOSEN']"), {{"{}", "venv"}});
+  check(body("import os; r.value = os.environ['CHOSEN']"), {{"{}", "venv:/"}});
   std::filesystem::remove(folder_ / ".venv/bin/python");
   std::filesystem::create_symlink("removed", folder_ / ".venv/bin/python");
   check_rejected(body("pass"), "/script", ".venv/bin/python; install it");
