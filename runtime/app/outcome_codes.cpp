@@ -316,6 +316,8 @@ std::span<const ErrorInfo> outcome_codes() {
        "The Airbyte source nulled or truncated values. The header airbyte.changes marks the records."},
       {"singer.deletes_not_copied", kInvalidInput,
        "The tap replaced all rows of a stream, but rows deleted at the origin stay in the sinks. Set `activate_version`."},
+      {"singer.method_changed", kGiveUp,
+       "A stream's replication method or cursor changed, and its bookmark cannot be reset. Restore the setting, or use a new key."},
       {"tap.ambiguous_stream", kInvalidInput, "Two selected streams have the same name. Read them with separate connectors."},
       {"tap.cannot_start", kRetry, "The program in `command` could not be started. Check its path, its interpreter and `directory`."},
       {"tap.config_changed", kConflict,

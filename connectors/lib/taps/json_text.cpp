@@ -2,6 +2,7 @@
 #include "connectors/lib/taps/json_text.hpp"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <optional>
 
@@ -11,6 +12,10 @@ namespace sluice::taps {
 namespace {
 
 constexpr std::size_t kEscapeBytes = 6;
+// Each starts with the noncharacter U+FDD0. The first precedes a word such as NaN, and the second the four digits of a surrogate.
+constexpr std::string_view kNumberMark = "\xEF\xB7\x90sluice.number:";
+constexpr std::string_view kSurrogateMark = "\xEF\xB7\x90sluice.surrogate:";
+constexpr std::array<std::string_view, 3> kNonFinite{"NaN", "Infinity", "-Infinity"};
 
 // Returns the position after the string that starts at `at`.
 std::size_t skip_string(std::string_view text, std::size_t at) {
@@ -18,17 +23,17 @@ std::size_t skip_string(std::string_view text, std::size_t at) {
   return std::min(at + 1, text.size());
 }
 
-std::string quote_non_finite(std::string_view text) {
+std::string quote_non_finite(std::string_view text, std::string_view mark) {
   std::string out;
   for (std::size_t at = 0; at < text.size();) {
     std::size_t end = text[at] == '"' ? skip_string(text, at) : at + 1;
     bool is_word = false;
-    for (const std::string_view word : {"NaN", "Infinity", "-Infinity"}) {
+    for (const std::string_view word : kNonFinite) {
       if (!text.substr(at).starts_with(word)) continue;
       end = at + word.size();
       is_word = true;
     }
-    out += is_word ? json_string(text.substr(at, end - at)) : std::string(text.substr(at, end - at));
+    out += is_word ? json_string(std::string(mark).append(text.substr(at, end - at))) : std::string(text.substr(at, end - at));
     at = end;
   }
   return out;
@@ -42,18 +47,32 @@ unsigned escaped_unit(std::string_view text, std::size_t at) {
   return std::from_chars(text.data() + at + 2, end, unit, 16).ptr == end ? unit : 0;
 }
 
-std::string without_lone_surrogates(std::string text) {
+std::string mark_lone_surrogates(std::string_view text) {
+  std::string out;
+  std::size_t copied = 0;
   const auto is_high = [](unsigned unit) { return unit >= 0xD800 && unit < 0xDC00; };
   const auto is_low = [](unsigned unit) { return unit >= 0xDC00 && unit < 0xE000; };
-  for (std::size_t at = text.find('\\'); at != std::string::npos; at = text.find('\\', at + 2)) {
+  for (std::size_t at = text.find('\\'); at != std::string_view::npos; at = text.find('\\', at + 2)) {
     const unsigned unit = escaped_unit(text, at);
     if (is_high(unit) && is_low(escaped_unit(text, at + kEscapeBytes))) {
       at += kEscapeBytes;
     } else if (is_high(unit) || is_low(unit)) {
-      text.replace(at, kEscapeBytes, "\\ufffd");
+      out.append(text.substr(copied, at - copied)).append(kSurrogateMark);
+      copied = at + 2;
     }
   }
-  return text;
+  return out.append(text.substr(copied));
+}
+
+std::string replace_each(std::string text, std::string_view from, std::string_view to) {
+  std::string out;
+  std::size_t copied = 0;
+  for (std::size_t at = text.find(from); at != std::string::npos; at = text.find(from, copied)) {
+    out.append(text, copied, at - copied).append(to);
+    copied = at + from.size();
+  }
+  if (copied == 0) return text;
+  return out.append(text, copied);
 }
 
 // `text` is valid JSON, and `object` is its parsed form.
@@ -91,6 +110,16 @@ std::string to_json(JsonValue value) {
   return out;
 }
 
+std::string as_payload(std::string json) {
+  return replace_each(replace_each(std::move(json), kSurrogateMark, "\\u"), kNumberMark, "");
+}
+
+std::string as_written(std::string json) {
+  for (const std::string_view word : kNonFinite)
+    json = replace_each(std::move(json), json_string(std::string(kNumberMark).append(word)), word);
+  return as_payload(std::move(json));
+}
+
 std::string json_string(std::string_view text) {
   std::string out;
   append_json_string(text, out);
@@ -124,8 +153,13 @@ ObjectText::ObjectText(JsonValue object) {
 }
 
 ObjectText& ObjectText::set(std::string_view name, std::string json) {
-  std::erase_if(members_, [&](const auto& member) { return member.first == name; });
+  erase(name);
   members_.emplace_back(name, std::move(json));
+  return *this;
+}
+
+ObjectText& ObjectText::erase(std::string_view name) {
+  std::erase_if(members_, [&](const auto& member) { return member.first == name; });
   return *this;
 }
 
@@ -141,8 +175,8 @@ void Message::parse(std::string_view text) {
   try {
     root_ = document_.parse(text);
   } catch (const RecordError&) {
-    text_ = repaired_ = quote_non_finite(text);
-    root_ = document_.parse(without_lone_surrogates(repaired_));
+    text_ = repaired_ = quote_non_finite(text, "");
+    root_ = document_.parse(mark_lone_surrogates(quote_non_finite(text, kNumberMark)));
   }
   if (root_.kind() != JsonKind::kObject) throw RecordError("record.invalid_json", "not a JSON object");
 }

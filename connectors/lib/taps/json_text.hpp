@@ -12,6 +12,9 @@
 namespace sluice::taps {
 
 [[nodiscard]] std::string to_json(JsonValue value);
+// Both take JSON that was made from a Message's values, and remove its marks. The first leaves NaN and Infinity as strings.
+[[nodiscard]] std::string as_payload(std::string json);
+[[nodiscard]] std::string as_written(std::string json);
 [[nodiscard]] std::string json_string(std::string_view text);
 // Each item is JSON text.
 [[nodiscard]] std::string json_array(const std::vector<std::string>& items);
@@ -28,14 +31,15 @@ class ObjectText {
 
   // Replaces or appends the member.
   ObjectText& set(std::string_view name, std::string json);
+  ObjectText& erase(std::string_view name);
   [[nodiscard]] std::string text() const;
 
  private:
   std::vector<std::pair<std::string, std::string>> members_;
 };
 
-// One message of a tap. It accepts two things that Python's encoders write and strict parsers refuse: NaN and Infinity, which become
-// strings, and escapes of unpaired surrogates, which raw() keeps.
+// One message of a tap. It accepts two things that Python's encoders write and strict parsers refuse: NaN and Infinity, and escapes
+// of unpaired surrogates. In its values they are marked strings, which are valid JSON. In raw(), NaN and Infinity are plain strings.
 class Message {
  public:
   // Throws RecordError unless `text` is a JSON object. `text` must outlive the use of the message.

@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::size_t kFailureBytesMax = 700;
 constexpr std::size_t kLoggedBytesMax = 4096;
+constexpr std::size_t kRecordWarningBytesMax = 500;
 constexpr std::size_t kQuotedBytesMax = 200;
 constexpr std::size_t kWarningsMax = 4096;
 constexpr std::size_t kShownWarningsMax = 48;  // the host keeps 64 conditions, and must have space for those that describe the run
@@ -50,6 +51,7 @@ void Program::start(Call call, bool is_discovery) {
   ProcessSpec spec{.arguments = settings_.command, .files = std::move(call.files), .env = settings_.env, .directory = settings_.directory};
   spec.arguments.insert(spec.arguments.end(), call.arguments.begin(), call.arguments.end());
   spec.files.insert(spec.files.begin(), {"--config", config_});
+  for (ProcessSpec::File& file : spec.files) file.content = as_written(std::move(file.content));
   given_config_ = config_;
   collects_document_ = is_discovery && protocol_.catalog_is_document();
   document_.clear();
@@ -166,6 +168,38 @@ void Program::warn(Condition warning) {
     warning = {"tap.more_warnings", "", Severity::kWarning, "there are more warnings than the status can show", "see the daemon's log"};
   }
   context_.set_condition(warning);
+}
+
+void Program::warn_of_records(Condition warning) {
+  if (warnings_.contains({warning.code, warning.subject})) return;
+  warning.text = mask_.apply(warning.text, kRecordWarningBytesMax);
+  // One more than can be shown keeps tap.more_warnings too.
+  if (record_warnings_.size() <= kShownWarningsMax) {
+    record_warnings_.push_back(warning);
+    output_.state_changed = true;
+  }
+  warning.hint += "; then run the connector's action clear_warnings";
+  warn(std::move(warning));
+}
+
+std::string Program::record_warnings() const {
+  std::vector<std::string> rows;
+  for (const Condition& warning : record_warnings_)
+    rows.push_back(json_strings({warning.code, warning.subject, warning.text, warning.hint}));
+  return json_array(rows);
+}
+
+void Program::restore_record_warnings(JsonValue stored) {
+  for (const JsonValue row : stored) {
+    const std::vector<std::string> texts = strings_of(row);
+    if (texts.size() != 4) throw_foreign_state();
+    warn_of_records({texts[0], texts[1], Severity::kWarning, texts[2], texts[3]});
+  }
+}
+
+std::size_t Program::clear_record_warnings() {
+  for (const Condition& warning : record_warnings_) clear_warning(warning.code, warning.subject);
+  return std::exchange(record_warnings_, {}).size();
 }
 
 void Program::clear_warning(const std::string& code, const std::string& subject) {

@@ -34,6 +34,11 @@ class Program final : private Listener {
   [[nodiscard]] Listener& listener() { return *this; }
   // Runs a whole discovery.
   void discover();
+  // The warnings about stored records, as a JSON array.
+  [[nodiscard]] std::string record_warnings() const;
+  void restore_record_warnings(JsonValue stored);
+  // Returns their number.
+  std::size_t clear_record_warnings();
 
  private:
   void start(Call call, bool is_discovery);
@@ -47,6 +52,7 @@ class Program final : private Listener {
   void state_changed() override;
   void log(LogLevel level, std::string_view text) override;
   void warn(Condition warning) override;
+  void warn_of_records(Condition warning) override;
   void clear_warning(const std::string& code, const std::string& subject) override;
   void replace_config(std::string json) override;
 
@@ -62,6 +68,7 @@ class Program final : private Listener {
   Message message_;
   Output output_;
   std::set<std::pair<std::string, std::string>> warnings_;
+  std::vector<Condition> record_warnings_;
 };
 
 }  // namespace sluice::taps

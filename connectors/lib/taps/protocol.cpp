@@ -18,10 +18,10 @@ std::optional<std::string> record_key(const std::string& stream, const KeyFields
     has_value = has_value || !value.is_null();
     key.set(path.size() == 1 ? path.front() : fmt::format("{}", fmt::join(path, ".")), to_json(value));
   }
-  if (has_all && has_value) return key.text();
-  listener.warn({"tap.key_missing", stream, Severity::kWarning,
-                 fmt::format("a record of {} lacks its key fields {}, so it was stored without a key", stream, fields),
-                 "set key_fields for this stream; an empty value stores all its records without a key"});
+  if (has_all && has_value) return as_payload(key.text());
+  listener.warn_of_records({"tap.key_missing", stream, Severity::kWarning,
+                            fmt::format("a record of {} lacks its key fields {}, so it was stored without a key", stream, fields),
+                            "set key_fields for this stream; an empty value stores all its records without a key"});
   return std::nullopt;
 }
 

@@ -38,6 +38,8 @@ class Listener {
   virtual void state_changed() = 0;
   virtual void log(LogLevel level, std::string_view text) = 0;
   virtual void warn(Condition warning) = 0;
+  // For records that no later run may read again. The warning is stored with the state, until an operator clears it.
+  virtual void warn_of_records(Condition warning) = 0;
   virtual void clear_warning(const std::string& code, const std::string& subject) = 0;
   virtual void replace_config(std::string json) = 0;
 };
@@ -58,7 +60,7 @@ class Protocol {
 
   // Throws FatalError unless `state` is a result of state().
   virtual void restore(JsonValue state) = 0;
-  // A JSON object that is not empty. The caller adds the member `selected`.
+  // A JSON object that is not empty. The caller adds the members `selected` and `warnings`.
   [[nodiscard]] virtual std::string state() const = 0;
 
   // Returns nothing if the program has no discovery.

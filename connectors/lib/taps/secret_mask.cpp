@@ -94,6 +94,8 @@ void SecretMask::add_config(JsonValue value, bool is_secret) {
 }
 
 std::string SecretMask::apply(std::string_view text, std::size_t bytes_max) const {
+  const auto continues_character = [](char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80U; };
+  for (int i = 0; i < 3 && bytes_max > 0 && bytes_max < text.size() && continues_character(text[bytes_max]); ++i) --bytes_max;
   std::string out;
   std::size_t masked_until = 0;
   for (std::size_t at = 0; at < std::min(text.size(), bytes_max); ++at) {

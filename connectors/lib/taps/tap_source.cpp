@@ -32,6 +32,7 @@ void Schedule::open(std::optional<std::string_view> state) {
       const JsonValue stored = document.parse(*state);
       protocol_.restore(stored);
       for (const JsonValue name : stored["selected"]) tracked_.emplace(name.text());
+      program_.restore_record_warnings(stored["warnings"]);
     } catch (const RecordError&) {
       throw_foreign_state();
     }
@@ -90,6 +91,7 @@ void Schedule::show_running(std::string text) {
 
 void Schedule::poll(const PollRequest& request, SourceWriter& writer) {
   const Program::Output& output = program_.output();
+  if (std::exchange(warnings_cleared_, false)) program_.output().state_changed = true;
   if (output.records.empty() && !output.state_changed) fill(request);
   if (!output.records.empty() || output.state_changed) return emit(writer);
   if (phase_ == Phase::kEnded) conclude();
@@ -153,7 +155,8 @@ void Schedule::emit(SourceWriter& writer) {
   }
   if (!output.state_changed) return;
   std::string state = protocol_.state();
-  state.insert(state.size() - 1, ",\"selected\":" + json_strings(std::vector(tracked_.begin(), tracked_.end())));
+  state.insert(state.size() - 1, fmt::format(R"(,"selected":{},"warnings":{})", json_strings(std::vector(tracked_.begin(), tracked_.end())),
+                                             program_.record_warnings()));
   writer.checkpoint(state);
 }
 
@@ -165,6 +168,12 @@ void Schedule::on_result(BatchResult result) {
   program_.output() = {};
   stored_ = emitted_ = 0;
   context_.wake();  // the host would idle after a poll that had only a state
+}
+
+std::string Schedule::clear_warnings() {
+  warnings_cleared_ = true;
+  context_.wake();
+  return fmt::format(R"({{"cleared":{}}})", program_.clear_record_warnings());
 }
 
 void Schedule::conclude() {

@@ -25,6 +25,8 @@ class Schedule {
   void open(std::optional<std::string_view> state);
   void poll(const PollRequest& request, SourceWriter& writer);
   void on_result(BatchResult result);
+  // Returns the result of the action `clear_warnings`.
+  [[nodiscard]] std::string clear_warnings();
 
  private:
   enum class Phase : std::uint8_t { kWaiting, kDiscovering, kReading, kEnded };
@@ -48,6 +50,7 @@ class Schedule {
   std::uint64_t due_ns_ = 0;
   std::optional<Outcome> failure_;  // of the latest run
   std::int64_t failures_in_a_row_ = 0;
+  bool warnings_cleared_ = false;  // since the latest poll
   std::uint64_t run_records_ = 0;
   // Of program_.output(): the records in the log, and those that the latest poll added.
   std::size_t stored_ = 0;
@@ -62,8 +65,12 @@ template <typename Settings, typename ProtocolType>
 class TapSource : public Source {
  public:
   using Config = Settings;
-  static constexpr std::array<Action, 1> kActions{
-      {{.name = "discover", .summary = "Lists the program's streams", .kind = ActionKind::kDetached, .changes_data = false}}};
+  static constexpr std::array<Action, 2> kActions{
+      {{.name = "discover", .summary = "Lists the program's streams", .kind = ActionKind::kDetached, .changes_data = false},
+       {.name = "clear_warnings",
+        .summary = "Clears the warnings about stored records",
+        .kind = ActionKind::kInstance,
+        .changes_data = true}}};
 
   TapSource(Config config, Context& context)
       : settings_(std::move(config)), protocol_(settings_), schedule_(settings_, protocol_, context) {}
@@ -72,6 +79,7 @@ class TapSource : public Source {
   void poll(const PollRequest& request, SourceWriter& writer) override { schedule_.poll(request, writer); }
   void on_result(std::uint64_t /*batch_id*/, BatchResult result) override { schedule_.on_result(result); }
 
+  std::string act(const ActionRequest& /*request*/) { return schedule_.clear_warnings(); }
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& /*request*/) {
     ProtocolType protocol(config);
     return discover_streams(config, protocol, context);

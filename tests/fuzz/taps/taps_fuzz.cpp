@@ -23,6 +23,7 @@ class CheckingListener final : public taps::Listener {
   void state_changed() override {}
   void log(LogLevel /*level*/, std::string_view /*text*/) override {}
   void warn(Condition /*warning*/) override {}
+  void warn_of_records(Condition /*warning*/) override {}
   void clear_warning(const std::string& /*code*/, const std::string& /*subject*/) override {}
   void replace_config(std::string json) override { require_object(json); }
 };
@@ -34,7 +35,7 @@ void check_raw_members(const taps::Message& message) {
     taps::Message again;
     require_object(wrapped);
     again.parse(wrapped);
-    if (taps::to_json(again[""]) != taps::to_json(message[member.key()])) std::abort();
+    if (taps::as_payload(taps::to_json(again[""])) != taps::as_payload(taps::to_json(message[member.key()]))) std::abort();
   }
 }
 

@@ -2,6 +2,7 @@
 """airbyte_source with a scripted source."""
 from tests.integration.taps.tap_fixture import TapTest
 from tests.support.command_line import main
+from tests.support.waiting import wait_for
 
 
 def stream(name, modes=("full_refresh", "incremental"), **more):
@@ -66,6 +67,10 @@ class Airbyte(TapTest):
         self.assertEqual(tap.records("y.t")[0]["headers"][0]["name"], "airbyte.changes")
         self.assertLessEqual({"airbyte.values_changed", "tap.config_changed"}, set(tap.conditions()))
         self.assertIn("using ***", self.daemon.log())
+        self.daemon.kill()
+        self.daemon.start()
+        tap.call(2)
+        wait_for(lambda: "airbyte.values_changed" in tap.conditions(), "the warning after a restart")
 
     def test_states_are_merged_and_follow_the_selection(self):
         hang = [["hang"]]

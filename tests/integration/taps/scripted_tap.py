@@ -62,6 +62,7 @@ def print_config():
 
 ACTIONS = {"exit": os._exit, "stderr": lambda text, times=1: print(text * times, file=sys.stderr, flush=True), "count": count, "hang": hang,
            "child": child, "kill": lambda: os.kill(os.getpid(), signal.SIGKILL), "gate": wait_for_gate, "rewrite": rewrite_config,
+           "stderr_bytes": lambda text: os.write(2, bytes.fromhex(text)),
            "print_config": print_config, "repeat": lambda text, times: write(text * times)}
 
 paths = {flag[2:]: path for flag, path in zip(arguments, arguments[1:], strict=False) if path.startswith("/")}

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """singer_source with a scripted tap. The cases also cover the process handling that airbyte_source shares."""
 import json
+import math
 import os
 import re
 import signal
@@ -84,6 +85,7 @@ class Singer(TapTest):
     def test_no_failure_looks_like_success(self):
         start = [record(1), state(1)]
         cases = {"exit": ([["stderr", "noise\n", 3000], ["stderr", "Traceback\nOSError: refused"], ["exit", 3]], "run_failed", "OSError: refused"),
+                 "latin1": ([["stderr", "x" + "é" * 100_000], ["stderr_bytes", b"caf\xe9 \0closed\n".hex()], ["exit", 1]], "run_failed", "closed"),
                  "signal": (['{"type": "REC', ["kill"]], "run_failed", "signal 9"),
                  "cut": (['{"type": "RECORD", "stream": "a", "rec'], "invalid_output", "cut off"),
                  "text": (["hello\n", state(2)], "invalid_output", "not JSON: hello"),
@@ -129,6 +131,62 @@ class Singer(TapTest):
         self.daemon.stop()
         self.daemon.start()
         wait_for(lambda: set(replaced.conditions()) == {"source.run_finished", "singer.deletes_not_copied"}, "the warning after a restart")
+
+    def test_a_changed_cursor_or_method_resets_only_its_stream(self):
+        streams = catalog(entry("a"), entry("b"), entry("c"))
+        steps = [record(1), record(1, "b"), record(1, "c")]
+        usual = self.tap("usual", [*steps, state({"bookmarks": {"db-a": 5, "b": 6, "db-c": 7}, "other": 1})], discover=streams, cursor_fields={"*": "id"})
+        odd = self.tap("odd", [record(1), state({"last": 5})], cursor_fields={"a": "id"})
+        self.daemon.start()
+        usual.finished()
+        odd.finished()
+        self.daemon.stop()
+        usual.configure(cursor_fields={"*": "id", "a": "at"}, sync_modes={"b": "FULL_TABLE"})
+        odd.configure(cursor_fields={"a": "at"})
+        self.daemon.start()
+        self.assertEqual(usual.call(1)["state"], {"bookmarks": {"db-c": 7}, "other": 1})
+        self.assert_fails(odd, "singer.method_changed", "from INCREMENTAL by id to INCREMENTAL by at")
+        usual.finished()
+        self.daemon.stop()
+        odd.configure(cursor_fields={"a": "id"})
+        self.daemon.start()
+        self.assertEqual(usual.call(2)["state"]["bookmarks"], {"db-a": 5, "b": 6, "db-c": 7})
+        self.assertEqual(odd.call(1)["state"], {"last": 5})
+
+    def test_keys_and_states_keep_what_strict_json_lacks(self):
+        bookmark = {"low": -math.inf, "word": "Infinity", "\udc00": "a\ud800\U0001f600"}
+        tap = self.tap("lax", [record("a\ud800"), record("a\ud801"), record(math.nan), state(bookmark)])
+        self.daemon.start()
+        self.assertEqual([item["key"] for item in tap.finished().records("a")], [r'{"id":"a\ud800"}', r'{"id":"a\ud801"}', '{"id":"NaN"}'])
+        self.daemon.stop()
+        self.daemon.start()
+        self.assertEqual(tap.call(1)["state"], bookmark)
+
+    def test_a_warning_about_stored_records_lasts_until_it_is_cleared(self):
+        tap = self.tap("keyless", [record(None)], [record(1)])
+        self.daemon.start()
+        warning = tap.finished().conditions()["tap.key_missing"]
+        self.daemon.kill()
+        self.daemon.start()
+        restored = tap.finished().conditions()["tap.key_missing"]
+        self.assertEqual([restored[name] for name in ("subject", "text", "hint")], [warning[name] for name in ("subject", "text", "hint")])
+        self.assertEqual(self.daemon.post("connectors/keyless/actions/clear_warnings"), {"cleared": 1})
+        wait_for(lambda: "tap.key_missing" not in tap.conditions(), "the warning to end")
+        self.daemon.kill()
+        self.daemon.start()
+        self.assertEqual(list(tap.finished().conditions()), ["source.run_finished"])
+
+    def test_each_run_uses_a_new_catalog(self):
+        tap = self.tap("growing", [record(1), state({"bookmarks": {"db-a": 1}}), ["gate"]], interval="1s")
+        os.mkfifo(tap.directory / "gate")
+        self.daemon.start()
+        tap.call(0)
+        fields = [{"breadcrumb": ["properties", "properties", *more], "metadata": {}} for more in ([], ["properties", "amount"])]
+        (tap.directory / "script.json").write_text(json.dumps({"discover": catalog(entry("a"), entry("b", metadata=fields)),
+                                                               "runs": [[record(1, "b"), state({"bookmarks": {"db-a": 1, "db-b": 2}})]]}))
+        (tap.directory / "gate").write_text("")
+        self.assertEqual([item["metadata"]["selected"] for item in tap.call(1)["catalog"]["streams"][1]["metadata"]], [True] * 3)
+        self.assertEqual(tap.call(2)["state"], {"bookmarks": {"db-a": 1, "db-b": 2}})
 
     def test_a_kill_ends_the_children_and_loses_nothing(self):
         tap = self.tap("counting", [["child"], ["count", 2005, 10], ["hang"]], [["count", 3000, 10]], top="batching = { max_records = 64 }")

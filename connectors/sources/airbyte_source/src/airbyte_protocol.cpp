@@ -163,10 +163,10 @@ void AirbyteProtocol::read_record(const taps::Message& message, taps::Listener& 
                          .payload = std::string(message.raw("record", "data")),
                          .time_us = emitted_us(body)};
   if (const JsonValue changes = body["meta"]["changes"]; has_items(changes)) {
-    record.headers.emplace_back("airbyte.changes", taps::to_json(changes));
-    listener.warn({"airbyte.values_changed", name, Severity::kWarning,
-                   fmt::format("the source nulled or truncated values of {}: {}", name, taps::to_json(changes)),
-                   "the header airbyte.changes marks each such record; correct the values at the origin"});
+    record.headers.emplace_back("airbyte.changes", taps::as_payload(taps::to_json(changes)));
+    listener.warn_of_records({"airbyte.values_changed", name, Severity::kWarning,
+                              fmt::format("the source nulled or truncated values of {}: {}", name, taps::to_json(changes)),
+                              "the header airbyte.changes marks each such record; correct the values at the origin"});
   }
   listener.record(std::move(record));
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <set>
 
 #include <fmt/format.h>
 #include <sluice/time/rfc3339.hpp>
@@ -21,6 +22,10 @@ std::string message_type(const taps::Message& message) {
   return type;
 }
 
+std::string method_of(const taps::Stream& stream) {
+  return stream.mode == "INCREMENTAL" && !stream.cursor.empty() ? "INCREMENTAL by " + stream.cursor : stream.mode;
+}
+
 }  // namespace
 
 void SingerProtocol::restore(JsonValue state) {
@@ -28,6 +33,7 @@ void SingerProtocol::restore(JsonValue state) {
   tap_state_ = taps::to_json(state["singer"]);
   for (const JsonValue stream : state["streams"])
     history_[std::string(stream.key())] = {std::string(stream["version"].text()), stream["replaced"].as_bool().value_or(false)};
+  for (const JsonValue method : state["methods"]) methods_[std::string(method.key())] = method.text();
 }
 
 std::string SingerProtocol::state() const {
@@ -36,7 +42,10 @@ std::string SingerProtocol::state() const {
     streams += fmt::format(R"({}{}:{{"version":{},"replaced":{}}})", streams.empty() ? "" : ",", taps::json_string(name),
                            taps::json_string(history.version), history.replaced);
   }
-  return fmt::format(R"({{"singer":{},"streams":{{{}}}}})", tap_state_, streams);
+  std::string methods;
+  for (const auto& [name, method] : methods_)
+    methods += fmt::format("{}{}:{}", methods.empty() ? "" : ",", taps::json_string(name), taps::json_string(method));
+  return fmt::format(R"({{"singer":{},"streams":{{{}}},"methods":{{{}}}}})", tap_state_, streams, methods);
 }
 
 std::optional<taps::Call> SingerProtocol::begin_discovery() {
@@ -51,6 +60,34 @@ void SingerProtocol::configure(std::vector<taps::Stream>& streams) {
   JsonDocument document;
   choose_methods(document.parse(catalog_), streams);
   configured_ = streams;
+  // Two entries of a faulty catalog can have one name, and must not take turns to reset its bookmark.
+  std::set<std::string> seen;
+  for (const taps::Stream& stream : configured_) {
+    if (!stream.selected || !seen.insert(stream.name).second) continue;
+    const std::string method = method_of(stream);
+    if (const auto old = methods_.find(stream.name); old != methods_.end() && old->second != method)
+      drop_bookmark(stream, old->second, method);
+    methods_[stream.name] = method;
+  }
+}
+
+// Many taps would compare the new cursor with the old one's value, and skip rows. By convention it is in bookmarks.STREAM.
+void SingerProtocol::drop_bookmark(const taps::Stream& stream, const std::string& old_method, const std::string& new_method) {
+  JsonDocument document;
+  const JsonValue state = document.parse(tap_state_);
+  const JsonValue bookmarks = state["bookmarks"];
+  const std::string& name = bookmarks[stream.name].exists() ? stream.name : stream.short_name;
+  if (bookmarks[name].exists()) {
+    tap_state_ = taps::ObjectText(state).set("bookmarks", taps::ObjectText(bookmarks).erase(name).text()).text();
+    return;
+  }
+  bool is_conventional = bookmarks.kind() == JsonKind::kObject || tap_state_ == "null" || tap_state_ == "{}";
+  for (const JsonValue bookmark : bookmarks) is_conventional = is_conventional && find_stream(std::string(bookmark.key())) != nullptr;
+  if (is_conventional || old_method == "FULL_TABLE") return;
+  throw FatalError(
+      "singer.method_changed",
+      fmt::format("{} changed from {} to {}, and its old position cannot be found in the tap's state", stream.name, old_method, new_method),
+      {.hint = "restore sync_modes and cursor_fields, or use a new connector key to read everything again"});
 }
 
 taps::Call SingerProtocol::begin_run() {
@@ -146,7 +183,9 @@ void SingerProtocol::read_activation(const std::string& name, const taps::Messag
   if (version.empty()) taps::throw_invalid_message("an ACTIVATE_VERSION message without a version");
   const Route& route = route_of(name, listener);
   if (settings_.activate_version == ActivateVersion::kEmit) {
-    listener.record({.topic = route.topic, .payload = taps::to_json(message.root()), .headers = {{"singer.activate_version", version}}});
+    listener.record({.topic = route.topic,
+                     .payload = taps::as_payload(taps::to_json(message.root())),
+                     .headers = {{"singer.activate_version", version}}});
   }
   History& history = history_[name];
   if (history.version.empty()) history.version = version;

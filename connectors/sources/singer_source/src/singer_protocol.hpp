@@ -11,7 +11,8 @@
 
 namespace sluice::singer {
 
-// The stored state is {"singer": the latest STATE value, "streams": {NAME: {"version": text, "replaced": boolean}}}.
+// The stored state is {"singer": the latest STATE value, "streams": {NAME: {"version": text, "replaced": boolean}},
+// "methods": {ID: text}}.
 class SingerProtocol final : public taps::Protocol {
  public:
   explicit SingerProtocol(const Settings& settings) : settings_(settings) {}
@@ -40,6 +41,7 @@ class SingerProtocol final : public taps::Protocol {
   };
 
   [[nodiscard]] const taps::Stream* find_stream(const std::string& name) const;
+  void drop_bookmark(const taps::Stream& stream, const std::string& old_method, const std::string& new_method);
   Route& route_of(const std::string& name, taps::Listener& listener);
   void read_record(const std::string& name, const taps::Message& message, taps::Listener& listener);
   void read_activation(const std::string& name, const taps::Message& message, taps::Listener& listener);
@@ -49,6 +51,7 @@ class SingerProtocol final : public taps::Protocol {
   const Settings& settings_;
   std::string tap_state_ = "null";
   std::map<std::string, History> history_;
+  std::map<std::string, std::string> methods_;  // the replication method and cursor that each stream's bookmark belongs to
   bool discovering_ = false;
   std::string catalog_;
   std::vector<taps::Stream> discovered_;
