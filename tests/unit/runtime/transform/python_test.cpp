@@ -207,7 +207,7 @@ TEST_F(Python, AnOutageFailsNoRecord) {
   const auto chain = chain_of(obedient());
   const std::string urllib = "import urllib.error as u; raise u.HTTPError('', {}, '', None, None)";
   const std::string requests = "import types; e = ValueError(); e.response = types.SimpleNamespace(status_code={}); raise e";
-  const auto is_retried = [&](const std::string& fault) { return retries(*chain, fmt::format("{{`do`:`{}`}}", fault)).front(); };
+  const auto is_retried = [&](const std::string& fault) -> bool { return retries(*chain, fmt::format("{{`do`:`{}`}}", fault)).front(); };
   for (const char* const fault : {"raise socket.gaierror(socket.EAI_AGAIN, '')", "raise OSError(errno.EHOSTUNREACH, '')"})
     EXPECT_TRUE(is_retried(fault)) << fault;
   EXPECT_FALSE(is_retried("open('absent')"));
