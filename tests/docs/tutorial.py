@@ -2,6 +2,7 @@
 """Checks a post of docs/tutorials/ against an installation of a build."""
 import functools
 import os
+import shutil
 import subprocess
 import tempfile
 from pathlib import Path
@@ -27,12 +28,14 @@ def kafka_variables(post: Path) -> list[str]:
     return [f"START_KAFKA=env PYTHONPATH={root} XDG_CACHE_HOME={kafka_broker.JARS.parents[1]} python3 -m tests.docs.start_kafka"]
 
 
-def pip_variables(post: Path) -> list[str]:
+def pip_variables(post: Path, prefix: str) -> list[str]:
     """Downloads pytest if the post installs it, because the post has no network."""
     if "share/sluice/python pytest" not in post.read_text():
         return []
     subprocess.run([Path(__file__).resolve().parents[1] / "servers/python/install.sh"], check=True, stdout=subprocess.DEVNULL)
-    return [f"{name}={value}" for name, value in python_wheels.PIP_VARIABLES.items()]
+    # The post cannot see a cache under /home or /tmp.
+    shutil.copytree(python_wheels.WHEELS, Path(prefix, "share/sluice/wheels"))
+    return [f"{name}={value}" for name, value in (python_wheels.PIP_VARIABLES | {"PIP_FIND_LINKS": "/opt/sluice/share/sluice/wheels"}).items()]
 
 
 def lake_variables(post: Path) -> list[str]:
@@ -47,5 +50,5 @@ def play(path: str, build: str, screenshots: bool) -> tuple[int, int]:
     with tempfile.TemporaryDirectory(prefix="sluice-tutorial-") as prefix:
         compiler = installation.install(build, prefix)
         camera = functools.partial(take_screenshot, Path(path).parent) if screenshots else None
-        variables = ([f"CXX={compiler}"] if compiler else []) + kafka_variables(Path(path)) + pip_variables(Path(path)) + lake_variables(Path(path))
+        variables = ([f"CXX={compiler}"] if compiler else []) + kafka_variables(Path(path)) + pip_variables(Path(path), prefix) + lake_variables(Path(path))
         return check_post.check(Path(path), check_post.Options(Path(prefix), variables=variables, camera=camera))
