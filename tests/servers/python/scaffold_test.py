@@ -62,7 +62,7 @@ class PythonScaffold(unittest.TestCase):
 
     def test_a_name_that_would_hide_a_module_is_refused(self):
         for name in ("json", "import", "pytest"):
-            self.assertIn(f"try {name}_io", self.run_command(self.sluice, "new", "source", name, "--lang", "python", code=2))
+            self.assertIn(f"try {name}_io", self.run_command(self.sluice, "new", "source", name, "--lang", "python", code=1))
         self.assertEqual(list(self.home.iterdir()), [])
 
     def test_a_cpp_project_has_no_python(self):
