@@ -87,7 +87,7 @@ class AllowList(StandaloneTest):
             self.check(definition("c", "postgres_sink", connection=connection, table="t", password="test-password"), problem)
         self.check(definition("c", "postgres_sink", connection="host=127.0.0.1", table="t"), "ambient")
         self.check(definition("c", "s3_sink", bucket="bucket", endpoint=f"http://{self.host}"), "ambient")
-        self.check(definition("c", "s3_sink", directory=str(self.files)))
+        self.check(definition("c", "s3_sink", directory=f"{self.files}/deep"))
         self.check(definition("c", "s3_sink", directory=str(self.outside)), "allowed_paths")
         url = f"http://{self.host}"
         for table, keys, problem in [("aws", {"provider": "container", "container_url": url}, "ambient"),
