@@ -358,8 +358,8 @@ class ConnectorReader {
     plugin_config_ = to_plugin_config(valid == nullptr ? empty : *valid, findings);
     if (!has_errors(findings)) judge_by_json_schema(plugin_config_, plugin.config_schema_json, findings);
     if (allowed_ != nullptr) restrict_plugin_config(*allowed_, plugin, valid == nullptr ? empty : *valid, findings);
-    const Tree resolved =
-        resolve_plugin_paths(valid == nullptr ? empty : *valid, plugin.config_schema_json, std::filesystem::path(reading_.file).parent_path());
+    const Tree resolved = resolve_plugin_paths(valid == nullptr ? empty : *valid, plugin.config_schema_json,
+                                               std::filesystem::path(reading_.file).parent_path());
     std::vector<Finding> reported_above;
     plugin_config_.json = to_plugin_config(resolved, reported_above).json;
     reading_.findings.insert(reading_.findings.end(), findings.begin(), findings.end());

@@ -184,6 +184,7 @@ void Program::warn_of_records(Condition warning) {
 
 std::string Program::record_warnings() const {
   std::vector<std::string> rows;
+  rows.reserve(record_warnings_.size());
   for (const Condition& warning : record_warnings_)
     rows.push_back(json_strings({warning.code, warning.subject, warning.text, warning.hint}));
   return json_array(rows);

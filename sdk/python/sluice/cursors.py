@@ -68,13 +68,14 @@ class Mark(NamedTuple):
             raise FatalError("paging.cursor_kind", f"the cursor {cursors[0]} is a time, and resuming after it would skip the items that share it", hint=_ORDER_HINT)
         if not kinds <= {int, str}:
             cursors = as_stored(cursors)
+        first: Any = cursors[0]
         if not isinstance(cursors[0], int | Decimal | list):
             return records[self._first_new_opaque(cursors):]
         try:
             _check_ascending(cursors)
             if self.cursor is None or self.cursor < cursors[0]:
                 return records
-            if self.cursor not in cursors and not (isinstance(self.cursor, list) and self.cursor[:1] == cursors[0][:1]):
+            if self.cursor not in cursors and not (isinstance(self.cursor, list) and self.cursor[:1] == first[:1]):
                 _check_ascending([self.cursor, cursors[0]])
             return [record for record, cursor in zip(records, cursors) if self.cursor < cursor or self._is_late_tie(cursor)]
         except TypeError:
