@@ -74,6 +74,7 @@ def peak_mib(daemon: Daemon) -> tuple[float, float]:
 def report_memory(build: Path, count: int) -> None:
     with job(build, count, connector("out", "http_sink", "s/t", config=f'url = "http://127.0.0.1:{reserve_port()}/"')) as daemon:
         daemon.start()
+        wait_for(lambda: daemon.serving(["orders"]), "the source to run")
         for records in (count // 10, count):
             wait_for(lambda: sum(each["next_offset"] for each in daemon.get("topics/s/t")["partitions"]) >= records, "the records", 600, interval=0.05)
             print("sink down, {:,} records stored: daemon {:.0f} MiB, interpreter {:.0f} MiB".format(records, *peak_mib(daemon)))
