@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "runtime/transform/changes/change_records.hpp"
-#include "runtime/transform/changes/unchanged_guard.hpp"
 #include "runtime/transform/fields/field_watch.hpp"
 
 namespace sluice::transform {
@@ -22,11 +21,6 @@ FailureRule read_failure_rule(Options& options, std::string_view type) {
     options.reject("on_error", fmt::format(R"({} cannot pass a record on with the data that it should hide; use "fail" or "drop")", type));
   if (rule == "pass") return FailureRule::kPass;
   return rule == "drop" ? FailureRule::kDrop : FailureRule::kFail;
-}
-
-// A jq program that names the placeholder or the list of unchanged columns deals with them itself.
-bool needs_unchanged_guard(Options& options, std::string_view type) {
-  return type == "jq" && !options.text("program").contains("unavailable_value") && !options.text("program").contains(".unchanged");
 }
 
 void mark_failed_step(Event& event, std::string_view step, Arena& arena) {
@@ -47,7 +41,6 @@ Stage Stage::read(Options& options, std::size_t index, const ChainOptions& chain
   Stage stage{.name = fmt::format("transforms[{}] ({})", index, options.text("name", type)), .when = Condition::read(options, "when")};
   const std::size_t condition_paths = options.watches().size();
   stage.step = make_step(type, options, chain);
-  if (stage.step && needs_unchanged_guard(options, type)) stage.step = guard_unchanged(std::move(stage.step));
   if (type == "route" || type == "route_outbox") stage.markers = MarkerRule::kRoute;
   if (type == "unwrap_envelope") stage.markers = MarkerRule::kDrop;
   stage.on_error = read_failure_rule(options, type);

@@ -8,6 +8,7 @@
 #include <cstring>
 
 #include "runtime/transform/decimal.hpp"
+#include "runtime/transform/jq_worker/unchanged_reads.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace sluice::jq_worker {
@@ -81,7 +82,7 @@ jv to_jv(const Value& value) {
       return value.is_true() ? jv_true() : jv_false();
     case Kind::kString:
     case Kind::kBytes:
-      return string_to_jv(value.text());
+      return watch_if_placeholder(value, string_to_jv(value.text()));
     case Kind::kNumber:
       numbers.literals.push_back(value.text());
       result = jv_number(value.to_double().value_or(HUGE_VAL));
@@ -96,7 +97,7 @@ jv to_jv(const Value& value) {
       for (const auto& field : value.fields()) result = jv_object_set(result, string_to_jv(field.name), to_jv(field.value));
       break;
   }
-  return result;
+  return watch_if_placeholder(value, result);
 }
 
 Result<Value> from_jv(const Owned& value, std::size_t depth) {

@@ -21,8 +21,11 @@ class Interpreter {
   [[nodiscard]] Result<void> run(std::string_view& request, std::string& reply);
 
  private:
+  [[nodiscard]] Result<void> write_outputs(std::string& reply);
+
   jq_state* state_;
   bool metadata_ = false;
+  bool guards_unchanged_ = false;
   std::string compile_error_;
 };
 

@@ -5,6 +5,7 @@
 
 #include <array>
 
+#include "runtime/transform/changes/unchanged.hpp"
 #include "runtime/transform/jq_worker/interpreter.hpp"
 
 namespace sluice::jq_worker {
@@ -12,11 +13,12 @@ namespace {
 
 struct Sample {
   std::string_view program;
-  std::string_view output;  // or kRounds
+  std::string_view output;  // or kRounds, or kReads
 };
 
 constexpr std::string_view kRounds = "an error about rounding";
-constexpr std::string_view kSampleRecord = R"({"a":1,"id":9007199254740993,"price":1.10})";
+constexpr std::string_view kReads = "an error about an unchanged column";
+constexpr std::string_view kSampleRecord = R"({"a":1,"id":9007199254740993,"price":1.10,"t":"__debezium_unavailable_value"})";
 constexpr auto kSamples = std::to_array<Sample>({
     {"[7, 2.50, 1e2, 6 * 7]", "[7,2.5,100,42]"},
     {"[.a + 1, .a - 0.5, .a * 3, .a / 4, 7 % (.a + 3), -.a]", "[2,0.5,3,0.25,3,-1]"},
@@ -29,6 +31,9 @@ constexpr auto kSamples = std::to_array<Sample>({
     {".id == 1", kRounds},
     {".id > 1", kRounds},
     {".id | tostring", kRounds},
+    {R"(.t | contains("x"))", kReads},
+    {R"([.t] == ["x"])", kReads},
+    {"[.t[]?]", kReads},
 });
 
 Error unsupported(std::string_view finding) {
@@ -50,6 +55,7 @@ Result<void> check_library() {
     std::string_view request = record;
     std::string output;
     if (const auto ran = interpreter.run(request, output); !ran) output = check_exact() ? ran.error().message() : std::string(kRounds);
+    if (output.ends_with(transform::kUnchangedHint)) output = kReads;
     if (output.ends_with('\n')) output.pop_back();
     if (output != kSamples[i].output)
       return fail(unsupported(fmt::format("`{}` gave {} instead of {}", kSamples[i].program, output, kSamples[i].output)));

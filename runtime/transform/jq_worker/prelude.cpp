@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <string_view>
 
+#include "runtime/transform/jq_worker/unchanged_reads.hpp"
+
 namespace sluice::jq_worker {
 namespace {
 
@@ -18,6 +20,19 @@ def abs: if . < 0 then -. else . end;
 def pick(wanted): . as $whole | reduce path(wanted) as $path (null; setpath($path; $whole | getpath($path)));
 def debug(messages): (messages | empty), .;
 def stderr: .;
+)jq";
+
+// The placeholder of an unchanged column does not have the column's type, so asking for the type must count as a read.
+// _modify and walk leave a placeholder as it is.
+constexpr std::string_view kTypeTests = R"jq(
+def _library_type: type;
+def type: if _is_unchanged then length else . end | _library_type;
+def objects: select(type == "object");
+def arrays: select(type == "array");
+def strings: select(type == "string");
+def numbers: select(type == "number");
+def iterables: select(type | . == "array" or . == "object");
+def scalars: select(type | . != "array" and . != "object");
 )jq";
 
 // libjq 1.6 gets these wrong: limit(0; f) has an output, `|= empty` skips array elements, and `try` breaks `|=`, any and all.
@@ -33,14 +48,14 @@ def all(items; condition): [first(items | select(condition | not))] == [];
 def all(condition): all(.[]; condition);
 def _modify(targets; update):
   reduce path(targets) as $path ([., []];
-    [first(.[0] | getpath($path) | update)] as $new
+    [first(.[0] | getpath($path) | if _is_unchanged then . else update end)] as $new
     | if $new == [] then setpath([1, (.[1] | length)]; $path) else setpath([0] + $path; $new[0]) end)
   | .[1] as $deleted | .[0] | delpaths($deleted);
 def map_values(f): .[] |= f;
 def walk(f):
   def visit:
-    if type == "object" then . as $object | [keys_unsorted[] as $key | {($key): first($object[$key] | visit)}] | add // {}
-    elif type == "array" then map(visit) else . end | f;
+    if _is_unchanged then . else if type == "object" then . as $object | [keys_unsorted[] as $key | {($key): first($object[$key] | visit)}] | add // {}
+    elif type == "array" then map(visit) else . end | f end;
   visit;
 )jq";
 
@@ -110,7 +125,8 @@ std::string prelude(bool metadata) {
                                  "get_prog_origin", "get_jq_origin", "halt", "halt_error", "halt_error(code)"}) {
     text += fmt::format(R"(def {0}: error("{0} is not available in a transform"); )", name);
   }
-  text.append(kAddedOrRemoved).append(kCorrected).append(kRegularExpressions).append(kUriFormat);
+  text += fmt::format(R"(def _is_unchanged: . == "{}"; )", kPlaceholderQuestion);
+  text.append(kTypeTests).append(kAddedOrRemoved).append(kCorrected).append(kRegularExpressions).append(kUriFormat);
   std::ranges::replace(text, '\n', ' ');
   return text + (metadata ? ".[0] as {$key, $headers, $timestamp, $topic} | .[1] | " : ". | ");
 }

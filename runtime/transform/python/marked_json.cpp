@@ -7,6 +7,7 @@
 #include <random>
 #include <sluice/base64.hpp>
 
+#include "runtime/transform/changes/unchanged.hpp"
 #include "runtime/transform/event.hpp"
 #include "runtime/transform/json.hpp"
 
@@ -25,6 +26,11 @@ bool contains_python_mark(const Value& value) {
          std::ranges::any_of(value.fields(), contains_python_mark, &Field::value);
 }
 
+bool contains_unchanged(const Value& value) {
+  return is_unchanged(value) || std::ranges::any_of(value.items(), contains_unchanged) ||
+         std::ranges::any_of(value.fields(), contains_unchanged, &Field::value);
+}
+
 }  // namespace
 
 MarkedJson::MarkedJson() {
@@ -32,11 +38,11 @@ MarkedJson::MarkedJson() {
   mark_ = fmt::format("~{:08x}{:08x}{:08x}", random(), random(), random());
 }
 
-Result<void> MarkedJson::write_line(const Value& value, Arena& arena, std::string& out) const {
+Result<void> MarkedJson::write_line(const Value& value, Arena& arena, std::string& out, bool wrap_unchanged) const {
   Value marked = value;
-  if (contains_python_mark(value)) {
+  if (contains_python_mark(value) || (wrap_unchanged && contains_unchanged(value))) {
     marked = value.clone(arena);
-    add_marks(marked, arena);
+    add_marks(marked, arena, wrap_unchanged);
     SLUICE_CHECK(check_memory(arena));
   }
   SLUICE_CHECK(write_json(marked, out));
@@ -50,9 +56,16 @@ Result<Value> MarkedJson::read(std::string_view line, Arena& arena) const {
   return value;
 }
 
-void MarkedJson::add_marks(Value& value, Arena& arena) const {
-  for (Value& item : value.items()) add_marks(item, arena);
-  for (Field& field : value.fields()) add_marks(field.value, arena);
+void MarkedJson::add_marks(Value& value, Arena& arena, bool wrap_unchanged) const {
+  if (wrap_unchanged && is_unchanged(value)) {
+    add_marks(value, arena, /*wrap_unchanged=*/false);
+    Value wrapper = Value::object();
+    wrapper.append(arena, mark_, value);
+    value = wrapper;
+    return;
+  }
+  for (Value& item : value.items()) add_marks(item, arena, wrap_unchanged);
+  for (Field& field : value.fields()) add_marks(field.value, arena, wrap_unchanged);
   if (!needs_python_mark(value) || arena.over_limit()) return;
   const std::string text = value.is(Kind::kBytes) ? 'b' + base64_encode(value.text()) : 'n' + std::string(value.text());
   value = Value::string(arena.copy(mark_ + text));

@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "runtime/base/files.hpp"
-#include "runtime/transform/changes/unchanged_guard.hpp"
 #include "runtime/transform/python/marked_json.hpp"
 #include "runtime/transform/python/python_process.hpp"
 #include "runtime/transform/python/script_files.hpp"
@@ -40,8 +39,8 @@ Result<void> check_other_key_header(const Value& metadata, const Value& changes)
 
 class PythonStep final : public WorkerStep {
  public:
-  PythonStep(PythonSettings settings, MarkedJson json, bool sends_tombstones)
-      : process_(std::move(settings)), json_(std::move(json)), sends_tombstones_(sends_tombstones) {}
+  PythonStep(PythonSettings settings, MarkedJson json, bool sends_tombstones, bool guards_unchanged)
+      : process_(std::move(settings)), json_(std::move(json)), sends_tombstones_(sends_tombstones), guards_unchanged_(guards_unchanged) {}
 
   Result<void> start() { return process_.start(); }
   void cancel() override { process_.cancel(); }
@@ -53,7 +52,7 @@ class PythonStep final : public WorkerStep {
     // A copy, so that the event's key and headers need not be encoded again if the script leaves them alone.
     Event reader = event;
     SLUICE_CHECK(json_.write_line(reader.metadata(arena), arena, request));
-    if (!event.tombstone) return json_.write_line(event.value, arena, request);
+    if (!event.tombstone) return json_.write_line(event.value, arena, request, guards_unchanged_);
     request.append(kPythonTombstone) += '\n';
     return {};
   }
@@ -108,6 +107,7 @@ class PythonStep final : public WorkerStep {
   PythonProcess process_;
   MarkedJson json_;
   bool sends_tombstones_;
+  bool guards_unchanged_;
 };
 
 // The daemon reads the script once, so a process that restarts never runs a half-edited file.
@@ -131,6 +131,7 @@ Result<std::string> python_setup(Options& options, const PythonSettings& setting
   setup.append(arena, "settings", options.get("settings"));
   // A tombstone that skips the function keeps its key, and would delete the wrong row. The user must choose.
   setup.append(arena, "may_change_keys", Value::boolean(options.find("tombstones") != nullptr));
+  setup.append(arena, "unchanged_hint", Value::string(kUnchangedHint));
   setup.append(arena, "timeout_ms", Value::integer(arena, settings.timeout.count()));
   setup.append(arena, "memory_bytes", Value::unsigned_integer(arena, settings.memory.bytes));
   std::string message = json.mark() + '\n';
@@ -160,10 +161,10 @@ StepPtr make_python(Options& options, const ChainOptions& chain) {
   if (!setup) options.reject("settings", setup.error().message());
   if (!options.ok()) return nullptr;
   settings.setup = *std::move(setup);
-  auto step = std::make_unique<PythonStep>(std::move(settings), std::move(json), options.text("tombstones") == "call");
+  auto step = std::make_unique<PythonStep>(std::move(settings), std::move(json), options.text("tombstones") == "call",
+                                           options.text("unchanged") != "trust");
   if (const auto started = step->start(); !started) options.reject("script", started.error().message());
-  if (options.text("unchanged") == "trust") return step;
-  return guard_unchanged(std::move(step));
+  return step;
 }
 
 }  // namespace

@@ -5,6 +5,7 @@ Messages use the framing of worker/messages.hpp. The worker starts with an empty
 
 The first request has two lines: a random mark, and JSON with the script and the step's options. Its reply is empty, or says why the
 script cannot be loaded. In all JSON, a string that starts with the mark continues with `b` and base64, or with `n` and a number.
+In a request, an object whose only key is the mark holds the placeholder of an unchanged TOAST column.
 
 A later request has two lines per record: {"key", "headers", "timestamp", "topic"}, and the payload or `-` for a tombstone.
 Its reply has two lines per output: the changed metadata or `=`, and the payload or `-`. Changed headers are a list of pairs.
@@ -69,11 +70,48 @@ def read_decimal(text: str) -> decimal.Decimal:
     return spelled
 
 
+class UnchangedColumn:
+    """Stands for an unchanged TOAST column. A script may move it. Any other use fails the record, even if the script catches the error."""
+
+    was_read = False  # during the current call
+
+    def __init__(self, placeholder: Any) -> None:
+        self._placeholder = placeholder
+
+    def _read(self, *_arguments: object) -> Any:
+        UnchangedColumn.was_read = True
+        raise UsageError("the column has no value")
+
+    def _same(self) -> UnchangedColumn:
+        """The result depends on this column alone, so it is unchanged too."""
+        return self
+
+    def __deepcopy__(self, _memo: object) -> UnchangedColumn:
+        return self
+
+    def __eq__(self, other: object) -> bool:
+        return other is not None and bool(self._read())
+
+    upper = lower = casefold = title = capitalize = strip = lstrip = rstrip = __copy__ = _same
+    __getattr__ = __bool__ = __len__ = __iter__ = __contains__ = __getitem__ = __hash__ = __str__ = __repr__ = __format__ = _read
+    __class__ = property(_read)  # type: ignore[assignment]  # isinstance asks for it
+
+    @staticmethod
+    def trace(frame: types.FrameType, event: str, argument: Any) -> Any:
+        """Operators and C functions, such as re.search, reject the object without calling it."""
+        frame.f_trace_lines = False
+        if event == "exception" and issubclass(argument[0], TypeError):
+            text = str(argument[1])
+            UnchangedColumn.was_read |= "UnchangedColumn" in text or text == "expected string or bytes-like object"
+        return UnchangedColumn.trace
+
+
 class Codec:
     """Converts between Python values and lines of marked JSON."""
 
     def __init__(self, mark: str) -> None:
         self.mark = mark
+        self.has_unchanged = False  # in the current record
         self._decode = json.JSONDecoder(parse_float=read_decimal).raw_decode
         self._decode_pairs = json.JSONDecoder(parse_float=read_decimal, object_pairs_hook=list).raw_decode
         self._encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=self._marked).encode
@@ -96,7 +134,9 @@ class Codec:
             reason = "it contains NaN or infinity; use None or a string" if "Out of range float" in str(error) else str(error)
             raise UsageError(f"the result cannot be written as JSON: {reason}") from None
 
-    def _marked(self, value: object) -> str:
+    def _marked(self, value: object) -> Any:
+        if type(value) is UnchangedColumn:
+            return value._placeholder
         if isinstance(value, decimal.Decimal):
             if not value.is_finite():
                 raise ValueError("it contains NaN or infinity; use None or a string")
@@ -110,6 +150,8 @@ class Codec:
 
     def _unmarked(self, value: Any) -> Any:
         if isinstance(value, dict):
+            if self.mark in value:
+                return UnchangedColumn(self._unmarked(value[self.mark]))
             return {name: self._unmarked(item) for name, item in value.items()}
         if isinstance(value, list):
             return [self._unmarked(item) for item in value]
@@ -171,6 +213,8 @@ class Record:
             return b"="
         write = self._codec.write
         before = self._codec.read(self._line)
+        if self._codec.has_unchanged:
+            repr(self._metadata)  # reads any unchanged column, which a sink would not recognize in a key or header
         # Unlike ==, the encoded form tells 1 from True and 1.0.
         changes = {name: self._metadata.get(name) for name in ("key", "timestamp")
                    if write(self._metadata.get(name)) != write(before.get(name))}
@@ -311,6 +355,19 @@ class Script:
         return (lambda record: function(record, **extra)) if extra else function
 
     def outputs(self, metadata: str, payload: str) -> bytes:
+        self.codec.has_unchanged = f'"{self.codec.mark}":' in payload
+        if not self.codec.has_unchanged:
+            return self._call(metadata, payload)
+        UnchangedColumn.was_read = False
+        sys.settrace(UnchangedColumn.trace)
+        try:
+            return self._call(metadata, payload)
+        finally:
+            sys.settrace(None)
+            if UnchangedColumn.was_read:
+                raise UsageError(f"the script reads a column, but {self.setup['unchanged_hint']}") from None
+
+    def _call(self, metadata: str, payload: str) -> bytes:
         tombstone = payload == "-"
         result = self.function(Record(self.codec, metadata, None if tombstone else self.codec.read(payload), tombstone))
         if isinstance(result, Record):

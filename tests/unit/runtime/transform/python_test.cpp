@@ -129,15 +129,30 @@ TEST_F(Python, KeepsUnchangedToastColumns) {
   const std::string event = "{`op`:`u`,`after`:{`t`:`__debezium_unavailable_value`}}";
   check(body("v['after']['t'] = v['after']['t'].upper()"), {{event, event}});
   check(body("v['after']['n'] = len(v['after']['t'])"), {{event, "!REPLICA IDENTITY FULL"}});
-  check(body("v['after']['t'] += '!'  # \"unchanged\", 'unchanged', unavailable_value"), {{event, event}});
+  check(body("r = r.copy(); assert r.key is None and v['after']['t'] is not None"), {{event, event}});
   check(body("r.value = len(v['after']['t'])", "`unchanged`:`trust`"), {{event, "28"}});
+}
+
+TEST_F(Python, AScriptCannotTestAnUnchangedToastColumn) {
+  const auto chain =
+      chain_of(script("import json, re\ndef transform(r):\n  t = r.value['after']['t']\n  try:\n"
+                      "    r.value = bool(eval(r.value['test']))\n  except Exception:\n    r.value = False\n  return r\n"));
+  for (const std::string test :
+       {"'x' in t", "t == 'x'", "t != 'x'", "t < 'x'", "t.lower().startswith('x')", "re.search('x', t)", "len(t) > 900", "t in {'x'}",
+        "isinstance(t, dict)", "json.loads(t)", "'x' in json.dumps(r.value)", "'x' in f'{t}'", "t"}) {
+    for (const std::string form : {"`__debezium_unavailable_value`", "[`__debezium_unavailable_value`]"})
+      EXPECT_THAT(run_batch(*chain, {"{`test`:`" + test + "`,`after`:{`t`:" + form + "}}"}).front(),
+                  testing::HasSubstr("REPLICA IDENTITY FULL"))
+          << test;
+  }
+  EXPECT_EQ(run_batch(*chain, {"{`test`:`'x' in t`,`after`:{`t`:`x`}}"}).front(), "true");
 }
 
 TEST_F(Python, MetadataCannotDependOnAnUnchangedToastColumn) {
   const std::string event = "{`op`:`u`,`after`:{`id`:7,`t`:`__debezium_unavailable_value`}}";
   for (const std::string line : {"r.key = t", "r.headers['t'] = t[:2]", "r.headers[t[:2]] = 'x'", "r.timestamp = len(t)",
                                  "r.headers = {'a': 'b'} if ' ' in t else {}", "r.headers = {'at': str(time.time_ns()), 'n': len(t)}"})
-    check(body("import time; t = v['after']['t']; " + line, "`tombstones`:`call`"), {{event, "!a header depends on 't'"}});
+    check(body("import time; t = v['after']['t']; " + line, "`tombstones`:`call`"), {{event, "!REPLICA IDENTITY FULL"}});
   EXPECT_THAT(run_one(body("import uuid; r.key = v['after']['id']; r.headers['id'] = uuid.uuid4().hex", "`tombstones`:`call`"), event, {}),
               testing::StartsWith(event + " key=7 id:"));
 }

@@ -74,8 +74,40 @@ TEST(UnchangedColumns, StepsThatNeedTheValueFail) {
     check(step, {{event, "!REPLICA IDENTITY FULL"}});
   check("{`type`:`filter`,`drop`:{`any`:[{`field`:`after.t`,`equals`:1},{`field`:`after.id`,`equals`:1}]}}", {{event, ""}});
   check("{`type`:`filter`,`drop`:{`field`:`after.t`,`equals`:" + toasted() + "}}", {{event, ""}});
-  check(jq(".at = now | .text = (.after | tojson) | keys"), {{event, "[`after`,`at`,`op`,`text`]"}, {"{}", "[`at`,`text`]"}});
-  EXPECT_FALSE(run_batch(*chain_of(jq(".at = now | .text = (.after | tojson)")), {event}).front().starts_with("FAILED"));
+}
+
+TEST(UnchangedColumns, AJqProgramCannotTestTheValue) {
+  std::vector<std::string> events;
+  for (const std::string& form : placeholder_forms()) events.push_back(update_of("`t`:" + form));
+  const std::vector<std::string> tests{R"(.t | contains("x"))",
+                                       R"(.t == "x")",
+                                       R"(.t < "x")",
+                                       R"(try (.t | test("x")) catch false)",
+                                       R"(.t + "y" | endswith("xy"))",
+                                       ".t | length > 900",
+                                       ".t.x? // false",
+                                       "[.t[]?] == [1]",
+                                       R"(.t | type == "object")",
+                                       R"(tojson | contains("x"))",
+                                       R"(.t as $t | {x: 1} | has($t))",
+                                       R"([.[]] | index("x"))",
+                                       R"(contains({t: "x"}))",
+                                       "[.t | objects] == []"};
+  // One program holds all tests, because compiling is slow.
+  std::string program = ".n as $n | .after | empty";
+  for (std::size_t i = 0; i < tests.size(); ++i) program += ", (select($n == " + std::to_string(i) + ") | " + tests[i] + ")";
+  std::string escaped;
+  for (const char c : program) escaped += c == '"' ? std::string("\\`") : std::string(1, c);
+  const auto chain = chain_of("{`type`:`jq`,`program`:`" + escaped + "`}");
+  for (std::size_t i = 0; i < tests.size(); ++i) {
+    for (const std::string& event : events) {
+      const std::string result = run_batch(*chain, {"{`n`:" + std::to_string(i) + "," + event.substr(1)}).front();
+      EXPECT_TRUE(result.contains("REPLICA IDENTITY FULL")) << tests[i] << " on " << event << " gave " << result;
+    }
+  }
+  for (const char* harmless :
+       {".after.id += 0 | select(.after.t != null)", ".after |= with_entries(.)", "walk(.)", ".after = {id: 1} + .after"})
+    EXPECT_EQ(run_batch(*chain_of(jq(harmless)), events), events) << harmless;
 }
 
 }  // namespace sluice::transform::test
