@@ -104,9 +104,11 @@ void Program::finish() {
   if (!exit_failure.empty())
     throw ConnectorError("tap.run_failed", exit_failure, {.hint = "the daemon's log has all of the program's standard error"});
   if (invocation_->left_output_open()) {
-    warn({"tap.output_left_open", "", Severity::kWarning,
-          "a child still had the standard output open 5s after the program exited, and was killed; its remaining output is missing",
-          "make the program wait for its children, or redirect the output of a child that writes no messages"});
+    warn_of_records(
+        {"tap.output_left_open", "", Severity::kWarning,
+         "a child still had the standard output open 5s after the program exited, and was killed; its remaining output is missing",
+         "make the program wait for its children, or redirect the output of a child that writes no messages, and read the streams again if "
+         "records are missing"});
   }
   adopt_rewritten_config();
   (void)invocation_->error_tail();  // logs the rest

@@ -214,7 +214,7 @@ class Singer(TapTest):
     def test_a_vanished_stream_and_a_killed_writer_are_reported(self):
         steps = [record(1), record(1, "b")]
         shrinking = self.tap("shrinking", steps, discover=catalog(entry("a"), entry("b")))
-        leaving = self.tap("leaving", [record(1), ["child"]])
+        leaving = self.tap("leaving", [record(1), ["child"]], [record(2)])
         self.daemon.start()
         self.assertEqual(list(shrinking.finished().conditions()), ["source.run_finished"])
         self.assertIn("tap.output_left_open", leaving.finished().conditions())
@@ -222,6 +222,7 @@ class Singer(TapTest):
         (shrinking.directory / "script.json").write_text(json.dumps({"discover": catalog(entry("a")), "runs": [steps[:1]]}))
         self.daemon.start()
         self.assertEqual(shrinking.finished().conditions()["tap.stream_gone"]["subject"], "db-b")
+        self.assertIn("clear_warnings", leaving.finished().conditions()["tap.output_left_open"]["hint"])
 
     def test_secrets(self):
         marks = {"password": "mark1'\"é-mark2", "private_key": "BEGIN\nmark3mark3\nEND", "url": "db://u:mark4@h/d", "size": 10**25}
