@@ -354,14 +354,12 @@ class ConnectorReader {
     validate(document, wrapper, "", findings);
     settings_.merge(resolve_settings(document, wrapper));
     const Tree empty(Tree::Table{}, document.origin);
-    const Tree* valid = document.find(kPluginConfigKey);
-    plugin_config_ = to_plugin_config(valid == nullptr ? empty : *valid, findings);
+    const Tree* const found = document.find(kPluginConfigKey);
+    const Tree& written = found == nullptr ? empty : *found;
+    const std::filesystem::path directory = std::filesystem::path(reading_.file).parent_path();
+    plugin_config_ = to_plugin_config(resolve_plugin_paths(written, plugin.config_schema_json, directory), findings);
     if (!has_errors(findings)) judge_by_json_schema(plugin_config_, plugin.config_schema_json, findings);
-    if (allowed_ != nullptr) restrict_plugin_config(*allowed_, plugin, valid == nullptr ? empty : *valid, findings);
-    const Tree resolved = resolve_plugin_paths(valid == nullptr ? empty : *valid, plugin.config_schema_json,
-                                               std::filesystem::path(reading_.file).parent_path());
-    std::vector<Finding> reported_above;
-    plugin_config_.json = to_plugin_config(resolved, reported_above).json;
+    if (allowed_ != nullptr) restrict_plugin_config(*allowed_, plugin, written, findings);
     reading_.findings.insert(reading_.findings.end(), findings.begin(), findings.end());
   }
 
