@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Started by `sluice-plugin-host --python`. Running it from this directory makes the SDK beside it the one that plugins import."""
 import json
+import os
 import sys
 
 if __name__ == "__main__":
     if sys.hexversion < 0x030B0000:
-        print(json.dumps({"ok": False, "code": "plugin.no_interpreter", "message": sys.executable + " is Python " + sys.version.split()[0] + ", not 3.11 or later"}))
+        message = sys.executable + " is Python " + sys.version.split()[0] + ", not 3.11 or later"
+        os.write(2 if "--serve" in sys.argv else 3, (json.dumps({"ok": False, "code": "plugin.no_interpreter", "message": message}) + "\n").encode())
         sys.exit(0)
     from sluice._host.main import main
 

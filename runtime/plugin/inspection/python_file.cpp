@@ -22,6 +22,7 @@ namespace {
 
 // The version of docs/internals/plugin-process-protocol.md. The Python SDK refuses any other.
 constexpr const char* kPythonProtocolVersion = "1";
+constexpr int kResponseFd = 3;
 
 bool is_executable_file(const std::filesystem::path& file) {
   std::error_code ignored;
@@ -63,6 +64,10 @@ Error exec_python(const char* interpreter, std::span<char*> arguments) {
   if (!self) return std::move(self).error();
   // The host is in PREFIX/bin, like the daemon.
   const std::string launcher = (self->parent_path().parent_path() / "share/sluice/python/launcher.py").string();
+  // A .pth file or a wrapper script can print before the launcher runs, so a response does not use the standard output.
+  if (std::string_view(arguments.front()) != "--serve" &&
+      (::dup2(STDOUT_FILENO, kResponseFd) < 0 || ::dup2(STDERR_FILENO, STDOUT_FILENO) < 0))
+    return errno_error(errno, "redirecting the output of the interpreter");
   // -B keeps byte code out of the installation and the plugin's directory. -u lets a print reach the log at once.
   std::vector<const char*> words{interpreter, "-B", "-u", launcher.c_str(), kPythonProtocolVersion};
   words.insert(words.end(), arguments.begin(), arguments.end());

@@ -14,7 +14,8 @@ from .exact_json import from_json, to_json
 from .records import Record
 
 _TIES_MAX = 1000
-_TIME = re.compile(r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d[\d:.]*(Z|[+-][\d:]+)?)?")
+_TIME = re.compile(r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d[\d:.]*(Z|[+-][\d:]+)?)?"  # ISO 8601
+                   r"|(\w{3}, )?\d\d? \w{3} \d{4} \d\d:\d\d(:\d\d)?( \S+)?")  # mail and HTTP
 _ORDER_HINT = "ask for ascending order; if items can share a value such as a time, use the cursor [value, id] and sort by both"
 
 

@@ -2,4 +2,5 @@
 sluice_python_test(Python.sdk sdk_test.py WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 sluice_python_test(Python.daemon daemon_test.py)
 sluice_python_test(Python.kills kills_test.py)
-set_tests_properties(Python.sdk Python.daemon Python.kills PROPERTIES LABELS "integration" TIMEOUT 400)
+sluice_python_test(Python.reported reported_test.py)
+set_tests_properties(Python.sdk Python.daemon Python.kills Python.reported PROPERTIES LABELS "integration" TIMEOUT 400)

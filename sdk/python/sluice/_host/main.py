@@ -19,6 +19,8 @@ from . import instance, wire
 from .plugin import BadPlugin, Plugin, id_of, kind_of
 from .server import Server
 
+_RESPONSE_FD = 3
+
 
 def _refusal(code: str, message: str) -> dict[str, Any]:
     return {"ok": False, "code": code, "message": message}
@@ -102,8 +104,8 @@ def main(arguments: list[str]) -> NoReturn:
                 raise RuntimeError(mismatch)
             _serve(Path(file), int(rest[0]))
         else:
-            with os.fdopen(os.dup(1), "wb") as output:
-                os.dup2(2, 1)  # what the plugin prints must not reach the response
+            os.set_inheritable(_RESPONSE_FD, False)
+            with os.fdopen(_RESPONSE_FD, "wb") as output:
                 report = _inspect(mode, Path(file), rest) if version == wire.VERSION else _refusal("plugin.too_old", mismatch)
                 output.write(json.dumps(report, ensure_ascii=False).encode(errors="replace") + b"\n")
     except BaseException:
