@@ -10,6 +10,7 @@ namespace sluice::postgres {
 namespace {
 
 constexpr Duration kBacklogWait{2'000};
+constexpr Duration kGatherWait{100};
 constexpr Duration kSnapshotPollInterval{2};
 constexpr Duration kHurryInterval{20};
 constexpr Duration kSlotReleaseWait{5'000};
@@ -155,6 +156,7 @@ void CaptureSession::check_catalog() {
 void CaptureSession::read_stream(const PollRequest& request) {
   cdc::Outbox<CdcState>& outbox = progress_.outbox;
   const std::uint64_t backlog_deadline = deadline_after(context_, kBacklogWait);
+  const std::uint64_t gather_deadline = deadline_after(context_, kGatherWait);
   // Skipped changes never fill a batch.
   while (!outbox.fills(request) && context_.monotonic_ns() < backlog_deadline) {
     context_.throw_if_cancelled();
@@ -173,7 +175,7 @@ void CaptureSession::read_stream(const PollRequest& request) {
       wake = std::min(wake, deadline_after(context_, snapshots_.active() ? kSnapshotPollInterval : kHurryInterval));
     if (reader_.between_transactions() && snapshots_.pauses_stream()) {
       context_.wait_until_ns(wake);
-    } else if (const auto bytes = stream_->read(wake)) {
+    } else if (const auto bytes = stream_->read(wake, gather_deadline)) {
       pgoutput::Message message = pgoutput::decode(*bytes);
       std::visit(reader_, message);
       if (stream_share_ > 0) --stream_share_;

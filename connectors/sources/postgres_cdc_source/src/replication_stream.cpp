@@ -13,6 +13,12 @@
 #include "pgoutput.hpp"
 
 namespace sluice::postgres {
+namespace {
+
+constexpr std::size_t kBurstMessages = 64;
+constexpr Duration kBurstPause{2};
+
+}  // namespace
 
 ReplicationStream::ReplicationStream(const CdcConfig& config, const Context& context, const Connection::Options& server,
                                      std::uint64_t start_lsn)
@@ -30,11 +36,23 @@ ReplicationStream::ReplicationStream(const CdcConfig& config, const Context& con
   });
 }
 
-std::optional<std::string_view> ReplicationStream::read(std::uint64_t deadline_ns) {
+// The server sends each message on its own. A reader that sleeps instead of polling spares it a wake-up for each, and gets full batches.
+std::optional<std::string_view> ReplicationStream::read(std::uint64_t deadline_ns, std::uint64_t gather_until_ns) {
   while (true) {
-    if (const auto message = try_read()) return message;
-    if (context_.monotonic_ns() >= deadline_ns) return std::nullopt;
-    connection_.wait(POLLIN, deadline_ns);
+    if (const auto message = try_read()) {
+      ++burst_;
+      return message;
+    }
+    const std::uint64_t now = context_.monotonic_ns();
+    if (burst_ >= kBurstMessages && now < gather_until_ns) {
+      burst_ = 0;
+      context_.wait_until_ns(deadline_after(context_, kBurstPause));
+    } else if (now < deadline_ns) {
+      connection_.wait(POLLIN, deadline_ns);
+    } else {
+      burst_ = 0;
+      return std::nullopt;
+    }
   }
 }
 

@@ -18,7 +18,8 @@ class ReplicationStream {
   ReplicationStream(const CdcConfig& config, const Context& context, const Connection::Options& server, std::uint64_t start_lsn);
 
   // The next message, valid until the next call. Nothing if none arrives before the deadline.
-  [[nodiscard]] std::optional<std::string_view> read(std::uint64_t deadline_ns);
+  // Until `gather_until_ns`, a gap in a fast stream is waited out even after the deadline.
+  [[nodiscard]] std::optional<std::string_view> read(std::uint64_t deadline_ns, std::uint64_t gather_until_ns);
   // Lets the server discard the transactions that commit before `lsn`.
   void confirm(std::uint64_t lsn);
   // Asks the server for a keepalive message, which tells how far it has read.
@@ -32,6 +33,7 @@ class ReplicationStream {
   std::mutex mutex_;  // guards libpq calls and confirmed_
   Connection connection_;
   std::uint64_t confirmed_ = 0;
+  std::size_t burst_ = 0;  // messages since the last pause
   std::unique_ptr<char, void (*)(void*)> message_{nullptr, PQfreemem};
   std::jthread heartbeat_;
 };
