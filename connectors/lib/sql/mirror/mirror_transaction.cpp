@@ -43,8 +43,13 @@ const EventSource* MirrorTransaction::source_of(const Record& record) {
   const std::string_view table = header_or_empty(record, cdc::kTableHeader);
   if (table.empty()) return nullptr;
   const std::string_view columns = header_or_empty(record, cdc::kColumnsHeader);
+  const std::string_view last = source_key_;
+  if (last_source_ != nullptr && last.size() == table.size() + columns.size() && last.starts_with(table) && last.ends_with(columns)) {
+    return last_source_;
+  }
+  last_source_ = nullptr;
   source_key_.assign(table).append(columns);
-  if (const auto found = sources_.find(source_key_); found != sources_.end()) return &found->second;
+  if (const auto found = sources_.find(source_key_); found != sources_.end()) return last_source_ = &found->second;
   EventSource source;
   std::vector<ColumnDescription> described;
   try {
@@ -65,7 +70,7 @@ const EventSource* MirrorTransaction::source_of(const Record& record) {
   }
   source.info.has_column_ids = source.info.has_column_ids && source.info.column_ids.size() == source.columns.size();
   for (std::size_t i = 0; source.info.has_column_ids && i < source.columns.size(); ++i) source.columns[i].id = source.info.column_ids[i];
-  return &sources_.emplace(source_key_, std::move(source)).first->second;
+  return last_source_ = &sources_.emplace(source_key_, std::move(source)).first->second;
 }
 
 bool MirrorTransaction::ends_transaction(const Record& record) {
@@ -157,6 +162,15 @@ std::string MirrorTransaction::key_of(const TargetName& target, const cdc::Table
   return mirror_.replaces(info) ? target.label() : separate_key(target, info);
 }
 
+const MirrorTransaction::Route& MirrorTransaction::find_route(const EventSource& source, std::string_view schema, std::string_view table) {
+  Route& route = routes_[&source];
+  if (route.tracked != nullptr && route.schema == schema && route.table == table) return route;
+  route = {.schema = std::string(schema), .table = std::string(table), .target = target_.target_of(schema, table)};
+  route.key = key_of(route.target, source.info);
+  route.tracked = &tables_.lock(route.key);
+  return route;
+}
+
 void MirrorTransaction::route(const Event& event) {
   const cdc::TableInfo& info = event.source.info;
   const auto owned = [&](const TrackedTable& table) { return table.id == info.id && table.origin == info.origin; };
@@ -169,16 +183,16 @@ void MirrorTransaction::route(const Event& event) {
     }
     return;
   }
-  const TargetName target = event.change != nullptr ? target_.target_of(event.change->schema, event.change->table)
-                                                    : target_.target_of(info.schema, parts_.decoder.table_or(info.name));
-  const std::string key = key_of(target, info);
-  TrackedTable& table = tables_.lock(key);
+  const Route& found = event.change != nullptr ? find_route(event.source, event.change->schema, event.change->table)
+                                               : find_route(event.source, info.schema, parts_.decoder.table_or(info.name));
+  const std::string& key = found.key;
+  TrackedTable& table = *found.tracked;
   const bool begins = event.marker == MarkerKind::kBegin;
   if (owned(table) && !table.retired && !table.refused && !begins && info.version == table.version && table.topic == event.topic) {
     return dispatch(key, table, nullptr, event);
   }
   const TrackedTable previous = table;
-  if (claim(table, target, event)) dispatch(key, table, &previous, event);
+  if (claim(table, found.target, event)) dispatch(key, table, &previous, event);
 }
 
 // Makes the event's table the owner of the target. Returns false if the event is to be skipped.

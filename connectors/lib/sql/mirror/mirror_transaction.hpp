@@ -65,6 +65,14 @@ class MirrorTransaction {
     std::size_t start = 0;
     bool may_freeze = false;
   };
+  // The target of the events that name this schema and table.
+  struct Route {
+    std::string schema = {};
+    std::string table = {};
+    TargetName target = {};
+    std::string key = {};
+    TrackedTable* tracked = nullptr;
+  };
   struct Event {
     const Record& record;
     std::string_view topic;
@@ -77,6 +85,7 @@ class MirrorTransaction {
   [[nodiscard]] const EventSource* source_of(const Record& record);
   void assemble(const Record& record, cdc::Part part, std::string_view topic, AppliedChanges& applied);
   void decode(const Record& record, std::string_view topic, AppliedChanges& applied);
+  [[nodiscard]] const Route& find_route(const EventSource& source, std::string_view schema, std::string_view table);
   void route(const Event& event);
   [[nodiscard]] bool claim(TrackedTable& table, const TargetName& target, const Event& event);
   void dispatch(const std::string& key, TrackedTable& table, const TrackedTable* previous, const Event& event);
@@ -92,9 +101,11 @@ class MirrorTransaction {
   TableMirror mirror_;
   std::map<std::string, EventSource, std::less<>> sources_;  // by the text of both headers
   std::string source_key_;
-  std::size_t number_ = 0;             // of the current record
-  std::size_t event_start_ = 0;        // the first part of the current event
-  std::size_t transaction_start_ = 1;  // the first record of its source transaction
+  const EventSource* last_source_ = nullptr;    // that of source_key_
+  std::map<const EventSource*, Route> routes_;  // of each source's last event
+  std::size_t number_ = 0;                      // of the current record
+  std::size_t event_start_ = 0;                 // the first part of the current event
+  std::size_t transaction_start_ = 1;           // the first record of its source transaction
   Run run_;
   bool retrying_ = false;
   bool has_untracked_record_ = false;
