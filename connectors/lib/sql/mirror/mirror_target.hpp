@@ -86,9 +86,11 @@ class MirrorTarget {
   virtual void drop_staging(const TargetName& target) = 0;
 
   struct WriteOptions {
-    bool staging = false;     // write the target's staging table
-    bool optimistic = false;  // a row that should be new may be inserted without a conflict clause
-    bool atomic = false;      // readers must not see the change before the commit
+    bool staging = false;  // write the target's staging table
+    // A failure repeats the transaction without this option. A row that should be new may be inserted without a conflict clause, and
+    // changes may be combined.
+    bool optimistic = false;
+    bool atomic = false;  // readers must not see the change before the commit
   };
   // Writes or buffers one change. `change.schema` and `change.table` are those of `target`.
   virtual void write(const TargetName& target, RowChange& change, WriteOptions options) = 0;

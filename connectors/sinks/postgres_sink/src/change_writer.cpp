@@ -36,18 +36,36 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
   }
   if (change.operation == ChangeOperation::kTruncate) {
     finish();
+    sets_.clear();
     if (options.staging.empty()) return table(change.schema, change.table).truncate(change, options.source_slot, options.atomic);
     sql_.query("TRUNCATE " + table("", options.staging).sql_name());
     return;
   }
-  const Statement& chosen = statement(change, options.staging);
+  const auto& [target, chosen] = statement(change, options.staging);
   if (change.needs_value_check) fit_debezium_values(table(change.schema, change.table), config_.allow_rounding, change, fitted_);
   chosen.bind(change, row_, scratch_);
   if (!change.has_postgres_text && change.source_columns.empty()) {
     for (const std::size_t field : chosen.binary_values()) base64_.check(change.table, change.values[field]);
   }
-  writer_.write(chosen, row_, change.operation == ChangeOperation::kInsert || (options.optimistic && change.expect_new),
-                chosen.needs_row() && !change.row_may_be_missing);
+  const bool is_new = change.operation == ChangeOperation::kInsert || (options.optimistic && change.expect_new);
+  const bool needs_row = chosen.needs_row() && !change.row_may_be_missing;
+  // Snapshot rows come in long runs, which go straight to COPY.
+  if (options.in_sets && !change.is_snapshot_row &&
+      sets_.add({.table = *target, .statement = chosen, .change = change, .values = row_, .is_new = is_new, .needs_row = needs_row})) {
+    return;
+  }
+  sets_.send();
+  writer_.write(chosen, row_, is_new, needs_row);
+}
+
+void ChangeWriter::finish() {
+  sets_.send();
+  writer_.finish();
+}
+
+Rows ChangeWriter::query_prepared(const char* constant_sql, const std::string& parameter) {
+  sets_.send();
+  return writer_.query_prepared(constant_sql, parameter);
 }
 
 TargetTable& ChangeWriter::table(std::string_view schema, std::string_view name) {
@@ -57,7 +75,7 @@ TargetTable& ChangeWriter::table(std::string_view schema, std::string_view name)
   return tables_.try_emplace(key, sql_, config_, schema, name).first->second;
 }
 
-const Statement& ChangeWriter::statement(const RowChange& change, std::string_view staging) {
+const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, std::string_view staging) {
   // The separators never occur in UTF-8.
   const bool fields_are_text = config_.mode == Mode::kCdc || change.has_postgres_text || !change.source_columns.empty();
   shape_ = {static_cast<char>(change.operation), static_cast<char>(change.match_whole_row), static_cast<char>(change.changes_key),
@@ -69,6 +87,7 @@ const Statement& ChangeWriter::statement(const RowChange& change, std::string_vi
   check_fields(change.values);
   check_fields(change.match);
   finish();
+  sets_.clear();
   TargetTable* target = &table(change.schema, change.table);
   target->adapt(change);
   if (!staging.empty()) {
@@ -76,10 +95,14 @@ const Statement& ChangeWriter::statement(const RowChange& change, std::string_vi
     staged.adapt_like(*target, change);
     target = &staged;
   }
-  return statements_.try_emplace(shape_, *target, change, fields_are_text, config_.mode == Mode::kCdc).first->second;
+  return statements_
+      .try_emplace(shape_, Cached{.table = target, .statement = {*target, change, fields_are_text, config_.mode == Mode::kCdc}})
+      .first->second;
 }
 
 void ChangeWriter::forget() {
+  finish();
+  sets_.clear();
   writer_.forget_statements();
   statements_.clear();
   tables_.clear();

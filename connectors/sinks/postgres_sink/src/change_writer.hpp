@@ -7,7 +7,7 @@
 #include <unordered_map>
 
 #include "connectors/lib/sql/binary_values.hpp"
-#include "row_writer.hpp"
+#include "set_writer.hpp"
 
 namespace sluice::postgres {
 
@@ -19,6 +19,7 @@ class ChangeWriter {
     std::string_view staging = {};      // write this table, in the current schema, instead of the change's
     std::string_view source_slot = {};  // see TargetTable::truncate
     bool atomic = false;
+    bool in_sets = false;  // the caller needs to know only whether a change failed, and not which
   };
 
   ChangeWriter(Connection& sql, const SinkConfig& config, const Context& context)
@@ -26,21 +27,31 @@ class ChangeWriter {
 
   // Errors surface in a later write or in finish.
   void write(RowChange& change, const Options& options);
-  void finish() { writer_.finish(); }
+  void finish();
+  // See RowWriter.
+  [[nodiscard]] Rows query_prepared(const char* constant_sql, const std::string& parameter);
+  // Drops the changes that have not been sent. Call when a transaction begins, and before a rollback.
+  void discard() { sets_.clear(); }
   // Valid until the next write or forget.
   [[nodiscard]] TargetTable& table(std::string_view schema, std::string_view name);
   // Call after finish, when a table's definition may have changed.
   void forget();
 
  private:
-  [[nodiscard]] const Statement& statement(const RowChange& change, std::string_view staging);
+  struct Cached {
+    const TargetTable* table;
+    Statement statement;
+  };
+
+  [[nodiscard]] const Cached& statement(const RowChange& change, std::string_view staging);
 
   Connection& sql_;
   const SinkConfig& config_;
   sql::Base64Warning base64_;
   RowWriter writer_{sql_};
+  SetWriter sets_{writer_};
   std::map<std::pair<std::string, std::string>, TargetTable> tables_;
-  std::unordered_map<std::string, Statement> statements_;
+  std::unordered_map<std::string, Cached> statements_;
 
   // Buffers for the current change.
   std::string shape_;

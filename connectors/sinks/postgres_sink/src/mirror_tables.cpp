@@ -107,7 +107,7 @@ TargetName MirrorTables::target_of(std::string_view schema, std::string_view tab
 }
 
 sql::TargetState MirrorTables::inspect(const TargetName& target) {
-  const Rows rows = query(R"(
+  static constexpr const char* kState = R"(
       SELECT c.oid,
         hashtextextended(concat(
           (SELECT string_agg(concat_ws(' ', attnum, attname, atttypid, atttypmod, attgenerated, attidentity), ',' ORDER BY attnum)
@@ -115,8 +115,8 @@ sql::TargetState MirrorTables::inspect(const TargetName& target) {
           (SELECT string_agg(indexrelid::text, ',' ORDER BY indexrelid) FROM pg_index WHERE indrelid = c.oid AND indisunique)), 0),
         (SELECT min(CASE WHEN tgisinternal THEN 'a foreign key' ELSE format('trigger %I', tgname) END)
          FROM pg_trigger WHERE tgrelid = c.oid AND tgenabled = 'O' AND (NOT tgisinternal OR tgconstrrelid <> 0))
-      FROM pg_class c WHERE oid = to_regclass($1))",
-                          {qualified(target)});
+      FROM pg_class c WHERE oid = to_regclass($1))";
+  const Rows rows = writer_.query_prepared(kState, qualified(target));
   sql::TargetState state;
   if (!rows.empty()) state = {.identity = rows.text(0, 0), .revision = rows.text(0, 1)};
   if (!is_replica_ && !config_.fire_triggers) warn_about_triggers(target, rows.empty() ? "" : rows.view(0, 2));
@@ -248,7 +248,7 @@ void MirrorTables::drop_staging(const TargetName& target) {
 void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptions options) {
   if (change.operation == ChangeOperation::kTruncate && !options.atomic) before_ddl();
   const std::string staging = options.staging ? sql::staging_table(target) : "";
-  writer_.write(change, {.optimistic = options.optimistic, .staging = staging, .atomic = options.atomic});
+  writer_.write(change, {.optimistic = options.optimistic, .staging = staging, .atomic = options.atomic, .in_sets = options.optimistic});
 }
 
 }  // namespace sluice::postgres

@@ -17,14 +17,19 @@ class RowWriter {
 
   // With `needs_row`, a statement that finds no row is an error.
   void write(const Statement& statement, const Tuple& row, bool may_copy, bool needs_row);
+  // Sends a statement whose parameters are in binary format. It is an error if it finds fewer rows than `rows_needed`.
+  void write_set(const std::string& statement, const std::vector<std::string>& parameters, std::size_t rows_needed);
   // Waits for everything written. The connection then takes ordinary queries again, even if a row failed.
   void finish();
+  // Calls finish and runs a query with one parameter. The server keeps the plan, which takes longer to make than a catalog query to run.
+  [[nodiscard]] Rows query_prepared(const char* constant_sql, const std::string& parameter);
   // Call after finish, before any statement is destroyed.
   void forget_statements();
 
  private:
   enum class Mode : std::uint8_t { kIdle, kPipeline, kCopy };
 
+  void enter_pipeline();
   void send_prepared(const Statement& statement, const Tuple& row, bool needs_row);
   void append_copy_row(const Tuple& row);
   void send_copy_data();
@@ -35,7 +40,8 @@ class RowWriter {
   const Statement* run_ = nullptr;  // the statement of the current run of inserts
   std::size_t run_length_ = 0;
   std::unordered_map<const Statement*, std::string> prepared_;
-  std::vector<bool> needs_row_;  // for each command in the pipeline
+  std::unordered_map<const char*, std::string> prepared_queries_;
+  std::vector<std::size_t> rows_needed_;  // for each command in the pipeline
   std::string copy_data_;
   std::vector<std::string> values_;
   std::vector<const char*> pointers_;

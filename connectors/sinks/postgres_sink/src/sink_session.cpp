@@ -79,6 +79,7 @@ bool SinkSession::is_table_fault(const ConnectorError& error) const {
 }
 
 void SinkSession::start_transaction() {
+  writer_.discard();
   mirror_.start_transaction();
   debezium_tables_.start_transaction();
   checked_.clear();
@@ -123,6 +124,7 @@ const std::vector<std::string>& SinkSession::key_names(const RowChange& change) 
 }
 
 void SinkSession::rollback(bool /*first_attempt*/) {
+  writer_.discard();
   try {
     writer_.finish();
   } catch (const OutcomeError&) {

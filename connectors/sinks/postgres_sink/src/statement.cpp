@@ -89,6 +89,7 @@ Statement::Statement(const TargetTable& table, const RowChange& change, bool fie
     : fields_are_text_(fields_are_text) {
   if (mirrors && needs_merge(table, change)) {
     build_merge(table, change);
+    is_plain_ = false;
   } else if (change.operation == ChangeOperation::kDelete) {
     sql_ = fmt::format("DELETE FROM {} WHERE {}", table.own_rows(), condition(table, change));
     needs_row_ = change.match_whole_row;
@@ -96,6 +97,7 @@ Statement::Statement(const TargetTable& table, const RowChange& change, bool fie
     const std::string set = assignments(table, change);
     sql_ = set.empty() ? fmt::format("SELECT FROM {}", table.own_rows()) : fmt::format("UPDATE {} SET {}", table.own_rows(), set);
     sql_.append(" WHERE ").append(condition(table, change));
+    is_plain_ = !set.empty();
     needs_row_ = true;
   } else {
     build_insert(table, change);
@@ -103,7 +105,7 @@ Statement::Statement(const TargetTable& table, const RowChange& change, bool fie
 }
 
 std::string Statement::parameter(bool from_match, std::size_t field, const Column& column) {
-  parameters_.push_back({.from_match = from_match, .field = field, .kind = column.kind});
+  parameters_.push_back({.from_match = from_match, .field = field, .kind = column.kind, .column = column.name});
   if (!from_match && column.kind == ColumnKind::kBinary) binary_values_.push_back(field);
   return fmt::format("${}", parameters_.size());
 }
@@ -126,7 +128,8 @@ void Statement::build_insert(const TargetTable& table, const RowChange& change) 
   std::string key;
   for (const Field& field : change.match) append_item(key, quote(field.name));
   if (key.empty()) reject_record("the record's key has no fields");
-  sql_ += fmt::format(" ON CONFLICT ({}) DO {}{}", key, updates.empty() ? "NOTHING" : "UPDATE SET ", updates);
+  conflict_clause_ = fmt::format(" ON CONFLICT ({}) DO {}{}", key, updates.empty() ? "NOTHING" : "UPDATE SET ", updates);
+  sql_ += conflict_clause_;
 }
 
 // The parts see the same rows, and at most one of them acts. A row whose identity changes is replaced.

@@ -11,6 +11,13 @@ namespace sluice::postgres {
 // The SQL for all changes with the same table, operation and field names. Values are always parameters.
 class Statement {
  public:
+  struct Parameter {
+    bool from_match;
+    std::size_t field;
+    ColumnKind kind;
+    std::string column;
+  };
+
   // With `fields_are_text`, a JSON string holds PostgreSQL's text format even for a json column.
   // With `mirrors`, identity columns and deferrable keys take the change's values too.
   Statement(const TargetTable& table, const RowChange& change, bool fields_are_text, bool mirrors);
@@ -24,14 +31,13 @@ class Statement {
   [[nodiscard]] const std::vector<std::size_t>& binary_values() const { return binary_values_; }
   // Whether the change is lost unless the statement finds a row.
   [[nodiscard]] bool needs_row() const { return needs_row_; }
+  [[nodiscard]] const std::vector<Parameter>& parameters() const { return parameters_; }
+  // Whether this is one INSERT, UPDATE or DELETE, without a WITH clause.
+  [[nodiscard]] bool is_plain() const { return is_plain_; }
+  // The end of an upsert, from the space before ON CONFLICT.
+  [[nodiscard]] const std::string& conflict_clause() const { return conflict_clause_; }
 
  private:
-  struct Parameter {
-    bool from_match;
-    std::size_t field;
-    ColumnKind kind;
-  };
-
   [[nodiscard]] std::string parameter(bool from_match, std::size_t field, const Column& column);
   void build_insert(const TargetTable& table, const RowChange& change);
   void build_merge(const TargetTable& table, const RowChange& change);
@@ -40,10 +46,12 @@ class Statement {
 
   bool fields_are_text_;
   bool needs_row_ = false;
+  bool is_plain_ = true;
   std::vector<Parameter> parameters_;
   std::vector<std::size_t> binary_values_;
   std::string sql_;
   std::string copy_sql_;
+  std::string conflict_clause_;
 };
 
 }  // namespace sluice::postgres

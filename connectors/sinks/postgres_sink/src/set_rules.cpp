@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "set_rules.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace sluice::postgres {
+namespace {
+
+// A B-tree entry holds 2704 bytes, and up to 32 columns of fixed size take at most 2048.
+constexpr std::size_t kIndexedTextBytesMax = 512;
+
+constexpr const char* kTableFacts = R"(
+    SELECT c.oid,
+      relkind = 'r' AND NOT relrowsecurity AND NOT relhasrules
+      AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgenabled::text IN
+        ('A', CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END))
+      AND (SELECT count(*) FILTER (WHERE indisunique) <= 1 AND bool_or(indisexclusion OR indisunique AND (
+             NOT indimmediate OR NOT indisvalid OR indexprs IS NOT NULL OR indpred IS NOT NULL
+             OR EXISTS (SELECT FROM pg_opclass o WHERE o.oid = ANY (indclass) AND NOT opcdefault)
+             OR EXISTS (SELECT FROM pg_collation l WHERE l.oid = ANY (indcollation) AND NOT collisdeterministic))) IS NOT TRUE
+           FROM pg_index WHERE indrelid = c.oid)
+      AND NOT EXISTS (SELECT FROM pg_constraint k
+        WHERE contype = 'c' AND (conrelid = c.oid OR contypid <> 0 AND a.has_own_type) AND EXISTS (
+          SELECT FROM pg_depend WHERE classid = 'pg_constraint'::regclass AND objid = k.oid
+            AND refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass))),
+      a.row_bytes < 7000 AND NOT EXISTS (SELECT FROM pg_index
+        WHERE indrelid = c.oid AND NOT (indisunique AND indnatts = indnkeyatts) AND (indexprs IS NOT NULL OR indpred IS NOT NULL
+          OR (SELECT relam FROM pg_class x WHERE x.oid = indexrelid) <> (SELECT oid FROM pg_am WHERE amname = 'btree')
+          OR EXISTS (SELECT FROM pg_attribute WHERE attrelid = indrelid AND attnum = ANY (indkey) AND attlen NOT BETWEEN 1 AND 64
+                     AND (atttypid NOT IN ('text'::regtype, 'varchar'::regtype) OR attgenerated <> ''))))
+    FROM pg_class c, LATERAL (
+      SELECT bool_or(atttypid >= 16384) AS has_own_type,
+        sum(CASE WHEN attlen > 0 THEN attlen + 8 WHEN attstorage = 'p' THEN 8192 ELSE 32 END) AS row_bytes
+      FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) a
+    WHERE c.oid = to_regclass($1))";
+
+// Two texts can become one in another server encoding.
+constexpr const char* kColumnFacts = R"(
+    SELECT attname, format_type(base, -1),
+      CASE WHEN base IN ('int2'::regtype, 'int4'::regtype, 'int8'::regtype) THEN 1
+        WHEN base IN ('text'::regtype, 'varchar'::regtype, 'bpchar'::regtype) AND getdatabaseencoding() IN ('UTF8', 'SQL_ASCII')
+          AND (SELECT collisdeterministic FROM pg_collation l WHERE l.oid = attcollation) THEN 2
+        WHEN base = 'uuid'::regtype THEN 3 ELSE 0 END,
+      (SELECT bool_or(attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])) FROM pg_index WHERE indrelid = attrelid AND indisunique),
+      attgenerated <> '', atthasdef OR attidentity <> '' OR base <> atttypid,
+      attlen < 0 AND (SELECT bool_or(attnum = ANY (indkey)) FROM pg_index
+                      WHERE indrelid = attrelid AND NOT (indisunique AND indnatts = indnkeyatts)),
+      (SELECT k.oid >= 16384 AND castmethod = 'f' FROM pg_cast k WHERE castsource = 'text'::regtype AND casttarget = base)
+    FROM pg_attribute, LATERAL (
+      WITH RECURSIVE chain(base, depth) AS (
+        SELECT atttypid, 0
+        UNION ALL SELECT (SELECT typbasetype FROM pg_type d WHERE d.oid = base), depth + 1 FROM chain WHERE base <> 0)
+      SELECT base FROM chain WHERE base <> 0 ORDER BY depth DESC LIMIT 1) b
+    WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped)";
+
+bool is_plain_integer(std::string_view text) {
+  if (text == "0") return true;
+  if (text.starts_with('-')) text.remove_prefix(1);
+  return !text.empty() && text[0] != '0' && std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; });
+}
+
+bool is_plain_uuid(std::string_view text) {
+  constexpr std::string_view kPattern = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+  return std::ranges::equal(
+      text, kPattern, [](char c, char wanted) { return wanted == '-' ? c == '-' : (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); });
+}
+
+// char(n) ignores trailing spaces, and varchar(n) may cut them.
+bool has_spelling(std::string_view text, KeySpelling spelling) {
+  if (spelling == KeySpelling::kText) return !text.ends_with(' ');
+  return spelling == KeySpelling::kInteger ? is_plain_integer(text) : is_plain_uuid(text);
+}
+
+}  // namespace
+
+// A column of unknown spelling is left out, so changes that differ only in it keep their order.
+bool SetStatement::identify(const Tuple& values, std::string& out) const {
+  out.clear();
+  for (const KeyColumn& column : key) {
+    const Cell& cell = values[column.parameter];
+    const Cell& assigned = values[column.assigned];
+    if (cell.kind != Cell::Kind::kText || assigned.kind != Cell::Kind::kText || cell.text != assigned.text) return false;
+    if (column.spelling == KeySpelling::kUnknown) continue;
+    if (!has_spelling(cell.text, column.spelling)) return false;
+    out.append(cell.text).push_back('\0');
+  }
+  return true;
+}
+
+bool SetStatement::can_check(const Tuple& values) const {
+  std::size_t bytes = 0;
+  for (const std::size_t parameter : indexed_texts) bytes += values[parameter].text.size();
+  return !check_sql.empty() && bytes <= kIndexedTextBytesMax;
+}
+
+SetRules::SetRules(RowWriter& writer, const TargetTable& table) : sql_name_(table.sql_name()) {
+  const Rows facts = writer.query_prepared(kTableFacts, sql_name_);
+  reorders_ = !facts.empty() && facts.flag(0, 1);
+  if (!reorders_) return;
+  collapses_ = facts.flag(0, 2);
+  load_columns(writer, facts.text(0, 0));
+}
+
+void SetRules::load_columns(RowWriter& writer, const std::string& oid) {
+  const Rows rows = writer.query_prepared(kColumnFacts, oid);
+  for (int i = 0; i < rows.size(); ++i) {
+    columns_[rows.text(i, 0)] = {.type = rows.text(i, 1),
+                                 .spelling = static_cast<KeySpelling>(rows.number(i, 2)),
+                                 .is_key = rows.flag(i, 3),
+                                 .is_generated = rows.flag(i, 4),
+                                 .has_default = rows.flag(i, 5),
+                                 .is_indexed_text = rows.flag(i, 6),
+                                 .has_own_cast = rows.flag(i, 7)};
+  }
+}
+
+std::optional<SetStatement> SetRules::plan(const Statement& row, const RowChange& change) const {
+  if (!reorders_ || !row.is_plain() || change.changes_key) return std::nullopt;
+  SetStatement set{.row = &row};
+  const auto& parameters = row.parameters();
+  for (std::size_t i = 0; i < parameters.size(); ++i) {
+    const auto column = columns_.find(parameters[i].column);
+    if (column == columns_.end() || column->second.has_own_cast) return std::nullopt;
+    if (column->second.is_indexed_text) set.indexed_texts.push_back(i);
+  }
+  const bool inserts = change.operation == ChangeOperation::kInsert || change.operation == ChangeOperation::kUpsert;
+  bool has_every_column = true;
+  for (const auto& [name, column] : columns_) {
+    if (column.is_generated || std::ranges::count(parameters, name, &Statement::Parameter::column) > 0) continue;
+    // A default can depend on the order of the rows, as a sequence does.
+    if (inserts && column.has_default) return std::nullopt;
+    has_every_column = false;
+  }
+  if (!find_key(change, set)) return std::nullopt;
+  if (change.operation != ChangeOperation::kInsert) write_sql(change, has_every_column, set);
+  return set;
+}
+
+// The change must name exactly the columns of the unique index.
+bool SetRules::find_key(const RowChange& change, SetStatement& set) const {
+  const auto& parameters = set.row->parameters();
+  const auto position = [&](const std::string& name, bool from_match) {
+    const auto matches = [&](const Statement::Parameter& p) { return p.column == name && p.from_match == from_match; };
+    return static_cast<std::size_t>(std::ranges::find_if(parameters, matches) - parameters.begin());
+  };
+  for (const auto& [name, column] : columns_) {
+    if (!column.is_key) continue;
+    const std::size_t parameter = position(name, /*from_match=*/change.operation != ChangeOperation::kUpsert);
+    if (parameter == parameters.size() || std::ranges::count(change.match, name, &Field::name) == 0) return false;
+    const std::size_t assigned = position(name, /*from_match=*/false);
+    set.key.push_back(
+        {.parameter = parameter, .assigned = assigned == parameters.size() ? parameter : assigned, .spelling = column.spelling});
+  }
+  if (change.operation == ChangeOperation::kInsert) return set.key.empty();
+  return !change.match_whole_row && !set.key.empty() && set.key.size() == change.match.size();
+}
+
+// The subqueries hide the arrays' length from the planner, which would otherwise scan the whole table for a large set.
+void SetRules::write_sql(const RowChange& change, bool has_every_column, SetStatement& set) const {
+  std::string arrays;
+  std::string names;
+  std::string values;
+  std::string assignments;
+  std::string condition;
+  std::size_t number = 0;
+  for (const Statement::Parameter& parameter : set.row->parameters()) {
+    append_item(arrays, fmt::format("unnest((SELECT ${0}::text[])) AS p{0}", ++number));
+    const std::string name = quote(parameter.column);
+    const std::string value = fmt::format("changes.p{}::{}", number, columns_.at(parameter.column).type);
+    if (parameter.from_match) {
+      append_item(condition, fmt::format("target.{} = {}", name, value), " AND ");
+      continue;
+    }
+    append_item(names, name);
+    append_item(values, value);
+    append_item(assignments, fmt::format("{} = {}", name, value));
+  }
+  const std::string changes = fmt::format("(SELECT {}) AS changes", arrays);
+  if (change.operation == ChangeOperation::kDelete) {
+    set.sql = fmt::format("DELETE FROM ONLY {} AS target USING {} WHERE {}", sql_name_, changes, condition);
+  } else if (change.operation == ChangeOperation::kUpdate) {
+    set.sql = fmt::format("UPDATE ONLY {} AS target SET {} FROM {} WHERE {}", sql_name_, assignments, changes, condition);
+  } else {
+    const std::string insert =
+        fmt::format("INSERT INTO {} AS target ({}) OVERRIDING SYSTEM VALUE SELECT {} FROM {}", sql_name_, names, values, changes);
+    set.sql = insert + set.row->conflict_clause();
+    // A constraint could combine a replaced value with a column that the upsert leaves alone.
+    if (collapses_ && has_every_column) set.check_sql = insert + " ON CONFLICT DO NOTHING";
+  }
+}
+
+}  // namespace sluice::postgres
