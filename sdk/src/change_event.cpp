@@ -16,6 +16,24 @@ JsonValue without_connect_schema(JsonValue value) {
   return value["schema"].exists() && value["payload"].kind() == JsonKind::kObject ? value["payload"] : value;
 }
 
+// The members of `source` that every event needs, found in one pass.
+struct SourceMembers {
+  explicit SourceMembers(JsonValue source) {
+    for (const JsonValue member : source) {
+      const std::string_view key = member.key();
+      if (key == "schema") schema = member;
+      if (key == "table") table = member;
+      if (key == "commit_lsn") commit_lsn = member;
+      if (key == "index") index = member;
+    }
+  }
+
+  JsonValue schema;
+  JsonValue table;
+  JsonValue commit_lsn;
+  JsonValue index;
+};
+
 static_assert(cdc::kUnavailableValue == detail::kUnavailableText);
 
 bool is_unavailable_column(JsonValue value) {
@@ -59,11 +77,11 @@ bool has_whole_key_changes(const Record& record, const ChangeEvent& event) {
          !header_or_empty(record, cdc::kConnectColumnsHeader).empty();
 }
 
-std::optional<ChangePosition> read_position(const Record& record, JsonValue source) {
+std::optional<ChangePosition> read_position(const Record& record, const SourceMembers& source) {
   if (const std::string_view header = header_or_empty(record, cdc::kPositionHeader); !header.empty()) return parse_position_header(header);
   const std::string_view generation = header_or_empty(record, cdc::kGenerationHeader);
-  const auto commit = source["commit_lsn"].as_int64();
-  const auto index = source["index"].as_int64();
+  const auto commit = source.commit_lsn.as_int64();
+  const auto index = source.index.as_int64();
   if (generation.empty() || !commit || !index) return std::nullopt;
   return ChangePosition{.generation = generation, .commit = *commit, .index = *index};
 }
@@ -152,7 +170,7 @@ AppliedChanges AppliedChanges::from_json(std::string_view json) {
 const ChangeEvent* ChangeEventReader::read(const Record& record, AppliedChanges* applied) {
   if (record.is_tombstone()) return nullptr;
   event_.envelope = without_connect_schema(payload_.parse(record.payload_or_empty()));
-  const JsonValue source = event_.envelope["source"];
+  const SourceMembers source(event_.envelope["source"]);
   const std::string_view op = event_.envelope["op"].text();
   if (op.size() != 1 || op.find_first_of("crudt") != 0) {
     if (changes_no_row(event_.envelope)) return nullptr;
@@ -167,8 +185,8 @@ const ChangeEvent* ChangeEventReader::read(const Record& record, AppliedChanges*
   if (merge && op == "d" && !header_or_empty(record, cdc::kNewKeyHeader).empty()) return nullptr;
   // A sink that has itself paired the halves of a key change sets sluice.moved_from.
   const std::string_view old_key = header_or_empty(record, merge ? cdc::kOldKeyHeader : "sluice.moved_from");
-  event_.schema = source["schema"].text();
-  event_.table = source["table"].text();
+  event_.schema = source.schema.text();
+  event_.table = source.table.text();
   event_.values.clear();
   event_.match.clear();
   event_.changes_key = !old_key.empty();

@@ -11,33 +11,32 @@
 
 namespace sluice {
 
-// Values in document order. Each one's key is followed by its text in `characters`.
+// Values in document order. Keys and texts point into the parser's buffers.
 struct detail::JsonTree {
   struct Node {
-    JsonKind kind;
-    std::size_t key_begin;
-    std::size_t text_begin;
-    std::size_t text_end;
-    std::size_t next;  // index of the first node after this value and its children
+    std::string_view key;
+    std::string_view text;
+    std::size_t next : 56;  // index of the first node after this value and its children
+    JsonKind kind : 8;
   };
   std::vector<Node> nodes;
-  std::string characters;
 };
 
-// Builds the tree for read_json.
+// Builds the tree for read_json. One copy of the whole input is cheaper than a copy of each token.
 struct JsonDocument::Parser {
   void begin() {
     tree.nodes.clear();
-    tree.characters.clear();
+    decoded.clear();
     unfinished.clear();
-    key_begin = 0;
+    next_key = "";
   }
-  void key(std::string_view name) { tree.characters += name; }
+  void key(std::string_view name) { next_key = name; }
   void scalar(JsonKind kind, std::string_view text) {
-    const std::size_t text_begin = tree.characters.size();
-    tree.characters += text;
-    tree.nodes.push_back({kind, key_begin, text_begin, tree.characters.size(), tree.nodes.size() + 1});
-    key_begin = tree.characters.size();
+    detail::JsonTree::Node& node = tree.nodes.emplace_back();
+    node.key = std::exchange(next_key, "");
+    node.text = text;
+    node.next = tree.nodes.size() & kIndexMask;
+    node.kind = kind;
   }
   bool open(JsonKind kind) {
     unfinished.push_back(tree.nodes.size());
@@ -45,22 +44,30 @@ struct JsonDocument::Parser {
     return true;
   }
   void close() {
-    tree.nodes[unfinished.back()].next = tree.nodes.size();
+    tree.nodes[unfinished.back()].next = tree.nodes.size() & kIndexMask;
     unfinished.pop_back();
   }
-  std::string_view keep(std::string_view text) { return decoded = text; }
+  // Decoding never lengthens a string, so `decoded` does not move once it has the input's size.
+  std::string_view keep(std::string_view text) {
+    if (decoded.empty()) decoded.reserve(input.size());
+    const std::size_t start = decoded.size();
+    return std::string_view(decoded.append(text)).substr(start);
+  }
+
+  static constexpr std::size_t kIndexMask = SIZE_MAX >> 8U;
 
   detail::JsonTree tree;
   std::vector<std::size_t> unfinished;  // arrays and objects
-  std::size_t key_begin = 0;
-  std::string decoded;
+  std::string_view next_key;
+  std::string input;
+  std::string decoded;  // the strings that have escapes
 };
 
 JsonDocument::JsonDocument() : parser_(std::make_unique<Parser>()) {}
 JsonDocument::~JsonDocument() = default;
 
 JsonValue JsonDocument::parse(std::string_view text) & {
-  const auto [error, offset] = detail::read_json(text, *parser_);
+  const auto [error, offset] = detail::read_json(parser_->input.assign(text), *parser_);
   if (!error) return {&parser_->tree, 0};
   std::string reason = error == boost::json::error::extra_data ? "unexpected text after the value" : error.message();
   if (error == boost::json::error::too_deep) reason = "more than " + std::to_string(kJsonNestingMax) + " levels of nesting";
@@ -85,15 +92,11 @@ JsonKind JsonValue::kind() const {
 }
 
 std::string_view JsonValue::key() const {
-  if (!exists()) return {};
-  const auto& node = tree_->nodes[index_];
-  return {tree_->characters.data() + node.key_begin, node.text_begin - node.key_begin};
+  return exists() ? tree_->nodes[index_].key : std::string_view();
 }
 
 std::string_view JsonValue::text() const {
-  if (!exists()) return {};
-  const auto& node = tree_->nodes[index_];
-  return {tree_->characters.data() + node.text_begin, node.text_end - node.text_begin};
+  return exists() ? tree_->nodes[index_].text : std::string_view();
 }
 
 std::optional<std::int64_t> JsonValue::as_int64() const {
@@ -114,7 +117,9 @@ JsonValue JsonValue::operator[](std::string_view name) const {
   JsonValue found;
   if (kind() != JsonKind::kObject) return found;
   for (const JsonValue member : *this) {
-    if (member.key() == name) found = member;
+    const std::string_view key = member.key();
+    // The first character saves most calls of memcmp.
+    if (key.size() == name.size() && (key.empty() || key.front() == name.front()) && key == name) found = member;
   }
   return found;
 }
