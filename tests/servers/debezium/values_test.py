@@ -83,9 +83,6 @@ class Cases:
         self.start("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
         self.database.sql("TRUNCATE t; INSERT INTO t VALUES (2)")
         self.assertEqual(self.capture.rows("t", 2), [{"id": 1}, {"id": 2}])
-        # PostgreSQL's source would take the TRUNCATE for a rewrite if it stopped before its next look at the catalog.
-        self.database.sql("CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (1)")
-        self.capture.rows("later", 1)
         self.capture.streaming().stop()
         self.capture.restart(debezium={"skipped_operations": "none"})
         self.capture.wait_for_warnings("t")

@@ -105,6 +105,7 @@ std::string encode_table(const TableState& table) {
   if (!table.partitions.empty()) out += fmt::format(R"(,"partitions":[{}])", fmt::join(table.partitions, ","));
   if (!table.labels.empty()) out += R"(,"labels":)" + cdc::encode_key(table.labels);
   if (table.sent_early) out += R"(,"sent_early":true)";
+  if (table.truncated_by != 0) out += fmt::format(R"(,"truncated_by":{})", table.truncated_by);
   out += table.losses.encode();
   if (const Problem& trouble = table.trouble) {
     out += fmt::format(R"(,"trouble":[{},{},{}])", cdc::json_quote(trouble.code), cdc::json_quote(trouble.text),
@@ -139,6 +140,7 @@ TableState decode_table(JsonValue entry) {
   }
   for (const JsonValue key : entry["keys"]) table.keys.push_back(decode_key(key));
   table.sent_early = entry["sent_early"].as_bool().value_or(false);
+  table.truncated_by = static_cast<std::uint32_t>(entry["truncated_by"].as_int64().value_or(0));
   table.losses = debezium::Losses::decode(entry);
   if (entry["trouble"].exists()) {
     const auto trouble = state_items(entry["trouble"], 3);

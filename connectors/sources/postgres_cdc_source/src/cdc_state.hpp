@@ -51,6 +51,7 @@ struct TableState {
   std::vector<std::string> labels = {};  // of enums: streamed, and not part of `shape` yet; "" stands for any in a nested value
   Problem trouble = {};                  // consumers lack rows until the next snapshot
   debezium::Losses losses = {};
+  std::uint32_t truncated_by = 0;  // the transaction of the last TRUNCATE
 
   std::string legacy_version = {};
   std::uint64_t legacy_lsn = 0;  // a snapshot of release 0.1 covers the earlier transactions

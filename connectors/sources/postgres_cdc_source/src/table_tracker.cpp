@@ -175,15 +175,14 @@ std::string TableTracker::unlogged_change(const TableState& known, const TableDe
     }
   }
   const auto is_suspect = [&](const TableDefinition::Member& m) { return m.oid > known.shape->newest_member && !m.new_is_harmless; };
-  const std::uint32_t truncated_by = facts_[known.name.oid].truncated_by;
-  if (table.unlogged_change(*known.shape, truncated_by).empty()) return "";
+  if (table.unlogged_change(*known.shape, known.truncated_by).empty()) return "";
   // Partition managers create an empty table and attach it.
   TableDefinition checked = table;
   for (TableDefinition::Member& member : checked.members) {
     if (is_suspect(member) && std::ranges::count(known.partitions, member.oid) == 0) member.new_is_harmless = catalog_.is_empty(member.oid);
   }
   excuse_vacuums(facts_[known.name.oid], checked);
-  return checked.unlogged_change(*known.shape, truncated_by);
+  return checked.unlogged_change(*known.shape, known.truncated_by);
 }
 
 // Restores the old filenodes where the rewrite has demonstrably kept the rows.
@@ -326,6 +325,11 @@ void TableTracker::saw_labels(Oid table, const std::vector<EnumColumn>& columns,
     if (std::ranges::count(state_.table(table)->labels, label) == 0)
       state_.update(table, [&](TableState& t) { t.labels.emplace_back(label); });
   }
+}
+
+// Stored, because the next observation can follow a restart and would take the new file for a rewrite.
+void TableTracker::saw_truncate(Oid table, Transaction transaction) {
+  if (state_.table(table)) state_.update(table, [&](TableState& t) { t.truncated_by = transaction.xid; });
 }
 
 // The partition could be gone again before the next observation.

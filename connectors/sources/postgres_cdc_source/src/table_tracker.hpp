@@ -60,7 +60,7 @@ class TableTracker {
   [[nodiscard]] RowMapping resolve(const StreamedRelation& relation, Transaction transaction);
   void saw_partition(Oid table, Oid partition);
   void saw_labels(Oid table, const std::vector<EnumColumn>& columns, const Tuple& row);
-  void saw_truncate(Oid table, Transaction transaction) { facts_[table].truncated_by = transaction.xid; }
+  void saw_truncate(Oid table, Transaction transaction);
 
   // Schedules a snapshot, or reports the need for one if `snapshot` is off and the user has not `requested` it. With `drops`, mirrors
   // get none of the table's changes until it begins.
@@ -83,7 +83,6 @@ class TableTracker {
     std::uint32_t observed_xmin = 0;  // of the last observation that showed `definition`
     std::uint64_t required_revision = 0;
     std::optional<Transaction> last_relation;
-    std::uint32_t truncated_by = 0;
   };
 
   void receive(Observation observation);
