@@ -196,7 +196,21 @@ class Commits(SinkCase):
         self.table.engine("remove_property", "sluice.checkpoint.lake")
         self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
         self.write_numbers(5, 6)
-        self.assertEqual((self.table.values("n"), self.conditions()), (list(range(6)), {}))
+        self.assertEqual((self.table.values("n"), list(self.conditions())), (list(range(6)), ["iceberg.seek_ignored"]))
+
+    def test_a_backward_seek_is_shown_until_it_is_acknowledged(self):
+        self.start()
+        self.write_numbers(0, 3)
+        self.daemon.command("connector", "seek", "lake", "--offset", "3")
+        self.write_numbers(3, 4)
+        self.assertEqual(self.conditions(), {})
+        self.daemon.command("connector", "seek", "lake", "--offset", "1")
+        self.write_numbers(4, 5)
+        self.start()
+        hint = self.conditions()["iceberg.seek_ignored"]["hint"]
+        self.assertIn("set `table` to a new name", hint)
+        self.start(acknowledge_gaps_before=hint.split('"')[-2])
+        self.assertEqual((self.table.values("n"), self.conditions()), (list(range(5)), {}))
 
     def test_a_new_log_is_not_skipped(self):
         self.start()

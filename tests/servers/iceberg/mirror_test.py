@@ -122,6 +122,19 @@ class Postgres(unittest.TestCase):
                 job.follow_snapshots(job.complains(cause, "connector snapshot"))
                 job.converges("items")
 
+    def test_a_change_that_a_transform_rejects_is_shown_until_a_snapshot(self):
+        job = self.mirror("CREATE TABLE items (id int PRIMARY KEY, v text); INSERT INTO items VALUES (1, '1')")
+        job.sink_options += '\ntransforms = [{ type = "cast", fields = { "after.v" = "integer" } }, { type = "cast", fields = { "after.v" = "string" } }]'
+        job.reload()
+        job.source("UPDATE items SET v = 'x'")
+        job.complains("change_not_transformed.*public.items", "connector snapshot")
+        job.source("UPDATE items SET v = '2'")
+        job.crash()
+        job.settle()
+        job.follow_snapshots(job.complains("change_not_transformed.*public.items", "connector snapshot"))
+        job.arrives("items")
+        job.wait(lambda: not job.complaints(), "the condition to end")
+
     def test_a_field_that_a_transform_adds_becomes_a_column(self):
         job = self.mirror()
         job.sink_options += '\ntransforms = [{ type = "add_fields", fields = { "after.site" = "eu" } }]'
@@ -172,6 +185,27 @@ class Debezium(SinkCase):
         self.assertEqual((self.table.rows(), self.conditions()), ([{"id": 1, "body": "long", "n": 5}], {}))
         self.send(("u", 3, {"id": 3, "body": unavailable, "n": 1}))
         self.assertIn("TOAST", self.conditions()["mirror.incomplete"]["text"])
+
+    def test_foreign_snapshots_that_expired_unchecked_are_shown_until_acknowledged(self):
+        self.start(mode="cdc")
+        self.send(("c", 1, {"id": 1}))
+        for operation in ("compact", "compact", "expire"):
+            self.table.engine(operation)
+        self.start(mode="cdc")
+        hint = self.conditions()["iceberg.history_expired"]["hint"]
+        self.assertIn("take a new snapshot", hint)
+        self.start(mode="cdc", acknowledge_gaps_before=hint.split('"')[-2])
+        self.send(("c", 2, {"id": 2}))
+        self.assertEqual(self.conditions(), {})
+
+    def test_a_first_snapshot_is_noted_in_the_table_status(self):
+        self.start(mode="cdc")
+        table = {"connector": "c", "origin": "o", "id": 1, "schema": "", "name": "events", "version": 1, "markers": False}
+        for op, phase in ("r", "snapshot"), ("c", "streaming"):
+            record = {"payload": json.dumps({"op": op, "after": {"n": 1}, "source": {"table": "events"}}),
+                      "headers": [{"name": "sluice.table", "value": json.dumps(table | {"phase": phase})}]}
+            self.daemon.command("produce", "db/events", stdin=json.dumps(record) + "\n")
+            self.wait(lambda phase=phase: ["first snapshot" in str(shown) for shown in self.status()["tables"]] == [phase == "snapshot"], phase)
 
     def test_an_event_that_a_snapshot_covers_is_skipped(self):
         self.start(mode="cdc")

@@ -46,23 +46,30 @@ def read_checkpoint(metadata: TableMetadata, key: str, table: str) -> Checkpoint
     return checkpoint
 
 
-def find_interference(metadata: TableMetadata, checkpoint: Checkpoint, is_mirror: bool) -> str | None:
-    """Says how the table has lost the content of the connector's last snapshot, if it has. Compaction and expiry lose nothing."""
+def find_interference(metadata: TableMetadata, checkpoint: Checkpoint, is_mirror: bool) -> tuple[str, str] | None:
+    """Returns a condition's code and text if the table has lost the content of the connector's last snapshot, or a mirror may have."""
+
+    def changed(how: str) -> tuple[str, str]:
+        return "iceberg.table_changed", f"no longer has the rows that the connector wrote: {how}"
+
     oldest = None
     for snapshot in ancestors_of(metadata.current_snapshot(), metadata):
         if snapshot.snapshot_id == checkpoint.snapshot:
             return None
         if (snapshot.sequence_number or 0) < checkpoint.sequence:
-            return f"it was rolled back to before snapshot {checkpoint.snapshot}"
+            return changed(f"it was rolled back to before snapshot {checkpoint.snapshot}")
         if is_mirror and snapshot.summary and snapshot.summary.operation != Operation.REPLACE:
-            return f"another writer changed its rows in snapshot {snapshot.snapshot_id}"
+            return changed(f"another writer changed its rows in snapshot {snapshot.snapshot_id}")
         oldest = snapshot
     if oldest is None:
-        return f"it was replaced after snapshot {checkpoint.snapshot}"
+        return changed(f"it was replaced after snapshot {checkpoint.snapshot}")
     if oldest.parent_snapshot_id == checkpoint.snapshot:
         return None
     # The snapshots in between have expired, or the table was replaced. Only the row count is left to compare.
     rows = int(oldest.summary["total-records"] or checkpoint.rows) if oldest.summary else checkpoint.rows
     if rows < checkpoint.rows or (is_mirror and rows != checkpoint.rows):
-        return f"it has {rows} rows instead of {checkpoint.rows}, and its history no longer shows why"
+        return changed(f"it has {rows} rows instead of {checkpoint.rows} after snapshot {checkpoint.snapshot}, and its history no longer shows why")
+    if is_mirror:
+        return "iceberg.history_expired", (f"may differ from its source: another writer's snapshots before {oldest.snapshot_id} expired before "
+                                           "the connector could check that they changed no row")
     return None

@@ -20,7 +20,8 @@ from .target import Session, Target
 from .values import Column, Row
 
 _VALUE_OVERHEAD = 100  # of a Python object in a dict
-_STATES = {"pending": "waiting", "reload": "snapshot"}  # no marker ends a table's first snapshot
+_STATES = {"pending": "waiting", "reload": "snapshot"}
+_FIRST_SNAPSHOT = "Its first snapshot may still be running. It is complete once the source shows it as streaming and the sink has no lag."
 
 
 class Mirror(Target):
@@ -50,7 +51,8 @@ class Mirror(Target):
         # The copy of a table that is gone may be dropped without a complaint.
         self.session.registry.note_table(self.name, str(self.table.metadata.table_uuid) if self.state.source else "")
         if self.source and self.state.source:
-            self.session.context.set_table(self.source.label, _STATES.get(self.source.phase, "streaming"))
+            text = _FIRST_SNAPSHOT if self.source.phase == "snapshot" else ""  # no marker ends it
+            self.session.context.set_table(self.source.label, _STATES.get(self.source.phase, "streaming"), text=text)
         elif self.source:
             self.session.context.remove_table(self.source.label)
 

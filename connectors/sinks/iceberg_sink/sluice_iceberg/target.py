@@ -168,8 +168,11 @@ class Target:
                              hint="Run its other writers and its maintenance less often.")
 
     def _check_history(self, stored: Checkpoint) -> None:
-        if how := find_interference(self.table.metadata, stored, self.session.settings.mirrors):
-            self.report("iceberg.table_changed", f"table {self.label} no longer has the rows that the connector wrote: {how}")
+        if found := find_interference(self.table.metadata, stored, self.session.settings.mirrors):
+            code, text = found[0], f"table {self.label} {found[1]}"
+            # An idle table keeps the evidence, which must not undo an acknowledgement.
+            if not self.session.registry.has_reported(self.name, code, text):
+                self.report(code, text)
 
     def _fenced(self) -> FatalError:
         return FatalError("iceberg.fenced", f"a newer instance of this connector has taken over table {self.label}",
