@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """file_source reads the Parquet files of DuckDB and pyarrow. Usage: read_test.py BUILD_DIR [unittest arguments]"""
-import json
 import os
 import random
 from datetime import datetime
@@ -126,6 +125,31 @@ class Read(LakeTest):
         self.drain()
         self.assertEqual(len(self.rows()), total)
 
+    def test_a_change_in_the_middle_is_noticed_and_a_touch_is_not(self):
+        path = self.root / "in/daily.parquet"
+        pq.write_table(numbered(0, 1000), path, compression="none")
+
+        def overwrite(old, new):
+            at = path.read_bytes().index(old)
+            self.assertTrue(1024 < at < path.stat().st_size - 1100)
+            with path.open("r+b") as file:
+                file.seek(at)
+                file.write(new)
+
+        self.daemon.start()
+        self.wait_for_rows(1000)
+        overwrite(b"row 500", b"row 50a")
+        self.assertEqual(self.wait_for_rows(2000)[1500]["text"], "row 50a")
+        self.assertEqual(self.daemon.stop(), 0)
+        before = path.stat()
+        overwrite(b"row 50a", b"row 50b")
+        os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+        self.drain()
+        self.assertEqual(self.rows()[2500]["text"], "row 50b")
+        path.touch()
+        self.drain()
+        self.assertEqual(len(self.rows()), 3000)
+
     def test_an_overwritten_file_is_read_again_and_latest_skips_old_files(self):
         pq.write_table(numbered(0, 10), self.root / "in/daily.parquet")
         self.source(start_from="latest")
@@ -134,7 +158,7 @@ class Read(LakeTest):
         for first in (10, 20):
             pq.write_table(numbered(first, first + 10), self.root / "in/daily.parquet")
             self.assertEqual([row["id"] for row in self.wait_for_rows(first)], list(range(10, first + 10)))
-        self.assertNotIn("file.unreadable", json.dumps(self.daemon.status("in")["conditions"]))
+        self.wait(lambda: not self.problems(), "the condition of the half-written file to end")
 
 
 if __name__ == "__main__":

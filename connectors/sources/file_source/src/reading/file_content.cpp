@@ -1,10 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "reading/file_content.hpp"
 
+#include <sys/stat.h>
+#include <xxhash.h>
+
 #include <algorithm>
+#include <array>
+#include <cerrno>
 #include <system_error>
 
 #include <sluice/outcome.hpp>
+
+#include "connectors/lib/readers/parquet_reader.hpp"
 
 namespace sluice::file_source {
 
@@ -70,6 +77,36 @@ std::optional<Point> FileContent::point_at(std::uint64_t offset) {
   const std::string tail = read(offset - edge, edge);
   if (head.size() < edge || tail.size() < edge) return std::nullopt;
   return make_point(offset, head, tail);
+}
+
+bool FileContent::contains(const Point& point) {
+  if (point.offset == 0 || !readers::is_parquet({}, "", "", {point.offset, point.detail}))
+    return point_at(point.offset) == Point{point.offset, point.fingerprint};
+  return static_cast<std::uint32_t>(point.fingerprint) == change_stamp(point.offset) ||
+         point.fingerprint >> 32 == whole_fingerprint(point.offset) >> 32;
+}
+
+// Unlike the modification time, the change time cannot be set back.
+std::uint32_t FileContent::change_stamp(std::uint64_t size) {
+  struct stat status{};
+  if (::fstat(file_.get(), &status) != 0) throw_errno(errno, "cannot read the status of " + path_);
+  const std::array<std::uint64_t, 4> parts{size, point_at(size).value_or(Point{}).fingerprint,
+                                           static_cast<std::uint64_t>(status.st_ctim.tv_sec),
+                                           static_cast<std::uint64_t>(status.st_ctim.tv_nsec)};
+  return static_cast<std::uint32_t>(XXH3_64bits(parts.data(), sizeof(parts)));
+}
+
+std::uint64_t FileContent::whole_fingerprint(std::uint64_t size) {
+  const std::uint32_t stamp = change_stamp(size);  // first, so that a write during the reads makes it stale
+  if (whole_fingerprint_ && static_cast<std::uint32_t>(*whole_fingerprint_) == stamp) return *whole_fingerprint_;
+  std::uint64_t hash = 0;
+  std::string chunk(kChunkBytes, '\0');
+  for (std::uint64_t offset = 0; offset < size; offset += kChunkBytes) {
+    const std::size_t count = read(offset, chunk.data(), std::min<std::uint64_t>(kChunkBytes, size - offset));
+    if (count == 0) break;
+    hash = XXH3_64bits_withSeed(chunk.data(), count, hash);
+  }
+  return whole_fingerprint_.emplace(hash << 32 | stamp);
 }
 
 std::optional<Point> FileContent::decompressed_point(const Point& compressed) {

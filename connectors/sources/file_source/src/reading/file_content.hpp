@@ -46,7 +46,10 @@ class FileContent {
   [[nodiscard]] std::string read(std::uint64_t offset, std::size_t count);
   // Nothing if the content is shorter than `offset`.
   [[nodiscard]] std::optional<Point> point_at(std::uint64_t offset);
-  [[nodiscard]] bool contains(const Point& point) { return point_at(point.offset) == Point{point.offset, point.fingerprint}; }
+  [[nodiscard]] bool contains(const Point& point);
+  // The fingerprint of a point in a Parquet file, which can be rewritten without a change at either end. Its upper half is a hash of all
+  // `size` bytes. Its lower half identifies the file's last change, so contains() does not read an unchanged file again.
+  [[nodiscard]] std::uint64_t whole_fingerprint(std::uint64_t size);
   // Decompresses and verifies a compressed file completely.
   [[nodiscard]] Point end_point();
   // If a compressed file's stored bytes contain `compressed` and a member ends there, returns the same place in the decompressed bytes.
@@ -65,6 +68,7 @@ class FileContent {
   };
 
   [[nodiscard]] std::size_t inflate(char* out, std::size_t count);
+  [[nodiscard]] std::uint32_t change_stamp(std::uint64_t size);
 
   FileId id_;
   std::string path_;
@@ -73,6 +77,7 @@ class FileContent {
   readers::Compression compression_ = readers::Compression::kNone;
   std::stop_token stop_;
   std::unique_ptr<Inflation> inflation_;
+  std::optional<std::uint64_t> whole_fingerprint_;  // the last result
 };
 
 }  // namespace sluice::file_source

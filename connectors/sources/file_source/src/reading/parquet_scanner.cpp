@@ -12,12 +12,20 @@ readers::Position parquet_start(const Point& point, const Point& file) {
   return {point.offset, point.detail};
 }
 
+// The end of the file. A file that is still being written has no footer, and is not hashed at each change.
+Point parquet_identity(FileContent& content, const Point& point) {
+  const Point end = content.end_point();
+  if (end.offset < 4 || content.read(end.offset - 4, 4) != "PAR1") return end;
+  if (point.offset == end.offset && readers::is_parquet({}, "", "", {point.offset, point.detail})) return point;  // scan() verifies it
+  return {end.offset, content.whole_fingerprint(end.offset), readers::parquet_end(end.offset).detail};
+}
+
 }  // namespace
 
 ParquetScanner::ParquetScanner(FileContent& content, Point& point)
     : content_(content),
       point_(point),
-      file_(content.end_point()),
+      file_(parquet_identity(content, point)),
       reader_(
           [&content](std::uint64_t offset, char* out, std::size_t size) {
             if (content.read(offset, out, size) < size) throw std::runtime_error("it was truncated while it was read");

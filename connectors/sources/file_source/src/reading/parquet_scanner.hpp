@@ -6,7 +6,7 @@
 
 namespace sluice::file_source {
 
-// Reads a Parquet file for a RecordScanner. The point's offset is the file's size, so its fingerprint covers the end of the footer.
+// Reads a Parquet file for a RecordScanner. The point's offset is the file's size, and its fingerprint covers every byte.
 class ParquetScanner {
  public:
   // Both arguments must outlive the scanner.
