@@ -38,6 +38,18 @@ std::string Tables::inferred() const {
   return schema.describe(kRoot);
 }
 
+ColumnTypes Tables::inferred_types() const {
+  const Schema& schema = *undescribed_->schema;
+  ColumnTypes types;
+  for (ColumnId id = kRoot + 1; id < schema.size(); ++id) {
+    const Type type = schema[id].type;
+    if (schema[id].origin != Origin::kInferred || type == Type::kUnknown) continue;
+    const std::string name = type == Type::kInteger ? "integer" : schema.describe(id);
+    types[schema.path(id)].insert(name.substr(0, name.find('<')));
+  }
+  return types;
+}
+
 bool Tables::restore(std::string_view inferred) {
   const auto schema = std::make_shared<Schema>(*undescribed_->schema);
   try {

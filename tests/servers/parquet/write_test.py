@@ -21,6 +21,33 @@ def without_nulls(value):
 
 
 class Types(LakeTest):
+    def test_workers_that_infer_conflicting_types_warn_until_the_column_is_declared(self):
+        def conflicts():
+            return [each["text"] for each in self.daemon.status("out")["conditions"] if each["code"] == "parquet.type_conflict"]
+
+        def write(partition, row):
+            before = len(self.files())
+            self.daemon.command("produce", "--lines", "--partition", str(partition), "s/t", stdin=json.dumps(row) + "\n")
+            self.wait(lambda: len(self.files()) > before, "a file")
+
+        def restart(**config):
+            self.assertEqual(self.daemon.stop(), 0)
+            self.sink("workers = 2", flush="0s", **config)
+            self.daemon.start()
+
+        self.daemon.start()
+        self.daemon.command("topic", "create", "s/t", "--partitions", "2")
+        restart()
+        write(0, {"wide": 2**53 + 1, "small": 1})
+        write(1, {"wide": 0.5, "small": 0.5})
+        self.assertTrue(self.wait(conflicts, "the warning")[0].endswith(": wide (double, int64)"), conflicts())
+        restart()
+        self.wait(conflicts, "the warning after a restart")
+        restart(parquet={"columns": {"wide": "decimal(38,1)"}})
+        write(0, {"wide": 1})
+        write(1, {"wide": 1})
+        self.assertEqual(conflicts(), [])
+
     def test_declared_and_inferred_values_are_exact(self):
         columns = {"price": "decimal(38,10)", "at": "timestamptz", "local": "timestamp(ms)", "day": "date", "clock": "time", "raw": "binary",
                    "doc": "json", "labels": "map<int32>", "user": "struct<seen: timestamptz>", "ratio": "float"}
@@ -73,7 +100,7 @@ class Types(LakeTest):
 
     def test_the_later_of_two_stored_types_wins(self):
         self.convert([{"id": 1}])
-        [state] = (self.root / "lake/_sluice").rglob("*.json")
+        [state] = (self.root / "lake/_sluice").rglob("t-0-*.json")
         state.write_text(json.dumps(json.loads(state.read_text()) | {"columns": "struct<id:auto_int,id:int64>"}))
         self.assertEqual(list(self.convert([{"id": 1.5}])), [1])
 

@@ -8,6 +8,7 @@
 #include <arrow/record_batch.h>
 #include <arrow/util/byte_size.h>
 #include <arrow/util/compression.h>
+#include <arrow/util/thread_pool.h>
 #include <parquet/arrow/reader.h>
 #include <parquet/arrow/writer.h>
 #include <parquet/file_reader.h>
@@ -35,6 +36,11 @@ constexpr std::int64_t kBatchBytes = 4 << 20;
 constexpr std::int64_t kBatchRowsMin = 16;
 constexpr std::int64_t kBatchRowsMax = 1024;
 constexpr std::int64_t kStreamBuffersBytes = 32 << 20;  // of all columns together
+// Encoding columns in parallel holds all their encoders and pages at once, and cannot be stopped.
+constexpr int kParallelColumnsMax = 64;
+constexpr std::int64_t kParallelBytesMin = 4 << 20;
+constexpr std::int64_t kParallelBytesMax = 48 << 20;
+constexpr int kEncodingThreadsMax = 4;
 
 // Arrow's default allocator keeps freed memory for each thread.
 arrow::MemoryPool* pool() {
@@ -105,6 +111,12 @@ class Input final : public arrow::io::RandomAccessFile {
   std::int64_t position_ = 0;
 };
 
+int count_leaves(const arrow::FieldVector& fields) {
+  int leaves = 0;
+  for (const auto& field : fields) leaves += std::max(1, count_leaves(field->type()->fields()));
+  return leaves;
+}
+
 const char* writer_open(ArrowSchema* schema, const char* codec, sluice_parquet_output output, sluice_parquet_writer** result) {
   return guarded([&]() -> Status {
     auto writer = std::make_unique<sluice_parquet_writer>();
@@ -116,8 +128,11 @@ const char* writer_open(ArrowSchema* schema, const char* codec, sluice_parquet_o
     if (compression == arrow::Compression::GZIP) properties.compression_level(6);  // zlib's default; Arrow's is 9
     // A column of unique values gives up its dictionary at this size.
     properties.dictionary_pagesize_limit(256 << 10);
-    ARROW_ASSIGN_OR_RAISE(writer->file,
-                          parquet::arrow::FileWriter::Open(*writer->schema, pool(), std::make_shared<Output>(output), properties.build()));
+    static const Status limited = arrow::SetCpuThreadPoolCapacity(std::min(arrow::GetCpuThreadPoolCapacity(), kEncodingThreadsMax));
+    ARROW_RETURN_NOT_OK(limited);
+    const auto conversion = parquet::ArrowWriterProperties::Builder().set_use_threads(true)->build();
+    ARROW_ASSIGN_OR_RAISE(writer->file, parquet::arrow::FileWriter::Open(*writer->schema, pool(), std::make_shared<Output>(output),
+                                                                         properties.build(), conversion));
     *result = writer.release();
     return Status::OK();
   });
@@ -127,6 +142,11 @@ const char* writer_write(sluice_parquet_writer* writer, ArrowArray* rows) {
   return guarded([&]() -> Status {
     ARROW_ASSIGN_OR_RAISE(const auto batch, arrow::ImportRecordBatch(rows, writer->schema));
     ARROW_RETURN_NOT_OK(batch->Validate());
+    const std::int64_t bytes = arrow::util::TotalBufferSize(*batch);
+    if (bytes >= kParallelBytesMin && bytes <= kParallelBytesMax && count_leaves(writer->schema->fields()) <= kParallelColumnsMax) {
+      ARROW_RETURN_NOT_OK(writer->file->NewBufferedRowGroup());
+      return writer->file->WriteRecordBatch(*batch);
+    }
     // Unlike WriteRecordBatch, this holds the encoder of only one column at a time.
     ARROW_RETURN_NOT_OK(writer->file->NewRowGroup());
     for (const auto& column : batch->columns()) ARROW_RETURN_NOT_OK(writer->file->WriteColumnChunk(*column));

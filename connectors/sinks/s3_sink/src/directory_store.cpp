@@ -8,6 +8,7 @@
 #include <array>
 #include <cerrno>
 #include <filesystem>
+#include <mutex>
 #include <set>
 #include <system_error>
 
@@ -23,6 +24,7 @@ using std::filesystem::path;
 
 constexpr std::size_t kWriteSliceBytes = 8 << 20;
 constexpr std::size_t kSyncedDirectoriesMax = 10'000;
+constexpr std::size_t kConcurrentWrites = 4;  // the file system can commit their syncs together
 
 [[noreturn]] void throw_file_error(std::string_view action, const path& file) {
   const std::string reason = std::generic_category().message(errno);
@@ -83,7 +85,12 @@ class DirectoryStore final : public ObjectStore {
     throw_file_error("read", root_ / key);
   }
 
-  void put(const std::string& key, std::string_view body) override { replace(root_ / (key + ".tmp"), root_ / key, body); }
+  void put(const std::string& key, std::string_view body) override {
+    // Workers share the object of a topic's column types, and with it the temporary file.
+    static std::array<std::mutex, 64> by_key;
+    const std::lock_guard lock(by_key[std::hash<std::string>()(key) % by_key.size()]);
+    replace(root_ / (key + ".tmp"), root_ / key, body);
+  }
 
   bool exists(const std::string& key) override {
     const path file = root_ / key;
@@ -100,6 +107,7 @@ class DirectoryStore final : public ObjectStore {
   void abort_upload(const Upload& upload) override {
     if (::unlink(temporary(upload).c_str()) != 0 && errno != ENOENT) throw_file_error("remove", temporary(upload));
   }
+  [[nodiscard]] std::size_t concurrent_uploads() const override { return kConcurrentWrites; }
 
  private:
   [[nodiscard]] path temporary(const Upload& upload) const { return scratch_ / (aws::sha256_hex(upload.key) + ".tmp"); }
@@ -116,8 +124,11 @@ class DirectoryStore final : public ObjectStore {
   }
 
   void replace(const path& temporary, const path& target, std::string_view body) {
-    create_directory(scratch_);
-    create_directory(target.parent_path());
+    {
+      const std::lock_guard lock(synced_mutex_);
+      create_directory(scratch_);
+      create_directory(target.parent_path());
+    }
     const FileDescriptor file = create_locked(temporary);
     while (!body.empty()) {
       context_.throw_if_cancelled();
@@ -133,6 +144,7 @@ class DirectoryStore final : public ObjectStore {
   Context& context_;
   path root_;
   path scratch_;
+  std::mutex synced_mutex_;
   std::set<std::string> synced_;
 };
 

@@ -25,6 +25,8 @@ class ObjectStore {
   [[nodiscard]] virtual Upload create_upload(const std::string& key) = 0;
   virtual void complete_upload(const Upload& upload, std::string_view body) = 0;
   virtual void abort_upload(const Upload& upload) = 0;
+  // How many threads may call complete_upload at once.
+  [[nodiscard]] virtual std::size_t concurrent_uploads() const { return 1; }
 };
 
 // Both arguments must outlive the store.

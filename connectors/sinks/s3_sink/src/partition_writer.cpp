@@ -4,7 +4,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
+#include <future>
 #include <iterator>
+#include <thread>
 
 #include <sluice/record_json.hpp>
 
@@ -17,6 +20,7 @@ constexpr std::size_t kKeyBytesMax = 1024;
 constexpr std::size_t kKeySuffixBytesMax = 53;    // two offsets and the extension
 constexpr std::size_t kSegmentBytesMax = 255;     // MinIO refuses a longer one only when the upload is completed
 constexpr std::size_t kOffsetBytesMax = 1 << 20;  // bounds the state object
+constexpr unsigned kEncodingThreadsMax = 4;
 
 bool has_long_segment(std::string_view directory) {
   for (std::size_t slash = 0; (slash = directory.find('/')) != std::string_view::npos; directory.remove_prefix(slash + 1)) {
@@ -46,8 +50,10 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& stor
   if (settings.format == SinkFormat::kParquet) {
     hive_path_.emplace(settings.path_template);
     tables_ = &rows.tables({part.stream(), part.topic()});
+    shared_types_.emplace(settings, store, context, part);
   }
   recover();
+  if (shared_types_) (void)shared_types_->exchange(tables_->inferred_types());
 }
 
 void PartitionWriter::recover() {
@@ -130,17 +136,19 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first) {
     entry.skipped = is_written(entry.target.directory, record.offset());
     if (entry.skipped) continue;
     if (is_parquet) entry.target.table = rows_.select(i, record.is_redriven() ? rows_.tables(batch.origin_of(record)) : *tables_, record);
-    if (path_.uses_content() && !objects_.contains(entry.target)) check_new_directory(entry.target.directory);
+    const auto found = object_index_.find(entry.target);
+    entry.object = found == object_index_.end() ? nullptr : found->second;
+    if (path_.uses_content() && entry.object == nullptr) check_new_directory(entry.target.directory);
   }
   if (is_parquet) rows_.convert();
 }
 
 bool PartitionWriter::has_space_for_entries() const {
   std::size_t added = 0;
-  for (const auto& [target, skipped] : entries_) {
+  for (const auto& [target, skipped, object] : entries_) {
     if (skipped) continue;
-    if (const auto found = objects_.find(target); found != objects_.end()) {
-      if (target.table && !found->second.file->accepts(target.table->schema)) return false;
+    if (object != nullptr) {
+      if (target.table && !object->file->accepts(target.table->schema)) return false;
       continue;
     }
     // Log time only advances, so its previous directory is finished.
@@ -175,8 +183,10 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
   prepare(batch, first);
   if (closed_ || !has_space_for_entries()) upload();
   for (std::uint32_t i = 0; i < entries_.size(); ++i) {
-    if (entries_[i].skipped) continue;
-    OpenObject& object = objects_[entries_[i].target];
+    Entry& entry = entries_[i];
+    if (entry.skipped) continue;
+    if (entry.object == nullptr) entry.object = object_index_[entry.target] = &objects_[entry.target];
+    OpenObject& object = *entry.object;
     if (object.offsets.bytes().empty()) object.first = offset;
     const std::size_t size = encode(batch, batch[first + i], i, object);
     object.last = offset;
@@ -208,11 +218,28 @@ void PartitionWriter::seal(const Target& target, OpenObject& object) const {
   object.sealed = true;
 }
 
+// Returns or throws only after every thread has ended.
+void PartitionWriter::for_each_object(std::size_t threads, const std::function<void(const Target&, OpenObject&)>& work) {
+  std::vector<std::pair<const Target, OpenObject>*> all;
+  all.reserve(objects_.size());
+  for (auto& entry : objects_) all.push_back(&entry);
+  std::atomic<std::size_t> next = 0;
+  const auto run = [&] {
+    for (std::size_t i = next++; i < all.size(); i = next++) work(all[i]->first, all[i]->second);
+  };
+  std::vector<std::future<void>> others;
+  // If no thread can be started, the task is deferred and finds nothing left to do.
+  while (others.size() + 1 < std::min(threads, all.size())) others.push_back(std::async(std::launch::async | std::launch::deferred, run));
+  run();
+  for (std::future<void>& other : others) other.get();
+}
+
 void PartitionWriter::announce() {
+  const unsigned threads = tables_ != nullptr ? std::min(std::thread::hardware_concurrency(), kEncodingThreadsMax) : 1;
+  for_each_object(threads, [&](const Target& target, OpenObject& object) { seal(target, object); });
   Announcement state{.from = durable_next_, .next = accepted_next_, .objects = written_};
   if (tables_ != nullptr) state.columns = tables_->inferred();
   for (auto& [target, object] : objects_) {
-    seal(target, object);
     if (object.in_doubt) {
       object.complete = abort_or_confirm(*object.attempt);
       if (!object.complete) object.attempt.reset();
@@ -246,11 +273,16 @@ void PartitionWriter::send(OpenObject& object) {
 void PartitionWriter::upload() {
   if (!objects_.empty()) {
     closed_ = true;
+    const bool has_new_types = shared_types_ && shared_types_->exchange(tables_->inferred_types());
     announce();
-    for (auto& [target, object] : objects_) send(object);
+    for_each_object(store_.concurrent_uploads(), [&](const Target& /*target*/, OpenObject& object) { send(object); });
+    // Another worker may have replaced the object at the same time.
+    if (has_new_types) (void)shared_types_->exchange(tables_->inferred_types());
     store_.wrote_data();
   }
   durable_next_ = std::max(durable_next_, accepted_next_);
+  for (Entry& entry : entries_) entry.object = nullptr;
+  object_index_.clear();
   objects_.clear();
   offset_bytes_ = 0;
   closed_ = false;

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include <sluice/record.hpp>
@@ -14,6 +16,7 @@
 #include "key_template.hpp"
 #include "object_store.hpp"
 #include "parquet_rows.hpp"
+#include "shared_types.hpp"
 
 namespace sluice::s3 {
 
@@ -44,9 +47,10 @@ class PartitionWriter {
 
     friend auto operator<=>(const Target&, const Target&) = default;
   };
-  struct Entry {
-    Target target{};
-    bool skipped = false;
+  struct TargetHash {
+    std::size_t operator()(const Target& target) const {
+      return std::hash<std::string>()(target.directory) ^ std::hash<parquet::TablePtr>()(target.table);
+    }
   };
   struct OpenObject {
     std::uint64_t first = 0;
@@ -59,6 +63,11 @@ class PartitionWriter {
     bool in_doubt = false;  // the attempt has failed, or may have
     bool complete = false;
   };
+  struct Entry {
+    Target target{};
+    bool skipped = false;
+    OpenObject* object = nullptr;  // null if the target has no open object
+  };
 
   void recover();
   [[nodiscard]] bool abort_or_confirm(const Upload& attempt);
@@ -70,6 +79,7 @@ class PartitionWriter {
   // Returns the object's uncompressed size.
   std::size_t encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object);
   void seal(const Target& target, OpenObject& object) const;
+  void for_each_object(std::size_t threads, const std::function<void(const Target&, OpenObject&)>& work);
   void announce();
   void send(OpenObject& object);
 
@@ -80,11 +90,13 @@ class PartitionWriter {
   PathTemplate path_;
   std::optional<HivePath> hive_path_;  // replaces path_ for Parquet
   parquet::Tables* tables_ = nullptr;  // of the partition's topic
-  std::string stem_;                   // the start of every file name of this partition
+  std::optional<SharedTypes> shared_types_;
+  std::string stem_;  // the start of every file name of this partition
   std::string state_key_;
   std::uint64_t durable_next_;
   std::uint64_t accepted_next_ = 0;
   std::map<Target, OpenObject> objects_;
+  std::unordered_map<Target, OpenObject*, TargetHash> object_index_;
   bool closed_ = false;  // an object is full, or the upload has begun
   std::size_t offset_bytes_ = 0;
   std::vector<AnnouncedObject> written_;                               // before a crash, with offsets from durable_next_ on
