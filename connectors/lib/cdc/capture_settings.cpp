@@ -33,10 +33,6 @@ void validate_debezium(const CaptureSettings& settings) {
     throw ConfigError("/truncate_events", R"(`truncate_events = false` contradicts `debezium.skipped_operations = "none"`)",
                       "Remove one of them.");
   }
-  if (const std::string& time = settings.debezium.acknowledge_gaps_before; !time.empty() && !rfc3339_to_us(time)) {
-    throw ConfigError("/debezium/acknowledge_gaps_before", "`" + time + "` is not an RFC 3339 time",
-                      "Copy the line from the warning's hint.");
-  }
   validate_column_patterns("/debezium/text_columns", settings.debezium.text_columns);
   validate_column_patterns("/debezium/lossy_columns", settings.debezium.lossy_columns);
 }
@@ -57,13 +53,14 @@ void DebeziumSettings::bind(Binding<DebeziumSettings>& b) {
   add("prefix_topics", &DebeziumSettings::prefix_topics, "Start topic names with `topic_prefix`. Turn it off if the stream has that name.");
   add("text_columns", &DebeziumSettings::text_columns, "Columns or patterns that are written as strings in the database's text format.");
   add("lossy_columns", &DebeziumSettings::lossy_columns, "Columns or patterns whose values the encoding may change without a warning.");
-  add("acknowledge_gaps_before", &DebeziumSettings::acknowledge_gaps_before,
-      "An RFC 3339 time. Ends the earlier warnings about dropped tables, failovers and skipped changes.");
 }
 
 void CaptureSettings::validate_capture() const {
   if (!topic_prefix.empty() && !is_topic_name(topic_prefix)) {
     throw ConfigError("/topic_prefix", "use letters, digits, '.', '_' and '-', and start with a letter or digit");
+  }
+  if (const std::string& time = acknowledge_gaps_before; !time.empty() && !rfc3339_to_us(time)) {
+    throw ConfigError("/acknowledge_gaps_before", "`" + time + "` is not an RFC 3339 time", "Copy the line from the warning's hint.");
   }
   if (is_debezium()) return validate_debezium(*this);
   if (debezium != DebeziumSettings()) throw ConfigError("/debezium", R"(the `debezium` options need `envelope = "debezium"`)");

@@ -75,7 +75,6 @@ struct DebeziumSettings {
   bool prefix_topics = true;
   std::vector<std::string> text_columns = {};
   std::vector<std::string> lossy_columns = {};
-  std::string acknowledge_gaps_before = {};
 
   static void bind(Binding<DebeziumSettings>& b);
   friend bool operator==(const DebeziumSettings&, const DebeziumSettings&) = default;
@@ -94,6 +93,7 @@ struct CaptureSettings {
   LargeEvents large_events = LargeEvents::kHold;
   std::int64_t snapshot_chunk_rows = 0;
   Duration idle_interval{};
+  std::string acknowledge_gaps_before;
   Envelope envelope = Envelope::kSluice;
   DebeziumSettings debezium;
 
@@ -120,6 +120,8 @@ struct CaptureSettings {
                               "Emit an event for TRUNCATE and before a table's snapshot, and the table markers. A mirror needs them.");
     b.template optional<Duration>("idle_interval", &C::idle_interval, 10s, {10ms, 1h},
                                   "How often to advance an idle position and look for new tables and migrations.");
+    b.template optional<std::string>("acknowledge_gaps_before", &C::acknowledge_gaps_before, "",
+                                     "Clears the warnings about changes without events that were found before this RFC 3339 time.");
     b.template optional<Envelope>("envelope", &C::envelope, Envelope::kSluice,
                                   "`debezium` writes Debezium's schemas, topic names and value encodings. It needs `topic_prefix`.");
     b.template section<DebeziumSettings>("debezium", &C::debezium, "Options of the envelope `debezium`.");

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -30,6 +33,9 @@ struct Event {
   Headers headers = {};  // in addition to the destination's
   Format format = Format::kJson;
 };
+
+// The end of a stored state, which is a JSON object, if the log has no event that follows the state. See Outbox::rest.
+inline constexpr std::string_view kAtRestEnd = R"(,"at_rest":true})";
 
 // Holds events from the time they are read until the log acknowledges them. A nack or a lost connection therefore never makes the reader
 // go back. `State` is the position to resume from after an event, and has `std::string encode() const`.
@@ -56,11 +62,27 @@ class Outbox {
     return entries_.size() - sent_ >= request.max_records || unsent_bytes_ >= request.max_bytes;
   }
 
+  // Marks the stored state with kAtRestEnd once no event has been sent for `pause`. The next event then waits until a state without the
+  // mark is stored, because a crash can leave a batch's events in the log without its state.
+  void rest(const State& stored, std::uint64_t now_ns, std::chrono::nanoseconds pause) {
+    if (std::exchange(sent_event_, false)) last_event_ns_ = now_ns;
+    if (resting_ || !empty() || std::chrono::nanoseconds(now_ns - last_event_ns_) < pause) return;
+    resting_ = stored;
+    push({}, stored);
+  }
+
   void send(SourceWriter& writer) {
+    if (resting_ && std::ranges::any_of(entries_, [](const Entry& entry) { return entry.event.destination != nullptr; })) {
+      if (in_flight()) return;
+      entries_.push_front({{}, *std::exchange(resting_, std::nullopt)});
+      waking_ = true;
+    }
     std::size_t end = sent_;
-    while (end < entries_.size() && append(entries_[end].event, writer)) ++end;
+    while (end < (waking_ ? 1 : entries_.size()) && append(entries_[end].event, writer)) ++end;
     if (end == sent_) return;
-    writer.checkpoint(entries_[end - 1].state.encode());
+    std::string state = entries_[end - 1].state.encode();
+    if (resting_) state.replace(state.size() - 1, 1, kAtRestEnd);
+    writer.checkpoint(state);
     batches_.push_back(end - sent_);
     for (; sent_ < end; ++sent_) unsent_bytes_ -= entries_[sent_].bytes();
   }
@@ -78,6 +100,8 @@ class Outbox {
     State state = std::move(entries_[count - 1].state);
     entries_.erase(entries_.begin(), entries_.begin() + static_cast<std::ptrdiff_t>(count));
     sent_ -= count;
+    waking_ = false;
+    if (resting_) resting_ = state;
     return state;
   }
 
@@ -90,6 +114,7 @@ class Outbox {
 
   bool append(const Event& event, SourceWriter& writer) {
     if (!event.destination) return true;
+    sent_event_ = true;
     headers_.clear();
     for (const auto& [name, value] : event.destination->headers) headers_.emplace_back(name, value);
     for (const auto& [name, value] : event.headers) headers_.emplace_back(name, value);
@@ -107,6 +132,10 @@ class Outbox {
   std::size_t sent_ = 0;
   std::size_t unsent_bytes_ = 0;
   std::vector<Header> headers_;
+  std::optional<State> resting_;  // the stored state, while states are marked
+  bool waking_ = false;           // the first entry removes the mark, and is sent alone
+  bool sent_event_ = true;        // since the last call of rest()
+  std::uint64_t last_event_ns_ = 0;
 };
 
 }  // namespace sluice::cdc

@@ -13,12 +13,8 @@ namespace {
 // The state has a size limit. Further tables share a notice without a name.
 constexpr std::size_t kNoticesMax = 100;
 
-std::int64_t acknowledged_us(const cdc::CaptureSettings& settings) {
-  return rfc3339_to_us(settings.debezium.acknowledge_gaps_before).value_or(0);
-}
-
 // The hint lacks the acknowledgement.
-Condition describe_notice(Notices::Kind kind, const std::string& subject) {
+Condition describe_notice(Notices::Kind kind, const std::string& subject, std::int64_t found_us) {
   const std::string table = subject.empty() ? "a further table" : "table " + subject;
   if (kind == Notices::Kind::kDroppedTable) {
     return {.code = "debezium.dropped_table",
@@ -27,19 +23,29 @@ Condition describe_notice(Notices::Kind kind, const std::string& subject) {
             .hint = "Delete or keep its rows at the consumers."};
   }
   if (kind == Notices::Kind::kSkippedChanges) {
-    return {.code = "debezium.skipped_changes",
-            .subject = subject,
-            .text = fmt::format("{} has no key, and a row that was deleted ahead of its snapshot has no events", table),
-            .hint = "Copies of the table are right. If consumers need every change, as from an outbox, give the table a primary key."};
+    return {
+        .code = "postgres.skipped_changes",
+        .subject = subject,
+        .text = fmt::format("{} has no key, and a row that was inserted and deleted before its snapshot ended may have no events", table),
+        .hint = "Copies of the table are right. If consumers need every change, as from an outbox, give the table a primary key."};
+  }
+  if (kind == Notices::Kind::kUnlogged) {
+    return {.code = "mysql.unlogged",
+            .text = fmt::format("a session set sql_log_bin at {}, so it may have written rows without events", us_to_rfc3339(found_us)),
+            .hint = "Run `sluice mirror verify --repair`, or request a snapshot."};
   }
   return {.code = "debezium.failover",
           .text = "the server failed over while the connector was not caught up, so consumers may have changes that the new server lacks",
           .hint =
-              "Nothing is wrong if the new server has every commit of the old one, or if the connector had stopped cleanly. Otherwise "
+              "Nothing is wrong if the new server has every commit of the old one. Otherwise "
               R"(set `debezium.skipped_operations = "none"` and run `sluice connector snapshot` for every table.)"};
 }
 
 }  // namespace
+
+std::int64_t acknowledged_us(const cdc::CaptureSettings& settings) {
+  return rfc3339_to_us(settings.acknowledge_gaps_before).value_or(0);
+}
 
 bool Notices::has(const cdc::CaptureSettings& settings, Kind kind, const std::string& table) const {
   const auto found = found_us_.find({kind, table});
@@ -54,8 +60,8 @@ void Notices::add(const cdc::CaptureSettings& settings, Kind kind, const std::st
 void Notices::show(const cdc::CaptureSettings& settings, cdc::StatusBoard::Conditions& conditions) const {
   for (const auto& [key, found_us] : found_us_) {
     if (found_us < acknowledged_us(settings) || (key.first == Kind::kDroppedTable && !settings.truncate_events)) continue;
-    Condition condition = describe_notice(key.first, key.second);
-    condition.hint += fmt::format(R"( Then set `debezium.acknowledge_gaps_before = "{}"`.)", us_to_rfc3339(found_us + 1));
+    Condition condition = describe_notice(key.first, key.second, found_us);
+    condition.hint += fmt::format(R"( Then set `acknowledge_gaps_before = "{}"`.)", us_to_rfc3339(found_us + 1));
     conditions[{condition.code, condition.subject}] = condition;
   }
 }

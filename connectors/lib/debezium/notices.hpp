@@ -11,16 +11,24 @@
 
 namespace sluice::debezium {
 
-// What has happened at the source without an event, because Debezium's format has none for it. A source stores the notices with its
-// state. Each is a warning until the operator acknowledges it.
+// The time in `acknowledge_gaps_before`, or 0.
+[[nodiscard]] std::int64_t acknowledged_us(const cdc::CaptureSettings& settings);
+
+// What has happened at the source without an event, mostly because Debezium's format has none for it. A source stores the notices with
+// its state. Each is a warning until the operator acknowledges it.
 class Notices {
  public:
   // The numbers are stored.
-  enum class Kind : std::uint8_t { kDroppedTable, kFailover, kSkippedChanges };
+  enum class Kind : std::uint8_t { kDroppedTable, kFailover, kSkippedChanges, kUnlogged };
 
   // `table` is a TableId::label, or empty.
   [[nodiscard]] bool has(const cdc::CaptureSettings& settings, Kind kind, const std::string& table) const;
   void add(const cdc::CaptureSettings& settings, Kind kind, const std::string& table, std::int64_t now_us);
+  // 0 if there is no such notice.
+  [[nodiscard]] std::int64_t found_us(Kind kind) const {
+    const auto found = found_us_.find({kind, ""});
+    return found == found_us_.end() ? 0 : found->second;
+  }
   void remove(Kind kind, const std::string& table) { found_us_.erase({kind, table}); }
 
   void show(const cdc::CaptureSettings& settings, cdc::StatusBoard::Conditions& conditions) const;

@@ -55,6 +55,7 @@ std::string DebeziumTables::forget_hint(const Session& sql, const std::string& n
 
 void DebeziumTables::use_stored(Session& sql) {
   is_stored_ = true;
+  if (std::exchange(warned_unstored_, false)) context_.clear_condition("mirror.untracked", "debezium");
   for (const auto& row : sql.query(fmt::format("SELECT target, state FROM {} WHERE connector = {}", kTablesTable, connector(sql))))
     show(sql, row[0], Table::decode(row[1]));
 }
@@ -73,7 +74,7 @@ RowChange* DebeziumTables::decode(Session& sql, RecordDecoder& decoder, const Re
   if (change == nullptr) return nullptr;
   change->source = source;
   change->row_may_be_missing = source != nullptr && source->phase != cdc::Phase::kStreaming;
-  if (change->needs_value_check || source != nullptr) note(sql, *change);
+  if (change->needs_value_check || source != nullptr) note(sql, record, *change);
   return change;
 }
 
@@ -83,16 +84,51 @@ void DebeziumTables::note_failover(Session& sql, const Record& record) {
   if (event != nullptr) update(sql, watched_name(event->schema, event->table), [](Table& table) { table.lost_in_failover = true; });
 }
 
-void DebeziumTables::note(Session& sql, const RowChange& change) {
-  if (change.is_debezium && change.source_columns != columns_) {
-    columns_ = change.source_columns;
-    fingerprint_ = fmt::format("{:x}", cdc::Fingerprint().add(columns_).value());
+// Returns false if the event does not show its table's columns.
+bool DebeziumTables::read_columns(const Record& record, const RowChange& change) {
+  std::string_view columns = change.source_columns;
+  std::string_view basis = "schema";
+  if (!change.is_debezium) {
+    const JsonValue event = change.undescribed_event;
+    if (event["after"].kind() != JsonKind::kObject) return false;
+    if (const std::string_view types = header_or_empty(record, "sluice.types"); !types.empty()) {
+      // The `source` block, which follows the rows, changes with Debezium's version.
+      columns = types.substr(0, types.rfind(",source:struct<"));
+      basis = "types";
+    } else {
+      // A format that omits nulls, as Protobuf does, shows only some of the names.
+      if (!event["before"].is_null() && !event["transaction"].is_null()) return false;
+      names_.clear();
+      for (const JsonValue member : event["after"]) names_.append(member.key()).push_back('\0');
+      columns = names_;
+      basis = "names";
+    }
   }
+  if (columns != columns_ || fingerprint_.empty()) {
+    columns_ = columns;
+    fingerprint_ = fmt::format("{}:{:x}", basis, cdc::Fingerprint().add(columns_).value());
+  }
+  return true;
+}
+
+void DebeziumTables::note(Session& sql, const Record& record, const RowChange& change) {
+  if (!is_stored_ && !std::exchange(warned_unstored_, true)) {
+    context_.set_condition(
+        {.code = "mirror.untracked",
+         .subject = "debezium",
+         .text = fmt::format("the user may not create or write {} and {}, so a restart hides changed columns, a second database with the "
+                             "same table, and changes that a failover discarded",
+                             kTablesTable, kHeldTable),
+         .hint = "Grant CREATE, and restart the connector."});
+  }
+  const bool has_columns = read_columns(record, change);
+  // Events without an input format have always been merged.
+  const bool may_merge = !settings_.apply_truncates || (!change.is_debezium && !change.has_postgres_text && change.source == nullptr);
   const std::string name = watched_name(change.schema, change.source_table);
   update(sql, name, [&](Table& table) {
     if (table.database.empty()) table.database = change.database;
     if (table.database != change.database && !change.database.empty()) {
-      if (!settings_.apply_truncates) return;
+      if (may_merge) return;
       throw ConfigError(
           "/mode",
           fmt::format("the databases {} and {} both have a table {}, and its rows would overwrite each other", table.database,
@@ -103,8 +139,9 @@ void DebeziumTables::note(Session& sql, const RowChange& change) {
               forget_hint(sql, name)));
     }
     if (change.operation == ChangeOperation::kTruncate && settings_.apply_truncates) table = {.database = table.database};
-    if (!change.is_debezium || table.columns == fingerprint_) return;
-    table.columns_changed = table.columns_changed || !table.columns.empty();
+    if (!has_columns || table.columns == fingerprint_) return;
+    // Another input format describes the same columns differently.
+    table.columns_changed = table.columns_changed || table.columns.starts_with(fingerprint_.substr(0, fingerprint_.find(':')));
     table.columns = fingerprint_;
   });
 }

@@ -29,7 +29,7 @@ class DebeziumTables {
  private:
   struct Table {
     std::string database = {};
-    std::string columns = {};  // a fingerprint; empty if unknown
+    std::string columns = {};  // BASIS:FINGERPRINT; empty if unknown
     bool columns_changed = false;
     bool lost_in_failover = false;
 
@@ -38,7 +38,8 @@ class DebeziumTables {
     bool operator==(const Table&) const = default;
   };
 
-  void note(Session& sql, const RowChange& change);
+  [[nodiscard]] bool read_columns(const Record& record, const RowChange& change);
+  void note(Session& sql, const Record& record, const RowChange& change);
   void note_failover(Session& sql, const Record& record);
   // `edit` may run twice.
   void update(Session& sql, const std::string& name, const std::function<void(Table&)>& edit);
@@ -53,10 +54,12 @@ class DebeziumTables {
   const Context& context_;
   cdc::TableInfoReader sources_;
   bool is_stored_ = false;
+  bool warned_unstored_ = false;
   std::map<std::string, Table> tables_;  // if they are stored: those that this transaction has read
   std::map<std::string, Table> shown_;
   std::string columns_;  // of the last event
   std::string fingerprint_;
+  std::string names_;  // scratch
 };
 
 }  // namespace sluice::sql

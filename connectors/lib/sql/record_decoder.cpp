@@ -58,8 +58,10 @@ RowChange* RecordDecoder::decode_event(const Record& record, AppliedChanges& app
   change_.row_may_be_missing = false;
   change_.source_columns = event->source_columns.empty() ? header_or_empty(record, cdc::kConnectColumnsHeader) : event->source_columns;
   change_.is_debezium = event->source_columns.empty() && !change_.source_columns.empty();
-  change_.needs_value_check = change_.is_debezium || (change_.source_columns.empty() && change_.has_postgres_text);
   const JsonValue source = event->envelope["source"];
+  change_.needs_value_check =
+      change_.is_debezium || (change_.source_columns.empty() && (change_.has_postgres_text || source["version"].exists()));
+  change_.undescribed_event = change_.needs_value_check && !change_.is_debezium ? event->envelope : JsonValue();
   const std::string_view connector = source["connector"].text();
   change_.source_table = event->table;
   change_.database = source["db"].text();

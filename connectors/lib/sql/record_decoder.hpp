@@ -54,7 +54,8 @@ struct RowChange {
   std::string_view database = {};          // the event's
   std::string_view source_table = {};      // the event's, whatever `table` is
   bool is_from_mysql = false;              // known only for an event
-  bool needs_value_check = false;          // an event whose values a format has converted, and which lacks the exact source types
+  bool needs_value_check = false;          // an event of Debezium or of a converting format, which lacks the exact source types
+  JsonValue undescribed_event = {};        // the envelope of such an event, if it has no `source_columns`
   const cdc::TableInfo* source = nullptr;  // set by DebeziumTables for an event of Sluice's sources
 };
 

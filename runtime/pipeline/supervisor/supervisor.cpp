@@ -23,6 +23,7 @@
 #include "runtime/pipeline/supervisor/crew.hpp"
 #include "runtime/pipeline/supervisor/drain.hpp"
 #include "runtime/pipeline/supervisor/supervisor_impl.hpp"
+#include "runtime/pipeline/transforms/lost_changes.hpp"
 #include "runtime/plugin/contract/checked_plugin.hpp"
 #include "runtime/plugin/isolation/isolated_plugin.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
@@ -269,6 +270,16 @@ std::vector<ConnectorStatus> Supervisor::glance() const {
 
 std::vector<ConnectorStatus> Supervisor::list() const {
   return impl_->list([this](const Crew& crew) { return impl_->look_at(crew); });
+}
+
+ConnectorStatus Supervisor::Impl::snapshot(const Crew& crew) const {
+  ConnectorStatus status = crew.snapshot();
+  LostChanges::omit_dropped_tables(status.conditions, [this](const std::string& key) {
+    const auto source = find(key);
+    return source ? source->snapshot().tables : std::vector<plugin::TableStatus>();
+  });
+  if (options.amend_status) options.amend_status(status);
+  return status;
 }
 
 ConnectorStatus Supervisor::Impl::look_at(const Crew& crew) const {

@@ -43,11 +43,7 @@ struct Supervisor::Impl {
   [[nodiscard]] std::optional<plugin::Outcome> held_back(const config::ConnectorConfig& config) const;
   [[nodiscard]] Instant now() const { return options.clock->monotonic(); }
   [[nodiscard]] Result<Crew> find(const std::string& key) const;
-  [[nodiscard]] ConnectorStatus snapshot(const Crew& crew) const {
-    ConnectorStatus status = crew.snapshot();
-    if (options.amend_status) options.amend_status(status);
-    return status;
-  }
+  [[nodiscard]] ConnectorStatus snapshot(const Crew& crew) const;
   // What it shows, and what waits for it in the log.
   [[nodiscard]] ConnectorStatus look_at(const Crew& crew) const;
   template <typename Look>

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/pipeline/transforms/lost_changes.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
@@ -14,6 +16,7 @@ namespace {
 
 // No connector key has two consecutive underscores.
 constexpr const char* kLostChangesSource = "sluice__lost_changes";
+constexpr const char* kLostChangeCode = "pipeline.change_not_transformed";
 constexpr std::size_t kLostTablesMax = 500;
 constexpr std::size_t kLostNameBytesMax = 256;
 // A worker on another node may have cleared an entry.
@@ -155,7 +158,7 @@ void LostChanges::replace(Losses losses) {
 std::vector<plugin::Condition> LostChanges::conditions() const {
   std::vector<plugin::Condition> all;
   for (const auto& [name, loss] : copy()) {
-    all.push_back({.code = "pipeline.change_not_transformed",
+    all.push_back({.code = kLostChangeCode,
                    .subject = name,
                    .text = fmt::format("a transform failed on a change of table {}, so the destination lacks that change", loss.table),
                    .hint = fmt::format(
@@ -166,6 +169,24 @@ std::vector<plugin::Condition> LostChanges::conditions() const {
                    .since = TimestampUs(loss.since_us)});
   }
   return all;
+}
+
+void LostChanges::omit_dropped_tables(std::vector<plugin::Condition>& conditions,
+                                      const std::function<std::vector<plugin::TableStatus>(const std::string&)>& tables_of) {
+  // A list may quote a name that has other characters.
+  const auto is_plain = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '.';
+  };
+  std::map<std::string, std::vector<plugin::TableStatus>> lists;
+  std::erase_if(conditions, [&](const plugin::Condition& condition) {
+    if (condition.code != kLostChangeCode) return false;
+    const std::size_t space = condition.subject.find(' ');
+    const std::string table = condition.subject.substr(space + 1);
+    const auto [list, is_new] = lists.try_emplace(condition.subject.substr(0, space));
+    if (is_new) list->second = tables_of(list->first);
+    return !list->second.empty() && std::ranges::all_of(table, is_plain) &&
+           std::ranges::count(list->second, table, &plugin::TableStatus::name) == 0;
+  });
 }
 
 }  // namespace sluice::pipeline

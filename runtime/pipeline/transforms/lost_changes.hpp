@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
 #include <mutex>
 #include <string>
@@ -9,6 +10,7 @@
 #include "core/base/clock.hpp"
 #include "core/entry/record.hpp"
 #include "runtime/plugin/conditions.hpp"
+#include "runtime/plugin/table_set.hpp"
 #include "runtime/store/store.hpp"
 
 namespace sluice::pipeline {
@@ -36,6 +38,10 @@ class LostChanges {
   // Stores the effect of the observations. Call it before their records are settled. Blocks if the list changes.
   [[nodiscard]] Result<void> note(const std::vector<Observation>& observations);
   [[nodiscard]] std::vector<plugin::Condition> conditions() const;
+  // Removes those of conditions() whose source no longer lists the table. Only some streams have a marker for that. `tables_of` returns
+  // no tables for a source that is not running.
+  static void omit_dropped_tables(std::vector<plugin::Condition>& conditions,
+                                  const std::function<std::vector<plugin::TableStatus>(const std::string&)>& tables_of);
 
  private:
   struct Loss {

@@ -108,6 +108,11 @@ class OutboxRouter final : public Step {
     if (event.tombstone || detail::is_debezium_metadata(event.value.fields().size(), has)) return {};
     const std::string_view op = field_or_null(event.value, "op").text();
     const OutboxRow row(event, arena);
+    if (op == "t" && event.source->headers.find("sluice.skipped")) {
+      return fail(Errc::kDecode,
+                  "the outbox table has no key, and its snapshot was interrupted, so a row that was inserted and deleted meanwhile may "
+                  "have no message; give the table a primary key");
+    }
     if (op == "t") return {};
     // The deletes and updates of another table must not vanish.
     if (row.table_lacks(payload_column_) && row.value().find(payload_column_) == nullptr) return fail(no_outbox_column(payload_column_));

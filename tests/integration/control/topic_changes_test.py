@@ -145,6 +145,20 @@ class TopicChanges(unittest.TestCase):
         self.produce("s/t", *({"key": key, "payload": "new"} for key in JAVA_PARTITIONS))
         self.assertEqual({(record["key"], record["partition"]) for record in self.records("s/t")}, set(JAVA_PARTITIONS.items()))
 
+    def test_a_key_that_a_late_producer_placed_with_the_old_partitioner_prevents_compaction(self):
+        daemon = self.start()
+        daemon.post("topics", name="s/t", partitions=10, partitioner="murmur2", cleanup="compact")
+        self.assert_refused("running producer", "topics/s/t/options", partitioner="xxh3")
+        daemon.post("topics/s/t/options", cleanup="delete")
+        daemon.post("topics/s/t/options", partitioner="xxh3")
+        self.produce("s/t", *({"key": key, "payload": "late", "partition": place} for key, place in JAVA_PARTITIONS.items()))
+        self.produce("s/t", *({"key": key, "payload": "new"} for key in JAVA_PARTITIONS))
+        self.assert_refused("another partitioner", "topics/s/t/options", cleanup="compact")
+
+        daemon.post("topics/s/t/purge")
+        self.produce("s/t", *({"key": f"chosen {n}", "payload": "v", "partition": 0} for n in range(100)))
+        daemon.post("topics/s/t/options", cleanup="compact")
+
     def test_murmur2_places_keys_as_the_java_client_does(self):
         daemon = self.start(gen=connector_file("gen", "random_source", 'topic = "gen"\npartitions = 10\npartitioner = "murmur2"',
                                                'transforms = [{ type = "set_key", template = "thingäöüÄÖÜ" }]', count=20))

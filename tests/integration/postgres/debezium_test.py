@@ -22,7 +22,7 @@ class DebeziumJob(MirrorJob):
         return {complaint.code for complaint in self.complaints()}
 
     def acknowledge(self, complaint):
-        self.capture["debezium.acknowledge_gaps_before"] = re.search(r'acknowledge_gaps_before = "(.*?)"', complaint.hint)[1]
+        self.capture["acknowledge_gaps_before"] = re.search(r'acknowledge_gaps_before = "(.*?)"', complaint.hint)[1]
         self.reload()
         self.settle()
 
@@ -79,6 +79,17 @@ class Transforms(DebeziumCase):
         job.arrives("items")
         job.wait(lambda: not job.codes(), "the warning to end")
 
+    def test_the_warning_ends_when_the_table_is_dropped(self):
+        job = self.mirror(THREE_ITEMS + ALL_TABLES, publication="own", truncate_events=False)
+        job.sink_options += 'transforms = [{ type = "jq", program = \'if .op == "u" then error("no") else . end\' }]'
+        job.reload()
+        job.source("UPDATE items SET v = 'new' WHERE id = 1", "UPDATE other SET id = -2")
+        job.complains("change_not_transformed.*public.items")
+        job.complains("change_not_transformed.*public.other")
+        job.source("DROP TABLE items")
+        job.wait(lambda: not any(complaint.names("items") for complaint in job.complaints()), "the warning to end")
+        job.complains("change_not_transformed.*public.other")
+
     def test_a_table_is_created_with_the_columns_after_the_transforms(self):
         job = self.job("CREATE TABLE items (id int PRIMARY KEY, day date, secret text NOT NULL, v text); INSERT INTO items VALUES (1, NULL, 's', 'a')")
         job.sink_options += ('transforms = [{ type = "delete_fields", fields = ["after.secret"] }, '
@@ -115,16 +126,35 @@ class Snapshots(DebeziumCase, snapshot_test.SnapshotCase):
 
 
 class Failover(DebeziumCase, availability_test.FailoverCase):
-    def test_a_failover_while_the_connector_is_down_is_shown_until_it_is_acknowledged(self):
-        job = self.mirror(THREE_ITEMS, source_server=self.primary)
+    def is_at_rest(self, job):
+        return "at_rest" in str(job.daemon.get("connectors/capture/state"))
+
+    def fail_over_while_down(self, job):
         job.daemon.kill()
         job.source.close()
         self.fail_over(job, self.enterContext(ColdStandby(self.primary)))
         job.source("DELETE FROM items WHERE id = 1")
-        job.capture["connection"] = job.source.uri()
+        job.capture |= {"connection": job.source.uri(), "idle_interval": "200ms"}
         job.start().converges("items")
+
+    def test_a_failover_while_the_connector_is_down_is_shown_until_it_is_acknowledged(self):
+        job = self.mirror(THREE_ITEMS, source_server=self.primary)
+        job.capture["idle_interval"] = "1h"
+        job.reload()
+        job.others_flow()
+        job.wait(lambda: not self.is_at_rest(job), "a state that events may follow")
+        self.fail_over_while_down(job)
         job.crash()
         job.acknowledge(job.complains("debezium.failover", "snapshot"))
+        self.assertEqual(job.codes(), set())
+
+    def test_a_switchover_after_the_last_change_is_not_shown(self):
+        job = self.mirror(THREE_ITEMS, source_server=self.primary)
+        job.wait(lambda: self.is_at_rest(job), "the connector to rest")
+        job.source("UPDATE items SET v = 'after a rest'")
+        job.converges("items")
+        job.wait(lambda: self.is_at_rest(job), "the connector to rest again")
+        self.fail_over_while_down(job)
         self.assertEqual(job.codes(), set())
 
 

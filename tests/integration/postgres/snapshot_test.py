@@ -235,5 +235,43 @@ class NotNeeded(MirrorCase):
         self.causes_no_snapshot(ITEMS, "CREATE INDEX ON items (v)", "GRANT SELECT ON items TO PUBLIC", "REINDEX TABLE items", "ANALYZE items")
 
 
+class KeylessOutbox(SnapshotCase):
+    def lose_a_row(self, **capture):
+        """Stops the first snapshot while it holds back the insert and the delete of a row."""
+        job = self.slow_job(KEYLESS + FILL, rate=50)
+        job.capture |= capture
+        job.sink_topics = 'topic = "public.other"'
+        step = ('\ntransforms = [{ type = "route_outbox", when = { field = "$topic", equals = "public.items" }, topic = "messages", '
+                'key_column = "id", payload_column = "v" }]')
+        job.capture_options += step
+        job.start()
+        self.wait_for_rows(job, 50)
+        job.source("INSERT INTO items VALUES (0, 'brief'); DELETE FROM items WHERE id = 0")
+        job.others_flow()
+        job.others_flow()
+        self.assertEqual((job.state("capture", "items"), job.complaints()), ("snapshot", []))
+        job.capture_options = step
+        job.reload()
+        job.wait(lambda: job.state("capture", "items") == "streaming", "the second snapshot")
+        return job
+
+    def test_a_row_that_an_interrupted_snapshot_loses_is_reported(self):
+        job = self.lose_a_row()
+        job.complains("change_not_transformed.*public.items")
+        [letter] = job.daemon.get("connectors/capture/dead-letters")["dead_letters"]
+        self.assertIn("primary key", json.dumps(letter))
+
+    def test_it_is_reported_without_truncate_events(self):
+        job = self.lose_a_row(truncate_events=False)
+        job.crash()
+        job.complains("postgres.skipped_changes.*items", "primary key")
+
+    def test_a_row_that_is_gone_before_the_snapshot_is_reported_without_truncate_events(self):
+        job = self.mirror(THREE_ITEMS + ALL_TABLES, publication="own", truncate_events=False)
+        with job.down():
+            job.source("CREATE TABLE box (n int); ALTER TABLE box REPLICA IDENTITY FULL; INSERT INTO box VALUES (1); TRUNCATE box")
+        job.complains("postgres.skipped_changes.*box", "primary key")
+
+
 if __name__ == "__main__":
     main()

@@ -106,7 +106,7 @@ class Cases:
         self.capture.rows("a", 4)
         self.capture.streaming().restart(debezium={"skipped_operations": "none"})
         time = re.search(r'acknowledge_gaps_before = "(.*?)"', self.capture.wait_for_warnings("b")["b"])[1]
-        self.capture.restart(debezium={"skipped_operations": "none", "acknowledge_gaps_before": time})
+        self.capture.restart(debezium={"skipped_operations": "none"}, acknowledge_gaps_before=time)
         self.assertEqual(self.capture.warnings(), {})
         self.database.sql("DROP TABLE c")
         self.capture.wait_for_warnings("c")
@@ -128,7 +128,7 @@ class Cases:
         for text, settings in [("needs a `topic_prefix`", {"topic_prefix": ""}), ("final dot", {"topic_prefix": "shop."}),
                                ("commit markers", {"whole_transactions": True}), ("split events", {"large_events": "split"}),
                                ("contradicts", {"truncate_events": False, "debezium": {"skipped_operations": "none"}}),
-                               ("RFC 3339", {"debezium": {"acknowledge_gaps_before": "today"}}),
+                               ("RFC 3339", {"acknowledge_gaps_before": "today"}),
                                ("not a valid name", {"debezium": {"text_columns": ["v"]}}), ("options need", {"envelope": "sluice"})]:
             with self.subTest(text), Capture(database, **settings) as capture:
                 self.assertIn(text, capture.output("doctor"))

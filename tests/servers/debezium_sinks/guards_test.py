@@ -32,6 +32,11 @@ def converted(value, connector="postgresql", number=1):
                   values="postgres_text")
 
 
+def schemaless(row, **headers):
+    """As JsonConverter without schemas writes an event, and as the format avro leaves one."""
+    return record({"op": "c", "before": None, "after": row, "source": {"version": "3", "table": "t"}}, {"id": row["id"]}, **headers)
+
+
 def positioned(commit, fork=0, route=""):
     return event({"n": commit}, position=f"g-{fork}{route} {commit} 0", capture=json.dumps(CAPTURE | {"fork": fork}))
 
@@ -68,6 +73,36 @@ class Tables(Job):
             self.deliver(event({"b": 2}))
             self.assertEqual(self.hints(), {})
 
+    def test_changed_columns_are_shown_without_a_connect_schema(self):
+        avro = {"values": "postgres_text"}
+        typed = "struct<after:struct<id:int32,a:{}>,source:struct<{}:string>>".format
+        for same, changed in (
+                ([schemaless({"id": 1, "a": 1}, **avro), schemaless({"id": 2, "a": None}, **avro)], schemaless({"id": 3, "b": 1}, **avro)),
+                ([schemaless({"id": 1, "a": 1})], schemaless({"id": 3})),
+                ([schemaless({"id": 1, "a": 1}, **avro), schemaless({"id": 2, "a": 1}, **avro, types=typed("int32", "old")),
+                  schemaless({"id": 3}, **avro, types=typed("int32", "new"))], schemaless({"id": 4, "a": 1}, **avro, types=typed("int64", "new")))):
+            self.start(PostgresDatabase("CREATE TABLE t (id int PRIMARY KEY, a int, b int)"), "")
+            self.deliver(*same)
+            self.assertNotIn("mirror.columns_changed", self.hints())
+            self.restart()
+            self.deliver(changed)
+            self.assertIn("mirror.columns_changed", self.hints())
+            self.daemon.kill()
+
+    def test_a_user_without_the_sinks_tables_is_warned(self):
+        target = MysqlDatabase("CREATE TABLE t (a int)")
+        self.start(target)
+        self.deliver(event({"a": 1}))
+        self.assertEqual(self.hints(), {})
+        self.daemon.kill()
+        login = target.login() | {"username": target.name}
+        target.sql(f"CREATE USER {target.name} IDENTIFIED BY '{login['password']}'; GRANT ALL ON t TO {target.name};"
+                   f"GRANT ALL ON sluice_offsets TO {target.name}; DELETE FROM sluice_offsets")
+        target.login = lambda: login
+        self.start(target)
+        self.deliver(event({"a": 2}))
+        self.assertIn("Grant CREATE", self.hints()["mirror.untracked"])
+
     def test_a_second_database_after_a_restart_stops_the_sink(self):
         for target in empty_targets():
             self.start(target)
@@ -101,7 +136,8 @@ class Failovers(Job):
     def test_mysql_source_reports_another_server(self):
         server = MysqlServer.launch(self.addCleanup, "mariadb")
         server.sql("CREATE DATABASE shop; CREATE TABLE shop.t (id int PRIMARY KEY)")
-        source = connector_file("capture", "mysql_cdc_source", TOPIC, **server.login("shop"), envelope="debezium", topic_prefix="shop")
+        source = connector_file("capture", "mysql_cdc_source", TOPIC, **server.login("shop"), envelope="debezium", topic_prefix="shop",
+                                idle_interval="1h")
         daemon = self.enterContext(Daemon(BUILD, {"capture": source})).start()
         wait_for(lambda: [table["state"] for table in daemon.status("capture").get("tables", [])] == ["streaming"], "the snapshot", interval=0.1)
         daemon.stop()
@@ -135,6 +171,18 @@ class Values(Job):
             self.deliver(converted(exact), converted(rounded, number=2))
             self.assertEqual(([row["id"] for row in target.rows("t")], len(dead_letters(self.daemon, target.name))), ([1], 1), kind)
             self.daemon.kill()
+
+    def test_rounding_is_checked_without_an_input_format(self):
+        exact, rounded = schemaless({"id": 1, "v": 1.25}), schemaless({"id": 2, "v": 1.255})
+        target = MysqlDatabase("CREATE TABLE t (id int PRIMARY KEY, v decimal(9,2))")
+        self.start(target, "")
+        self.deliver(exact, rounded)
+        self.assertEqual(([row["id"] for row in target.rows("t")], len(dead_letters(self.daemon, target.name))), ([1], 1))
+        target = PostgresDatabase("CREATE TABLE t (id int PRIMARY KEY, v numeric(9,2))")
+        self.start(target, "")
+        self.deliver(exact)
+        produce(self.daemon, "db/changes", [rounded])
+        wait_for_status(self.daemon, target, "would round")
 
     def test_only_the_zero_date_of_mysql_is_minus_infinity(self):
         target = PostgresDatabase("CREATE TABLE t (id int PRIMARY KEY, v date)")

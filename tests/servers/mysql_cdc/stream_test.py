@@ -22,6 +22,16 @@ def next_second(job):
     wait_for(lambda: job.source("SELECT NOW()") > now, "the next second", interval=0.1)
 
 
+def blind_spot(job):
+    return next((found for found in job.daemon.status("capture")["conditions"] if found["code"] == "mysql.unlogged_unchecked"), None)
+
+
+def acknowledge(job, hint):
+    job.capture["acknowledge_gaps_before"] = re.search(r'acknowledge_gaps_before = "(.*?)"', hint)[1]
+    job.reload()
+    job.settle()
+
+
 class Transactions(CaptureCase):
     def test_xa_rows_arrive_at_the_commit_also_after_a_kill(self):
         job = self.mirror()
@@ -161,12 +171,33 @@ class WritesWithoutRows(CaptureCase):
         job.source("SET sql_log_bin = OFF; DELETE FROM items WHERE id = 1")
         job.complains("mysql.unlogged")
         self.assertIn("set sql_log_bin", job.daemon.output("doctor"))
-        job.crash()
+        job.settle()
+        job.daemon.kill()
+        job.source.server.stop()
+        job.source.server.start()
+        job.start()
         hint = job.complains("mysql.unlogged", "verify --repair").hint
         job.verify("--repair")
-        job.source(re.search(r"TRUNCATE \S+", hint)[0])
-        job.wait(lambda: not job.complaints(), "the warning to end")
+        acknowledge(job, hint)
+        self.assertEqual(job.complaints(), [])
         job.converges("items")
+
+    def test_a_restart_of_the_server_is_shown_as_a_gap_in_that_check(self):
+        job = self.mirror()
+        self.assertIsNone(blind_spot(job))
+        next_second(job)
+        next_second(job)
+        job.source.server.stop()
+        job.source.server.start()
+        condition = job.wait(lambda: blind_spot(job), "the notice")
+        self.assertRegex(condition["text"] + condition["hint"], "restarted.*mirror verify")
+        acknowledge(job, condition["hint"])
+        self.assertIsNone(blind_spot(job))
+
+    def test_a_server_without_performance_schema_is_shown_as_unchecked(self):
+        job = self.mirror(server=MysqlServer.launch(self.addCleanup, options=["--performance-schema=OFF"]))
+        self.assertRegex(blind_spot(job)["hint"], "mirror verify.*performance_schema = ON")
+        self.assertIn("cannot be noticed", job.daemon.output("doctor"))
 
     def test_a_filter_of_the_log_causes_a_warning(self):
         job = self.mirror(server=MysqlServer.launch(self.addCleanup, options=["--binlog-ignore-db=scratch"]))

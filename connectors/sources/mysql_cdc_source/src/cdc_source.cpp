@@ -5,6 +5,7 @@ namespace sluice::mysql_cdc {
 
 void CdcSource::open(std::optional<std::string_view> state) {
   if (state) progress_.stored = progress_.resume = progress_.state = State::decode(*state);
+  progress_.caught_up = state && state->ends_with(cdc::kAtRestEnd);
   check_connectivity(context_, settings_.connect.policy(), [this] { Session(settings_, context_, progress_, board_).inspect(); });
 }
 
@@ -33,6 +34,9 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
     disconnect();
     throw;
   }
+  // Only Debezium's envelope needs the mark, to tell whether a failover can have left events behind.
+  if (settings_.is_debezium() && progress_.caught_up)
+    progress_.outbox.rest(progress_.stored, context_.monotonic_ns(), settings_.idle_interval / 10);
   progress_.outbox.send(writer);
 }
 

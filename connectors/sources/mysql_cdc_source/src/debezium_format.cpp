@@ -135,14 +135,13 @@ void forget_dropped(const CaptureParts& parts, const TableName& table) {
   if (state.capture->notices.has(parts.settings, kDropped, label)) state.edit().notices.remove(kDropped, label);
 }
 
-void show_notices(const CaptureParts& parts, cdc::StatusBoard::Conditions& conditions) {
+void show_shared_topics(const CaptureParts& parts, cdc::StatusBoard::Conditions& conditions) {
   const auto& capture = parts.progress.state.capture;
   if (!capture) return;
   std::vector<debezium::TableId> names;
   names.reserve(capture->tables.size());
   for (const auto& [name, table] : capture->tables) names.push_back({name.database, name.table});
   debezium::show_shared_topics(parts.settings, names, conditions);
-  capture->notices.show(parts.settings, conditions);
 }
 
 void note_loss(State& state, const TableName& table, const std::string& column, debezium::Loss loss) {

@@ -25,6 +25,6 @@ void note_loss(State& state, const TableName& table, const std::string& column, 
 // Consumers keep the rows of a table that is no longer captured under this name, until a snapshot begins with a truncate event.
 void note_dropped(const CaptureParts& parts, const TableName& table);
 void forget_dropped(const CaptureParts& parts, const TableName& table);
-void show_notices(const CaptureParts& parts, cdc::StatusBoard::Conditions& conditions);
+void show_shared_topics(const CaptureParts& parts, cdc::StatusBoard::Conditions& conditions);
 
 }  // namespace sluice::mysql_cdc

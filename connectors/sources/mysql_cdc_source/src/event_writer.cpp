@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "event_writer.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <sluice/topic_name.hpp>
 #include <sluice/utf8.hpp>

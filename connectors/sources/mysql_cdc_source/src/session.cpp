@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "session.hpp"
 
+#include <algorithm>
 #include <random>
 
 #include <fmt/format.h>
@@ -34,7 +35,8 @@ bool Session::starts_over() const {
 
 void Session::inspect() {
   definitions_.list();
-  if (!starts_over()) server_.check_unlogged_sessions(state_.position->commit);
+  server_.check_unlogged_sessions();
+  if (!starts_over()) note_unlogged_session();
   CaptureStatus status = CaptureStatus::of(parts_, nullptr, {});
   if (!state_.capture && !status.tables.empty() &&
       std::ranges::all_of(status.tables, [](const auto& table) { return table.second.state == "held"; })) {
@@ -42,6 +44,15 @@ void Session::inspect() {
     throw ConnectorError("mysql.setup", first.text, {.hint = first.hint});
   }
   board_.show(std::move(status.conditions), std::move(status.tables));
+}
+
+// The notice is stored, because the server forgets the session when it restarts.
+void Session::note_unlogged_session() {
+  constexpr auto kUnlogged = debezium::Notices::Kind::kUnlogged;
+  const std::int64_t last_us = server_.unlogged_sessions().last_us;
+  // The commit position is about the time at which the generation began.
+  if (last_us > std::max({state_.position->commit, state_.capture->notices.found_us(kUnlogged), debezium::acknowledged_us(settings_)}))
+    state_.edit().notices.add(settings_, kUnlogged, "", last_us);
 }
 
 // Commit positions start at the time in microseconds, so a table's version grows even if the state is lost.
@@ -59,6 +70,7 @@ void Session::start_over() {
   capture.server = server_.name();
   capture.fork = 0;
   capture.prepared.clear();
+  capture.notices.remove(debezium::Notices::Kind::kUnlogged, "");
   tracker_.reread_all("`generation` changed", TableTracker::Cause::kMigration);
 }
 
@@ -91,7 +103,8 @@ void Session::start() {
   // successor's.
   ++state_.edit().epoch;
   backlog_end_ = server_.log_end();
-  server_.check_unlogged_sessions(state_.position->commit);
+  server_.check_unlogged_sessions();
+  note_unlogged_session();
   tracker_.start();
   reader_.emplace(parts_, tracker_, rows_, events_);
   context_.log(LogLevel::kInfo, fmt::format("streaming the binary log after \"{}\"", state_.position->gtids.text()));
@@ -124,7 +137,8 @@ void Session::fill(const PollRequest& request) {
   const bool is_due = context_.monotonic_ns() >= next_idle_ns_;
   if (is_due) {
     server_.check_settings();
-    server_.check_unlogged_sessions(state_.position->commit);  // about the time at which the generation began
+    server_.check_unlogged_sessions();
+    note_unlogged_session();
     check_catalog();
     snapshots_.repeat_cascaded();
     next_idle_ns_ = net::deadline_after(context_, settings_.idle_interval);

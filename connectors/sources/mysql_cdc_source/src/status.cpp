@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "status.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
+#include <sluice/time/rfc3339.hpp>
 
 #include "debezium_format.hpp"
 
@@ -95,6 +98,29 @@ void add_unmatched_entries(CaptureStatus& status, const CaptureParts& parts) {
   }
 }
 
+// Says when a session with sql_log_bin = 0 would not cause the warning mysql.unlogged. Nothing shows that there was one.
+void add_unlogged_blind_spot(CaptureStatus& status, const CaptureParts& parts) {
+  constexpr const char* kCode = "mysql.unlogged_unchecked";
+  const auto& position = parts.progress.state.position;
+  const std::int64_t started_us = parts.server.started_us();
+  // The time of the start is known only to a second or two, and differs by as much between connections.
+  constexpr std::int64_t kUptimeErrorUs = 3'000'000;
+  if (const auto& obstacle = parts.server.unlogged_sessions().obstacle; !obstacle.text.empty()) {
+    add_condition(status, "",
+                  {kCode, "writes with sql_log_bin = 0 cannot be noticed: " + obstacle.text,
+                   fmt::format("Run `sluice mirror verify` on a schedule and after a restore. To get a warning, {}.", obstacle.cure)},
+                  Severity::kInfo);
+  } else if (position && started_us > std::max(position->commit, debezium::acknowledged_us(parts.settings))) {
+    add_condition(status, "",
+                  {kCode,
+                   fmt::format("the server restarted at {}, so a write or restore with sql_log_bin = 0 just before may have gone unnoticed",
+                               us_to_rfc3339(started_us)),
+                   fmt::format(R"(Run `sluice mirror verify`. Then set `acknowledge_gaps_before = "{}"`.)",
+                               us_to_rfc3339(started_us + kUptimeErrorUs))},
+                  Severity::kInfo);
+  }
+}
+
 }  // namespace
 
 CaptureStatus CaptureStatus::of(const CaptureParts& parts, const Snapshots* snapshots, const std::map<TableName, std::int64_t>& lags_ms) {
@@ -105,14 +131,9 @@ CaptureStatus CaptureStatus::of(const CaptureParts& parts, const Snapshots* snap
     if (const auto lag = lags_ms.find(name); lag != lags_ms.end()) shown.lag_ms = lag->second;
   }
   add_unmatched_entries(status, parts);
-  if (const std::string& time = parts.server.last_unlogged_session(); !time.empty()) {
-    add_condition(status, "",
-                  {"mysql.unlogged", fmt::format("a session set sql_log_bin at {} UTC, so it may have written rows without events", time),
-                   "Run sluice mirror verify --repair, or request a snapshot. Then run "
-                   "TRUNCATE performance_schema.events_statements_summary_by_digest on the server to clear this warning."},
-                  Severity::kWarning);
-  }
-  if (parts.settings.is_debezium()) show_notices(parts, status.conditions);
+  add_unlogged_blind_spot(status, parts);
+  if (const auto& capture = parts.progress.state.capture) capture->notices.show(parts.settings, status.conditions);
+  if (parts.settings.is_debezium()) show_shared_topics(parts, status.conditions);
   if (parts.server.filters_log()) {
     add_condition(status, "",
                   {"mysql.setup", "the server omits a TRUNCATE or ALTER from its log if the session's default database is filtered",

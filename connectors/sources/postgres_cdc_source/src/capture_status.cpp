@@ -68,8 +68,8 @@ void CaptureStatus::show(const View& view) {
     names.reserve(view.observation.tables.size());
     for (const auto& [oid, table] : view.observation.tables) names.push_back({table->name.schema, table->name.name});
     debezium::show_shared_topics(config_, names, conditions);
-    if (view.state.capture) view.state.capture->notices.show(config_, conditions);
   }
+  if (view.state.capture) view.state.capture->notices.show(config_, conditions);
   std::map<std::string, TableStatus> tables;
   const auto add_table = [&](Oid oid) {
     TableStatus status = describe(view, oid, conditions);

@@ -24,6 +24,7 @@ void CdcSource::open(std::optional<std::string_view> state) {
     progress_.starts_over = true;
   }
   progress_.stored = progress_.state;
+  progress_.caught_up = state && state->ends_with(cdc::kAtRestEnd);
   check_connectivity(context_, config_.connect.policy(), [this] { check_server(); });
 }
 
@@ -56,6 +57,9 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
     disconnect();
     throw;
   }
+  // Only Debezium's envelope needs the mark, to tell whether a failover can have left events behind.
+  if (config_.is_debezium() && progress_.caught_up)
+    progress_.outbox.rest(progress_.stored, context_.monotonic_ns(), config_.idle_interval / 10);
   progress_.outbox.send(writer);
 }
 

@@ -93,6 +93,7 @@ std::string encode_table(const TableState& table) {
   std::string out = fmt::format(R"({}:{{"lsn":{},"version":{})", cdc::json_quote(fmt::format("{}:{}", table.name.oid, table.topic)),
                                 table.legacy_lsn, cdc::json_quote(table.has_work() ? "" : table.legacy_version));
   if (!table.shape) return out + '}';
+  if (table.unsent != TableState::Unsent::kNothing) out += fmt::format(R"(,"unsent":{})", static_cast<int>(table.unsent));
   out += fmt::format(R"(,"table":[{},{},{},{}],"shape":{})", cdc::json_quote(table.name.schema), cdc::json_quote(table.name.name),
                      cdc::json_quote(table.entry), table.version, encode_shape(*table.shape));
   if (table.step != TableState::Step::kStreaming) {
@@ -142,6 +143,7 @@ TableState decode_table(JsonValue entry) {
   table.sent_early = entry["sent_early"].as_bool().value_or(false);
   table.truncated_by = static_cast<std::uint32_t>(entry["truncated_by"].as_int64().value_or(0));
   table.losses = debezium::Losses::decode(entry);
+  table.unsent = static_cast<TableState::Unsent>(std::min<std::uint64_t>(optional_number(entry["unsent"]), 3));
   if (entry["trouble"].exists()) {
     const auto trouble = state_items(entry["trouble"], 3);
     table.trouble = {.code = state_text(trouble[0]), .text = state_text(trouble[1]), .hint = state_text(trouble[2])};

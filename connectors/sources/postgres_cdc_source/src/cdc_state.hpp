@@ -34,6 +34,14 @@ struct TableState {
     kEnding,   // only `keys` remain
   };
 
+  // Changes of a table without a key that have no events yet, because its snapshot is to cover them. The numbers are stored.
+  enum class Unsent : std::uint8_t {
+    kNothing,
+    kInserts,
+    kInsertsAndRemovals,
+    kLost,  // the snapshot will miss rows, which its truncate event must say
+  };
+
   TableName name = {};
   std::string topic = {};
   std::string entry = {};
@@ -52,6 +60,7 @@ struct TableState {
   Problem trouble = {};                  // consumers lack rows until the next snapshot
   debezium::Losses losses = {};
   std::uint32_t truncated_by = 0;  // the transaction of the last TRUNCATE
+  Unsent unsent = Unsent::kNothing;
 
   std::string legacy_version = {};
   std::uint64_t legacy_lsn = 0;  // a snapshot of release 0.1 covers the earlier transactions

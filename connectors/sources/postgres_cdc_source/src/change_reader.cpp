@@ -108,11 +108,7 @@ bool ChangeReader::send_early(const Table& table, const pgoutput::Change* change
   if (table.mapping->withheld) return false;
   if (std::ranges::none_of(layout.format.columns(), &ColumnDescription::key)) {
     // Without a key and a truncate event, the snapshot would double the rows at the consumers.
-    if (!parts_.config.emits_truncates()) {
-      if (change != nullptr && change->kind == pgoutput::Change::Kind::kDelete)
-        parts_.events.notice(debezium::Notices::Kind::kSkippedChanges, layout.name);
-      return false;
-    }
+    if (!parts_.config.emits_truncates()) return false;
     if (change != nullptr && change->kind != pgoutput::Change::Kind::kInsert && change->old != pgoutput::Change::Old::kRow) return false;
   }
   if (parts_.config.is_debezium() && !state_.table(layout.name.oid)->sent_early)
@@ -120,12 +116,29 @@ bool ChangeReader::send_early(const Table& table, const pgoutput::Change* change
   return true;
 }
 
+// A row whose insert has no event depends on the snapshot, which misses it if it is removed first.
+void ChangeReader::watch_unsent_rows(const TableState& table, const pgoutput::Change* change, bool is_sent) {
+  using Unsent = TableState::Unsent;
+  const auto mark = [&](Unsent unsent) {
+    if (table.unsent < unsent) state_.update(table.name.oid, [&](TableState& t) { t.unsent = unsent; });
+  };
+  if (change != nullptr && change->kind != pgoutput::Change::Kind::kDelete) {
+    if (!is_sent && change->kind == pgoutput::Change::Kind::kInsert) mark(Unsent::kInserts);
+  } else if (table.unsent != Unsent::kNothing && table.step == TableState::Step::kWaiting) {
+    parts_.events.lose_unsent_rows(table.name);
+  } else if (table.unsent != Unsent::kNothing) {
+    mark(Unsent::kInsertsAndRemovals);
+  }
+}
+
 void ChangeReader::send(Table& table, const pgoutput::Change* change) {
   TableLayout& layout = *table.mapping->layout;
   const bool held_back = parts_.snapshots.intercept(layout.name.oid, change, stamp_, layout);
   const auto known = state_.table(layout.name.oid);
   const bool is_covered = known && known->step == TableState::Step::kWaiting && known->drops;
-  if (held_back || (is_covered && !send_early(table, change))) return advance(stamp_.position);
+  const bool is_sent = !held_back && (!is_covered || send_early(table, change));
+  if (known && known->step != TableState::Step::kStreaming && known->shape->key.empty()) watch_unsent_rows(*known, change, is_sent);
+  if (!is_sent) return advance(stamp_.position);
   const bool needs_identity = change != nullptr && change->kind != pgoutput::Change::Kind::kInsert;
   if (table.mapping->withheld) {
     parts_.events.marker(layout, cdc::Marker::Kind::kSchema, stamp_);

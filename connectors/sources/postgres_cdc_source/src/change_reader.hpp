@@ -45,6 +45,7 @@ class ChangeReader {
   };
 
   [[nodiscard]] Table* begin_change(Oid relation, std::uint64_t lsn);
+  void watch_unsent_rows(const TableState& table, const pgoutput::Change* change, bool is_sent);
   void send(Table& table, const pgoutput::Change* change);
   [[nodiscard]] bool send_early(const Table& table, const pgoutput::Change* change);
   void advance(Position position);

@@ -55,8 +55,8 @@ cdc::Event EventWriter::debezium_event(const TableLayout& table, char op, const 
 
 void EventWriter::notice(debezium::Notices::Kind kind, const TableName& table) {
   const std::string label = debezium::TableId{table.schema, table.name}.label();
-  if (config_.is_debezium() && !state_.capture->notices.has(config_, kind, label))
-    state_.edit().notices.add(config_, kind, label, context_.wall_us());
+  const bool applies = config_.is_debezium() || kind == debezium::Notices::Kind::kSkippedChanges;
+  if (applies && !state_.capture->notices.has(config_, kind, label)) state_.edit().notices.add(config_, kind, label, context_.wall_us());
 }
 
 void EventWriter::note_loss(Oid table, const std::string& column, debezium::Loss loss) {

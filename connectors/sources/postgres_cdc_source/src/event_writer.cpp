@@ -123,10 +123,21 @@ void EventWriter::truncate(TableLayout& table, const Stamp& stamp) {
   out.headers.emplace_back(kSlotHeader, state_.capture->system_id + '/' + config_.slot);
   if (stamp.xid == 0 && config_.emits_markers())
     out.headers.emplace_back(cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode());
+  if (const auto known = state_.table(table.name.oid); stamp.xid == 0 && known && known->unsent == TableState::Unsent::kLost) {
+    out.headers.emplace_back("sluice.skipped", "true");
+    state_.update(table.name.oid, [](TableState& t) { t.unsent = TableState::Unsent::kInserts; });
+  }
   push(table, std::move(out));
   const std::string label = debezium::TableId{table.name.schema, table.name.name}.label();
   constexpr auto kDropped = debezium::Notices::Kind::kDroppedTable;
   if (stamp.xid == 0 && state_.capture->notices.has(config_, kDropped, label)) state_.edit().notices.remove(kDropped, label);
+}
+
+// A mirror is right anyway, so the source warns only if its events are not meant for one.
+void EventWriter::lose_unsent_rows(const TableName& table) {
+  if (!config_.emits_markers()) return notice(debezium::Notices::Kind::kSkippedChanges, table);
+  if (state_.table(table.oid)->unsent != TableState::Unsent::kLost)
+    state_.update(table.oid, [](TableState& t) { t.unsent = TableState::Unsent::kLost; });
 }
 
 void EventWriter::commit() {

@@ -207,6 +207,7 @@ void TableTracker::release(const TableState& table) {
     events_.marker(layout, cdc::Marker::Kind::kGone, events_.next_stamp());
   }
   if (consumers_have_rows(table)) events_.notice(debezium::Notices::Kind::kDroppedTable, table.name);
+  if (table.unsent != TableState::Unsent::kNothing) events_.lose_unsent_rows(table.name);
   facts_.erase(table.name.oid);
   state_.edit().tables.erase(table.name.oid);
 }
@@ -353,6 +354,8 @@ void TableTracker::reread(Oid table, const std::string& reason, bool requested, 
     return events_.report(known->name, "postgres.snapshot_needed",
                           reason + ", and a snapshot without a truncate event would repeat its rows", "Delete its rows at the consumers.");
   }
+  // The changes that were held back during the read are lost with it.
+  if (known->step == Step::kReading && known->unsent == TableState::Unsent::kInsertsAndRemovals) events_.lose_unsent_rows(known->name);
   // The cause may have removed rows that consumers have had.
   if (known->sent_early && !requested && !config_.emits_truncates()) events_.note_loss(table, "", debezium::Loss::kTruncate);
   if (known->step != Step::kWaiting || (drops && !known->drops)) {
@@ -363,6 +366,7 @@ void TableTracker::reread(Oid table, const std::string& reason, bool requested, 
       t.drops = drops || !t.reload;
       t.step = Step::kWaiting;
       t.reason = reason;
+      if (t.unsent == TableState::Unsent::kInsertsAndRemovals) t.unsent = TableState::Unsent::kInserts;
       t.cursor.clear();
       t.rows = 0;
       t.keys.clear();

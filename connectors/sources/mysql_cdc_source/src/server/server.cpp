@@ -69,7 +69,7 @@ bool Server::is_replica() {
 void Server::check_settings() {
   std::string names =
       "'server_id', 'server_uuid', 'lower_case_table_names', 'log_slave_updates', 'log_replica_updates', 'read_only', "
-      "'innodb_native_foreign_keys', 'version'";
+      "'innodb_native_foreign_keys', 'performance_schema', 'version'";
   for (const auto& [name, value] : kRequiredSettings) names += fmt::format(", '{}'", name);
   for (const auto& row : sql_->query(fmt::format("SHOW GLOBAL VARIABLES WHERE variable_name IN ({})", names)))
     variables_[row.at(0)] = row.at(1);
@@ -112,15 +112,27 @@ bool Server::touched_files_at(std::int64_t time_s) {
                               .empty();
 }
 
-void Server::check_unlogged_sessions(std::int64_t since_us) {
+void Server::check_unlogged_sessions() {
+  unlogged_ = {};
+  const auto microseconds = [this](const std::string& seconds) {
+    return parse_number<std::int64_t>(sql_->query(fmt::format("SELECT FLOOR(({}) * 1000000)", seconds)).at(0).at(0)).value_or(0);
+  };
+  if (started_us_ == 0) started_us_ = microseconds("UNIX_TIMESTAMP() - " + sql_->query("SHOW GLOBAL STATUS LIKE 'Uptime'").at(0).at(1));
+  if (variable("performance_schema") != "ON") {
+    unlogged_.obstacle = {.text = "performance_schema is off", .cure = "set performance_schema = ON under [mysqld]"};
+    return;
+  }
+  constexpr std::string_view kDigests = "performance_schema.events_statements_summary_by_digest";
   try {
-    const auto rows =
-        sql_->query(fmt::format("SELECT LEFT(MAX(last_seen), 19) FROM performance_schema.events_statements_summary_by_digest WHERE "
-                                "UNIX_TIMESTAMP(last_seen) * 1000000 > {} AND LOWER(digest_text) LIKE 'set %sql_log_bin%'",
-                                since_us));
-    last_unlogged_session_ = rows.at(0).at(0);
-  } catch (const mysql::ServerError&) {
-    last_unlogged_session_.clear();  // the grant is optional
+    unlogged_.last_us = microseconds(
+        fmt::format("SELECT UNIX_TIMESTAMP(MAX(last_seen)) FROM {} WHERE LOWER(digest_text) LIKE 'set %sql_log_bin%'", kDigests));
+    // A full table counts new statements in a row without a digest. The connector's own statements keep a working one from being empty.
+    if (sql_->query(fmt::format("SELECT COUNT(*) > 0 AND COUNT(*) = COUNT(digest) FROM {}", kDigests)).at(0).at(0) != "1") {
+      unlogged_.obstacle = {.text = fmt::format("{} is full or turned off", kDigests),
+                            .cure = "enable the consumer statements_digest, or raise performance_schema_digests_size"};
+    }
+  } catch (const mysql::ServerError& error) {
+    unlogged_.obstacle = {.text = error.what(), .cure = fmt::format("run GRANT SELECT ON {} TO {}", kDigests, account_)};
   }
 }
 

@@ -20,6 +20,17 @@ struct Location {
   friend auto operator<=>(const Location&, const Location&) = default;
 };
 
+// What performance_schema knows about sessions that have set sql_log_bin.
+struct UnloggedSessions {
+  struct Obstacle {
+    std::string text = {};  // empty if every such session is seen
+    std::string cure = {};
+  };
+
+  std::int64_t last_us = 0;  // when the last one did so; 0 if none is known
+  Obstacle obstacle = {};
+};
+
 // The captured server, and a connection for short queries to it.
 class Server {
  public:
@@ -44,10 +55,11 @@ class Server {
   [[nodiscard]] bool filters_log() const { return !logged_databases_.empty() || !ignored_databases_.empty(); }
   // MariaDB's CREATE_TIME is the time of a file's last change, and Kubernetes changes the owner of every file just before a start.
   [[nodiscard]] bool touched_files_at(std::int64_t time_s);
-  // Asks performance_schema, if the user may read it, whether a session has set sql_log_bin since this time.
-  void check_unlogged_sessions(std::int64_t since_us);
-  // When the last one did so, in UTC. Empty if none is known.
-  [[nodiscard]] const std::string& last_unlogged_session() const { return last_unlogged_session_; }
+  // Updates the next two.
+  void check_unlogged_sessions();
+  [[nodiscard]] const UnloggedSessions& unlogged_sessions() const { return unlogged_; }
+  // When the server started, and forgot the earlier sessions.
+  [[nodiscard]] std::int64_t started_us() const { return started_us_; }
   // Applies lower_case_table_names.
   [[nodiscard]] std::string fold(const std::string& name);
   [[nodiscard]] TableName fold(const TableName& name) { return {fold(name.database), fold(name.table)}; }
@@ -72,7 +84,8 @@ class Server {
   std::map<std::string, std::string> variables_;
   std::string logged_databases_;
   std::string ignored_databases_;
-  std::string last_unlogged_session_;
+  UnloggedSessions unlogged_;
+  std::int64_t started_us_ = 0;
   std::map<std::uint64_t, Charset> charsets_;
   std::deque<std::string> recent_xids_;
 };

@@ -92,6 +92,7 @@ void TableSnapshot::finish() {
   parts_.state.update(oid_, [](TableState& t) {
     t.step = SnapshotStep::kStreaming;
     t.reload = false;
+    t.unsent = TableState::Unsent::kNothing;
     t.reason.clear();
     t.cursor.clear();
     t.rows = 0;
