@@ -54,7 +54,8 @@ def _modify(targets; update):
 def map_values(f): .[] |= f;
 def walk(f):
   def visit:
-    if _is_unchanged then . else if type == "object" then . as $object | [keys_unsorted[] as $key | {($key): first($object[$key] | visit)}] | add // {}
+    if _is_unchanged then . else
+    if type == "object" then . as $object | [keys_unsorted[] as $key | {($key): first($object[$key] | visit)}] | add // {}
     elif type == "array" then map(visit) else . end | f end;
   visit;
 )jq";

@@ -85,7 +85,8 @@ INCLUDES.update({
     "runtime/app/bench": ABOVE_API + HTTP_SDK + ["core/entry"],
 })
 ASIO_ALLOWED = ("core/bus", "core/node", "core/client", "runtime", "connectors", "tests")
-DLL_ALLOWED = ("runtime/plugin", "connectors/lib/kafka", "connectors/lib/parquet", "runtime/store/kafka/rdkafka", "tests/abi")
+DLL_ALLOWED = ("runtime/plugin", "connectors/lib/kafka", "connectors/lib/parquet", "runtime/store/kafka/rdkafka", "tests/abi",
+               "runtime/transform/jq_worker")
 PURE = ("core/entry", "core/metadata", "core/partition", "core/vsr")
 PURE_FORBIDDEN = {"thread", "mutex", "condition_variable", "fstream", "filesystem", "iostream", "random", "future", "fcntl.h", "unistd.h"}
 # Inside core/, system calls on files live in core/storage alone.
