@@ -94,7 +94,7 @@ class UnchangedColumn:
 
     upper = lower = casefold = title = capitalize = strip = lstrip = rstrip = __copy__ = _same
     __getattr__ = __bool__ = __len__ = __iter__ = __contains__ = __getitem__ = __hash__ = __str__ = __repr__ = __format__ = _read
-    __class__ = property(_read)  # type: ignore[assignment]  # isinstance asks for it
+    __class__ = property(_read)  # isinstance asks for it
 
     @staticmethod
     def trace(frame: types.FrameType, event: str, argument: Any) -> Any:
