@@ -83,7 +83,7 @@ class Transforms(DebeziumCase):
         job = self.mirror(THREE_ITEMS + ALL_TABLES, publication="own", truncate_events=False)
         job.sink_options += 'transforms = [{ type = "jq", program = \'if .op == "u" then error("no") else . end\' }]'
         job.reload()
-        job.source("UPDATE items SET v = 'new' WHERE id = 1", "UPDATE other SET id = -2")
+        job.source("UPDATE items SET v = 'new' WHERE id = 1", "UPDATE other SET id = id")
         job.complains("change_not_transformed.*public.items")
         job.complains("change_not_transformed.*public.other")
         job.source("DROP TABLE items")

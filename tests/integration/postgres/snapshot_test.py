@@ -267,7 +267,8 @@ class KeylessOutbox(SnapshotCase):
         job.complains("postgres.skipped_changes.*items", "primary key")
 
     def test_a_row_that_is_gone_before_the_snapshot_is_reported_without_truncate_events(self):
-        job = self.mirror(THREE_ITEMS + ALL_TABLES, publication="own", truncate_events=False)
+        job = self.job(THREE_ITEMS + ALL_TABLES, publication="own", truncate_events=False).start()
+        job.converges("items")
         with job.down():
             job.source("CREATE TABLE box (n int); ALTER TABLE box REPLICA IDENTITY FULL; INSERT INTO box VALUES (1); TRUNCATE box")
         job.complains("postgres.skipped_changes.*box", "primary key")
