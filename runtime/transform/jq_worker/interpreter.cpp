@@ -53,7 +53,7 @@ Result<void> Interpreter::compile(std::string_view program, bool metadata) {
   metadata_ = metadata;
   // A program that names the placeholder or the list of unchanged columns deals with them itself.
   guards_unchanged_ = !program.contains("unavailable_value") && !program.contains(".unchanged");
-  if (jq_compile(state_, prelude(metadata).append(program).c_str()) == 0)
+  if (jq_compile(state_, prelude(program, metadata).append(program).c_str()) == 0)
     return fail(Errc::kInvalidArgument, tidy_compile_error(compile_error_));
   return check_exact();  // the compiler folds constants
 }

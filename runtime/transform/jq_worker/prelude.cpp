@@ -23,7 +23,7 @@ def stderr: .;
 )jq";
 
 // The placeholder of an unchanged column does not have the column's type, so asking for the type must count as a read.
-// _modify and walk leave a placeholder as it is.
+// _modify and walk leave a placeholder as it is, unless the update may also depend on another value.
 constexpr std::string_view kTypeTests = R"jq(
 def _library_type: type;
 def type: if _is_unchanged then length else . end | _library_type;
@@ -48,13 +48,13 @@ def all(items; condition): [first(items | select(condition | not))] == [];
 def all(condition): all(.[]; condition);
 def _modify(targets; update):
   reduce path(targets) as $path ([., []];
-    [first(.[0] | getpath($path) | if _is_unchanged then . else update end)] as $new
+    [first(.[0] | getpath($path) | if _stays_unchanged then . else update end)] as $new
     | if $new == [] then setpath([1, (.[1] | length)]; $path) else setpath([0] + $path; $new[0]) end)
   | .[1] as $deleted | .[0] | delpaths($deleted);
 def map_values(f): .[] |= f;
 def walk(f):
   def visit:
-    if _is_unchanged then . else
+    if _stays_unchanged then . else
     if type == "object" then . as $object | [keys_unsorted[] as $key | {($key): first($object[$key] | visit)}] | add // {}
     elif type == "array" then map(visit) else . end | f end;
   visit;
@@ -118,15 +118,26 @@ def format($name):
     end;
 )jq";
 
+// An update sees more than its own input only through a variable, or as the right side of an operator such as `+=`.
+bool updates_may_combine(std::string_view program) {
+  for (std::size_t at = 0; at + 1 < program.size(); ++at) {
+    const char next = program[at + 1];
+    const bool starts_name = next != '"' && next != ')' && next != '|';  // a regular expression's `$` does not
+    if (program[at] == '$' ? starts_name : next == '=' && std::string_view("+-*/%").contains(program[at])) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
-std::string prelude(bool metadata) {
+std::string prelude(std::string_view program, bool metadata) {
   std::string text;
   for (const char* const name : {"input", "inputs", "input_filename", "input_line_number", "modulemeta", "get_search_list",
                                  "get_prog_origin", "get_jq_origin", "halt", "halt_error", "halt_error(code)"}) {
     text += fmt::format(R"(def {0}: error("{0} is not available in a transform"); )", name);
   }
   text += fmt::format(R"(def _is_unchanged: . == "{}"; )", kPlaceholderQuestion);
+  text += fmt::format("def _stays_unchanged: {}; ", updates_may_combine(program) ? "false" : "_is_unchanged");
   text.append(kTypeTests).append(kAddedOrRemoved).append(kCorrected).append(kRegularExpressions).append(kUriFormat);
   std::ranges::replace(text, '\n', ' ');
   return text + (metadata ? ".[0] as {$key, $headers, $timestamp, $topic} | .[1] | " : ". | ");

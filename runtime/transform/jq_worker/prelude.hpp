@@ -3,12 +3,13 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 namespace sluice::jq_worker {
 
 // Disables the builtins that reach outside the record, and defines those that differ between libjq 1.6 and 1.7.
 // With `metadata`, it binds $key, $headers, $timestamp and $topic.
 // The text has no newline, so errors give the program's own line numbers. A program that follows it cannot use import or include.
-[[nodiscard]] std::string prelude(bool metadata);
+[[nodiscard]] std::string prelude(std::string_view program, bool metadata);
 
 }  // namespace sluice::jq_worker

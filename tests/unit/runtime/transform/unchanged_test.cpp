@@ -105,6 +105,10 @@ TEST(UnchangedColumns, AJqProgramCannotTestTheValue) {
       EXPECT_TRUE(result.contains("REPLICA IDENTITY FULL")) << tests[i] << " on " << event << " gave " << result;
     }
   }
+  for (const char* combining : {".after.t += (.after.id | tostring)", ".after.id as $id | .after.t |= [., $id][0][$id:]"}) {
+    for (const std::string& result : run_batch(*chain_of(jq(combining)), events))
+      EXPECT_TRUE(result.contains("REPLICA IDENTITY FULL")) << combining << " gave " << result;
+  }
   for (const char* harmless :
        {".after.id += 0 | select(.after.t != null)", ".after |= with_entries(.)", "walk(.)", ".after = {id: 1} + .after"})
     EXPECT_EQ(run_batch(*chain_of(jq(harmless)), events), events) << harmless;
