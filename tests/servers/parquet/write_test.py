@@ -21,6 +21,14 @@ def without_nulls(value):
 
 
 class Types(LakeTest):
+    def test_only_columns_with_repeats_get_a_dictionary(self):
+        rows = [{"id": n, "run": n // 4, "cycle": n % 700, "user": {"mail": f"u{n}@example.org", "plan": f"p{n % 3}"}} for n in range(3000)]
+        self.assertEqual(self.convert(rows), {})
+        self.assertEqual([row for file in self.files() for row in pq.read_table(file).to_pylist()], rows)
+        group = max((pq.read_metadata(file).row_group(0) for file in self.files()), key=lambda group: group.num_rows)
+        columns = [group.column(i) for i in range(group.num_columns)]
+        self.assertEqual([column.path_in_schema for column in columns if column.has_dictionary_page], ["run", "cycle", "user.plan"])
+
     def test_workers_that_infer_conflicting_types_warn_until_the_column_is_declared(self):
         def conflicts():
             return [each["text"] for each in self.daemon.status("out")["conditions"] if each["code"] == "parquet.type_conflict"]

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "../bridge.h"
 
+#include <arrow/array.h>
 #include <arrow/buffer.h>
 #include <arrow/c/bridge.h>
 #include <arrow/io/interfaces.h>
@@ -16,10 +17,14 @@
 
 #include <algorithm>
 #include <limits>
+#include <random>
+#include <unordered_set>
 
 struct sluice_parquet_writer {
   std::shared_ptr<arrow::Schema> schema;
-  std::unique_ptr<parquet::arrow::FileWriter> file;
+  sluice_parquet_output output{};
+  parquet::WriterProperties::Builder properties;
+  std::unique_ptr<parquet::arrow::FileWriter> file;  // opened for the first row group, whose values choose the encodings
 };
 
 struct sluice_parquet_reader {
@@ -41,6 +46,7 @@ constexpr int kParallelColumnsMax = 64;
 constexpr std::int64_t kParallelBytesMin = 4 << 20;
 constexpr std::int64_t kParallelBytesMax = 48 << 20;
 constexpr int kEncodingThreadsMax = 4;
+constexpr std::int64_t kSampledPairs = 256;
 
 // Arrow's default allocator keeps freed memory for each thread.
 arrow::MemoryPool* pool() {
@@ -117,22 +123,57 @@ int count_leaves(const arrow::FieldVector& fields) {
   return leaves;
 }
 
+// Samples pairs of neighbours from the whole column, so it finds runs as well as scattered repeats.
+bool looks_unique(const arrow::Array& column) {
+  const std::int64_t stride = column.length() / kSampledPairs;
+  const int width = column.type()->byte_width();
+  const bool is_text = arrow::is_binary_like(column.type_id());
+  if (stride < 2 || (!is_text && width <= 0)) return false;
+  const auto value_at = [&](std::int64_t i) {
+    if (is_text) return static_cast<const arrow::BinaryArray&>(column).GetView(i);
+    return std::string_view(column.data()->GetValues<char>(1, (column.offset() + i) * width), static_cast<std::size_t>(width));
+  };
+  std::unordered_set<std::string_view> seen(2 * kSampledPairs);
+  std::minstd_rand random(static_cast<std::uint32_t>(stride));
+  for (std::int64_t pair = 0; pair < kSampledPairs; ++pair) {
+    const std::int64_t i = (pair * stride) + (static_cast<std::int64_t>(random()) % (stride - 1));
+    if (!seen.insert(value_at(i)).second || !seen.insert(value_at(i + 1)).second) return false;
+  }
+  return true;
+}
+
+// A dictionary of unique values costs time and makes the file larger.
+void skip_dictionaries(const std::string& path, const arrow::Array& column, parquet::WriterProperties::Builder& properties) {
+  if (column.type_id() != arrow::Type::STRUCT) {
+    if (looks_unique(column)) properties.disable_dictionary(path);
+    return;
+  }
+  const auto& members = static_cast<const arrow::StructArray&>(column);
+  for (int i = 0; i < members.num_fields(); ++i)
+    skip_dictionaries(path + '.' + column.type()->field(i)->name(), *members.field(i), properties);
+}
+
+Status open_file(sluice_parquet_writer& writer) {
+  static const Status limited = arrow::SetCpuThreadPoolCapacity(std::min(arrow::GetCpuThreadPoolCapacity(), kEncodingThreadsMax));
+  ARROW_RETURN_NOT_OK(limited);
+  const auto conversion = parquet::ArrowWriterProperties::Builder().set_use_threads(true)->build();
+  return parquet::arrow::FileWriter::Open(*writer.schema, pool(), std::make_shared<Output>(writer.output), writer.properties.build(),
+                                          conversion)
+      .Value(&writer.file);
+}
+
 const char* writer_open(ArrowSchema* schema, const char* codec, sluice_parquet_output output, sluice_parquet_writer** result) {
   return guarded([&]() -> Status {
     auto writer = std::make_unique<sluice_parquet_writer>();
     ARROW_ASSIGN_OR_RAISE(writer->schema, arrow::ImportSchema(schema));
     ARROW_ASSIGN_OR_RAISE(const auto compression, arrow::util::Codec::GetCompressionType(codec));
-    parquet::WriterProperties::Builder properties;
+    writer->output = output;
+    parquet::WriterProperties::Builder& properties = writer->properties;
     properties.memory_pool(pool())->compression(compression)->enable_page_checksum();
     properties.max_row_group_length(std::numeric_limits<std::int32_t>::max());
     if (compression == arrow::Compression::GZIP) properties.compression_level(6);  // zlib's default; Arrow's is 9
-    // A column of unique values gives up its dictionary at this size.
+    // A column of many distinct values gives up its dictionary at this size.
     properties.dictionary_pagesize_limit(256 << 10);
-    static const Status limited = arrow::SetCpuThreadPoolCapacity(std::min(arrow::GetCpuThreadPoolCapacity(), kEncodingThreadsMax));
-    ARROW_RETURN_NOT_OK(limited);
-    const auto conversion = parquet::ArrowWriterProperties::Builder().set_use_threads(true)->build();
-    ARROW_ASSIGN_OR_RAISE(writer->file, parquet::arrow::FileWriter::Open(*writer->schema, pool(), std::make_shared<Output>(output),
-                                                                         properties.build(), conversion));
     *result = writer.release();
     return Status::OK();
   });
@@ -142,6 +183,10 @@ const char* writer_write(sluice_parquet_writer* writer, ArrowArray* rows) {
   return guarded([&]() -> Status {
     ARROW_ASSIGN_OR_RAISE(const auto batch, arrow::ImportRecordBatch(rows, writer->schema));
     ARROW_RETURN_NOT_OK(batch->Validate());
+    if (!writer->file) {
+      for (int i = 0; i < batch->num_columns(); ++i) skip_dictionaries(batch->column_name(i), *batch->column(i), writer->properties);
+      ARROW_RETURN_NOT_OK(open_file(*writer));
+    }
     const std::int64_t bytes = arrow::util::TotalBufferSize(*batch);
     if (bytes >= kParallelBytesMin && bytes <= kParallelBytesMax && count_leaves(writer->schema->fields()) <= kParallelColumnsMax) {
       ARROW_RETURN_NOT_OK(writer->file->NewBufferedRowGroup());
@@ -155,7 +200,10 @@ const char* writer_write(sluice_parquet_writer* writer, ArrowArray* rows) {
 }
 
 const char* writer_finish(sluice_parquet_writer* writer) {
-  return guarded([&] { return writer->file->Close(); });
+  return guarded([&]() -> Status {
+    if (!writer->file) ARROW_RETURN_NOT_OK(open_file(*writer));
+    return writer->file->Close();
+  });
 }
 
 void writer_free(sluice_parquet_writer* writer) {
