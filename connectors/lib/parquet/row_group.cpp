@@ -120,6 +120,13 @@ void RowGroup::fill_nulls(ColumnId id, std::size_t length) {
 
 void RowGroup::append(const Row& row) {
   const Schema& schema = *schema_;
+  // With many open files, the ends of these buffers are not in the CPU's cache. Their loads can overlap.
+  for (const Cell& cell : row.cells) {
+    const Buffers& buffers = buffers_[cell.column];
+    __builtin_prefetch(buffers.validity.data() + buffers.validity.size(), 1);
+    __builtin_prefetch(buffers.values.data() + buffers.values.size(), 1);
+    if (buffers.has_offsets) __builtin_prefetch(buffers.offsets.data() + buffers.offsets.size(), 1);
+  }
   for (const Cell& cell : row.cells) {
     Buffers& buffers = buffers_[cell.column];
     const ColumnId parent = schema[cell.column].parent;
