@@ -34,11 +34,16 @@ class TopicChanges(unittest.TestCase):
     def test_running_connectors_use_new_partitions_and_survive_a_kill(self):
         daemon = self.start(gen=connector("gen", "random_source", "s/t", config="rate = 300\ncount = 900"),
                             out=connector("out", "null_sink", "s/t", "workers = 2"))
+        wait_for(lambda: daemon.delivered("out"), "the first records")
+        daemon.post("connectors/gen/pause")  # it must not finish during the slow commands
         daemon.deploy("copy", connector("copy", "file_sink", "s/t", config=f'path = "{daemon.root}/out"'))
         daemon.cli("reload")
         self.assertIn("add --yes", daemon.cli("topic", "add-partitions", "s/t", "--total", "3"))
         self.assertEqual(len(daemon.get("topics/s/t")["partitions"]), 1)
-        self.assertIn("newer record before an older one", daemon.cli("topic", "add-partitions", "s/t", "--total", "3", "--yes"))
+        self.assertIn("newer record before an older one", daemon.cli("topic", "add-partitions", "s/t", "--total", "2", "--yes"))
+        daemon.post("connectors/gen/resume")
+        wait_for(lambda: daemon.status("gen")["state"] == "running", "the source")
+        daemon.post("topics/s/t/partitions", total=3)
         for key in "out", "copy":
             wait_for(lambda key=key: sum(row["committed_next"] > 0 for row in daemon.status(key)["partitions"]) == 3, f"{key} to read all")
         daemon.kill()

@@ -141,7 +141,7 @@ TEST_F(Python, AScriptCannotTestAnUnchangedToastColumn) {
        {"'x' in t", "t == 'x'", "t != 'x'", "t < 'x'", "t.lower().startswith('x')", "re.search('x', t)", "len(t) > 900", "t in {'x'}",
         "isinstance(t, dict)", "json.loads(t)", "'x' in json.dumps(r.value)", "'x' in f'{t}'", "t"}) {
     for (const std::string form : {"`__debezium_unavailable_value`", "[`__debezium_unavailable_value`]"})
-      EXPECT_THAT(run_batch(*chain, {"{`test`:`" + test + "`,`after`:{`t`:" + form + "}}"}).front(),
+      EXPECT_THAT(run_batch(*chain, {fmt::format("{{`test`:`{}`,`after`:{{`t`:{}}}}}", test, form)}).front(),
                   testing::HasSubstr("REPLICA IDENTITY FULL"))
           << test;
   }
