@@ -2,6 +2,7 @@
 #include "runtime/pipeline/bulk.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace sluice::pipeline {
 
@@ -25,11 +26,13 @@ config::BatchingConfig object_batching(config::BatchingConfig configured) {
 }
 
 void PollPacer::polled(Instant now, std::uint64_t records, bool full) {
+  records_ += records;
   if (full || records >= kLargePollRecords) backlog_until_ = now + kBacklogMemory;
 }
 
 void PollPacer::drained(Instant now) {
-  if (now >= backlog_until_) next_poll_at_ = now + interval_;
+  const std::uint64_t records = std::exchange(records_, 0);
+  if (now >= backlog_until_) pacer_.count(now, records);
 }
 
 }  // namespace sluice::pipeline

@@ -6,7 +6,7 @@
 #include <cstdint>
 
 #include "runtime/config/connector_config.hpp"
-#include "runtime/pipeline/retry_schedule.hpp"
+#include "runtime/pipeline/pacer.hpp"
 
 namespace sluice::pipeline {
 
@@ -16,7 +16,7 @@ namespace sluice::pipeline {
 // Returns the limits of a sink that writes objects. Unless they are configured, it is flushed after five minutes or a million records.
 [[nodiscard]] config::BatchingConfig object_batching(config::BatchingConfig configured);
 
-// Spaces out the polls of a lightly loaded source, so that records share an append and its fsync.
+// Spaces out the polls of a source with a steady trickle, so that records share an append and its fsync.
 class PollPacer {
  public:
   // A fast origin can look drained for a moment. Pacing stays off for this long after a large poll.
@@ -24,18 +24,18 @@ class PollPacer {
   static constexpr std::uint64_t kLargePollRecords = 1000;
 
   PollPacer() = default;
-  explicit PollPacer(std::chrono::milliseconds interval) : interval_(interval) {}
+  explicit PollPacer(std::chrono::milliseconds interval) : pacer_(interval) {}
 
   // `full`: the poll reached a batch limit.
   void polled(Instant now, std::uint64_t records, bool full);
   // The poll right after a batch was empty.
   void drained(Instant now);
-  [[nodiscard]] Instant next_poll_at() const { return next_poll_at_; }
+  [[nodiscard]] Instant next_poll_at() const { return pacer_.next_at(); }
 
  private:
-  std::chrono::milliseconds interval_{0};
+  Pacer pacer_;
   Instant backlog_until_{0};
-  Instant next_poll_at_{0};
+  std::uint64_t records_ = 0;  // since the source was last drained
 };
 
 }  // namespace sluice::pipeline

@@ -14,17 +14,21 @@
 #include "runtime/pipeline/transforms/transform_status.hpp"
 #include "runtime/transform/changes/change_records.hpp"
 #include "runtime/transform/changes/outbox_update.hpp"
+#include "runtime/transform/parallel/helper_pool.hpp"
+#include "runtime/transform/parallel/parallel_chain.hpp"
 
 namespace sluice::pipeline {
 namespace {
 
+// A chain cannot be interrupted, so these limit the work that is wasted once the outputs are too large.
 constexpr std::size_t kChainRunRecordsMax = 1000;
+constexpr std::size_t kStatelessRunRecordsMax = 10'000;
 
 std::string step_error_text(std::string_view step, const Error& error, const config::ConnectorConfig& config) {
   return clean_text(fmt::format("{}: {}", step, error.message()), plugin::kOutcomeTextBytesMax, config.secrets);
 }
 
-RecordOutputs failed_outputs(std::string_view step, const Error& error, const config::ConnectorConfig& config) {
+OutputViews failed_outputs(std::string_view step, const Error& error, const config::ConnectorConfig& config) {
   auto outcome = std::make_unique<plugin::Outcome>();
   outcome->outcome_class = plugin::OutcomeClass::kPermanent;
   outcome->scope = plugin::Scope::kRecord;
@@ -34,15 +38,13 @@ RecordOutputs failed_outputs(std::string_view step, const Error& error, const co
   return {.failure = std::move(outcome)};
 }
 
-Result<void> add_part(const transform::Output& output, std::string_view topic, std::uint64_t bytes_max, RecordOutputs& out) {
+Result<void> add_part(const transform::Output& output, std::string_view topic, std::uint64_t bytes_max, OutputViews& out) {
   const std::uint64_t bytes = record_bytes(output.record);
   if (bytes > bytes_max) return fail(sluice::Errc::kLimit, fmt::format("a record has {} bytes; max_record_bytes is {}", bytes, bytes_max));
   out.bytes += bytes + entry::kMessageHeaderBytes + entry::kEntryAlignment;
   if (out.bytes > kTransformedBytesMax)
     return fail(sluice::Errc::kLimit, fmt::format("the records made from one record exceed {} bytes", kTransformedBytesMax));
-  out.parts.push_back({.record = Record::copy_of(output.record)});
   if (output.topic == topic) return {};
-  out.parts.back().topic = output.topic;
   return metadata::validate(client::TopicName{"stream", std::string(output.topic)});
 }
 
@@ -64,9 +66,7 @@ void log_raised(const config::ConnectorConfig& config, const std::vector<plugin:
     logging::Logger(config.key).warn("{} [{}] {}", condition.text, condition.code, condition.hint);
 }
 
-}  // namespace
-
-RecordOutputs check_outputs(const transform::Transformed& result, std::string_view topic, const config::ConnectorConfig& config) {
+OutputViews check_views(const transform::Transformed& result, std::string_view topic, const config::ConnectorConfig& config) {
   if (result.failure) return failed_outputs(result.failure->step, result.failure->error, config);
   if (result.outputs.size() > 1 && std::ranges::count_if(result.outputs, has_cdc_position) > 1) {
     const Error error(sluice::Errc::kInvalidArgument,
@@ -74,7 +74,7 @@ RecordOutputs check_outputs(const transform::Transformed& result, std::string_vi
                       "or delete the field source.commit_lsn or $headers.sluice.position");
     return failed_outputs("output of the transforms", error, config);
   }
-  RecordOutputs out;
+  OutputViews out{.parts = result.outputs};
   for (const transform::Output& output : result.outputs) {
     if (const auto added = add_part(output, topic, config.record_bytes_max, out); !added)
       return failed_outputs("output of the transforms", added.error(), config);
@@ -82,9 +82,26 @@ RecordOutputs check_outputs(const transform::Transformed& result, std::string_vi
   return out;
 }
 
+RecordOutputs copy_views(OutputViews views, std::string_view topic) {
+  RecordOutputs out{.bytes = views.bytes, .failure = std::move(views.failure)};
+  for (const transform::Output& output : views.parts) {
+    out.parts.push_back({.record = Record::copy_of(output.record)});
+    if (output.topic != topic) out.parts.back().topic = output.topic;
+  }
+  return out;
+}
+
+}  // namespace
+
+RecordOutputs check_outputs(const transform::Transformed& result, std::string_view topic, const config::ConnectorConfig& config) {
+  return copy_views(check_views(result, topic, config), topic);
+}
+
 Result<std::unique_ptr<RecordTransformer>> RecordTransformer::create(const config::ConnectorConfig& config,
                                                                      std::shared_ptr<TransformStatus> status, const Clock& clock) {
   SLUICE_TRY(auto chain, config::make_chain(config));
+  const auto copy = [&config] { return config::make_chain(config).value_or(nullptr); };
+  chain = transform::in_parallel(std::move(chain), copy, transform::helper_count());
   // If the store is not ready, the first change event repeats this.
   std::ignore = status->changes.refresh();
   return std::make_unique<RecordTransformer>(config, std::move(chain), std::move(status), clock);
@@ -97,46 +114,65 @@ RecordTransformer::~RecordTransformer() = default;
 
 Result<std::vector<SharedOutputs>> RecordTransformer::run(std::span<const RecordView> records, std::span<const std::string_view> topics,
                                                           std::span<const TimestampUs> stored_at, std::optional<std::uint64_t> scope) {
-  const std::uint64_t start = position();
   std::vector<SharedOutputs> results;
   results.reserve(records.size());
+  const auto keep = [&](std::size_t index, OutputViews& outputs) {
+    results.push_back(std::make_shared<const RecordOutputs>(copy_views(std::move(outputs), topics[index])));
+    return true;
+  };
+  SLUICE_CHECK(stream(records, topics, keep, stored_at, scope));
+  return results;
+}
+
+Result<std::size_t> RecordTransformer::stream(std::span<const RecordView> records, std::span<const std::string_view> topics,
+                                              const Consumer& consume, std::span<const TimestampUs> stored_at,
+                                              std::optional<std::uint64_t> scope) {
+  const std::uint64_t start = position();
+  std::size_t taken = 0;
   std::uint64_t bytes = 0;
+  bool stopped = false;
   std::optional<std::string> unavailable;
   std::vector<LostChanges::Observation> changes;
-  const auto stopped = [&] { return unavailable || bytes > kTransformedBytesMax; };
-  const auto receive = [&](std::size_t, const transform::Transformed& result) {
-    if (stopped()) return;
+  const auto take = [&](const transform::Transformed& result) {
     if (result.failure && result.failure->error.kind() == ErrorKind::kRetry) {
       unavailable = step_error_text(result.failure->step, result.failure->error, config_);
-      return;
+      return false;
     }
-    RecordOutputs outputs = check_outputs(result, topics[results.size()], config_);
-    if (outputs.failure) forget_from(start + results.size());
+    OutputViews outputs = check_views(result, topics[taken], config_);
+    const bool failed = outputs.failure != nullptr;
+    if (failed) forget_from(start + taken);
     bytes += outputs.bytes;
-    if (stopped()) return;
+    if (bytes > kTransformedBytesMax || !consume(taken, outputs)) return false;
     // A connector that stops at a failed record has not lost it.
-    const bool lost = outputs.failure ? config_.failure.record != config::Disposition::kStop
-                                      : std::ranges::any_of(result.tolerated, &transform::ToleratedFailure::dropped);
-    if (lost || !outputs.failure) LostChanges::observe(records[results.size()], lost && !is_outbox_update(result), changes);
+    const bool lost = failed ? config_.failure.record != config::Disposition::kStop
+                             : std::ranges::any_of(result.tolerated, &transform::ToleratedFailure::dropped);
+    if (lost || !failed) LostChanges::observe(records[taken], lost && !is_outbox_update(result), changes);
     if (!result.tolerated.empty()) log_raised(config_, status_->steps.note(result.tolerated, clock_.wall()));
-    results.push_back(std::make_shared<const RecordOutputs>(std::move(outputs)));
+    ++taken;
+    return true;
   };
-  while (results.size() < records.size() && !stopped()) {
-    const std::size_t first = results.size();
+  const auto receive = [&](std::size_t, const transform::Transformed& result) { stopped = stopped || !take(result); };
+  const std::size_t count_max = is_stateless() ? kStatelessRunRecordsMax : kChainRunRecordsMax;
+  while (taken < records.size() && !stopped) {
+    const std::size_t first = taken;
     std::size_t count = 1;
-    while (count < kChainRunRecordsMax && first + count < records.size() && topics[first + count] == topics[first]) ++count;
+    while (count < count_max && first + count < records.size() && topics[first + count] == topics[first]) ++count;
     chain_->run(records.subspan(first, count),
                 {.topic = topics[first], .stored_at = stored_at.empty() ? stored_at : stored_at.subspan(first, count), .scope = scope},
                 receive);
   }
   log_raised(config_, status_->steps.note(chain_->take_field_reports(), clock_.wall()));
-  forget_from(start + (unavailable ? 0 : results.size()));
+  forget_from(start + (unavailable ? 0 : taken));
   if (unavailable) return fail(sluice::Errc::kTimeout, *std::move(unavailable));
   if (const auto noted = status_->changes.note(changes); !noted) {
     forget_from(start);
     return fail(sluice::Errc::kTimeout, fmt::format("cannot store which tables lack a change: {}", noted.error().message()));
   }
-  return results;
+  return taken;
+}
+
+bool RecordTransformer::is_stateless() const {
+  return chain_->is_stateless();
 }
 
 std::uint64_t RecordTransformer::position() const {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -15,6 +16,7 @@
 
 namespace sluice::transform {
 class Chain;
+struct Output;
 struct Transformed;
 }  // namespace sluice::transform
 
@@ -39,6 +41,13 @@ struct RecordOutputs {
 };
 using SharedOutputs = std::shared_ptr<const RecordOutputs>;
 
+// The same as views, which are valid while the chain's result is.
+struct OutputViews {
+  std::span<const transform::Output> parts{};
+  std::uint64_t bytes = 0;
+  std::unique_ptr<const plugin::Outcome> failure{};
+};
+
 // Applies the connector's size and topic limits to a chain's result for a record of `topic`, and copies it.
 [[nodiscard]] RecordOutputs check_outputs(const transform::Transformed& result, std::string_view topic,
                                           const config::ConnectorConfig& config);
@@ -57,6 +66,13 @@ class RecordTransformer {
   // kTransformedBytesMax, which is at least one record. An error is retryable and not the fault of a record.
   [[nodiscard]] Result<std::vector<SharedOutputs>> run(std::span<const RecordView> records, std::span<const std::string_view> topics,
                                                        std::span<const TimestampUs> stored_at = {}, std::optional<std::uint64_t> scope = 0);
+  // As run(), without copies: passes each result to `consume`, until that returns false. Returns the number of results that it took.
+  // After an error, the caller must discard them.
+  using Consumer = std::function<bool(std::size_t index, OutputViews& outputs)>;
+  [[nodiscard]] Result<std::size_t> stream(std::span<const RecordView> records, std::span<const std::string_view> topics,
+                                           const Consumer& consume, std::span<const TimestampUs> stored_at = {},
+                                           std::optional<std::uint64_t> scope = 0);
+  [[nodiscard]] bool is_stateless() const;
   // A record can be a duplicate only within its `scope`. A sink needs a new one whenever it starts to read a partition.
   [[nodiscard]] std::uint64_t new_scope() { return ++last_scope_; }
   // To discard results, take the position before run() and forget from there. Otherwise the records are duplicates when they come again.

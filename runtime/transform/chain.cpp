@@ -97,6 +97,7 @@ class PlannedChain final : public Chain {
   }
 
   [[nodiscard]] bool routes() const override { return plan_.routes; }
+  [[nodiscard]] bool is_stateless() const override { return plan_.is_stateless; }
 
   std::vector<FieldReport> take_field_reports() override {
     std::vector<FieldReport> reports;

@@ -93,6 +93,8 @@ class Chain {
   virtual void forget_from(std::uint64_t position) = 0;
   // True if a step can change the topic.
   [[nodiscard]] virtual bool routes() const = 0;
+  // True if the chain runs in this process, never waits, and a record's result does not depend on the records before it.
+  [[nodiscard]] virtual bool is_stateless() const = 0;
   // The fields that steps found for the first time since the last call, and those that they have only missed so far.
   [[nodiscard]] virtual std::vector<FieldReport> take_field_reports() = 0;
   // Makes the running jq step or registry request and all later ones fail with a kRetry error. [any thread]

@@ -64,6 +64,12 @@ bool may_write_topic(const Value& step) {
   });
 }
 
+// Computed times and UUIDs must rise with the order of the records.
+bool is_stateless_step(const Value& step) {
+  const auto type = std::ranges::find(step_types(), step.find("type")->text(), &StepType::name);
+  return type != step_types().end() && type->is_stateless && step.find("computed") == nullptr;
+}
+
 Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& chain) {
   const std::string pointer = fmt::format("/transforms/{}", plan.stages.size());
   if (table.find("type") == nullptr)
@@ -71,6 +77,7 @@ Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& c
   Options options(table, pointer);
   plan.stages.push_back(Stage::read(options, plan.stages.size(), chain));
   plan.routes = plan.routes || plan.stages.back().markers == MarkerRule::kRoute || may_write_topic(table);
+  plan.is_stateless = plan.is_stateless && is_stateless_step(table);
   return options.finish();
 }
 
@@ -104,6 +111,7 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   plan.connect = dynamic_cast<ConnectCodec*>(plan.decoder.get());
   plan.encoder = std::move(output.codec);
   plan.builtin_input = make_builtin_codec(input.type) != nullptr;
+  plan.is_stateless = plan.is_stateless && plan.builtin_input && make_builtin_codec(output.type) && !plan.keys.decoder && !plan.keys.encoder;
   plan.keeps_unmodified = plan.builtin_input && output.type == "auto";
   const Value input_table = root.get("input_format");
   const Value* const connect_types = input_table.find("connect_types");

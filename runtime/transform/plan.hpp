@@ -19,6 +19,7 @@ struct Plan {
   bool keeps_unmodified = false;  // a payload that no step changed is not encoded again
   bool is_identity = false;       // of payloads; keys may still be converted
   bool routes = false;
+  bool is_stateless = true;
   bool marks_database_text = false;  // the output is JSON whose strings are in PostgreSQL's text format
 
   void for_each_codec(void (Codec::*action)()) const;

@@ -10,6 +10,7 @@ from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
 
+from tests.bench.parse_jobs import ParseJob
 from tests.support.connector_files import connector, toml
 from tests.support.daemon import Daemon
 from tests.support.waiting import wait_for
@@ -35,8 +36,8 @@ class Running:
         return int(re.findall(rf"^{name}:\s*(\d+)", Path(f"/proc/{self.process.pid}/{file}").read_text(), re.MULTILINE)[0])
 
 
-# Starts a program that copies the lines of the files matching a pattern to `output` in a directory.
-Copier = Callable[[Path, Path], AbstractContextManager[Running]]
+# Starts a program that copies the lines of the files matching a pattern to `output` in a directory. It also takes a ParseJob as `job`.
+Copier = Callable[..., AbstractContextManager[Running]]
 
 
 @contextlib.contextmanager
@@ -50,12 +51,13 @@ def run(command: list[str], directory: Path) -> Iterator[Running]:
 
 
 @contextlib.contextmanager
-def sluice(build: Path, directory: Path, **plugins: Table) -> Iterator[Running]:
-    """Runs one connector per plugin on the topic bench/records, with default settings."""
+def sluice(build: Path, directory: Path, transforms: str = "", **plugins: Table) -> Iterator[Running]:
+    """Runs one connector per plugin on the topic bench/records, with default settings. The source gets the transforms."""
     daemon = Daemon(build, settings='log.level = "warn"', root=directory, runtime_dir=None)
     for plugin, settings in plugins.items():
         config = "".join(f"{key} = {toml(value)}\n" for key, value in settings.items())
-        daemon.deploy(plugin, connector(plugin, plugin, "bench/records", config=config))
+        steps = transforms if plugin.endswith("_source") else ""
+        daemon.deploy(plugin, connector(plugin, plugin, "bench/records", steps, config))
     started = time.monotonic()
     try:
         yield Running(daemon.spawn(), started)
@@ -64,18 +66,22 @@ def sluice(build: Path, directory: Path, **plugins: Table) -> Iterator[Running]:
         print(daemon.log(), end="", file=sys.stderr)
 
 
-def sluice_copy(build: Path, pattern: Path, directory: Path) -> AbstractContextManager[Running]:
-    return sluice(build, directory, file_source={"paths": [str(pattern)]}, file_sink={"path": str(directory / "output"), "format": "raw"})
+def sluice_copy(build: Path, pattern: Path, directory: Path, job: ParseJob | None = None) -> AbstractContextManager[Running]:
+    return sluice(build, directory, job.transforms if job else "", file_source={"paths": [str(pattern)]},
+                  file_sink={"path": str(directory / "output"), "format": "raw"})
 
 
-def fluent_bit_copy(program: str, pattern: Path, directory: Path) -> AbstractContextManager[Running]:
+def fluent_bit_copy(program: str, pattern: Path, directory: Path, job: ParseJob | None = None) -> AbstractContextManager[Running]:
+    (directory / "parsers.conf").write_text(f"[PARSER]\n    name lines\n    {job.fluent_bit_parser}\n" if job else "")
+    service, parsing = ("    parsers_file parsers.conf\n", f"    parser lines\n{job.fluent_bit_filters}") if job else ("", "")
+    output_format = "plain" if job else "template\n    template {log}"
     (directory / "fluent-bit.conf").write_text(f"""[SERVICE]
     log_level error
     grace 1
     storage.path data
     storage.sync full
     storage.checksum on
-[INPUT]
+{service}[INPUT]
     name tail
     path {pattern}
     read_from_head on
@@ -83,12 +89,11 @@ def fluent_bit_copy(program: str, pattern: Path, directory: Path) -> AbstractCon
     buffer_chunk_size 1M
     buffer_max_size 1M
     storage.type filesystem
-[OUTPUT]
+{parsing}[OUTPUT]
     name file
     match *
     path .
     file output
-    format template
-    template {{log}}
+    format {output_format}
 """)
     return run([program, "-q", "-c", "fluent-bit.conf"], directory)

@@ -2,6 +2,7 @@
 """Runs everyday jobs on the daemon with default settings, checks their output and prints ratios to the peers that are installed:
 dd, fluent-bit and redis-server. The webhook job needs wrk. Figures are medians of interleaved rounds."""
 import argparse
+import collections
 import contextlib
 import filecmp
 import functools
@@ -17,6 +18,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from tests.bench.job_runs import Copier, fluent_bit_copy, run, sluice, sluice_copy
+from tests.bench.parse_jobs import ACCESS_LOG, JSON_LOG, Event, ParseJob
 from tests.support.ports import listens, reserve_port
 
 Figures = dict[str, float]
@@ -106,8 +108,50 @@ def file_job(options: argparse.Namespace) -> None:
               "(aims: peak < 64 MiB, stored/input <= 0.35, writes/input <= 1.6)")
         cases = {name: functools.partial(copy, copier, source, options.lines) for name, copier in options.copiers.items()}
         results = medians(options.rounds, {**cases, "dd": functools.partial(dd, source / "app.log", options.lines)})
-    print_ratio(results, "lines/s", ("Sluice", "Fluent Bit"), ">= 3")
+    print_ratio(results, "lines/s", ("Sluice", "Fluent Bit"), ">= 4")
     print_ratio(results, "lines/s", ("Sluice", "dd"), ">= 0.35")
+
+
+def canonical(event: Event, with_time: bool) -> str:
+    return json.dumps({name: value for name, value in event.items() if with_time or name != "time"}, sort_keys=True)
+
+
+def check_events(events: list[Event | None], lines: int, directory: Path) -> None:
+    """Sluice must keep the order. Fluent Bit may reorder its chunks, and leaves the time as it was written."""
+    is_sluice = not (directory / "fluent-bit.conf").exists()
+    wanted = [event and canonical(event, is_sluice) for event in events]
+    expected = filter(None, (wanted[n % len(wanted)] for n in range(lines)))
+    with (directory / "output").open("rb") as output:
+        found = map(functools.cache(lambda line: canonical(json.loads(line), is_sluice)), output)
+        equal = list(found) == list(expected) if is_sluice else collections.Counter(found) == collections.Counter(expected)
+    if not equal:
+        raise SystemExit("the output is not the expected one")
+
+
+def parse(copier: Copier, parse_job: ParseJob, source: Path, lines: int, sizes: list[int], directory: Path) -> Figures:
+    """`sizes` has the output's bytes for each line of the sample."""
+    total = sum(sizes) * (lines // len(sizes)) + sum(sizes[:lines % len(sizes)])
+    with copier(source / "*.log", directory, job=parse_job) as job:
+        job.wait_until(lambda: size(directory / "output") >= total)
+        with (directory / "output").open("rb") as output:
+            os.fdatasync(output)
+        seconds = time.monotonic() - job.started
+        figures = {"lines/s": lines / seconds, "CPU s": job.cpu_seconds(), "peak MiB": job.counter("status", "VmHWM") / 1024}
+    check_events(parse_job.sample()[1], lines, directory)
+    return figures
+
+
+def parsing_job(parse_job: ParseJob, options: argparse.Namespace) -> None:
+    sample, events = parse_job.sample()
+    with scratch() as source:
+        write_lines(source / "app.log", sample, 0, options.lines)
+        print(f"{parse_job.title}: {options.lines:,} lines, {size(source / 'app.log') / 1e6:.0f} MB (aim: peak < 64 MiB)")
+        cases: dict[str, Callable[[Path], Figures]] = {}
+        for name, copier in options.copiers.items():
+            extra = 1 if name == "Sluice" else 1 + parse_job.fluent_bit_extra_bytes
+            sizes = [len(json.dumps(event, separators=(",", ":"))) + extra if event else 0 for event in events]
+            cases[name] = functools.partial(parse, copier, parse_job, source, options.lines, sizes)
+        print_ratio(medians(options.rounds, cases), "lines/s", ("Sluice", "Fluent Bit"), parse_job.aim)
 
 
 def many_files_job(options: argparse.Namespace) -> None:
@@ -142,7 +186,7 @@ def tail(copier: Copier, options: argparse.Namespace, directory: Path) -> Figure
 def tail_job(options: argparse.Namespace) -> None:
     print(f"Tailing {TAIL_RATE} lines/s, one write per line")
     results = medians(options.rounds, {name: functools.partial(tail, copier, options) for name, copier in options.copiers.items()})
-    print_ratio(results, "% of a core", ("Sluice", "Fluent Bit"), "<= 1")
+    print_ratio(results, "% of a core", ("Sluice", "Fluent Bit"), "<= 0.5")
 
 
 def webhook(options: argparse.Namespace, directory: Path) -> Figures:
@@ -180,7 +224,9 @@ def webhook_job(options: argparse.Namespace) -> None:
 
 
 def main() -> None:
-    jobs = {"file": file_job, "many-files": many_files_job, "tail": tail_job, "webhook": webhook_job}
+    jobs: dict[str, Callable[[argparse.Namespace], None]] = {
+        "file": file_job, "access-log": functools.partial(parsing_job, ACCESS_LOG), "json": functools.partial(parsing_job, JSON_LOG),
+        "many-files": many_files_job, "tail": tail_job, "webhook": webhook_job}
     parser = argparse.ArgumentParser(description=__doc__, epilog="Files are written below $TMPDIR, which should be on a real disk.")
     parser.add_argument("build", type=lambda path: Path(path).resolve(), help="release build directory")
     parser.add_argument("--jobs", nargs="+", choices=jobs, default=list(jobs))

@@ -2,10 +2,12 @@
 #include "runtime/pipeline/sink/flush_timer.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace sluice::pipeline {
 
 void FlushTimer::accepted(Instant now) {
+  ++writes_;
   if (!quiet_since_) quiet_since_ = now;
 }
 
@@ -18,7 +20,7 @@ void FlushTimer::progressed(Instant now, bool in_flight) {
 void FlushTimer::flushed(Instant started) {
   quiet_since_.reset();
   in_flight_since_.reset();
-  idle_flush_at_ = started + idle_spacing_;
+  idle_pacer_.count(started, std::exchange(writes_, 0));
 }
 
 std::optional<Instant> FlushTimer::due_at() const {

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <optional>
 
-#include "runtime/pipeline/retry_schedule.hpp"
+#include "runtime/pipeline/pacer.hpp"
 
 namespace sluice::pipeline {
 
@@ -15,9 +15,9 @@ class FlushTimer {
   static constexpr std::chrono::seconds kBusyInterval{60};  // for an asynchronous sink that keeps making progress
 
   // An `interval` other than 0 replaces kInterval, and lets the sink hold records while it is idle.
-  // A flush that is due only because the sink is idle starts at least `idle_spacing` after the previous flush.
+  // In a steady trickle of writes, flushes that are due only because the sink is idle start `idle_spacing` apart.
   FlushTimer(std::chrono::milliseconds interval, std::chrono::milliseconds idle_spacing)
-      : interval_(interval), idle_spacing_(idle_spacing) {}
+      : interval_(interval), idle_pacer_(idle_spacing) {}
   [[nodiscard]] bool holds_when_idle() const { return interval_.count() > 0; }
 
   // A synchronous sink accepted records that are not durable yet.
@@ -29,12 +29,12 @@ class FlushTimer {
 
   // Returns nothing if there is nothing to flush.
   [[nodiscard]] std::optional<Instant> due_at() const;
-  [[nodiscard]] Instant idle_flush_at() const { return idle_flush_at_; }
+  [[nodiscard]] Instant idle_flush_at() const { return idle_pacer_.next_at(); }
 
  private:
   std::chrono::milliseconds interval_;
-  std::chrono::milliseconds idle_spacing_;
-  Instant idle_flush_at_{0};
+  Pacer idle_pacer_;
+  std::uint64_t writes_ = 0;  // since the last flush
   std::optional<Instant> quiet_since_;
   std::optional<Instant> in_flight_since_;
 };

@@ -20,8 +20,8 @@ Ending SourceWorker::work(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
     if (!index) return failed(index.error());
     descriptor_ = plugin->description().connectors[*index];
     const config::BatchingConfig batching = effective_batching(config().batching, descriptor_.bulk);
-    // Transforms copy every record and are bound by the CPU, so larger polls would only cost memory.
-    records_max_ = transformer_ ? config().batching.records_max : batching.records_max;
+    // A step in another process may be slow, and a larger poll would only delay its records.
+    records_max_ = transformer_ && !transformer_->is_stateless() ? config().batching.records_max : batching.records_max;
     if (context_.store->writer.has_transactions() && descriptor_.bulk && batching.records_is_default) {
       records_max_ *= 10;  // a transaction takes tens of milliseconds, whatever its size
     }
@@ -30,7 +30,7 @@ Ending SourceWorker::work(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
     if (auto stopped = prepare_outputs()) return stopped;
     // A source in a child process sends a whole poll before it learns that the batch is full, and would send the same poll for ever.
     const bool is_in_child = config().isolation == config::Isolation::kProcess || plugin->description().file.extension() == ".py";
-    if (records_max_ > config().batching.records_max && !context_.store->writer.has_transactions() && !is_in_child)
+    if (records_max_ > config().batching.records_max && !context_.store->writer.has_transactions() && !is_in_child && !transformer_)
       batch_->limit_growth_beyond(config().batching.records_max);
     if (auto stopped = create_instance(plugin)) return stopped;
     return restore_and_open();
@@ -64,7 +64,10 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
                                                               .refused = config().failure.record,
                                                               .seed = system_random().next(),
                                                               .open_topic = open_topic});
-  if (transformer_) transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, records_max_);
+  if (transformer_) {
+    const std::uint32_t usual_max = context_.store->writer.has_transactions() ? records_max_ : config().batching.records_max;
+    transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, std::min(usual_max, records_max_), records_max_);
+  }
   partitions_.clear();
   for (std::uint32_t output = 0; output < config().streams.size(); ++output) {
     const auto topic = open_topic(config().streams[output].name, output);

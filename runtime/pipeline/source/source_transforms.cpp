@@ -7,14 +7,24 @@
 #include <fmt/format.h>
 
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/transform/chain.hpp"
 
 namespace sluice::pipeline {
 
 plugin::AppendAnswer SourceTransforms::append(const RecordView& record, std::uint32_t output, std::optional<PartitionIndex> partition) {
   if (!batch_.has_partition(output, partition.value_or(PartitionIndex(0)))) return plugin::AppendAnswer::kInvalid;
-  inputs_.push_back({.record = Record::copy_of(record), .output = output, .partition = partition});
+  const auto copy = [this](Bytes bytes) {
+    input_bytes_ += bytes.size();
+    return as_bytes(arena_.copy(as_text(bytes)));
+  };
+  inputs_.push_back({.output = output, .partition = partition});
+  topics_.emplace_back(batch_.topic_of(output));
+  RecordView& kept = records_.emplace_back(record);
+  kept.key = record.key.transform(copy);
+  kept.payload = record.payload.transform(copy);
+  kept.headers = HeadersView::from_checked(copy(record.headers.encoded()));
   // The ids of split records derive from this one.
-  if (record.id == U128{}) inputs_.back().record.id = batch_.next_id();
+  if (record.id == U128{}) kept.id = batch_.next_id();
   return plugin::AppendAnswer::kOk;
 }
 
@@ -25,59 +35,67 @@ plugin::CallResult<std::uint32_t> SourceTransforms::route(std::uint32_t output, 
 }
 
 PolledRecords SourceTransforms::take() {
-  const std::vector<Input> inputs = std::exchange(inputs_, {});
-  std::vector<RecordView> records;
-  std::vector<std::string_view> topics;
-  for (const Input& input : inputs) {
-    records.push_back(input.record.view());
-    topics.emplace_back(batch_.topic_of(input.output));
-  }
-  const auto results = transformer_.run(records, topics);
   std::uint32_t stored = 0;
-  std::uint64_t delivered = 0;
   std::uint64_t filtered = 0;
+  std::uint64_t delivered = 0;
   std::uint64_t bytes = 0;
-  for (; results && stored < results->size(); ++stored) {
-    const RecordOutputs& outputs = *(*results)[stored];
-    if (!store(inputs[stored], outputs)) break;
-    if (outputs.filtered()) ++filtered;
+  const auto ran = transformer_.stream(records_, topics_, [&](std::size_t index, const OutputViews& outputs) {
+    if (!store(index, outputs)) return false;
+    ++stored;
+    if (outputs.parts.empty() && !outputs.failure) ++filtered;
     if (!outputs.parts.empty()) ++delivered;
     bytes += outputs.bytes;
-  }
+    return true;
+  });
   PolledRecords polled = batch_.take();
   polled.records = delivered;
   polled.filtered = filtered;
-  polled.incomplete = stored < inputs.size();
-  if (!results) {
-    polled.back_off = to_outcome(results.error());
+  polled.incomplete = !ran || stored < inputs_.size();
+  if (!ran) {
+    polled.back_off = to_outcome(ran.error());
   } else if (polled.incomplete) {
     records_max_ = std::max(stored / 2, 1U);
-  } else if (stored > 0 && bytes < kTransformedBytesMax / 4) {
-    records_max_ = std::min(records_max_ * 2, configured_max_);
+  } else if (stored > 0) {
+    resize_polls(stored, std::max(bytes, input_bytes_));
   }
+  inputs_.clear();
+  records_.clear();
+  topics_.clear();
+  arena_.reset();
+  input_bytes_ = 0;
   return polled;
 }
 
-bool SourceTransforms::store(const Input& input, const RecordOutputs& outputs) {
-  if (outputs.failure) return batch_.refuse(input.record.view(), input.output, *outputs.failure) == plugin::AppendAnswer::kOk;
+void SourceTransforms::resize_polls(std::size_t records, std::uint64_t bytes) {
+  // A sink holds a whole entry in memory.
+  constexpr std::uint64_t kGrownPollBytes = 2ULL << 20;
+  const std::uint64_t fitting = kGrownPollBytes * records / std::max<std::uint64_t>(bytes, 1);
+  const std::uint64_t wanted = std::clamp<std::uint64_t>(fitting, usual_max_, grown_max_);
+  const std::uint64_t growth = bytes < kTransformedBytesMax / 4 ? 2 : 1;
+  records_max_ = static_cast<std::uint32_t>(std::min(wanted, records_max_ * growth));
+}
+
+bool SourceTransforms::store(std::size_t index, const OutputViews& outputs) {
+  const Input& input = inputs_[index];
+  if (outputs.failure) return batch_.refuse(records_[index], input.output, *outputs.failure) == plugin::AppendAnswer::kOk;
   const auto routed = routed_from_.find(input.output);
   const std::uint32_t configured = routed == routed_from_.end() ? input.output : routed->second;
   // A record that would exceed the topic limit fails before any of its parts is added.
-  for (const RecordOutputs::Part& part : outputs.parts) {
-    if (!part.topic) continue;
-    const auto opened = batch_.open_route(configured, *part.topic);
+  for (const transform::Output& part : outputs.parts) {
+    if (part.topic == topics_[index]) continue;
+    const auto opened = batch_.open_route(configured, part.topic);
     if (opened) continue;
     if (!opened.error().is(sluice::Errc::kInvalidArgument)) break;
     plugin::Outcome why =
         refused(plugin::OutcomeClass::kPermanent, "pipeline.transform_failed",
-                fmt::format("route to '{}': {}", *part.topic, opened.error().message()), "Route by a field with fewer distinct values.");
+                fmt::format("route to '{}': {}", part.topic, opened.error().message()), "Route by a field with fewer distinct values.");
     why.scope = plugin::Scope::kRecord;
-    return batch_.refuse(input.record.view(), input.output, why) == plugin::AppendAnswer::kOk;
+    return batch_.refuse(records_[index], input.output, why) == plugin::AppendAnswer::kOk;
   }
-  return std::ranges::all_of(outputs.parts, [&](const RecordOutputs::Part& part) {
-    if (!part.topic) return batch_.append(part.record.view(), input.output, input.partition) == plugin::AppendAnswer::kOk;
-    const auto output = batch_.route(configured, *part.topic);
-    return output && batch_.append(part.record.view(), *output, std::nullopt) == plugin::AppendAnswer::kOk;
+  return std::ranges::all_of(outputs.parts, [&](const transform::Output& part) {
+    if (part.topic == topics_[index]) return batch_.append(part.record, input.output, input.partition) == plugin::AppendAnswer::kOk;
+    const auto output = batch_.route(configured, part.topic);
+    return output && batch_.append(part.record, *output, std::nullopt) == plugin::AppendAnswer::kOk;
   });
 }
 

@@ -6,6 +6,7 @@
 
 #include "runtime/pipeline/record_transformer.hpp"
 #include "runtime/pipeline/source/source_batch.hpp"
+#include "runtime/transform/value.hpp"
 
 namespace sluice::pipeline {
 
@@ -14,8 +15,9 @@ namespace sluice::pipeline {
 // A poll must fit into one log entry with its state. If the output is too large for that, the poll is nacked and the next is smaller.
 class SourceTransforms final : public plugin::RecordSink {
  public:
-  SourceTransforms(RecordTransformer& transformer, SourceBatch& batch, std::uint32_t records_max)
-      : transformer_(transformer), batch_(batch), configured_max_(records_max), records_max_(records_max) {}
+  // Polls start at `usual_max` records, and grow to `grown_max` while their records are small.
+  SourceTransforms(RecordTransformer& transformer, SourceBatch& batch, std::uint32_t usual_max, std::uint32_t grown_max)
+      : transformer_(transformer), batch_(batch), usual_max_(usual_max), grown_max_(grown_max), records_max_(usual_max) {}
 
   // The limit for the next poll.
   [[nodiscard]] std::uint32_t records_max() const { return records_max_; }
@@ -31,19 +33,25 @@ class SourceTransforms final : public plugin::RecordSink {
 
  private:
   struct Input {
-    Record record;
     std::uint32_t output = 0;
     std::optional<PartitionIndex> partition{};
   };
 
   // False if the batch is full or the connector must stop.
-  [[nodiscard]] bool store(const Input& input, const RecordOutputs& outputs);
+  [[nodiscard]] bool store(std::size_t index, const OutputViews& outputs);
+  // `bytes` is the larger of the input and the output of a poll with `records`.
+  void resize_polls(std::size_t records, std::uint64_t bytes);
 
   RecordTransformer& transformer_;
   SourceBatch& batch_;
-  std::uint32_t configured_max_;
+  std::uint32_t usual_max_;
+  std::uint32_t grown_max_;
   std::uint32_t records_max_;
   std::vector<Input> inputs_;
+  std::vector<RecordView> records_;  // one per input
+  std::vector<std::string_view> topics_;
+  transform::Arena arena_;  // holds the bytes of records_
+  std::uint64_t input_bytes_ = 0;
   std::map<std::uint32_t, std::uint32_t> routed_from_;  // output that the plugin routed to -> configured output
 };
 

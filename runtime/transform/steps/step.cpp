@@ -8,9 +8,14 @@ namespace sluice::transform {
 const StepTypes& step_types() {
   static const StepTypes kTypes = [] {
     StepTypes all;
-    for (const auto group : {jq_steps, field_steps, value_steps, time_steps, record_steps, parser_steps, selection_steps, lookup_steps,
-                             outbox_steps, python_steps})
-      std::ranges::move(group(), std::back_inserter(all));
+    const auto add = [&](std::initializer_list<StepTypes (*)()> groups, bool is_stateless) {
+      for (const auto group : groups) {
+        for (StepType& type : group()) all.emplace_back(std::move(type)).is_stateless = is_stateless;
+      }
+    };
+    add({jq_steps}, /*is_stateless=*/false);
+    add({field_steps, value_steps, time_steps, record_steps, parser_steps}, /*is_stateless=*/true);
+    add({selection_steps, lookup_steps, outbox_steps, python_steps}, /*is_stateless=*/false);
     return all;
   }();
   return kTypes;

@@ -68,6 +68,7 @@ struct StepType {
   Keys keys;  // beside type, name, when and on_error
   // Reports errors through the options. After an error the result must not be used.
   std::function<StepPtr(Options&, const ChainOptions&)> make;
+  bool is_stateless = false;  // see Chain::is_stateless()
 };
 using StepTypes = std::vector<StepType>;
 

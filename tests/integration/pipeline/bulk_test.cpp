@@ -31,15 +31,40 @@ TEST(BulkLimits, ASinkThatWritesObjectsIsFlushedRarelyUnlessConfigured) {
 
 TEST(BulkLimits, PollsArePacedOnlyWithoutARecentBacklog) {
   PollPacer pacer(50ms);
-  pacer.polled(10s, 3, false);
-  EXPECT_LE(pacer.next_poll_at(), 10s);
-  pacer.drained(10s);
+  const auto burst = [&](Instant at) {
+    for (std::uint64_t i = 0; i < Pacer::kBurst; ++i) {
+      pacer.polled(at, 3, false);
+      EXPECT_LE(pacer.next_poll_at(), at);
+      pacer.drained(at);
+    }
+  };
+  burst(10s);
   EXPECT_EQ(pacer.next_poll_at(), 10s + 50ms);
   pacer.polled(11s, 3, true);
-  pacer.drained(11s + 999ms);
+  burst(11s + 999ms);
   EXPECT_LE(pacer.next_poll_at(), 11s);
-  pacer.drained(12s);
+  burst(12s);
   EXPECT_EQ(pacer.next_poll_at(), 12s + 50ms);
+}
+
+TEST(BulkLimits, OccasionalRecordsNeverWait) {
+  Pacer pacer(50ms);
+  for (Instant now = 10s; now < 20s; now += 15ms) {
+    pacer.count(now, 100);
+    ASSERT_LE(pacer.next_at(), now);
+  }
+}
+
+TEST(BulkLimits, PacingLastsWhileWaitsGatherRecords) {
+  Pacer pacer(50ms);
+  Instant now = 10s;
+  for (std::uint64_t i = 0; i < Pacer::kBurst; ++i) pacer.count(now, 1);
+  for (int wait = 0; wait < 100; ++wait) {
+    ASSERT_EQ(pacer.next_at(), now + 50ms);
+    now += 51ms;
+    pacer.count(now, wait < 99 ? Pacer::kBurst : 1);
+  }
+  EXPECT_LE(pacer.next_at(), now);
 }
 
 class BulkPipeline : public PipelineTest {
