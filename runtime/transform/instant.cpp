@@ -89,21 +89,38 @@ Result<std::int64_t> unix_seconds_of(const TimeParts& parts, std::int64_t local,
                                          rules.zone.name()));
 }
 
-std::string write_rfc3339_time(Instant time, const TimeZone& zone) {
+// `time` is between the years 1 and 9999.
+std::string_view write_rfc3339_time(Instant time, const TimeZone& zone, Arena& arena) {
   int offset = zone.offset_at(time.seconds);
   // RFC 3339 has no offsets with seconds, as zones had before standard time, and no year 10000.
   if (offset % 60 != 0 || time.seconds + offset < kFirstSecond || time.seconds + offset > kLastSecond) offset = 0;
   const std::int64_t local = time.seconds + offset;
   const std::chrono::year_month_day date = date_of(local);
   const std::int64_t clock = (local - kFirstSecond) % 86'400;
-  std::string text = fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}", static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
-                                 static_cast<unsigned>(date.day()), clock / 3600, clock / 60 % 60, clock % 60);
+  char* const text = static_cast<char*>(arena.allocate(sizeof("2026-01-01T00:00:00.123456789+01:00")));
+  std::size_t size = 0;
+  const auto put = [&](char separator, std::int64_t number, std::size_t digits) {
+    if (separator != 0) text[size++] = separator;
+    size += digits;
+    for (std::size_t i = 1; i <= digits; ++i, number /= 10) text[size - i] = static_cast<char>('0' + number % 10);
+  };
+  put(0, static_cast<int>(date.year()), 4);
+  put('-', static_cast<unsigned>(date.month()), 2);
+  put('-', static_cast<unsigned>(date.day()), 2);
+  put('T', clock / 3600, 2);
+  put(':', clock / 60 % 60, 2);
+  put(':', clock % 60, 2);
   if (time.nanoseconds != 0) {
-    text += fmt::format(".{:09}", time.nanoseconds);
-    while (text.ends_with("000")) text.resize(text.size() - 3);
+    put('.', time.nanoseconds, 9);
+    while (std::string_view(text, size).ends_with("000")) size -= 3;
   }
-  if (offset == 0) return text + 'Z';
-  return text + fmt::format("{}{:02}:{:02}", offset < 0 ? '-' : '+', std::abs(offset) / 3600, std::abs(offset) / 60 % 60);
+  if (offset == 0) {
+    text[size++] = 'Z';
+  } else {
+    put(offset < 0 ? '-' : '+', std::abs(offset) / 3600, 2);
+    put(':', std::abs(offset) / 60 % 60, 2);
+  }
+  return {text, size};
 }
 
 }  // namespace
@@ -154,7 +171,7 @@ Value TimeFormat::write(Instant time, Arena& arena, const TimeZone& zone) const 
     return Value::number(
         arena.copy(fmt::format("{}", WideNanoseconds{time.seconds} * scale + time.nanoseconds * scale / kNanosecondsPerSecond)));
   }
-  if (name_ == "rfc3339") return Value::string(arena.copy(write_rfc3339_time(time, zone)));
+  if (name_ == "rfc3339") return Value::string(write_rfc3339_time(time, zone, arena));
   std::string pattern;
   for (std::size_t at = 0; at < name_.size(); ++at) {
     if (name_[at] != '%') {

@@ -6,10 +6,8 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <sluice/base64.hpp>
 #include <sluice/utf8.hpp>
 
-#include "core/entry/limits.hpp"
 #include "sdk/src/json_reader.hpp"
 
 namespace sluice::transform {
@@ -110,46 +108,6 @@ class ValueBuilder {
   std::array<Value*, kDepthMax> unfinished_;  // set up to depth_
 };
 
-// Values can share text, so a small tree can stand for a huge document. `size_max` stops that early.
-bool write_json_value(const Value& value, std::string& out, std::size_t depth, std::size_t size_max) {
-  if (out.size() > size_max || (depth == kDepthMax && value.is_container())) return false;
-  bool first = true;
-  switch (value.kind()) {
-    case Kind::kNull:
-      out += "null";
-      break;
-    case Kind::kBool:
-    case Kind::kNumber:
-      out += value.text();
-      break;
-    case Kind::kString:
-      append_json_string(value.text(), out);
-      break;
-    case Kind::kBytes:
-      append_json_string(base64_encode(value.text()), out);
-      break;
-    case Kind::kArray:
-      out += '[';
-      for (const Value& item : value.items()) {
-        if (!std::exchange(first, false)) out += ',';
-        if (!write_json_value(item, out, depth + 1, size_max)) return false;
-      }
-      out += ']';
-      break;
-    case Kind::kObject:
-      out += '{';
-      for (const Field& field : value.fields()) {
-        if (!std::exchange(first, false)) out += ',';
-        append_json_string(field.name, out);
-        out += ':';
-        if (!write_json_value(field.value, out, depth + 1, size_max)) return false;
-      }
-      out += '}';
-      break;
-  }
-  return true;
-}
-
 // The code unit of the \uXXXX escape that starts the text; 0 if there is none.
 unsigned escaped_code_unit(std::string_view text) {
   unsigned unit = 0;
@@ -189,13 +147,6 @@ Result<Value> parse_json(std::string_view text, Arena& arena) {
   if (error == boost::json::error::too_deep)
     return fail(Errc::kLimit, fmt::format("the JSON is nested more than {} levels deep", kDepthMax));
   return fail(Errc::kDecode, builder.describe_error(text, offset, error == boost::json::error::expected_hex_digit));
-}
-
-Result<void> write_json(const Value& value, std::string& out) {
-  const std::size_t size_max = out.size() + entry::kEntryBytesMax;
-  if (write_json_value(value, out, 0, size_max)) return {};
-  if (out.size() > size_max) return fail(Errc::kLimit, fmt::format("the JSON is larger than {} MiB", entry::kEntryBytesMax >> 20));
-  return fail(Errc::kLimit, fmt::format("the value is nested more than {} levels deep", kDepthMax));
 }
 
 bool is_json_number(std::string_view text) {

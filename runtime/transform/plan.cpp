@@ -111,7 +111,8 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   plan.connect = dynamic_cast<ConnectCodec*>(plan.decoder.get());
   plan.encoder = std::move(output.codec);
   plan.builtin_input = make_builtin_codec(input.type) != nullptr;
-  plan.is_stateless = plan.is_stateless && plan.builtin_input && make_builtin_codec(output.type) && !plan.keys.decoder && !plan.keys.encoder;
+  plan.is_stateless =
+      plan.is_stateless && plan.builtin_input && make_builtin_codec(output.type) && !plan.keys.decoder && !plan.keys.encoder;
   plan.keeps_unmodified = plan.builtin_input && output.type == "auto";
   const Value input_table = root.get("input_format");
   const Value* const connect_types = input_table.find("connect_types");

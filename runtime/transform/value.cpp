@@ -32,7 +32,7 @@ bool may_repeat_names(std::span<const Field> fields) {
   if (fields.size() > 64) return true;
   for (std::size_t i = 1; i < fields.size(); ++i) {
     for (std::size_t j = 0; j < i; ++j) {
-      if (fields[i].name == fields[j].name) return true;
+      if (same_name(fields[i].name, fields[j].name)) return true;
     }
   }
   return false;
@@ -92,7 +92,7 @@ std::optional<double> Value::to_double() const {
 
 Value* Value::find(std::string_view name) const {
   for (Field& field : fields()) {
-    if (field.name == name) return &field.value;
+    if (same_name(field.name, name)) return &field.value;
   }
   return nullptr;
 }

@@ -44,6 +44,11 @@ enum class Kind : std::uint8_t { kNull, kBool, kNumber, kString, kBytes, kArray,
 // "a string", "an object": for error messages.
 [[nodiscard]] std::string_view describe(Kind kind);
 
+// As operator==, but tells most names apart without a call to memcmp.
+[[nodiscard]] inline bool same_name(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && (a.empty() || (a.front() == b.front() && a.back() == b.back() && a == b));
+}
+
 struct Field;
 
 // A 16-byte handle. Text and field names are views, so they must point into the payload, the arena or something that outlives both.

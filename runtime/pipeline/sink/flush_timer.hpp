@@ -16,8 +16,7 @@ class FlushTimer {
 
   // An `interval` other than 0 replaces kInterval, and lets the sink hold records while it is idle.
   // In a steady trickle of writes, flushes that are due only because the sink is idle start `idle_spacing` apart.
-  FlushTimer(std::chrono::milliseconds interval, std::chrono::milliseconds idle_spacing)
-      : interval_(interval), idle_pacer_(idle_spacing) {}
+  FlushTimer(std::chrono::milliseconds interval, std::chrono::milliseconds idle_spacing) : interval_(interval), idle_pacer_(idle_spacing) {}
   [[nodiscard]] bool holds_when_idle() const { return interval_.count() > 0; }
 
   // A synchronous sink accepted records that are not durable yet.

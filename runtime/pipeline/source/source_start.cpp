@@ -20,16 +20,17 @@ Ending SourceWorker::work(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
     if (!index) return failed(index.error());
     descriptor_ = plugin->description().connectors[*index];
     const config::BatchingConfig batching = effective_batching(config().batching, descriptor_.bulk);
+    // A source in a child process sends a whole poll before it learns that the batch is full, and would send the same poll for ever.
+    const bool is_in_child = config().isolation == config::Isolation::kProcess || plugin->description().file.extension() == ".py";
     // A step in another process may be slow, and a larger poll would only delay its records.
-    records_max_ = transformer_ && !transformer_->is_stateless() ? config().batching.records_max : batching.records_max;
+    const bool may_grow = !transformer_ || (transformer_->is_stateless() && !is_in_child);
+    records_max_ = may_grow ? batching.records_max : config().batching.records_max;
     if (context_.store->writer.has_transactions() && descriptor_.bulk && batching.records_is_default) {
       records_max_ *= 10;  // a transaction takes tens of milliseconds, whatever its size
     }
     pacer_ = PollPacer(batching.min_interval);
     context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) { status.plugin_version = descriptor_.version; });
     if (auto stopped = prepare_outputs()) return stopped;
-    // A source in a child process sends a whole poll before it learns that the batch is full, and would send the same poll for ever.
-    const bool is_in_child = config().isolation == config::Isolation::kProcess || plugin->description().file.extension() == ".py";
     if (records_max_ > config().batching.records_max && !context_.store->writer.has_transactions() && !is_in_child && !transformer_)
       batch_->limit_growth_beyond(config().batching.records_max);
     if (auto stopped = create_instance(plugin)) return stopped;

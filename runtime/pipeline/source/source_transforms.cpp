@@ -10,9 +10,17 @@
 #include "runtime/transform/chain.hpp"
 
 namespace sluice::pipeline {
+namespace {
+
+// A sink holds a whole entry in memory.
+constexpr std::uint64_t kGrownPollBytes = 2ULL << 20;
+
+}  // namespace
 
 plugin::AppendAnswer SourceTransforms::append(const RecordView& record, std::uint32_t output, std::optional<PartitionIndex> partition) {
   if (!batch_.has_partition(output, partition.value_or(PartitionIndex(0)))) return plugin::AppendAnswer::kInvalid;
+  const bool has_grown = records_max_ > usual_max_ && inputs_.size() >= usual_max_;
+  if (has_grown && input_bytes_ >= kGrownPollBytes) return plugin::AppendAnswer::kFull;
   const auto copy = [this](Bytes bytes) {
     input_bytes_ += bytes.size();
     return as_bytes(arena_.copy(as_text(bytes)));
@@ -67,8 +75,6 @@ PolledRecords SourceTransforms::take() {
 }
 
 void SourceTransforms::resize_polls(std::size_t records, std::uint64_t bytes) {
-  // A sink holds a whole entry in memory.
-  constexpr std::uint64_t kGrownPollBytes = 2ULL << 20;
   const std::uint64_t fitting = kGrownPollBytes * records / std::max<std::uint64_t>(bytes, 1);
   const std::uint64_t wanted = std::clamp<std::uint64_t>(fitting, usual_max_, grown_max_);
   const std::uint64_t growth = bytes < kTransformedBytesMax / 4 ? 2 : 1;

@@ -16,7 +16,7 @@ constexpr std::size_t kEmbeddedDepthMax = 4;
 std::size_t segments_in_name(std::string_view name, Path::Segments segments, bool flattened) {
   if (segments.front().type == Path::Segment::Type::kEvery) return 1;
   for (std::size_t i = 0; i < segments.size() && segments[i].type == Path::Segment::Type::kName; ++i) {
-    if (!name.starts_with(segments[i].name)) break;
+    if (!same_name(name.substr(0, segments[i].name.size()), segments[i].name)) break;
     name.remove_prefix(segments[i].name.size());
     if (name.empty()) return i + 1;
     if (name.front() != '.') break;
@@ -76,9 +76,12 @@ class FieldWalker {
   Result<void> enter_fields(Value& object, Path::Segments rest, bool in_array) {
     std::size_t kept = 0;
     for (Field& field : object.fields()) {
-      FieldMatch match{.value = field.value, .parent = &object, .field = &field, .in_array = in_array};
-      if (const std::size_t used = segments_in_name(field.name, rest, flattened_); used > 0) SLUICE_CHECK(enter(match, rest.subspan(used)));
-      if (edits_ && !match.remove) object.fields()[kept++] = field;
+      if (const std::size_t used = segments_in_name(field.name, rest, flattened_); used > 0) {
+        FieldMatch match{.value = field.value, .parent = &object, .field = &field, .in_array = in_array};
+        SLUICE_CHECK(enter(match, rest.subspan(used)));
+        if (match.remove) continue;
+      }
+      if (edits_) object.fields()[kept++] = field;
     }
     if (edits_) object.truncate(kept);
     return {};

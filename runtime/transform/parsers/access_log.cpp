@@ -64,6 +64,7 @@ void append_request(std::string_view request, Value& parsed, Arena& arena) {
 Result<Value> parse_access_log(std::string_view line, Arena& arena) {
   static const TimeFormat kLogTime("%d/%b/%Y:%T %z");
   static const TimeFormat kOutputTime("rfc3339");
+  static const LocalTimeRules kRules;
   Scanner in{line};
   Value parsed = Value::object();
   parsed.append(arena, "remote_addr", string_or_null(in.word()));
@@ -73,9 +74,9 @@ Result<Value> parse_access_log(std::string_view line, Arena& arena) {
   const std::string_view user = in.first(in.rest.rfind(" [", in.rest.find("] \"")));
   parsed.append(arena, "remote_user", string_or_null(unescape_access_text(user, arena)));
   in.take(" [");
-  const auto time = kLogTime.read(in.until("]"));
+  const auto time = kLogTime.try_read(in.until("]"), kRules, /*reference=*/0).value_or(std::nullopt);
   if (!time || !in.take("] ")) return access_log_expected("a time such as [01/Mar/2026:12:30:45 +0000]");
-  parsed.append(arena, "time", kOutputTime.write(*time, arena));
+  parsed.append(arena, "time", kOutputTime.write(*time, arena, kRules.zone));
   const auto request = in.quoted();
   if (!request || !in.take(" ")) return access_log_expected("a quoted request");
   append_request(unescape_access_text(*request, arena), parsed, arena);

@@ -25,7 +25,7 @@ struct Scanner {
     return taken;
   }
 
-  std::string_view until(std::string_view stops) { return first(rest.find_first_of(stops)); }
+  std::string_view until(std::string_view stops) { return first(stops.size() == 1 ? rest.find(stops[0]) : rest.find_first_of(stops)); }
   void skip_blanks() { first(rest.find_first_not_of(" \t")); }
 
   // The text up to the next space, which is consumed too.
@@ -38,8 +38,9 @@ struct Scanner {
   // The text between quotes, still escaped.
   std::optional<std::string_view> quoted(char quote = '"') {
     if (!rest.starts_with(quote)) return std::nullopt;
-    for (std::size_t at = 1; at < rest.size(); at += rest[at] == '\\' ? 2 : 1) {
-      if (rest[at] == quote) return first(at + 1).substr(1, at - 1);
+    for (std::size_t at = rest.find(quote, 1); at != std::string_view::npos; at = rest.find(quote, at + 1)) {
+      const std::size_t backslashes = at - 1 - rest.find_last_not_of('\\', at - 1);
+      if (backslashes % 2 == 0) return first(at + 1).substr(1, at - 1);
     }
     return std::nullopt;
   }

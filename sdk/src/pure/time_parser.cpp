@@ -15,7 +15,7 @@ constexpr std::array<std::string_view, 12> kLowercaseMonths{"january", "february
 constexpr std::array<std::string_view, 7> kLowercaseWeekdays{"sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"};
 
 bool is_among(char c, std::string_view choices) {
-  return choices.find(c) != std::string_view::npos;
+  return std::ranges::find(choices, c) != choices.end();
 }
 
 bool starts_with_directive(std::string_view pattern, std::string_view directives) {
@@ -144,7 +144,9 @@ class TimeScanner {
   // The index of a name that is written in full or with its first three letters.
   int english_name(std::span<const std::string_view> names) {
     for (std::size_t i = 0; i < names.size(); ++i) {
-      if (take_word(names[i]) || take_word(names[i].substr(0, 3))) return static_cast<int>(i);
+      if (!take_word(names[i].substr(0, 3))) continue;
+      take_word(names[i].substr(3));
+      return static_cast<int>(i);
     }
     require(false);
     return 0;

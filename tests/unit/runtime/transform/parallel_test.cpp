@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "runtime/transform/parallel/result_buffer.hpp"
+#include "runtime/transform/steps/step.hpp"
 #include "tests/unit/runtime/transform/support.hpp"
 
 namespace sluice::transform::test {
@@ -76,8 +77,8 @@ TEST_F(ParallelChains, GiveTheResultsOfOneThreadInOrder) {
     std::vector<std::string> payloads(400 + (random() % 1000));
     for (std::string& payload : payloads) {
       const std::uint64_t n = random() % 100;
-      const std::vector<std::string> kinds{fmt::format("{{`n`:{}}}", n), fmt::format("{{`items`:[{{`n`:{}}},{{`n`:50}}]}}", n),
-                                           "{`n`:`x`}", "{`n`", "TOMBSTONE", ""};
+      const std::vector<std::string> kinds{
+          fmt::format("{{`n`:{}}}", n), fmt::format("{{`items`:[{{`n`:{}}},{{`n`:50}}]}}", n), "{`n`:`x`}", "{`n`", "TOMBSTONE", ""};
       payload = kinds[random() % kinds.size()];
     }
     ASSERT_EQ(run_helped(*parallel, payloads), run_batch(*serial, payloads));
@@ -117,10 +118,21 @@ TEST_F(ParallelChains, SurviveAReceiverThatThrows) {
   EXPECT_EQ(run_helped(*chain, payloads), std::vector<std::string>(2000, "{`b`:2}"));
 }
 
+// A step type must not remember earlier records if it is added to this list.
+TEST_F(ParallelChains, ShareOnlyTheseStepTypes) {
+  std::string names;
+  for (const StepType& type : step_types()) names += type.is_stateless ? fmt::format("{} ", type.name) : "";
+  EXPECT_EQ(
+      names,
+      "add_fields update_fields delete_fields rename_fields keep_fields flatten cast mask hash timestamp filter split unwrap_envelope "
+      "set_key route parse_json parse_regex parse_grok parse_logfmt parse_key_value parse_syslog parse_access_log "
+      "parse_container_log ");
+}
+
 TEST_F(ParallelChains, LeaveStepsThatDependOnOrderToOneThread) {
   EXPECT_TRUE(chain_of("{`type`:`parse_access_log`}")->is_stateless());
-  for (const std::string& step : {jq("."), std::string("{`type`:`deduplicate`,`fields`:[`id`]}"),
-                                  std::string("{`type`:`add_fields`,`computed`:{`id`:`uuid_v7`}}")}) {
+  for (const std::string& step :
+       {jq("."), std::string("{`type`:`deduplicate`,`fields`:[`id`]}"), std::string("{`type`:`add_fields`,`computed`:{`id`:`uuid_v7`}}")}) {
     EXPECT_FALSE(chain_of("{`type`:`parse_json`}," + step)->is_stateless()) << step;
   }
 }
