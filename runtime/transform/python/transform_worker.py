@@ -21,6 +21,7 @@ import ast  # noqa: E402
 import binascii  # noqa: E402
 import copy  # noqa: E402
 import decimal  # noqa: E402
+import dis  # noqa: E402
 import errno  # noqa: E402
 import faulthandler  # noqa: E402
 import inspect  # noqa: E402
@@ -30,6 +31,7 @@ import os  # noqa: E402
 import resource  # noqa: E402
 import signal  # noqa: E402
 import socket  # noqa: E402
+import threading  # noqa: E402
 import time  # noqa: E402
 import traceback  # noqa: E402
 import types  # noqa: E402
@@ -44,6 +46,7 @@ OUTPUTS_MAX = 100_000
 DECIMAL_DIGITS = 78  # enough for a 256-bit integer
 MESSAGE_CHARACTERS = 600
 FRAMES_MAX = 8
+CODES_MAX = 10_000
 TRANSIENT = (ImportError, ConnectionError, TimeoutError, socket.gaierror, socket.timeout)
 TRANSIENT_ERRNOS = (errno.ENETDOWN, errno.ENETUNREACH, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.EADDRNOTAVAIL, errno.EMFILE, errno.ENFILE,
                     errno.ENOSPC)
@@ -73,37 +76,118 @@ def read_decimal(text: str) -> decimal.Decimal:
 class UnchangedColumn:
     """Stands for an unchanged TOAST column. A script may move it. Any other use fails the record, even if the script catches the error."""
 
-    was_read = False  # during the current call
-
     def __init__(self, placeholder: Any) -> None:
         self._placeholder = placeholder
 
     def _read(self, *_arguments: object) -> Any:
-        UnchangedColumn.was_read = True
+        GUARD.was_read = True
         raise UsageError("the column has no value")
 
-    def _same(self) -> UnchangedColumn:
-        """The result depends on this column alone, so it is unchanged too."""
-        return self
+    def __getattribute__(self, name: str) -> Any:
+        """isinstance asks for __class__, and hasattr for a method that it does not call."""
+        if name in ("_placeholder", "__deepcopy__"):
+            return object.__getattribute__(self, name)
+        if name not in ("upper", "lower", "casefold", "title", "capitalize", "strip", "lstrip", "rstrip"):
+            return UnchangedColumn._read(self)
+        GUARD.uncalled_methods += 1
 
-    def __deepcopy__(self, _memo: object) -> UnchangedColumn:
+        def method() -> UnchangedColumn:
+            """The result depends on this column alone, so it is unchanged too."""
+            GUARD.uncalled_methods -= 1
+            return self
+
+        return method
+
+    def __deepcopy__(self, _memo: object = None) -> UnchangedColumn:
         return self
 
     def __eq__(self, other: object) -> bool:
-        return other is not None and bool(self._read())
+        return other is not None and bool(UnchangedColumn._read(self))
 
-    upper = lower = casefold = title = capitalize = strip = lstrip = rstrip = __copy__ = _same
-    __getattr__ = __bool__ = __len__ = __iter__ = __contains__ = __getitem__ = __hash__ = __str__ = __repr__ = __format__ = _read
-    __class__ = property(_read)  # isinstance asks for it
+    __copy__ = __deepcopy__
+    __bool__ = __len__ = __iter__ = __contains__ = __getitem__ = __hash__ = __str__ = __repr__ = __format__ = __sizeof__ = _read
 
-    @staticmethod
-    def trace(frame: types.FrameType, event: str, argument: Any) -> Any:
-        """Operators and C functions, such as re.search, reject the object without calling it."""
-        frame.f_trace_lines = False
-        if event == "exception" and issubclass(argument[0], TypeError):
+
+class Guard:
+    """Watches a call whose record has an UnchangedColumn.
+
+    Some tests never call their operand: type(), a mapping or sequence pattern, and a check in compiled code. Their operand cannot be seen,
+    so each of them counts as a read. The standard library is exempt, except for the TypeError with which it rejects the object.
+    """
+
+    def __init__(self) -> None:
+        self.is_active = False
+        self.was_read = False
+        self.uncalled_methods = 0
+        self._doubt = ""  # what may have tested the column
+        self._standard = os.path.dirname(os.__file__) + os.sep
+        self._tests: dict[types.CodeType, dict[int | None, str]] = {}
+        self._preloaded = set(sys.modules)
+        self._module_count = len(sys.modules)
+        self._compiled_module = ""
+
+    def run(self, call: Callable[[], bytes], hint: str) -> bytes:
+        self.is_active, self.was_read, self.uncalled_methods, self._doubt = True, False, 0, ""
+        sys.settrace(self.trace)
+        try:
+            result = call()
+        finally:
+            sys.settrace(None)
+            self.is_active = False
+            if self.was_read or self.uncalled_methods:
+                raise UsageError(f"the script reads a column, but {hint}") from None
+        if doubt := self._doubt or self._find_compiled_module():
+            raise UsageError(f"the script may depend on a column's type, because {doubt}; {hint}, or set unchanged = \"trust\"")
+        return result
+
+    def trace(self, frame: types.FrameType, event: str, argument: Any) -> Any:
+        if not self.is_active:
+            return None
+        is_exempt = self._is_exempt(frame.f_code.co_filename)
+        if event == "call":
+            frame.f_trace_lines = not is_exempt and bool(self._tests_by_line(frame))
+        elif event == "line" and (test := self._tests_by_line(frame).get(frame.f_lineno)):
+            self._note_doubt(frame, test)
+        elif event == "exception" and issubclass(argument[0], TypeError):
             text = str(argument[1])
-            UnchangedColumn.was_read |= "UnchangedColumn" in text or text == "expected string or bytes-like object"
-        return UnchangedColumn.trace
+            self.was_read |= "UnchangedColumn" in text or text == "expected string or bytes-like object"
+            if not is_exempt:
+                self._note_doubt(frame, "catches a TypeError")
+        return self.trace
+
+    def _note_doubt(self, frame: types.FrameType, test: str) -> None:
+        self._doubt = self._doubt or f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno} {test}"
+
+    def _is_exempt(self, path: str) -> bool:
+        return path.startswith(("<sluice>", "<frozen")) or (path.startswith(self._standard) and "-packages" not in path)
+
+    def _tests_by_line(self, frame: types.FrameType) -> dict[int | None, str]:
+        code = frame.f_code
+        if code not in self._tests:
+            if len(self._tests) >= CODES_MAX:
+                self._tests.clear()
+            starts, line, tests = dict(dis.findlinestarts(code)), None, {}
+            for instruction in dis.get_instructions(code):
+                line = starts.get(instruction.offset, line)
+                name = instruction.argval
+                if instruction.opname in ("MATCH_MAPPING", "MATCH_SEQUENCE"):
+                    tests[line] = "has a mapping or sequence pattern"
+                elif instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME") and frame.f_globals.get(name, frame.f_builtins.get(name)) is type:
+                    tests[line] = "uses type() instead of isinstance()"
+            self._tests[code] = tests
+        return self._tests[code]
+
+    def _find_compiled_module(self) -> str:
+        if len(sys.modules) != self._module_count and not self._compiled_module:
+            self._module_count = len(sys.modules)
+            for name, module in list(sys.modules.items()):
+                path = str(vars(module).get("__file__")) if isinstance(module, types.ModuleType) else ""
+                if path.endswith(".so") and "/lib-dynload/" not in path and name not in self._preloaded:
+                    self._compiled_module = f"it has imported the compiled module {name}"
+        return self._compiled_module
+
+
+GUARD = Guard()
 
 
 class Codec:
@@ -330,6 +414,7 @@ class Script:
         os.chdir(directory)
         sys.path.append(directory)
         sys.argv = [self.path]
+        threading.settrace(GUARD.trace)
         source = self.setup["source"]
         linecache.cache[self.path] = (len(source), None, source.decode("utf-8-sig", "replace").split("\n"), self.path)
         module = sys.modules["sluice_transform"] = types.ModuleType("sluice_transform")
@@ -358,14 +443,7 @@ class Script:
         self.codec.has_unchanged = f'"{self.codec.mark}":' in payload
         if not self.codec.has_unchanged:
             return self._call(metadata, payload)
-        UnchangedColumn.was_read = False
-        sys.settrace(UnchangedColumn.trace)
-        try:
-            return self._call(metadata, payload)
-        finally:
-            sys.settrace(None)
-            if UnchangedColumn.was_read:
-                raise UsageError(f"the script reads a column, but {self.setup['unchanged_hint']}") from None
+        return GUARD.run(lambda: self._call(metadata, payload), self.setup["unchanged_hint"])
 
     def _call(self, metadata: str, payload: str) -> bytes:
         tombstone = payload == "-"

@@ -148,6 +148,41 @@ TEST_F(Python, AScriptCannotTestAnUnchangedToastColumn) {
   EXPECT_EQ(run_batch(*chain, {"{`test`:`'x' in t`,`after`:{`t`:`x`}}"}).front(), "true");
 }
 
+TEST_F(Python, ATestThatNeverCallsAnUnchangedToastColumnFailsTheRecord) {
+  write("helper.py", "def is_text(value):\n  return type(value) is str\n");
+  const auto chain =
+      chain_of(script("import concurrent.futures, datetime, helper, sys\nkind = type\npool = concurrent.futures.ThreadPoolExecutor(1)\n"
+                      "def is_pair(t):\n  match t:\n    case [_, _]: return True\n"
+                      "def is_named(t):\n  match t:\n    case {'name': _}: return True\n"
+                      "def transform(r):\n  t = r.value['after']['t']\n  try:\n"
+                      "    r.value = bool(eval(r.value['test']))\n  except Exception:\n    r.value = False\n  return r\n"));
+  for (const std::string test : {"type(t) is str", "kind(t) is str", "str in map(type, [t])", "helper.is_text(t)", "is_pair(t)",
+                                 "pool.submit(helper.is_text, t).result()", "is_named(t)", "hasattr(t, 'upper')", "hasattr(t, '__len__')",
+                                 "sys.getsizeof(t) > 900", "datetime.date.fromisoformat(t)"}) {
+    const auto run = [&](std::string_view value) {
+      return run_batch(*chain, {fmt::format("{{`test`:`{}`,`after`:{{`t`:`{}`}}}}", test, value)}).front();
+    };
+    EXPECT_THAT(run("x"), testing::AnyOf("true", "false")) << test;
+    EXPECT_THAT(run("__debezium_unavailable_value"), testing::HasSubstr("REPLICA IDENTITY FULL")) << test;
+  }
+}
+
+TEST_F(Python, ACompiledModuleCouldTestAnUnchangedToastColumn) {
+  const std::string event = "{`op`:`u`,`after`:{`t`:`__debezium_unavailable_value`}}";
+  const std::string module = "import sys, types; m = sys.modules['fast'] = types.ModuleType('fast'); m.__file__ = '/venv/fast.so'";
+  check(body(module), {{"{`n`:1}", "{`n`:1}"}, {event, "!the compiled module fast"}});
+  check(body(module, "`unchanged`:`trust`"), {{event, event}});
+  check(body("import ctypes, hashlib"), {{event, event}});
+}
+
+TEST_F(Python, AScriptMayRenameOrDeleteAnUnchangedToastColumn) {
+  const std::string event = "{`op`:`u`,`after`:{`n`:1,`t`:`__debezium_unavailable_value`}}";
+  check(body("v['after']['u'] = v['after'].pop('t')"), {{event, "{`op`:`u`,`after`:{`n`:1,`u`:`__debezium_unavailable_value`}}"}});
+  check(body("del v['after']['t']"), {{event, "{`op`:`u`,`after`:{`n`:1}}"}});
+  check(body("if not isinstance(v['after']['n'], int):\n    raise ValueError(type(v))"), {{event, event}});
+  check(body("v['n'] = type(v['after']['n']) is int"), {{event, "!step.py:3 uses type() instead of isinstance()"}});
+}
+
 TEST_F(Python, MetadataCannotDependOnAnUnchangedToastColumn) {
   const std::string event = "{`op`:`u`,`after`:{`id`:7,`t`:`__debezium_unavailable_value`}}";
   for (const std::string line : {"r.key = t", "r.headers['t'] = t[:2]", "r.headers[t[:2]] = 'x'", "r.timestamp = len(t)",
