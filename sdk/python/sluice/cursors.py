@@ -5,6 +5,7 @@ import datetime
 import itertools
 import operator
 import re
+import zlib
 from collections.abc import Sequence
 from decimal import Decimal
 from typing import Any, NamedTuple
@@ -17,6 +18,7 @@ _TIES_MAX = 1000
 _TIME = re.compile(r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d[\d:.]*(Z|[+-][\d:]+)?)?"  # ISO 8601
                    r"|(\w{3}, )?\d\d? \w{3} \d{4} \d\d:\d\d(:\d\d)?( \S+)?")  # mail and HTTP
 _ORDER_HINT = "ask for ascending order; if items can share a value such as a time, use the cursor [value, id] and sort by both"
+UNIQUE_HINT = "if no two items can share a cursor, set `unique_cursors = True` in the class; otherwise use the cursor [value, id] and sort by both"
 
 
 def as_stored(cursor: Any) -> Any:
@@ -30,26 +32,51 @@ def _check_ascending(cursors: list[Any]) -> None:
         raise ConnectorError("paging.order", f"the back end returned the cursor {later} after {earlier}", hint=_ORDER_HINT)
 
 
+def _is_number(cursor: Any) -> bool:
+    return isinstance(cursor, int | Decimal) or (isinstance(cursor, str) and cursor.isdecimal())
+
+
+class Overlap(NamedTuple):
+    """A request after `cursor` returns the last emitted record again, and any item that shares its number."""
+
+    cursor: Any
+    key_crc: int | None  # of that record
+    payload_crc: int
+
+    @staticmethod
+    def of(cursor: Any, last: Record) -> "Overlap":
+        return Overlap(cursor, None if last.key is None else zlib.crc32(last.key), zlib.crc32(last.payload or b""))
+
+    def ends_with(self, record: Record) -> bool:
+        """An update changes only the payload, and an edit of the source may change only the key."""
+        other = Overlap.of(self.cursor, record)
+        return other.payload_crc == self.payload_crc or (self.key_crc is not None and other.key_crc == self.key_crc)
+
+
 class Mark(NamedTuple):
     """`ties` are the emitted list cursors whose first item, usually a time, equals that of `cursor`. They reveal an item that appears late with that time."""
 
     cursor: Any = None
     ties: Sequence[Any] = ()
+    overlap: Overlap | None = None  # if the cursor is a record's number
 
     @staticmethod
     def from_state(state: Any) -> "Mark":
         if state is None:
             return Mark()
-        if not isinstance(state, dict) or "cursor" not in state or not isinstance(state.get("ties", []), list):
+        overlap = state.get("overlap", []) if isinstance(state, dict) and "cursor" in state else None
+        if not isinstance(overlap, list) or len(overlap) not in (0, len(Overlap._fields)) or not isinstance(state.get("ties", []), list):
             raise FatalError("paging.corrupt_state", "the stored state is not a cursor", hint="import a valid state, or give the connector a new key")
-        return Mark(state["cursor"], state.get("ties") or ())
+        return Mark(state["cursor"], state.get("ties") or (), Overlap(*overlap) if overlap else None)
 
     def to_state(self) -> dict[str, Any]:
-        return {"cursor": self.cursor} | ({"ties": self.ties} if self.ties else {})
+        return {"cursor": self.cursor} | ({"ties": self.ties} if self.ties else {}) | ({"overlap": list(self.overlap)} if self.overlap else {})
 
     def after(self, records: Sequence[Record]) -> "Mark":
         """Returns the position once these records, which `new_records` returned, are emitted."""
         last = as_stored(records[-1].cursor) if records else None
+        if _is_number(last):
+            return Mark(last, overlap=Overlap.of(as_stored(records[-2].cursor) if len(records) > 1 else self.cursor, records[-1]))
         if last is None or not isinstance(last, list):
             return self if last is None else Mark(last)
         tied = itertools.takewhile(lambda cursor: cursor[:1] == last[:1], (as_stored(record.cursor) for record in reversed(records)))
@@ -82,6 +109,18 @@ class Mark(NamedTuple):
         except TypeError:
             raise FatalError("paging.cursor_kind", f"the cursors of a page cannot be compared with each other, or with the stored {self.cursor!r}",
                              hint="use one kind of cursor; after changing it, give the connector a new key") from None
+
+    def new_overlapping_records(self, records: list[Record]) -> list[Record]:
+        """Like `new_records`, for the response to a request after `overlap.cursor`."""
+        assert self.overlap
+        later = Mark(self.overlap.cursor).new_records(records)
+        at = next((index for index, record in enumerate(later) if as_stored(record.cursor) == self.cursor), None)
+        if at is None:
+            return self.new_records(later)
+        if not self.overlap.ends_with(later[at]):
+            raise ConnectorError("paging.order", f"the record with the cursor {self.cursor} differs from the one that was emitted, so it may be another item",
+                                 hint=f"give each record a key that does not change; {UNIQUE_HINT}")
+        return later[at + 1:]
 
     def _is_late_tie(self, cursor: Any) -> bool:
         if not self.ties or cursor[:1] != self.cursor[:1] or cursor in self.ties:

@@ -8,7 +8,7 @@ from datetime import timedelta
 from typing import Any, NamedTuple
 
 from .connector import S, Source
-from .cursors import Mark, as_stored
+from .cursors import UNIQUE_HINT, Mark, as_stored
 from .errors import ConnectorError, FatalError
 from .records import Record
 from .results import SourceWriter
@@ -37,11 +37,13 @@ class PagedSource(Source[S]):
     """Stores the cursor with the records, emits records again if they were not stored, and waits between requests once it has caught up.
 
     A cursor is any JSON value. Numbers and lists, such as [time, id], must ascend. Other values are opaque.
+    With numbers, each request starts one record early, which reveals an item that shares the last record's cursor.
     """
 
     max_batches_in_flight = 4
     can_wait = True
     bulk = True
+    unique_cursors = False  # True: no two items can share a number, so requests need not overlap
 
     @property
     def poll_interval(self) -> timedelta:
@@ -102,14 +104,36 @@ class PagedSource(Source[S]):
             self.__in_flight = {earlier: position for earlier, position in self.__in_flight.items() if earlier < batch_id}
             self.__position, self.__due = before, 0.0
 
-    def __load(self, mark: Mark) -> _Position:
-        fetched = self.fetch(as_stored(mark.cursor))
+    def __request(self, cursor: Any) -> tuple[Page, list[Record]]:
+        fetched = self.fetch(as_stored(cursor))
         if fetched is None:
             raise FatalError("plugin.contract", "fetch returned None", hint="return a Page or a list of records, which may be empty")
         page = fetched if isinstance(fetched, Page) else Page(fetched)
         listed = list(page.records)
         if not all(isinstance(record, Record) for record in listed):
             raise FatalError("plugin.contract", "fetch returned an item that is not a sluice.Record")
+        return page, listed
+
+    def __request_overlapping(self, mark: Mark) -> tuple[Page, list[Record]]:
+        """A request after the last record's cursor would skip an item that shares it."""
+        assert mark.overlap
+        for is_repeat in (False, True):
+            page, listed = self.__request(mark.overlap.cursor)
+            if page.cursor is not None or any(record.cursor is None for record in listed):
+                return self.__request(mark.cursor)
+            if (records := mark.new_overlapping_records(listed)) or page.caught_up:
+                return page, records
+            if is_repeat:
+                break
+            # Nothing is new, or the page had no space for it. If the next request finds an item, that may also have just arrived.
+            plain, later = self.__request(mark.cursor)
+            if not listed or not later or not mark.new_records(later) or any(as_stored(record.cursor) == mark.cursor for record in later):
+                return plain, later
+        raise ConnectorError("paging.order", f"a page ends at the cursor {mark.cursor} although later items exist, so one that shares it could be skipped",
+                             hint=f"raise the page size, or {UNIQUE_HINT}")
+
+    def __load(self, mark: Mark) -> _Position:
+        page, listed = self.__request_overlapping(mark) if mark.overlap and not self.unique_cursors else self.__request(mark.cursor)
         if page.cursor is None:
             records = mark.new_records(listed)
             end = mark.after(records)

@@ -10,7 +10,7 @@ import sluice
 class SourceTemplateSettings(sluice.Settings):
     url: str = sluice.setting("Base URL of the API.")
     token: sluice.Secret = sluice.setting("Bearer token for every request.")
-    page_size: int = sluice.setting("Maximum items per request.", default=500, min=1, max=10_000)
+    page_size: int = sluice.setting("Maximum items per request.", default=500, min=2, max=10_000)
     poll_interval: timedelta = sluice.setting("Wait after an empty page.", default=timedelta(seconds=5))
     connect: sluice.RetryPolicy = sluice.setting("Retries of the connectivity check.")
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Python SDK without a daemon. It needs sdk/python on PYTHONPATH."""
 import datetime
+import itertools
 import sqlite3
 import tempfile
 import unittest
@@ -50,8 +51,17 @@ class LedgerConforms(SinkConformance, WithFolder):
         self.assertRaisesRegex(AssertionError, "duplicates", self.test_replay_keeps_the_declared_guarantee)
 
 
-def source_of(fetch):
-    return SourceDriver(type("Scripted", (sluice.PagedSource,), {"fetch": staticmethod(fetch)}), {})
+def source_of(fetch, **members):
+    return SourceDriver(type("Scripted", (sluice.PagedSource,), {"fetch": staticmethod(fetch), **members}), {})
+
+
+def table_of(items, size, inclusive=False, kind=int, **members):
+    """A source that pages through (number, name) pairs."""
+    def fetch(cursor):
+        later = [item for item in sorted(items) if cursor is None or item[0] > int(cursor) - inclusive]
+        return [sluice.Record(name, key=name[0], cursor=kind(number)) for number, name in later[:size]]
+
+    return source_of(fetch, **members)
 
 
 def page(*cursors):
@@ -104,6 +114,51 @@ class Paging(unittest.TestCase):
         self.assert_fails("paging.order", lambda cursor: page(5, 6) if cursor is None else page(3, 4))
         self.assert_fails("paging.cursor_kind", lambda cursor: page(5, None))
 
+    def test_a_number_that_items_share_across_pages_stops_the_source(self):
+        for size, tie, inclusive, kind, batch in itertools.product(range(1, 5), range(5), (False, True), (int, float, str), (1, 100)):
+            if inclusive and size == 1:
+                continue
+            with self.subTest(size=size, tie=tie, inclusive=inclusive, kind=kind, batch=batch):
+                driver = table_of([*enumerate("abcde"), (tie, "z"), (9, "y")], size, inclusive, kind)
+                with self.assertRaises(sluice.SluiceError) as raised:
+                    for _ in range(10):
+                        driver.poll(max_records=batch)
+                        driver.restart()
+                self.assertEqual(raised.exception.code, "paging.order")
+                self.assertEqual(values(driver.records), list("abcde")[:min(len(driver.records), tie + 1)])
+
+    def test_unique_numbers_are_read_once_with_overlapping_requests(self):
+        for size, inclusive, kind, batch in itertools.product((2, 3, 9), (False, True), (int, float, str), (1, 100)):
+            with self.subTest(size=size, inclusive=inclusive, kind=kind, batch=batch):
+                items = list(enumerate("abcde", 7))
+                driver = table_of(items, size, inclusive, kind)
+                driver.drain(max_records=batch)
+                items[4:] = [(11, "edited"), (12, "f")]
+                driver.restart()
+                driver.drain(max_records=batch)
+                items[5:] = [(13, "g")]
+                driver.restart()
+                driver.drain(max_records=batch)
+                self.assertEqual((values(driver.records), driver.context.conditions), (list("abcdefg"), {}))
+
+    def test_an_item_that_gets_the_last_number_later_stops_the_source(self):
+        for later in ([(2, "b"), (2, "c")], [(2, "c")], [(2, "c"), (3, "b")]):
+            items = [(1, "a"), (2, "b")]
+            driver = table_of(items, 10)
+            driver.drain()
+            items[1:] = later
+            driver.restart()
+            self.assertRaisesRegex(sluice.ConnectorError, "cursor 2", driver.drain)
+
+    def test_an_item_that_arrives_between_two_requests_is_read(self):
+        responses = iter([page(1, 2), page(2), page(3), page(2, 3)])
+        self.assertEqual(values(source_of(lambda cursor: next(responses, [])).drain()), ["1", "2", "3"])
+
+    def test_pages_of_one_record_need_unique_cursors(self):
+        items = list(enumerate("abc"))
+        self.assertRaisesRegex(sluice.ConnectorError, "could be skipped", table_of(items, 1).drain)
+        self.assertEqual(values(table_of(items, 1, unique_cursors=True).drain()), list("abc"))
+
     def test_a_page_without_a_new_cursor_is_not_repeated(self):
         self.assert_fails("paging.stuck", lambda cursor: [sluice.Record("a")])
         self.assert_fails("paging.stuck", lambda cursor: sluice.Page([sluice.Record("a")], cursor="same"))
@@ -119,7 +174,7 @@ class Paging(unittest.TestCase):
 
     def test_an_error_after_earlier_pages_keeps_them_and_is_reported(self):
         def fetch(cursor):
-            if cursor == 2:
+            if cursor is not None:
                 raise urllib.error.HTTPError("http://localhost/", 429, "slow down", {"Retry-After": "7"}, None)
             return page(1, 2)
 

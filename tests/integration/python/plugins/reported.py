@@ -29,6 +29,8 @@ def shout(text):
 class Reported(sluice.PagedSource[ReportedSettings]):
     """Runs the method that `case` names."""
 
+    unique_cursors = True
+
     def fetch(self, cursor):
         return getattr(self, self.settings.case)(cursor)
 

@@ -34,6 +34,8 @@ def lookup(token):
 class Faulty(sluice.PagedSource[FaultSettings]):
     """Emits untidy records, or fails."""
 
+    unique_cursors = True
+
     def connect(self):
         sluice.check_connectivity(self.context, self.settings.connect, self.probe)
         self.context.set_condition("faulty.note", "a lasting note")
