@@ -20,7 +20,7 @@ bool is_change_envelope(JsonValue payload) {
 Tables::Tables(const WriterSettings& settings) : settings_(settings) {
   const auto schema = std::make_shared<Schema>();
   declare_configured(*schema, kRoot);
-  undescribed_ = std::make_shared<Table>(Table{schema});
+  undescribed_ = std::make_shared<Table>(Table{.schema = schema});
 }
 
 void Tables::declare_configured(Schema& schema, ColumnId row) const {
@@ -36,18 +36,6 @@ std::string Tables::inferred() const {
     schema[id].has_unit = false;
   }
   return schema.describe(kRoot);
-}
-
-ColumnTypes Tables::inferred_types() const {
-  const Schema& schema = *undescribed_->schema;
-  ColumnTypes types;
-  for (ColumnId id = kRoot + 1; id < schema.size(); ++id) {
-    const Type type = schema[id].type;
-    if (schema[id].origin != Origin::kInferred || type == Type::kUnknown) continue;
-    const std::string name = type == Type::kInteger ? "integer" : schema.describe(id);
-    types[schema.path(id)].insert(name.substr(0, name.find('<')));
-  }
-  return types;
 }
 
 bool Tables::restore(std::string_view inferred) {
@@ -118,7 +106,7 @@ const TablePtr& Tables::find(const Record& record, JsonValue payload) {
     described_bytes_ = 0;
   }
   described_bytes_ += key_.size();
-  return described_[key_] = std::make_shared<Table>(Table{std::move(schema)});
+  return described_[key_] = std::make_shared<Table>(Table{.schema = std::move(schema), .is_described = true});
 }
 
 }  // namespace sluice::parquet

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <set>
-
 #include <sluice/json_document.hpp>
 #include <sluice/record.hpp>
 
@@ -17,11 +15,9 @@ inline constexpr std::string_view kTypesHeader = "sluice.types";
 // The records that can share a file: those of one topic with the same description of their columns.
 struct Table {
   SchemaPtr schema{};  // replaced when inference extends it
+  bool is_described = false;
 };
 using TablePtr = std::shared_ptr<Table>;
-
-// Types by column path. "integer" is an int64 whose values a double also holds.
-using ColumnTypes = std::map<std::string, std::set<std::string>>;
 
 // The tables of one topic. One thread at a time.
 class Tables {
@@ -33,7 +29,6 @@ class Tables {
 
   // The columns of the records without a description. They are stored, so that a restart does not infer other types.
   [[nodiscard]] std::string inferred() const;
-  [[nodiscard]] ColumnTypes inferred_types() const;
   // Adds the columns that are missing. Returns false if the text is invalid.
   [[nodiscard]] bool restore(std::string_view inferred);
 

@@ -67,6 +67,9 @@ class LakeTest(unittest.TestCase):
         self.assertEqual(self.daemon.stop(), 0, self.daemon.log_tail())
         return {letter["source"]["offset"]: json.dumps(letter) for letter in letters}
 
+    def conflicts(self, key="out"):
+        return [each["text"] for each in self.daemon.status(key)["conditions"] if each["code"] == "parquet.type_conflict"]
+
     def files(self):
         return sorted((self.root / "lake").rglob("*.parquet"))
 

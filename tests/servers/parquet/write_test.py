@@ -20,6 +20,63 @@ def without_nulls(value):
     return [without_nulls(item) for item in value] if isinstance(value, list) else value
 
 
+class SharedDirectory(LakeTest):
+    """The sinks `out` and `other` can read the topics s/a and s/b."""
+
+    def start(self, sinks, **config):
+        if self.daemon.running():
+            self.assertEqual(self.daemon.stop(), 0)
+        for key, (topics, columns) in sinks.items():
+            streams = ", ".join(f'{{ stream = "s", topic = "{topic}" }}' for topic in topics)
+            text = settings(directory="../lake", format="parquet", parquet={"columns": columns}, **config)
+            self.daemon.deploy(key, f'key = "{key}"\ntype = "sink"\nplugin = "s3_sink"\nstreams = [{streams}]\n'
+                                    f'batching.flush_interval = "0s"\n[plugin_config]\n{text}')
+        self.daemon.start()
+        self.wait(lambda: {"s/a", "s/b"} <= {topic["name"] for topic in self.daemon.get("topics")["topics"]}, "the sinks to create their topics")
+
+    def write(self, topic, row, types=None):
+        before = len(self.files())
+        record = {"payload": json.dumps(row), "headers": [{"name": "sluice.types", "value": types}] if types else []}
+        self.daemon.command("produce", f"s/{topic}", stdin=json.dumps(record) + "\n")
+        self.wait(lambda: len(self.files()) > before, "a file")
+
+    def warns(self, ending, key="out"):
+        self.wait(lambda: any(text.endswith(ending) for text in self.conflicts(key)), f"a warning that ends with {ending}")
+
+    def test_topics_with_conflicting_types_warn_until_each_has_its_own_directory(self):
+        sinks = {"out": ("ab", {})}
+        self.start(sinks, path_template="t/{date}/site={field.site}")
+        self.write("a", {"site": "x", "id": 2**53 + 1, "n": 1, "tags": {"a": 1}}, "struct<n: int32, tags: map<int32>>")
+        self.write("b", {"site": "y", "id": 0.5, "n": 2})
+        self.warns(": id (double, int64)")
+        self.start(sinks, path_template="t/{date}/site={field.site}")
+        self.warns(": id (double, int64)")
+        self.start(sinks, path_template="{topic}/{date}")
+        self.write("a", {"id": "text"}, "struct<id: string>")
+        self.write("b", {"id": 0.5})
+        self.assertEqual(self.conflicts(), [])
+
+    def test_sinks_with_conflicting_declarations_warn_until_the_state_is_deleted(self):
+        sinks = {"out": ("a", {"price": "double"}), "other": ("b", {"price": "decimal(9,2)"})}
+        self.start(sinks, path_template="t")
+        self.write("b", {"price": 1})
+        self.write("a", {"price": 1})
+        self.warns(": price (decimal with scale 2, double)")
+        hint = self.daemon.status("out")["conditions"][0]["hint"]
+        (self.root / "lake" / hint.partition("state object ")[2].split()[0]).unlink()
+        self.start(sinks, path_template="t")
+        self.write("a", {"price": 2})
+        self.assertEqual(self.conflicts(), [])
+
+    def test_described_tables_in_their_own_directories_may_differ(self):
+        self.start({"out": ("ab", {})}, path_template="{field.table}/{date}")
+        self.write("a", {"table": "x", "id": 1}, "struct<id: int64>")
+        self.write("a", {"table": "y", "id": "one"}, "struct<id: string>")
+        self.assertEqual(self.conflicts(), [])
+        self.write("b", {"table": "y", "id": 1}, "struct<id: int32>")
+        self.warns(": id (int32, string)")
+
+
 class Types(LakeTest):
     def test_only_columns_with_repeats_get_a_dictionary(self):
         rows = [{"id": n, "run": n // 4, "cycle": n % 700, "user": {"mail": f"u{n}@example.org", "plan": f"p{n % 3}"}} for n in range(3000)]
@@ -30,8 +87,7 @@ class Types(LakeTest):
         self.assertEqual([column.path_in_schema for column in columns if column.has_dictionary_page], ["run", "cycle", "user.plan"])
 
     def test_workers_that_infer_conflicting_types_warn_until_the_column_is_declared(self):
-        def conflicts():
-            return [each["text"] for each in self.daemon.status("out")["conditions"] if each["code"] == "parquet.type_conflict"]
+        conflicts = self.conflicts
 
         def write(partition, row):
             before = len(self.files())

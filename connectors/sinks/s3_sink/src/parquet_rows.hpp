@@ -24,6 +24,7 @@ class ParquetRows {
   [[nodiscard]] const parquet::TablePtr& select(std::size_t index, parquet::Tables& tables, const Record& record);
   void convert();
   // Valid until the next begin().
+  [[nodiscard]] JsonValue payload(std::size_t index) const { return slots_[index].payload; }
   [[nodiscard]] const parquet::Row& row(std::size_t index) const { return slots_[index].row; }
 
  private:

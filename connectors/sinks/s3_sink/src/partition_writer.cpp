@@ -50,10 +50,9 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& stor
   if (settings.format == SinkFormat::kParquet) {
     hive_path_.emplace(settings.path_template);
     tables_ = &rows.tables({part.stream(), part.topic()});
-    shared_types_.emplace(settings, store, context, part);
+    shared_types_.emplace(settings, store, context, part, stem_);
   }
   recover();
-  if (shared_types_) (void)shared_types_->exchange(tables_->inferred_types());
 }
 
 void PartitionWriter::recover() {
@@ -161,7 +160,10 @@ bool PartitionWriter::has_space_for_entries() const {
 
 std::size_t PartitionWriter::encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object) {
   if (const parquet::TablePtr& table = entries_[index].target.table) {
-    if (!object.file) object.file = std::make_unique<parquet::FileWriter>(settings_.parquet, table->schema, context_.stop());
+    if (!object.file) {
+      shared_types_->add_file({batch.origin_of(record), 0, &record}, rows_.payload(index), table);
+      object.file = std::make_unique<parquet::FileWriter>(settings_.parquet, table->schema, context_.stop());
+    }
     object.file->extend(table->schema);
     object.file->append(rows_.row(index));
     return object.file->uncompressed_bytes();
@@ -273,11 +275,12 @@ void PartitionWriter::send(OpenObject& object) {
 void PartitionWriter::upload() {
   if (!objects_.empty()) {
     closed_ = true;
-    const bool has_new_types = shared_types_ && shared_types_->exchange(tables_->inferred_types());
+    const bool has_new_types = shared_types_ && shared_types_->exchange();
     announce();
     for_each_object(store_.concurrent_uploads(), [&](const Target& /*target*/, OpenObject& object) { send(object); });
     // Another worker may have replaced the object at the same time.
-    if (has_new_types) (void)shared_types_->exchange(tables_->inferred_types());
+    if (has_new_types) (void)shared_types_->exchange();
+    if (shared_types_) shared_types_->clear_files();
     store_.wrote_data();
   }
   durable_next_ = std::max(durable_next_, accepted_next_);

@@ -4,6 +4,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
+#include <array>
+
 #include <sluice/outcome.hpp>
 
 #include "key_template.hpp"
@@ -12,9 +15,10 @@ namespace sluice::s3 {
 namespace {
 
 constexpr const char* kTypeConflict = "parquet.type_conflict";
+constexpr std::string_view kDeclaredPrefix = "declared ";
 
 // Such as {"price":["double","integer"]}.
-std::string encode_types(const parquet::ColumnTypes& types) {
+std::string encode_name_sets(const SharedTypes::NameSets& types) {
   std::string out = "{";
   for (const auto& [path, names] : types) {
     if (out.size() > 1) out += ',';
@@ -29,8 +33,8 @@ std::string encode_types(const parquet::ColumnTypes& types) {
   return out + "}\n";
 }
 
-parquet::ColumnTypes decode_types(std::string_view json, const std::string& key) {
-  parquet::ColumnTypes types;
+SharedTypes::NameSets decode_name_sets(std::string_view json, const std::string& key) {
+  SharedTypes::NameSets types;
   JsonDocument document;
   try {
     for (const JsonValue column : document.parse(json)) {
@@ -42,43 +46,133 @@ parquet::ColumnTypes decode_types(std::string_view json, const std::string& key)
   return types;
 }
 
+// Replaces the placeholders whose values belong to one dataset with "*". A topic always has its own, so that it can be given one.
+std::string dataset_pattern(std::string_view pattern) {
+  constexpr auto kTimes = std::to_array<std::string_view>({"{date}", "{year}", "{month}", "{day}", "{hour}", "{minute}"});
+  std::string out;
+  bool is_hive_level = false;
+  while (!pattern.empty()) {
+    const std::string_view piece = pattern.substr(0, pattern.front() == '{' ? pattern.find('}') + 1 : 1);
+    pattern.remove_prefix(piece.size());
+    if (piece == "=" || piece == "/") is_hive_level = piece == "=";
+    const bool is_hive_value = is_hive_level && piece.size() > 1 && piece != "{topic}" && piece != "{stream}";
+    out += is_hive_value || piece == "{partition}" || std::ranges::find(kTimes, piece) != kTimes.end() ? "*" : piece;
+  }
+  return out;
+}
+
+// The paths and types of the columns that have a type. "integer" is an int64 whose values a double also holds.
+std::vector<std::pair<std::string, std::string>> typed_columns(const parquet::Schema& schema) {
+  using parquet::Type;
+  std::vector<std::pair<std::string, std::string>> columns;
+  for (parquet::ColumnId id = parquet::kRoot + 1; id < schema.size(); ++id) {
+    const parquet::Column& column = schema[id];
+    const parquet::Column& parent = schema[column.parent];
+    if (column.type == Type::kUnknown || (parent.type == Type::kMap && id == parent.children.front())) continue;
+    std::string name = column.type == Type::kInteger ? "integer" : schema.describe(id);
+    if (column.type == Type::kDecimal) name = fmt::format("decimal with scale {}", column.scale);
+    columns.emplace_back(schema.path(id), name.substr(0, std::min(name.find('<'), name.find("(us)"))));
+  }
+  return columns;
+}
+
 // A reader that joins the files loses nothing when it widens small integers.
-bool have_conflict(const std::set<std::string>& names) {
-  const bool is_widened = names.contains("integer") && (names.contains("int64") || names.contains("double"));
-  return names.size() > (is_widened ? 2U : 1U);
+bool have_conflict(std::set<std::string> names) {
+  if (names.contains("integer") || names.contains("int64") || names.contains("double")) names.erase("int32");
+  if (names.contains("int64") || names.contains("double")) names.erase("integer");
+  return names.size() > 1;
 }
 
 }  // namespace
 
-SharedTypes::SharedTypes(const SinkSettings& settings, ObjectStore& store, Context& context, const Assignment& part)
+SharedTypes::SharedTypes(const SinkSettings& settings, ObjectStore& store, Context& context, const Assignment& part, std::string_view stem)
     : store_(store),
       context_(context),
-      topic_(fmt::format("{}/{}", part.stream(), part.topic())),
-      key_(fmt::format("{}{}/{:.128}-{:.16}.types.json", settings.state_directory(), key_segment(context.connector_key()),
-                       key_segment(part.topic()), aws::sha256_hex(topic_))) {}
+      state_directory_(settings.state_directory()),
+      dataset_path_(dataset_pattern(settings.path_template)),
+      conflicts_key_(fmt::format("{}{}/{}-{:.16}.conflicts", state_directory_, key_segment(context.connector_key()), stem,
+                                 aws::sha256_hex(settings.path_template))) {
+  if (PathTemplate(dataset_pattern(settings.path_template)).uses_content())
+    topic_dataset_ = fmt::format("{} for topic {}/{}", settings.path_template, part.stream(), part.topic());
+  parquet::Schema declared;
+  for (const auto& [name, type] : settings.parquet.columns)
+    declared.declare(declared.member(parquet::kRoot, name), type, parquet::Origin::kDeclared);
+  for (const auto& [path, type] : typed_columns(declared)) declared_.insert(path);
+  conflicts_ = decode_name_sets(store_.get(conflicts_key_).value_or("{}"), conflicts_key_)["datasets"];
+  for (const std::string& dataset : std::set(conflicts_)) exchange(dataset, {});
+}
 
-bool SharedTypes::exchange(const parquet::ColumnTypes& own) {
-  if (own.empty()) return false;
-  parquet::ColumnTypes all = decode_types(store_.get(key_).value_or("{}"), key_);
+void SharedTypes::add_file(const NameTemplate::Input& input, JsonValue payload, const parquet::TablePtr& table) {
+  std::string dataset;
+  dataset_path_.render(input, payload, dataset);
+  files_[dataset.empty() ? "./" : dataset].insert(table);
+  // Records without a description are one table, even in separate directories.
+  if (!table->is_described && !topic_dataset_.empty()) files_[topic_dataset_].insert(table);
+}
+
+bool SharedTypes::is_declared(std::string_view path) const {
+  const bool may_be_in_envelope = path.starts_with("before.") || path.starts_with("after.");
+  return declared_.contains(path) || (may_be_in_envelope && declared_.contains(path.substr(path.find('.') + 1)));
+}
+
+void SharedTypes::collect_types(const parquet::Schema& schema, NameSets& types) const {
+  for (const auto& [path, type] : typed_columns(schema)) types[path].insert(std::string(is_declared(path) ? kDeclaredPrefix : "") + type);
+}
+
+bool SharedTypes::exchange() {
   bool has_added = false;
-  std::vector<std::string> conflicts;
-  for (const auto& [path, names] : own) {
-    std::set<std::string>& known = all[path];
-    for (const std::string& name : names) has_added = known.insert(name).second || has_added;
-    if (have_conflict(known)) conflicts.push_back(fmt::format("{:.200} ({})", path, fmt::join(known, ", ")));
-  }
-  if (has_added) store_.put(key_, encode_types(all));
-  if (!conflicts.empty()) {
-    context_.set_condition(
-        {.code = kTypeConflict,
-         .subject = topic_,
-         .text =
-             fmt::format("the files of {} have conflicting inferred types, so a query across them can round or convert values: {:.1000}",
-                         topic_, fmt::format("{}", fmt::join(conflicts, ", "))),
-         .hint = "Declare these columns in parquet.columns, which clears this warning. Each existing file is exact: cast its columns when "
-                 "you read it, or write the records again to a new directory."});
+  for (const auto& [dataset, tables] : files_) {
+    context_.throw_if_cancelled();
+    NameSets own;
+    for (const parquet::TablePtr& table : tables) collect_types(*table->schema, own);
+    has_added = exchange(dataset, own) || has_added;
   }
   return has_added;
+}
+
+bool SharedTypes::exchange(const std::string& dataset, const NameSets& own) {
+  const std::string key = fmt::format("{}types-{:.32}.json", state_directory_, aws::sha256_hex(dataset));
+  NameSets all = decode_name_sets(store_.get(key).value_or("{}"), key);
+  bool has_added = false;
+  for (const auto& [path, names] : own) {
+    for (const std::string& name : names) has_added = all[path].insert(name).second || has_added;
+  }
+  if (has_added) store_.put(key, encode_name_sets(all));
+  show(dataset, key, all);
+  return has_added;
+}
+
+void SharedTypes::show(const std::string& dataset, const std::string& key, const NameSets& types) {
+  std::vector<std::string> columns;
+  for (const auto& [path, names] : types) {
+    std::set<std::string> compared;  // a declaration settles the types that the column had without one
+    for (const std::string& name : names) {
+      if (name.starts_with(kDeclaredPrefix)) {
+        compared.insert(name.substr(kDeclaredPrefix.size()));
+      } else if (!is_declared(path)) {
+        compared.insert(name);
+      }
+    }
+    if (have_conflict(compared)) columns.push_back(fmt::format("{:.200} ({})", path, fmt::join(compared, ", ")));
+  }
+  if (columns.empty() == conflicts_.contains(dataset)) {
+    std::set<std::string> changed = conflicts_;
+    if (changed.erase(dataset) == 0) changed.insert(dataset);
+    store_.put(conflicts_key_, encode_name_sets({{"datasets", changed}}));
+    conflicts_ = std::move(changed);
+    if (columns.empty()) context_.clear_condition(kTypeConflict, dataset);
+  }
+  if (columns.empty()) return;
+  context_.set_condition(
+      {.code = kTypeConflict,
+       .subject = dataset,
+       .text = fmt::format("the files in {} have conflicting types, so a query across them can round or convert values: {:.1000}", dataset,
+                           fmt::format("{}", fmt::join(columns, ", "))),
+       .hint =
+           fmt::format("Declare these columns in parquet.columns, or give each topic its own directory with {{topic}} in path_template. "
+                       "Each existing file is exact: cast its columns when you read it, or write the records again to a new directory. "
+                       "If the warning stays, delete the state object {} and restart the connector.",
+                       key)});
 }
 
 }  // namespace sluice::s3

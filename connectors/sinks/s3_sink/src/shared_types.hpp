@@ -1,25 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
+#include <set>
+
 #include "connectors/lib/parquet/tables.hpp"
+#include "hive_path.hpp"
 #include "object_store.hpp"
 
 namespace sluice::s3 {
 
-// Compares the column types that the workers of a sink have inferred for one topic. A state object holds every type that a column has had.
-// Types are only added, so a worker repairs a lost update at its next exchange.
+// Finds columns whose type differs between files that a query reads together, whichever sink, topic or worker wrote them.
+//
+// Such files form a dataset: a directory with all its times and Hive-style `name=value` levels. A state object holds every type that a
+// column of the dataset has had. Types are only added, so a worker repairs a lost update at its next exchange.
+// One instance serves one partition.
 class SharedTypes {
  public:
-  SharedTypes(const SinkSettings& settings, ObjectStore& store, Context& context, const Assignment& part);
+  using NameSets = std::map<std::string, std::set<std::string>>;
 
-  // Adds `own` to the state object, and sets a condition if one of its columns has conflicting types. Returns true if it wrote the object.
-  [[nodiscard]] bool exchange(const parquet::ColumnTypes& own);
+  // Shows the conflicts that the partition has met earlier, if they still exist. `stem` identifies the partition.
+  SharedTypes(const SinkSettings& settings, ObjectStore& store, Context& context, const Assignment& part, std::string_view stem);
+
+  // Call it for the first record of each file.
+  void add_file(const NameTemplate::Input& input, JsonValue payload, const parquet::TablePtr& table);
+  // Adds the files' types to the state objects, and sets a condition for each dataset with a conflict. Returns true if it added a type.
+  [[nodiscard]] bool exchange();
+  void clear_files() { files_.clear(); }
 
  private:
+  void collect_types(const parquet::Schema& schema, NameSets& types) const;
+  [[nodiscard]] bool is_declared(std::string_view path) const;
+  bool exchange(const std::string& dataset, const NameSets& own);
+  void show(const std::string& dataset, const std::string& key, const NameSets& types);
+
   ObjectStore& store_;
   Context& context_;
-  std::string topic_;
-  std::string key_;
+  std::string state_directory_;
+  HivePath dataset_path_;
+  std::string topic_dataset_;  // if the records' content spreads the topic over several datasets
+  std::set<std::string, std::less<>> declared_;
+  std::map<std::string, std::set<parquet::TablePtr>> files_;  // by dataset
+  std::string conflicts_key_;
+  std::set<std::string> conflicts_;  // the datasets that the object at conflicts_key_ lists
 };
 
 }  // namespace sluice::s3
