@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """The plugin file. It imports pyiceberg only in `open`, so that it can describe itself without it."""
-import contextlib
 import importlib.metadata
 import os
 import sys
@@ -69,7 +68,3 @@ class IcebergSink(sluice.Sink[CheckedSettings]):
     def revoke(self, assignments: Sequence[sluice.Assignment]) -> None:
         for each in assignments:
             self._writer.revoke(_log_of(each.partition, each.epoch))
-
-    def close(self) -> None:
-        with contextlib.suppress(sluice.ConnectorError), self._retried_errors():  # an outage must not fail the stop
-            self._writer.close()

@@ -157,7 +157,8 @@ class MirrorJob(contextlib.ExitStack):
             ends.update({name: end for name, end in self.topic_ends().items() if not name.startswith("dlq/")})
         sink = self.daemon.status(self.sink_key)
         committed = {partition["topic"]: partition["committed_next"] for partition in sink["partitions"]}
-        loading = [table for table in sink["tables"] if table["state"] == "snapshot" and captured.get(table["name"], {}).get("state") == "streaming"]
+        loading = [table for table in sink["tables"] if table["state"] == "snapshot" and captured.get(table["name"], {}).get("state") == "streaming"
+                   and "No event marks the end" not in (table.get("text") or "")]
         return not loading and all((committed.get(name) or 0) >= end for name, end in ends.items())
 
     def report(self):

@@ -39,6 +39,7 @@ final class Engine {
       case "read": return plain(rows(IcebergGenerics.read(table)));
       case "find": return plain(rows(IcebergGenerics.read(table).where(Expressions.equal(argument.split("=")[0], argument.split("=")[1]))));
       case "misplaced": return plain(misplacedRows());
+      case "append_copy": table.newAppend().appendFile(files().get(0).file()).commit(); break;
       case "compact": compact(); break;
       case "delete_first_row": deleteFirstRow(); break;
       case "expire": table.expireSnapshots().expireOlderThan(Long.MAX_VALUE).retainLast(1).commit(); break;

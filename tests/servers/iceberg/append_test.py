@@ -15,6 +15,7 @@ from tests.support.certificates import write_certificate
 from tests.support.command_line import BUILD, SOURCE, main
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
+from tests.support.ports import reserve_port
 
 SLOW = 'batching.flush_interval = "1h"'
 
@@ -196,7 +197,7 @@ class Commits(SinkCase):
         self.table.engine("remove_property", "sluice.checkpoint.lake")
         self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
         self.write_numbers(5, 6)
-        self.assertEqual((self.table.values("n"), list(self.conditions())), (list(range(6)), ["iceberg.seek_ignored"]))
+        self.assertEqual((self.table.values("n"), sorted(self.conditions())), (list(range(6)), ["iceberg.history_expired", "iceberg.seek_ignored"]))
 
     def test_a_backward_seek_is_shown_until_it_is_acknowledged(self):
         self.start()
@@ -211,6 +212,27 @@ class Commits(SinkCase):
         self.assertIn("set `table` to a new name", hint)
         self.start(acknowledge_gaps_before=hint.split('"')[-2])
         self.assertEqual((self.table.values("n"), self.conditions()), (list(range(5)), {}))
+
+    def test_a_seek_right_after_a_kill_is_shown(self):
+        self.start()
+        self.write_numbers(0, 3)
+        self.daemon.kill()
+        self.deploy(url=f"http://127.0.0.1:{reserve_port()}")  # the sink must not see the offset before the seek
+        self.daemon.start()
+        self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
+        self.start()
+        self.write_numbers(3, 4)
+        self.assertEqual((self.table.values("n"), list(self.conditions())), ([0, 1, 2, 3], ["iceberg.seek_ignored"]))
+
+    def test_a_kill_that_leaves_the_table_ahead_is_not_taken_for_a_seek(self):
+        self.start(SLOW + "\nbatching.max_records = 1", buffer_size="64KiB")
+        self.produce(*({"n": n, "text": "x" * 70_000} for n in range(3)))
+        self.wait(lambda: self.table.values("n") == [0, 1], "two commits")
+        self.assertEqual(self.status()["partitions"][0]["committed_next"], 0)
+        self.daemon.kill()
+        self.start()
+        self.settle()
+        self.assertEqual((self.table.values("n"), self.conditions()), ([0, 1, 2], {}))
 
     def test_a_new_log_is_not_skipped(self):
         self.start()
@@ -239,6 +261,23 @@ class Commits(SinkCase):
         self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
         self.daemon.command("connector", "resume", "lake")
         self.wait(lambda: LakeTable(self.namespace, "again").values("n") == [0, 1, 2], "a new table to get every record")
+
+    def test_a_rollback_is_shown_after_its_history_has_expired(self):
+        self.start()
+        self.write_numbers(0, 1)
+        first = self.table.snapshot()["snapshot-id"]
+        self.write_numbers(1, 2)
+        self.assertEqual(self.daemon.stop(), 0)
+        self.table.engine("roll_back", first)
+        for operation in ("append_copy", "expire"):
+            self.table.engine(operation)
+        self.start()
+        self.assertEqual(self.table.values("n"), [0, 0])
+        condition = self.conditions()["iceberg.history_expired"]
+        self.assertIn("a rollback", condition["text"])
+        self.start(acknowledge_gaps_before=condition["hint"].split('"')[-2])
+        self.write_numbers(2, 3)
+        self.assertEqual(self.conditions(), {})
 
     def test_a_dropped_table_stops_the_sink_and_stays_visible(self):
         self.start()

@@ -198,14 +198,14 @@ class Debezium(SinkCase):
         self.send(("c", 2, {"id": 2}))
         self.assertEqual(self.conditions(), {})
 
-    def test_a_first_snapshot_is_noted_in_the_table_status(self):
+    def test_a_table_is_not_streaming_during_its_first_snapshot(self):
         self.start(mode="cdc")
         table = {"connector": "c", "origin": "o", "id": 1, "schema": "", "name": "events", "version": 1, "markers": False}
         for op, phase in ("r", "snapshot"), ("c", "streaming"):
             record = {"payload": json.dumps({"op": op, "after": {"n": 1}, "source": {"table": "events"}}),
                       "headers": [{"name": "sluice.table", "value": json.dumps(table | {"phase": phase})}]}
             self.daemon.command("produce", "db/events", stdin=json.dumps(record) + "\n")
-            self.wait(lambda phase=phase: ["first snapshot" in str(shown) for shown in self.status()["tables"]] == [phase == "snapshot"], phase)
+            self.wait(lambda phase=phase: [shown["state"] for shown in self.status()["tables"]] == [phase], phase)
 
     def test_an_event_that_a_snapshot_covers_is_skipped(self):
         self.start(mode="cdc")

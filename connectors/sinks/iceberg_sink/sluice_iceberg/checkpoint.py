@@ -47,7 +47,7 @@ def read_checkpoint(metadata: TableMetadata, key: str, table: str) -> Checkpoint
 
 
 def find_interference(metadata: TableMetadata, checkpoint: Checkpoint, is_mirror: bool) -> tuple[str, str] | None:
-    """Returns a condition's code and text if the table has lost the content of the connector's last snapshot, or a mirror may have."""
+    """Returns a condition's code and text if the table has lost the content of the connector's last snapshot, or may have."""
 
     def changed(how: str) -> tuple[str, str]:
         return "iceberg.table_changed", f"no longer has the rows that the connector wrote: {how}"
@@ -69,7 +69,6 @@ def find_interference(metadata: TableMetadata, checkpoint: Checkpoint, is_mirror
     rows = int(oldest.summary["total-records"] or checkpoint.rows) if oldest.summary else checkpoint.rows
     if rows < checkpoint.rows or (is_mirror and rows != checkpoint.rows):
         return changed(f"it has {rows} rows instead of {checkpoint.rows} after snapshot {checkpoint.snapshot}, and its history no longer shows why")
-    if is_mirror:
-        return "iceberg.history_expired", (f"may differ from its source: another writer's snapshots before {oldest.snapshot_id} expired before "
-                                           "the connector could check that they changed no row")
-    return None
+    doubt = "may differ from its source" if is_mirror else "may lack rows that the connector wrote"
+    return "iceberg.history_expired", (f"{doubt}: another writer's snapshots before {oldest.snapshot_id} expired before the connector could "
+                                       f"rule out {'a change of rows' if is_mirror else 'a rollback'}")

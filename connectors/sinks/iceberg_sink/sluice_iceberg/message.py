@@ -2,6 +2,8 @@
 """A record and its place in the log."""
 import dataclasses
 
+_EPOCH_COUNTER_BITS = 24  # the higher bits change when the connector moves to another node
+
 
 @dataclasses.dataclass(frozen=True)
 class Log:
@@ -15,6 +17,9 @@ class Log:
     @property
     def id(self) -> str:
         return f"{self.name}@{self.cluster}.{self.incarnation}"
+
+    def has_skipped_epoch(self, previous: int) -> bool:
+        return (self.epoch - previous) % (1 << _EPOCH_COUNTER_BITS) > 1
 
 
 @dataclasses.dataclass(slots=True)

@@ -20,8 +20,9 @@ from .target import Session, Target
 from .values import Column, Row
 
 _VALUE_OVERHEAD = 100  # of a Python object in a dict
-_STATES = {"pending": "waiting", "reload": "snapshot"}
-_FIRST_SNAPSHOT = "Its first snapshot may still be running. It is complete once the source shows it as streaming and the sink has no lag."
+_STATES = {"pending": "waiting", "snapshot": "snapshot", "reload": "snapshot"}
+_FIRST_SNAPSHOT = ("No event marks the end of a first snapshot, so this state lasts until the table's next change. "
+                   "The copy is complete once the source shows the table as streaming and the sink has no lag.")
 
 
 class Mirror(Target):

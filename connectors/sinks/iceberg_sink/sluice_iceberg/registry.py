@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # mypy: disable-error-code="import-not-found, import-untyped"
-"""Remembers what a connector's tables cannot tell after they are gone: that they existed, their problems, and the committed offsets.
+"""Remembers what a connector's tables cannot tell after they are gone: that they existed, their problems, and the partitions' epochs.
 
 The entries are properties of an empty table, because not every catalog has namespace properties.
 """
@@ -36,7 +36,7 @@ class Registry:
         self._problems: dict[tuple[str, str], _Problem] = {}  # by table and code
         self._emptied_us: dict[str, int] = {}
         self.tables: dict[str, str] = {}  # the UUID of each name
-        self.committed: dict[str, int] = {}  # an offset that the daemon has committed, by partition and table template
+        self.epochs: dict[str, int] = {}  # of the last assignment, by partition and table template
         self.is_new = True
         table = lake.load(REGISTRY_TABLE)
         for key, value in table.properties.items() if table else ():
@@ -48,8 +48,8 @@ class Registry:
         kind, _, name = key.removeprefix(self._prefix).partition(":")
         if kind == "table":
             self.tables[name] = value
-        elif kind == "committed" and value.isdecimal():
-            self.committed[name] = int(value)
+        elif kind == "epoch" and value.isdecimal():
+            self.epochs[name] = int(value)
         elif kind == "problem":
             code, _, name = name.partition(":")
             try:
@@ -67,10 +67,10 @@ class Registry:
         if self.tables.get(name) != uuid:
             self.tables[name] = self._unsaved[f"{self._prefix}table:{name}"] = uuid
 
-    def note_committed(self, key: str, offset: int) -> None:
-        if self.committed.get(key, 0) != offset:
-            self.committed[key] = offset
-            self._unsaved[f"{self._prefix}committed:{key}"] = str(offset)
+    def note_epoch(self, key: str, epoch: int) -> None:
+        if self.epochs.get(key) != epoch:
+            self.epochs[key] = epoch
+            self._unsaved[f"{self._prefix}epoch:{key}"] = str(epoch)
 
     def has_reported(self, table: str, code: str, text: str) -> bool:
         return (table, code) in self._problems and self._problems[table, code].text == text

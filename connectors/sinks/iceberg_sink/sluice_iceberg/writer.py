@@ -29,7 +29,6 @@ class Writer(Generic[T]):
         self._make_target = make_target
         self._targets: dict[str, T] = {}
         self._accepted: dict[str, int] = {}  # the next offset, by Log.id
-        self._flushed: dict[str, int] = {}  # the same at the last flush
         for name in list(self._session.registry.tables):
             context.raise_if_cancelled()
             self._target(name)
@@ -42,13 +41,9 @@ class Writer(Generic[T]):
             registry.report("*", "iceberg.late_start", f"namespace {self._session.settings.namespace} has no trace of this connector, which "
                             f"starts {log.name} at offset {committed}. Its tables lack the earlier records",
                             "If the namespace was dropped, seek to the earliest offset or request a snapshot.")
-        was_moved_back = committed < registry.committed.get(self._settled_key(log.id), 0)
-        registry.note_committed(self._settled_key(log.id), committed)
+        self._check_seek(log, committed)
         if not all(target.exists() for target in self._targets.values()):
             return committed
-        if was_moved_back and (ahead := [target for target in self._targets.values() if target.state.offsets.get(log.id, 0) > committed]):
-            registry.report("*", "iceberg.seek_ignored", f"{log.name} was moved back to offset {committed}, but the sink does not write the "
-                            f"records again that table {ahead[0].label} already has", ahead[0].cure())
         return max([committed, *(target.state.settled.get(self._settled_key(log.id), 0) for target in self._targets.values() if not target.buffered_logs)])
 
     def note_assigned(self) -> None:
@@ -59,12 +54,6 @@ class Writer(Generic[T]):
     def revoke(self, log: Log) -> None:
         """Buffered records may stay, because their offsets are committed with them."""
         self._session.logs.pop(log.id, None)
-
-    def close(self) -> None:
-        """Stores how far the daemon has committed. A crash also leaves the tables ahead of it, but only a seek goes below this offset."""
-        for log_id, offset in self._flushed.items():
-            self._session.registry.note_committed(self._settled_key(log_id), offset)
-        self._session.registry.save()
 
     def write(self, messages: Sequence[Message], accept_until: Callable[[int], None]) -> None:
         """Takes all outputs of an offset or none. A RecordError belongs to the first record that was not accepted."""
@@ -86,7 +75,16 @@ class Writer(Generic[T]):
         for target in self._targets.values():
             target.commit()
         self._session.registry.save()
-        self._flushed.update(self._accepted)
+
+    def _check_seek(self, log: Log, committed: int) -> None:
+        """A crash also leaves tables ahead of the daemon. A seek uses up an epoch, as does an assignment that never reached the sink."""
+        registry, key = self._session.registry, self._settled_key(log.id)
+        ahead = [target for target in self._targets.values() if target.state.offsets.get(log.id, 0) > committed]
+        if ahead and log.has_skipped_epoch(registry.epochs.get(key, log.epoch)):
+            registry.report("*", "iceberg.seek_ignored", f"{log.name} seems to have been moved back to offset {committed}, but the sink does not "
+                            f"write the records again that table {ahead[0].label} already has",
+                            f"If nobody ran `sluice connector seek`, repeated crashes caused this and the table is right. {ahead[0].cure()}")
+        registry.note_epoch(key, log.epoch)
 
     def _prepare_group(self, messages: Sequence[Message], start: int, end: int) -> list[Action]:
         raise NotImplementedError
