@@ -125,6 +125,17 @@ class Guard:
         self._preloaded = set(sys.modules)
         self._module_count = len(sys.modules)
         self._compiled_module = ""
+        self._stored_type = ""
+
+    def note_stored_type(self, code: types.CodeType) -> None:
+        """A module or class body can put `type` into a container or a default argument. A call shows only a global alias."""
+        instructions = list(dis.get_instructions(code))
+        for load, following in zip(instructions, instructions[1:]):  # noqa: B905, RUF007
+            is_alias = following.opname == "STORE_NAME" and code.co_name == "<module>"
+            if load.opname == "LOAD_NAME" and load.argval == "type" and not is_alias:
+                self._stored_type = "it uses type outside a function"
+            elif isinstance(load.argval, types.CodeType) and not load.argval.co_flags & inspect.CO_OPTIMIZED:
+                self.note_stored_type(load.argval)
 
     def run(self, call: Callable[[], bytes], hint: str) -> bytes:
         self.is_active, self.was_read, self.uncalled_methods, self._doubt = True, False, 0, ""
@@ -136,7 +147,7 @@ class Guard:
             self.is_active = False
             if self.was_read or self.uncalled_methods:
                 raise UsageError(f"the script reads a column, but {hint}") from None
-        if doubt := self._doubt or self._find_compiled_module():
+        if doubt := self._doubt or self._stored_type or self._find_compiled_module():
             raise UsageError(f"the script may depend on a column's type, because {doubt}; {hint}, or set unchanged = \"trust\"")
         return result
 
@@ -419,7 +430,9 @@ class Script:
         linecache.cache[self.path] = (len(source), None, source.decode("utf-8-sig", "replace").split("\n"), self.path)
         module = sys.modules["sluice_transform"] = types.ModuleType("sluice_transform")
         module.__file__ = self.path
-        exec(compile(source, self.path, "exec", dont_inherit=True), module.__dict__)
+        code = compile(source, self.path, "exec", dont_inherit=True)
+        GUARD.note_stored_type(code)
+        exec(code, module.__dict__)
         self.function = self._bind(getattr(module, self.setup["function"], None))
         if not self.may_change_keys and assigns_key(source, self.setup["function"]):
             raise UsageError(KEY_CHANGE)

@@ -167,6 +167,13 @@ TEST_F(Python, ATestThatNeverCallsAnUnchangedToastColumnFailsTheRecord) {
   }
 }
 
+TEST_F(Python, AStoredTypeFunctionCouldTestAnUnchangedToastColumn) {
+  for (const std::string stored : {"tests = [type]", "def kind(v, of=type): return of(v)", "class Tests:\n  of = type"}) {
+    check(script(stored + "\ndef transform(r):\n  return r\n"),
+          {{"{`n`:1}", "{`n`:1}"}, {"{`op`:`u`,`after`:{`t`:`__debezium_unavailable_value`}}", "!uses type outside a function"}});
+  }
+}
+
 TEST_F(Python, ACompiledModuleCouldTestAnUnchangedToastColumn) {
   const std::string event = "{`op`:`u`,`after`:{`t`:`__debezium_unavailable_value`}}";
   const std::string module = "import sys, types; m = sys.modules['fast'] = types.ModuleType('fast'); m.__file__ = '/venv/fast.so'";
