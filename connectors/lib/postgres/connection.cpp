@@ -168,16 +168,32 @@ Rows Connection::next_row() {
   return Rows();
 }
 
-Rows Connection::next_result() {
-  const std::uint64_t deadline = timeout_.count() > 0 ? deadline_after(context_, timeout_) : SLUICE_NO_DEADLINE;
-  while (PQisBusy(get()) != 0) {
-    if (deadline != SLUICE_NO_DEADLINE && context_.monotonic_ns() >= deadline) {
-      throw ConnectorError("postgres.connection", "the server did not respond within " + format_duration(timeout_),
-                           {.hint = "Look for locks in pg_stat_activity, or raise `timeout`."});
-    }
-    if (wait(POLLIN)) require(PQconsumeInput(get()) == 1);
+std::optional<std::string_view> Connection::next_copy_row() {
+  for (std::uint64_t deadline = 0;; await_input(deadline)) {
+    char* data = nullptr;
+    const int size = PQgetCopyData(get(), &data, /*async=*/1);
+    copy_row_.reset(data);
+    if (size > 0) return std::string_view(data, static_cast<std::size_t>(size));
+    if (size == 0) continue;
+    require(size == -1);
+    next_result().check();
+    finish();
+    return std::nullopt;
   }
+}
+
+Rows Connection::next_result() {
+  for (std::uint64_t deadline = 0; PQisBusy(get()) != 0;) await_input(deadline);
   return Rows(PQgetResult(get()));
+}
+
+void Connection::await_input(std::uint64_t& deadline) {
+  if (deadline == 0) deadline = timeout_.count() > 0 ? deadline_after(context_, timeout_) : SLUICE_NO_DEADLINE;
+  if (deadline != SLUICE_NO_DEADLINE && context_.monotonic_ns() >= deadline) {
+    throw ConnectorError("postgres.connection", "the server did not respond within " + format_duration(timeout_),
+                         {.hint = "Look for locks in pg_stat_activity, or raise `timeout`."});
+  }
+  if (wait(POLLIN)) require(PQconsumeInput(get()) == 1);
 }
 
 Rows Connection::finish() {
@@ -185,7 +201,8 @@ Rows Connection::finish() {
   Rows last;
   while (Rows result = next_result()) {
     last = std::move(result);
-    if (last.status() == PGRES_COPY_IN || last.status() == PGRES_COPY_BOTH || PQstatus(get()) == CONNECTION_BAD) break;
+    const ExecStatusType status = last.status();
+    if (status == PGRES_COPY_IN || status == PGRES_COPY_OUT || status == PGRES_COPY_BOTH || PQstatus(get()) == CONNECTION_BAD) break;
   }
   last.check();
   return last;
@@ -214,6 +231,12 @@ void Connection::require(bool ok) const {
 
 bool is_identifier(std::string_view name) {
   return !name.empty() && name.size() <= kIdentifierBytesMax && name.find('\0') == std::string_view::npos;
+}
+
+std::string string_literal(std::string_view text) {
+  std::string out = "E'";
+  for (const char c : text) out.append(c == '\'' || c == '\\' ? 2 : 1, c);
+  return out + '\'';
 }
 
 std::uint64_t deadline_after(const Context& context, Duration delay) {

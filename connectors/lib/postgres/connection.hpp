@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -109,6 +110,8 @@ class Connection {
   // Starts a query whose rows next_row returns one by one. next_row returns no result after the last row.
   void stream(const std::string& sql, const Parameters& parameters = {});
   [[nodiscard]] Rows next_row();
+  // The next row of a query that is a COPY TO STDOUT, valid until the next call. Returns nothing after the last row.
+  [[nodiscard]] std::optional<std::string_view> next_copy_row();
 
   // The next result, unchecked, as PQgetResult returns it.
   [[nodiscard]] Rows next_result();
@@ -127,12 +130,15 @@ class Connection {
   // Adds options that leave out the current host. Returns false if none is left.
   [[nodiscard]] bool skip_host(Options& options) const;
   void send(const std::string& sql, const Parameters& parameters);
+  // Waits briefly for input. `deadline` starts as 0, and bounds all calls that share it by the configured timeout.
+  void await_input(std::uint64_t& deadline);
 
   const Context& context_;
   std::stop_token stop_;
   Duration timeout_;
   std::pair<std::uint64_t, std::string> limit_{SLUICE_NO_DEADLINE, ""};
   std::unique_ptr<PGconn, void (*)(PGconn*)> connection_{nullptr, PQfinish};
+  std::unique_ptr<char, void (*)(void*)> copy_row_{nullptr, PQfreemem};
   int socket_ = -1;
 };
 
@@ -140,6 +146,8 @@ inline constexpr std::size_t kIdentifierBytesMax = 63;
 
 // True if PostgreSQL stores the name unchanged.
 [[nodiscard]] bool is_identifier(std::string_view name);
+// An escape string, which means the same with any standard_conforming_strings.
+[[nodiscard]] std::string string_literal(std::string_view text);
 [[nodiscard]] std::uint64_t deadline_after(const Context& context, Duration delay);
 
 }  // namespace sluice::postgres

@@ -48,6 +48,13 @@ class FirstSnapshot(SnapshotCase):
         self.finish(job)
         self.assertLess(job.records(), ROWS + 900)
 
+    def test_special_characters_in_keys_and_values(self):
+        rows = r"""INSERT INTO items SELECT id, id FROM (SELECT chr(n) || $$\'$$ FROM generate_series(1, 255) n) t(id);
+            INSERT INTO items VALUES ('\N', NULL), ('\.', '\N'), ('', '\.'), ('$1', '')"""
+        job = self.job("CREATE TABLE items (id text PRIMARY KEY, v text);" + rows, snapshot_chunk_rows=5).start()
+        job.converges("items")
+        self.assertEqual(job.target.value("SELECT count(*) FROM items"), 259)
+
     def test_tables_stream_meanwhile(self):
         job = self.slow_job(ITEMS + FILL, rate=200).start()
         self.wait_for_rows(job, 100)

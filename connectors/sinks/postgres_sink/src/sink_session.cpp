@@ -31,11 +31,8 @@ sql::Session::Rows SinkSession::query(const std::string& statement) {
   return rows;
 }
 
-// An escape string means the same with any standard_conforming_strings.
 std::string SinkSession::literal(std::string_view text) const {
-  std::string out = "E'";
-  for (const char c : text) out.append(c == '\'' || c == '\\' ? 2 : 1, c);
-  return out + '\'';
+  return string_literal(text);
 }
 
 void SinkSession::check() {

@@ -45,7 +45,7 @@ class ChunkQuery {
       chunk_.normal_keys = std::move(normal_keys);
     }
     const std::string order = chunk_.kind == Chunk::Kind::kRange ? "ORDER BY " + key_list_ : "";
-    sql_.stream(fmt::format("SELECT {} FROM {} WHERE {} {}", select_list_, from_, condition, order), parameters_);
+    sql_.query(fmt::format("COPY (SELECT {} FROM {} WHERE {} {}) TO STDOUT", select_list_, from_, condition, order));
     if (!read_rows()) return false;
     sql_.query("COMMIT");
     return true;
@@ -84,6 +84,7 @@ class ChunkQuery {
     if (changed || facts.flag(0, 0)) throw ConnectorError("postgres.snapshot", "the table was altered or rewritten during the read");
   }
 
+  // COPY takes no parameters.
   std::string key_value(const Key& key) {
     if (key_types_.empty()) {
       for (const std::size_t position : key_) {
@@ -93,10 +94,7 @@ class ChunkQuery {
       }
     }
     std::string list;
-    for (std::size_t i = 0; i < key_.size(); ++i) {
-      parameters_.push_back(key.at(i));
-      append_item(list, fmt::format("${}::{}", parameters_.size(), key_types_[i]));
-    }
+    for (std::size_t i = 0; i < key_.size(); ++i) append_item(list, fmt::format("{}::{}", string_literal(key.at(i)), key_types_[i]));
     return '(' + list + ')';
   }
 
@@ -110,8 +108,7 @@ class ChunkQuery {
   std::string range(Key& last) {
     std::string condition = chunk_.after.empty() ? "" : fmt::format(" AND ({}) > {}", key_list_, key_value(chunk_.after));
     const Rows end = sql_.query(
-        fmt::format("SELECT {0} FROM {1} WHERE true{2} ORDER BY {0} OFFSET {3} LIMIT 1", key_list_, from_, condition, chunk_.rows_max - 1),
-        parameters_);
+        fmt::format("SELECT {0} FROM {1} WHERE true{2} ORDER BY {0} OFFSET {3} LIMIT 1", key_list_, from_, condition, chunk_.rows_max - 1));
     if (end.empty()) return condition;
     last = key_at(end, 0);
     return condition + fmt::format(" AND ({}) <= {}", key_list_, key_value(last));
@@ -120,18 +117,18 @@ class ChunkQuery {
   std::string listed_keys(std::vector<Key>& normal_keys) {
     std::string values;
     for (const Key& key : chunk_.keys) append_item(values, key_value(key));
-    const Rows normal = sql_.query("VALUES " + values, parameters_);
+    const Rows normal = sql_.query("VALUES " + values);
     for (int i = 0; i < normal.size(); ++i) normal_keys.push_back(key_at(normal, i));
     return fmt::format(" AND ({}) IN (VALUES {})", key_list_, values);
   }
 
   bool read_rows() {
     RowBlock block;
-    Tuple tuple;
-    while (const Rows row = sql_.next_row()) {
-      read_tuple(row, tuple);
-      block.add(tuple);
+    while (const auto line = sql_.next_copy_row()) {
+      block.add_copy_row(*line, selected_.size());
       if (chunk_.kind == Chunk::Kind::kRange && block.bytes() >= kRangeBytesMax) {
+        Tuple tuple;
+        block.read(block.size() - 1, tuple);
         const std::scoped_lock lock(chunk_.mutex);
         chunk_.last = key_of(tuple, key_);
         chunk_.cut_short = chunk_.done = true;
@@ -165,27 +162,9 @@ class ChunkQuery {
   std::string key_list_;
   std::string from_;
   std::vector<std::string> key_types_;
-  Connection::Parameters parameters_;
 };
 
 }  // namespace
-
-void RowBlock::add(const Tuple& row) {
-  for (const Cell& cell : row) {
-    if (cell.kind == Cell::Kind::kText) text_ += cell.text;
-    cells_.push_back({.end = text_.size(), .kind = cell.kind});
-  }
-  ++rows_;
-}
-
-void RowBlock::read(std::size_t index, Tuple& row) const {
-  const std::size_t width = cells_.size() / rows_;
-  row.clear();
-  for (std::size_t i = index * width; i < (index + 1) * width; ++i) {
-    const std::size_t start = i == 0 ? 0 : cells_[i - 1].end;
-    row.push_back({.kind = cells_[i].kind, .text = std::string_view(text_).substr(start, cells_[i].end - start)});
-  }
-}
 
 void Chunk::abandon() {
   const std::scoped_lock lock(mutex);

@@ -9,27 +9,9 @@
 #include <thread>
 
 #include "cdc_state.hpp"
+#include "snapshot/row_block.hpp"
 
 namespace sluice::postgres {
-
-// Rows that own their values.
-class RowBlock {
- public:
-  void add(const Tuple& row);
-  // Points `row` at the values of one row. They stay valid while the block is unchanged and not moved.
-  void read(std::size_t index, Tuple& row) const;
-  [[nodiscard]] std::size_t size() const { return rows_; }
-  [[nodiscard]] std::size_t bytes() const { return text_.size() + (cells_.size() * sizeof(Stored)); }
-
- private:
-  struct Stored {
-    std::size_t end;
-    Cell::Kind kind;
-  };
-  std::string text_;
-  std::vector<Stored> cells_;
-  std::size_t rows_ = 0;
-};
 
 // One read of a table, in a transaction of its own. A reader thread fills it while the connector's thread consumes it.
 struct Chunk {

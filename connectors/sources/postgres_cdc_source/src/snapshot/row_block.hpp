@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "connectors/lib/cdc/cell.hpp"
+
+namespace sluice::postgres {
+
+// Rows that own their values.
+class RowBlock {
+ public:
+  void add(const cdc::Tuple& row);
+  // Adds a row of `width` columns that is in COPY's text format, with its newline. Throws ConnectorError if it is malformed.
+  void add_copy_row(std::string_view line, std::size_t width);
+  // Points `row` at the values of one row. They stay valid while the block is unchanged and not moved.
+  void read(std::size_t index, cdc::Tuple& row) const;
+  [[nodiscard]] std::size_t size() const { return rows_; }
+  [[nodiscard]] std::size_t bytes() const { return text_.size() + (cells_.size() * sizeof(Stored)); }
+
+ private:
+  struct Stored {
+    std::size_t end;
+    cdc::Cell::Kind kind;
+  };
+
+  void add_value(std::string_view escaped);
+
+  std::string text_;
+  std::vector<Stored> cells_;
+  std::size_t rows_ = 0;
+};
+
+}  // namespace sluice::postgres
