@@ -177,6 +177,18 @@ class SameResult(MirrorCase):
         job.converges("items")
         self.assertLess(job.target.value("SELECT pg_relation_size('items')"), 3 * 8192)
 
+    def test_replaced_values_of_a_table_without_constraints_are_only_cast(self):
+        kinds = [kind for kind in VALUES if kind not in ("word", "varchar(3)[]")]
+        columns = "".join(f", c{n} {kind}" for n, kind in enumerate(kinds))
+        table = f"{TYPES} CREATE TABLE items ({KEYED}, t time(0) DEFAULT '1:02', b varbit(2) DEFAULT '1'{columns});"
+        job = self.two_sinks(["items"], table + "INSERT INTO items VALUES (1, 0)", table)
+        values = "".join(f", c{n} = {VALUES[kind][-1]}" for n, kind in enumerate(kinds))
+        log = job.write_backlog([f"UPDATE items SET v = v + 1{values}"] * 1000)
+        self.assertNotIn("ERROR", log)
+        self.assertNotRegex(log, "unnest.*DO NOTHING")
+        job.converges("items")
+        self.assertLess(job.target.value("SELECT pg_relation_size('items')"), 15 * 8192)
+
     def test_a_trigger_that_is_created_later_sees_every_change(self):
         table = f"CREATE TABLE items ({KEYED});"
         job = self.two_sinks(["items"], table + "INSERT INTO items VALUES (1, 0)", table)
@@ -193,6 +205,8 @@ class SameResult(MirrorCase):
     def test_a_bad_change_holds_its_table_although_a_later_change_replaces_it(self):
         # Name: the target's column and further DDL, the bad value, and the error.
         cases = {"too_long": ("varchar(4))", "'12345'", "too long"),
+                 "no_number": ("int)", "'bad'", "invalid input"),
+                 "overflowing": ("numeric(4, 1))", "'1000'", "overflow"),
                  "in_domain": ("short)", "'12345'", "too long"),
                  "not_null": ("text NOT NULL)", "NULL", "not-null"),
                  "checked": ("text CHECK (v <> 'bad'))", "'bad'", "check constraint"),
@@ -210,7 +224,7 @@ class SameResult(MirrorCase):
             with self.subTest(name):
                 job.write_backlog(f"UPDATE {name} SET v = {bad if n == 100 else n} WHERE id = {n % 2 + 1}" for n in range(140))
                 job.holds(name, error)
-                job.wait(lambda name=name: job.target(f"SELECT v FROM {name} ORDER BY id") == [("98",), ("99",)], "the earlier changes")
+                job.wait(lambda name=name: job.target(f"SELECT v::numeric FROM {name} ORDER BY id") == [(98,), (99,)], "the earlier changes")
                 job.wait(lambda name=name: not job.disagreements(name), "the same rows from both sinks")
 
     def test_an_update_of_a_missing_row_holds_its_table(self):

@@ -29,7 +29,8 @@ constexpr const char* kTableFacts = R"(
         WHERE indrelid = c.oid AND NOT (indisunique AND indnatts = indnkeyatts) AND (indexprs IS NOT NULL OR indpred IS NOT NULL
           OR (SELECT relam FROM pg_class x WHERE x.oid = indexrelid) <> (SELECT oid FROM pg_am WHERE amname = 'btree')
           OR EXISTS (SELECT FROM pg_attribute WHERE attrelid = indrelid AND attnum = ANY (indkey) AND attlen NOT BETWEEN 1 AND 64
-                     AND (atttypid NOT IN ('text'::regtype, 'varchar'::regtype) OR attgenerated <> ''))))
+                     AND (atttypid NOT IN ('text'::regtype, 'varchar'::regtype) OR attgenerated <> '')))),
+      relchecks = 0 AND NOT relispartition
     FROM pg_class c, LATERAL (
       SELECT bool_or(atttypid >= 16384) AS has_own_type,
         sum(CASE WHEN attlen > 0 THEN attlen + 8 WHEN attstorage = 'p' THEN 8192 ELSE 32 END) AS row_bytes
@@ -47,12 +48,17 @@ constexpr const char* kColumnFacts = R"(
       attgenerated <> '', atthasdef OR attidentity <> '' OR base <> atttypid,
       attlen < 0 AND (SELECT bool_or(attnum = ANY (indkey)) FROM pg_index
                       WHERE indrelid = attrelid AND NOT (indisunique AND indnatts = indnkeyatts)),
-      (SELECT k.oid >= 16384 AND castmethod = 'f' FROM pg_cast k WHERE castsource = 'text'::regtype AND casttarget = base)
+      (SELECT k.oid >= 16384 AND castmethod = 'f' FROM pg_cast k WHERE castsource = 'text'::regtype AND casttarget = base),
+      attnotnull, attgenerated = '' AND base = atttypid AND (atttypmod < 0 OR m.function IS NOT NULL), m.function,
+      CASE WHEN m.takes_flag THEN atttypmod || ', false' ELSE atttypmod::text END
     FROM pg_attribute, LATERAL (
       WITH RECURSIVE chain(base, depth) AS (
         SELECT atttypid, 0
         UNION ALL SELECT (SELECT typbasetype FROM pg_type d WHERE d.oid = base), depth + 1 FROM chain WHERE base <> 0)
       SELECT base FROM chain WHERE base <> 0 ORDER BY depth DESC LIMIT 1) b
+    LEFT JOIN LATERAL (
+      SELECT format('%s.%I', pronamespace::regnamespace, proname) AS function, pronargs = 3 AS takes_flag
+      FROM pg_cast JOIN pg_proc p ON p.oid = castfunc WHERE atttypmod >= 0 AND castsource = base AND casttarget = base) m ON true
     WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped)";
 
 bool is_plain_integer(std::string_view text) {
@@ -92,7 +98,8 @@ bool SetStatement::identify(const Tuple& values, std::string& out) const {
 bool SetStatement::can_check(const Tuple& values) const {
   std::size_t bytes = 0;
   for (const std::size_t parameter : indexed_texts) bytes += values[parameter].text.size();
-  return !check_sql.empty() && bytes <= kIndexedTextBytesMax;
+  const auto is_null = [&](std::size_t parameter) { return values[parameter].kind != Cell::Kind::kText; };
+  return !check_sql.empty() && std::ranges::none_of(not_null, is_null) && bytes <= kIndexedTextBytesMax;
 }
 
 SetRules::SetRules(RowWriter& writer, const TargetTable& table) : sql_name_(table.sql_name()) {
@@ -100,6 +107,7 @@ SetRules::SetRules(RowWriter& writer, const TargetTable& table) : sql_name_(tabl
   reorders_ = !facts.empty() && facts.flag(0, 1);
   if (!reorders_) return;
   collapses_ = facts.flag(0, 2);
+  only_casts_fail_ = facts.flag(0, 3);
   load_columns(writer, facts.text(0, 0));
 }
 
@@ -112,7 +120,11 @@ void SetRules::load_columns(RowWriter& writer, const std::string& oid) {
                                  .is_generated = rows.flag(i, 4),
                                  .has_default = rows.flag(i, 5),
                                  .is_indexed_text = rows.flag(i, 6),
-                                 .has_own_cast = rows.flag(i, 7)};
+                                 .has_own_cast = rows.flag(i, 7),
+                                 .is_not_null = rows.flag(i, 8),
+                                 .fit_function = rows.text(i, 10),
+                                 .fit_arguments = rows.text(i, 11)};
+    only_casts_fail_ = only_casts_fail_ && rows.flag(i, 9);
   }
 }
 
@@ -124,6 +136,7 @@ std::optional<SetStatement> SetRules::plan(const Statement& row, const RowChange
     const auto column = columns_.find(parameters[i].column);
     if (column == columns_.end() || column->second.has_own_cast) return std::nullopt;
     if (column->second.is_indexed_text) set.indexed_texts.push_back(i);
+    if (column->second.is_not_null) set.not_null.push_back(i);
   }
   const bool inserts = change.operation == ChangeOperation::kInsert || change.operation == ChangeOperation::kUpsert;
   bool has_every_column = true;
@@ -164,17 +177,22 @@ void SetRules::write_sql(const RowChange& change, bool has_every_column, SetStat
   std::string values;
   std::string assignments;
   std::string condition;
+  std::string casts;
   std::size_t number = 0;
   for (const Statement::Parameter& parameter : set.row->parameters()) {
     append_item(arrays, fmt::format("unnest((SELECT ${0}::text[])) AS p{0}", ++number));
     const std::string name = quote(parameter.column);
-    const std::string value = fmt::format("changes.p{}::{}", number, columns_.at(parameter.column).type);
+    const ColumnFacts& column = columns_.at(parameter.column);
+    const std::string value = fmt::format("changes.p{}::{}", number, column.type);
     if (parameter.from_match) {
       append_item(condition, fmt::format("target.{} = {}", name, value), " AND ");
       continue;
     }
     append_item(names, name);
     append_item(values, value);
+    const std::string fitted =
+        column.fit_function.empty() ? value : fmt::format("{}({}, {})", column.fit_function, value, column.fit_arguments);
+    append_item(casts, fmt::format("count({})", fitted));
     append_item(assignments, fmt::format("{} = {}", name, value));
   }
   const std::string changes = fmt::format("(SELECT {}) AS changes", arrays);
@@ -187,7 +205,9 @@ void SetRules::write_sql(const RowChange& change, bool has_every_column, SetStat
         fmt::format("INSERT INTO {} AS target ({}) OVERRIDING SYSTEM VALUE SELECT {} FROM {}", sql_name_, names, values, changes);
     set.sql = insert + set.row->conflict_clause();
     // A constraint could combine a replaced value with a column that the upsert leaves alone.
-    if (collapses_ && has_every_column) set.check_sql = insert + " ON CONFLICT DO NOTHING";
+    if (!collapses_ || !has_every_column) return;
+    // The casts alone take a quarter of the time, because they do not look the rows up.
+    set.check_sql = only_casts_fail_ ? fmt::format("SELECT {} FROM {}", casts, changes) : insert + " ON CONFLICT DO NOTHING";
   }
 }
 

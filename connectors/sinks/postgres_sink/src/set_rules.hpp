@@ -28,6 +28,7 @@ struct SetStatement {
   std::string check_sql = {};
   std::vector<KeyColumn> key = {};              // empty if the table has none
   std::vector<std::size_t> indexed_texts = {};  // parameters whose length an index limits
+  std::vector<std::size_t> not_null = {};       // parameters that must have a value
 
   // Sets `out` to a text that is equal for all changes that can concern the same row. Returns false if there is no such text.
   [[nodiscard]] bool identify(const Tuple& values, std::string& out) const;
@@ -54,6 +55,10 @@ class SetRules {
     bool has_default = false;
     bool is_indexed_text = false;
     bool has_own_cast = false;  // from text, which may differ from the type's input function
+    bool is_not_null = false;
+    // The call with which an assignment applies the type's modifier, such as a length. The value is its first argument.
+    std::string fit_function;  // empty if there is no modifier
+    std::string fit_arguments;
   };
 
   void load_columns(RowWriter& writer, const std::string& oid);
@@ -62,7 +67,8 @@ class SetRules {
 
   std::string sql_name_;
   bool reorders_ = false;
-  bool collapses_ = false;  // only a long indexed text can fail after the constraints have passed
+  bool collapses_ = false;        // only a long indexed text can fail after the constraints have passed
+  bool only_casts_fail_ = false;  // no constraint but NOT NULL, and no domain or generated column
   std::map<std::string, ColumnFacts, std::less<>> columns_;
 };
 
