@@ -87,10 +87,12 @@ bool MirrorTransaction::apply(const Record& record, std::string_view topic, Appl
   if (part.index == 0) event_start_ = number_;
   if (part.count > 0) {
     assemble(record, part, topic, applied);
-  } else {
-    decode(record, topic, applied);
+    if (ends_transaction(record)) transaction_start_ = number_ + 1;
+    return true;
   }
-  if (ends_transaction(record)) transaction_start_ = number_ + 1;
+  const EventSource* const source = source_of(record);
+  decode(record, source, topic, applied);
+  if (source == nullptr || !source->info.atomic) transaction_start_ = number_ + 1;
   return true;
 }
 
@@ -114,13 +116,12 @@ void MirrorTransaction::assemble(const Record& record, cdc::Part part, std::stri
   if (!whole.read(bytes)) return;
   whole.remove_header(cdc::kPartHeader);
   whole.set_payload(lacks_part_ ? std::string_view("") : assembled_);
-  decode(whole.record(), topic, applied);
+  decode(whole.record(), source_of(record), topic, applied);
   assembled_ = {};
   next_part_ = 0;
 }
 
-void MirrorTransaction::decode(const Record& record, std::string_view topic, AppliedChanges& applied) {
-  const EventSource* const source = source_of(record);
+void MirrorTransaction::decode(const Record& record, const EventSource* source, std::string_view topic, AppliedChanges& applied) {
   if (source == nullptr) {
     if (record.is_tombstone()) return;
     has_untracked_record_ = true;
@@ -129,7 +130,6 @@ void MirrorTransaction::decode(const Record& record, std::string_view topic, App
   }
   const cdc::TableInfo& info = source->info;
   const cdc::Marker marker = cdc::Marker::of(record);
-  const std::string_view generation = header_or_empty(record, cdc::kGenerationHeader);
   if (cdc::is_covered(record, &info)) return;
   if (!retrying_ && cdc::follow_failover(record, info, applied)) {
     TrackedTable& table = tables_.lock(key_of(target_.target_of(info.schema, parts_.decoder.table_or(info.name)), info));
@@ -141,7 +141,7 @@ void MirrorTransaction::decode(const Record& record, std::string_view topic, App
   Event event{.record = record, .topic = topic, .source = *source, .marker = marker.kind};
   if (record.is_tombstone()) {
     const bool known = marker.kind == MarkerKind::kEnd || marker.kind == MarkerKind::kSchema || marker.kind == MarkerKind::kGone;
-    if (!known || !applied.advance(generation, marker.commit, marker.index)) return;
+    if (!known || !applied.advance(header_or_empty(record, cdc::kGenerationHeader), marker.commit, marker.index)) return;
   } else {
     try {
       if (record.payload_or_empty().empty()) {

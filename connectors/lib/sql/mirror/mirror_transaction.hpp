@@ -84,7 +84,7 @@ class MirrorTransaction {
 
   [[nodiscard]] const EventSource* source_of(const Record& record);
   void assemble(const Record& record, cdc::Part part, std::string_view topic, AppliedChanges& applied);
-  void decode(const Record& record, std::string_view topic, AppliedChanges& applied);
+  void decode(const Record& record, const EventSource* source, std::string_view topic, AppliedChanges& applied);
   [[nodiscard]] const Route& find_route(const EventSource& source, std::string_view schema, std::string_view table);
   void route(const Event& event);
   [[nodiscard]] bool claim(TrackedTable& table, const TargetName& target, const Event& event);

@@ -2,7 +2,6 @@
 #include "row_writer.hpp"
 
 #include <cstdlib>
-#include <cstring>
 #include <utility>
 
 #include <fmt/format.h>
@@ -13,16 +12,25 @@ namespace {
 constexpr std::size_t kRunBeforeCopy = 16;  // COPY costs two round trips
 constexpr std::size_t kCopyChunkBytes = 16'384;
 
-// Returns the length of a prefix without backslashes and control characters. It tests eight bytes at a time.
-std::size_t skip_plain_words(std::string_view text) {
-  constexpr std::uint64_t kOnes = 0x0101010101010101;
-  std::size_t at = 0;
-  for (std::uint64_t word = 0; at + sizeof(word) <= text.size(); at += sizeof(word)) {
-    std::memcpy(&word, text.data() + at, sizeof(word));
-    // A subtraction sets the high bit of a byte that is smaller than its operand.
-    if ((((word - (kOnes * ' ')) | ((word ^ (kOnes * '\\')) - kOnes)) & ~word & (kOnes * 0x80)) != 0) break;
+// The loop has no branch, so that the compiler can vectorize it.
+bool may_need_copy_escapes(std::string_view text) {
+  std::uint8_t found = 0;
+  for (const char c : text)
+    found |= static_cast<std::uint8_t>(static_cast<int>(c == '\\') | static_cast<int>(static_cast<unsigned char>(c) < ' '));
+  return found != 0;
+}
+
+void append_copy_escaped(std::string_view text, std::string& out) {
+  constexpr std::string_view kSpecial = "\\\t\n\r";
+  constexpr std::string_view kEscapes = "\\tnr";
+  std::size_t start = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c != '\\' && c != '\t' && c != '\n' && c != '\r') continue;
+    out.append(text.substr(start, i - start)).append(1, '\\').push_back(kEscapes[kSpecial.find(c)]);
+    start = i + 1;
   }
-  return at;
+  out += text.substr(start);
 }
 
 }  // namespace
@@ -86,15 +94,14 @@ void RowWriter::send_prepared(const Statement& statement, const Tuple& row, bool
 
 void RowWriter::append_copy_row(const Tuple& row) {
   for (const Cell& cell : row) {
-    if (cell.kind != Cell::Kind::kText) copy_data_ += "\\N";
-    std::size_t start = 0;
-    for (std::size_t i = skip_plain_words(cell.text); i < cell.text.size(); ++i) {
-      const char c = cell.text[i];
-      if (c != '\\' && c != '\t' && c != '\n' && c != '\r') continue;
-      copy_data_.append(cell.text.substr(start, i - start)).append(fmt::format("\\{:03o}", static_cast<int>(c)));
-      start = i + 1;
+    if (cell.kind != Cell::Kind::kText) {
+      copy_data_ += "\\N";
+    } else if (may_need_copy_escapes(cell.text)) {
+      append_copy_escaped(cell.text, copy_data_);
+    } else {
+      copy_data_ += cell.text;
     }
-    copy_data_.append(cell.text.substr(start)).push_back('\t');
+    copy_data_ += '\t';
   }
   copy_data_.back() = '\n';
 }
