@@ -16,6 +16,7 @@ constexpr Duration kHurryInterval{20};
 constexpr Duration kSlotReleaseWait{5'000};
 constexpr Duration kStatusInterval{1'000};
 constexpr std::size_t kStreamShareMessages = 30'000;
+constexpr std::size_t kUncheckedTransactionsMax = 16;
 constexpr std::uint64_t kCheckSpacingNs = 100'000'000;
 constexpr std::string_view kUndefinedObject = "42704";
 constexpr std::string_view kUntranslatableCharacter = "22P05";
@@ -125,7 +126,9 @@ void CaptureSession::fill(const PollRequest& request) {
     }
     throw;
   }
-  if (std::vector<Transaction>& unseen = progress_.latest.unseen; !unseen.empty()) {
+  // Listing a few transactions for too long is harmless, so their events do not wait for this query.
+  std::vector<Transaction>& unseen = progress_.latest.unseen;
+  if (unseen.size() > (progress_.outbox.has_unsent() ? kUncheckedTransactionsMax : 0)) {
     const Visibility now = Visibility::now(sql_, slot_.standby());
     std::erase_if(unseen, [&](Transaction transaction) { return now.sees(transaction); });
   }
