@@ -52,6 +52,12 @@ bool skip_consumer_groups(ByteReader& reader) {
   return true;
 }
 
+// Compaction compares keys within one partition.
+Result<void> refuse_moved_keys(const TopicName& name) {
+  return fail(Errc::kInvalidOption,
+              fmt::format("topic '{}' cannot both be compacted and have added partitions; create a new topic", to_string(name)));
+}
+
 }  // namespace
 
 const Topic* Catalog::find(const TopicName& name) const {
@@ -61,31 +67,34 @@ const Topic* Catalog::find(const TopicName& name) const {
 
 Result<void> Catalog::check(const Command& command) const {
   SLUICE_CHECK(check_level(command, feature_level_));
-  return std::visit(Overload{
-                        [&](const CreateTopic& create) { return check_create(create); },
-                        [&](const DeleteTopic& remove) { return check_topic(remove.name); },
-                        [&](const SetRetention& set) -> Result<void> {
-                          SLUICE_CHECK(check_topic(set.name));
-                          return validate(set.retention);
-                        },
-                        [&](const SetPaused& set) { return check_paused(set); },
-                        [&](const AddPartitions& add) { return check_add(add); },
-                        [&](const ConfigureTopic& configure) -> Result<void> {
-                          SLUICE_CHECK(check_topic(configure.name));
-                          const TopicOptions& current = topics_.at(configure.name).options;
-                          const TopicOptions merged = merge_options(current, configure.base.value_or(current), configure.options);
-                          SLUICE_CHECK(validate(merged));
-                          return check_changeable(current, merged);
-                        },
-                        [](const RetiredCommand&) { return Result<void>(); },
-                        [&](const StoreDefinition& store) { return stored_.check(store); },
-                        [](const RaiseFeatureLevel& raise) -> Result<void> {
-                          SLUICE_CHECK(read_feature_level(std::to_underlying(raise.level), "the command"));
-                          return {};
-                        },
-                        [&](const auto& of_connector) { return connectors_.check(of_connector); },
-                    },
-                    command);
+  return std::visit(
+      Overload{
+          [&](const CreateTopic& create) { return check_create(create); },
+          [&](const DeleteTopic& remove) { return check_topic(remove.name); },
+          [&](const SetRetention& set) -> Result<void> {
+            SLUICE_CHECK(check_topic(set.name));
+            return validate(set.retention);
+          },
+          [&](const SetPaused& set) { return check_paused(set); },
+          [&](const AddPartitions& add) { return check_add(add); },
+          [&](const ConfigureTopic& configure) -> Result<void> {
+            SLUICE_CHECK(check_topic(configure.name));
+            const TopicOptions& current = topics_.at(configure.name).options;
+            const TopicOptions merged = merge_options(current, configure.base.value_or(current), configure.options);
+            SLUICE_CHECK(validate(merged));
+            if (merged.cleanup != current.cleanup && current.cleanup == Cleanup::kDelete && !topics_.at(configure.name).added.empty())
+              return refuse_moved_keys(configure.name);
+            return check_changeable(current, merged);
+          },
+          [](const RetiredCommand&) { return Result<void>(); },
+          [&](const StoreDefinition& store) { return stored_.check(store); },
+          [](const RaiseFeatureLevel& raise) -> Result<void> {
+            SLUICE_CHECK(read_feature_level(std::to_underlying(raise.level), "the command"));
+            return {};
+          },
+          [&](const auto& of_connector) { return connectors_.check(of_connector); },
+      },
+      command);
 }
 
 Result<void> Catalog::check_create(const CreateTopic& create) const {
@@ -104,6 +113,7 @@ Result<void> Catalog::check_add(const AddPartitions& add) const {
                                                   to_string(add.name), current, add.total));
   }
   SLUICE_CHECK(validate(options));
+  if (options.cleanup != Cleanup::kDelete) return refuse_moved_keys(add.name);
   return check_capacity(add.total - current);
 }
 

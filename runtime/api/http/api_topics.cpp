@@ -77,9 +77,15 @@ template <typename Change>
 Result<Response> change_topic(Api& api, const json::object& body, client::TopicInfo topic, const client::TopicOptions& wanted,
                               Change change) {
   SLUICE_TRY(const auto dry_run, bool_field(body, "dry_run"));
-  SLUICE_TRY(const auto warnings, review_topic_change(api.store.reader, topic, wanted));
+  SLUICE_TRY(auto warnings, review_topic_change(api.store.reader, topic, wanted));
   if (!dry_run.value_or(false)) {
     SLUICE_TRY(topic, change(topic.name));
+  }
+  // The catalog refuses the later of two concurrent changes, but Kafka does not.
+  if (topic.options.cleanup != client::Cleanup::kDelete && topic.partitions.back().is_added) {
+    warnings.emplace_back(
+        "The topic is compacted and has added partitions, so a key that moved keeps its old value. Set `cleanup` to delete, or create a "
+        "new topic.");
   }
   json::object out = topic_json(topic);
   out["warnings"] = json::value_from(warnings);

@@ -274,6 +274,7 @@ class Standalone(BrowserTest):
         page.see("Saved the options")
         self.assertEqual(self.node.get("topics/web/made")["options"], {**before, "cleanup": "compact,delete"})
 
+        self.node.post("topics/web/made/options", cleanup="delete")  # a compacted topic cannot grow
         page.click("Add partitions…")
         page.fill("total", "3")
         page.click("Add partitions")

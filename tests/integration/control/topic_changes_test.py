@@ -121,48 +121,45 @@ class TopicChanges(unittest.TestCase):
         self.produce("s/t", {"payload": "{}", "headers": [{"name": "postgres.generation", "value": "1"}]})
         self.assert_refused("change events", "topics/s/t/partitions", total=2)
 
-    def test_compaction_refuses_moved_keys_and_names_ignored_retention(self):
+    def test_compaction_names_ignored_retention(self):
         daemon = self.start()
         daemon.post("topics", name="s/t")
-        self.produce("s/t", {"key": "k", "payload": "v"})
-        daemon.post("topics/s/t/partitions", total=2)
-        daemon.post("topics/s/t/options", partitioner="murmur2")
-        for cleanup in "compact", "compact,delete":
-            self.assert_refused("would keep its old value", "topics/s/t/options", cleanup=cleanup)
-        daemon.post("topics/s/t/purge")
         daemon.cli("topic", "configure", "s/t", "--cleanup", "compact")
         self.assertIn("have no effect", daemon.cli("topic", "retention", "s/t", "--age", "1h"))
 
-    def test_a_new_partitioner_cannot_leave_a_key_in_its_old_partition(self):
+    def test_compaction_and_added_partitions_exclude_each_other_even_in_an_empty_topic(self):
+        daemon = self.start()
+        daemon.post("topics", name="s/grown")
+        daemon.post("topics/s/grown/partitions", total=2)
+        daemon.post("topics/s/grown/options", partitioner="murmur2")
+        for number, cleanup in enumerate(("compact", "compact,delete")):
+            daemon.post("topics", name=f"s/t{number}", cleanup=cleanup)
+            for fields in {}, {"dry_run": True}:
+                self.assert_refused("would keep its old value", "topics/s/grown/options", cleanup=cleanup, **fields)
+                self.assert_refused("would keep its old value", f"topics/s/t{number}/partitions", total=2, **fields)
+
+    def test_only_one_of_concurrent_growth_and_compaction_takes_effect(self):
+        daemon = self.start()
+        for number in range(10):
+            topic = f"topics/s/t{number}"
+            daemon.post("topics", name=f"s/t{number}")
+            with ThreadPoolExecutor(2) as pool:
+                changes = [pool.submit(daemon.post, f"{topic}/partitions", total=2), pool.submit(daemon.post, f"{topic}/options", cleanup="compact")]
+            [refusal] = [change.exception() for change in changes if change.exception()]
+            self.assertIn("new", refusal.problem["detail"])
+            options = daemon.get(topic)["options"]
+            self.assertIn((options["partitions"], options["cleanup"]), [(2, "delete"), (1, "compact")])
+
+    def test_a_topic_that_may_be_compacted_keeps_its_partitioner(self):
         daemon = self.start()
         daemon.post("topics", name="s/t", partitions=10)
-        self.produce("s/t", *({"payload": "no key", "partition": n % 10} for n in range(30)))
-        self.produce("s/t", *({"key": key, "payload": "old"} for key in JAVA_PARTITIONS))
         for fields in {}, {"dry_run": True}:
-            self.assert_refused("would move", "topics/s/t/options", partitioner="murmur2", **fields)
-        self.assertEqual(daemon.get("topics/s/t")["options"]["partitioner"], "xxh3")
-
-        daemon.post("topics/s/t/purge")
-        self.produce("s/t", *({"key": key, "payload": "from Java", "partition": place} for key, place in JAVA_PARTITIONS.items()))
-        daemon.post("topics/s/t/options", partitioner="murmur2")
-        self.assert_refused("would move", "topics/s/t/options", partitioner="xxh3")
-        daemon.post("topics/s/t/options", cleanup="compact")
-        self.produce("s/t", *({"key": key, "payload": "new"} for key in JAVA_PARTITIONS))
-        self.assertEqual({(record["key"], record["partition"]) for record in self.records("s/t")}, set(JAVA_PARTITIONS.items()))
-
-    def test_a_key_that_a_late_producer_placed_with_the_old_partitioner_prevents_compaction(self):
-        daemon = self.start()
-        daemon.post("topics", name="s/t", partitions=10, partitioner="murmur2", cleanup="compact")
-        self.assert_refused("running producer", "topics/s/t/options", partitioner="xxh3")
-        daemon.post("topics/s/t/options", cleanup="delete")
-        daemon.post("topics/s/t/options", partitioner="xxh3")
-        self.produce("s/t", *({"key": key, "payload": "late", "partition": place} for key, place in JAVA_PARTITIONS.items()))
-        self.produce("s/t", *({"key": key, "payload": "new"} for key in JAVA_PARTITIONS))
-        self.assert_refused("another partitioner", "topics/s/t/options", cleanup="compact")
-
-        daemon.post("topics/s/t/purge")
-        self.produce("s/t", *({"key": f"chosen {n}", "payload": "v", "partition": 0} for n in range(100)))
-        daemon.post("topics/s/t/options", cleanup="compact")
+            self.assert_refused("Create a new topic", "topics/s/t/options", partitioner="murmur2", **fields)
+        self.produce("s/t", *({"key": key, "payload": "chosen", "partition": place} for key, place in JAVA_PARTITIONS.items()))
+        options = daemon.post("topics/s/t/options", cleanup="compact")["options"]
+        self.assertEqual((options["partitioner"], options["cleanup"]), ("xxh3", "compact"))
+        daemon.post("topics", name="s/one", cleanup="compact")
+        self.assertEqual(daemon.post("topics/s/one/options", partitioner="murmur2")["options"]["partitioner"], "murmur2")
 
     def test_murmur2_places_keys_as_the_java_client_does(self):
         daemon = self.start(gen=connector_file("gen", "random_source", 'topic = "gen"\npartitions = 10\npartitioner = "murmur2"',

@@ -10,9 +10,6 @@
 namespace sluice::http {
 namespace {
 
-constexpr std::uint64_t kKeyScanBytesMax = 256ULL << 20;
-constexpr std::uint64_t kKeyScanBytesPerRecord = 64;  // bounds the scan of empty records too
-
 bool topic_has_records(const client::TopicInfo& topic) {
   return std::ranges::any_of(topic.partitions, [](const auto& partition) {
     return partition.refused || partition.records_between(partition.first_offset, partition.next_offset) > 0;
@@ -29,100 +26,22 @@ Result<bool> holds_change_events(store::RecordReader& reader, const client::Part
   return headers.find("postgres.generation") || headers.find("sluice.position");
 }
 
-ReadRecords reads_of(store::RecordReader& reader) {
-  return [&reader](client::PartitionRef partition, const client::ReadRequest& request) { return reader.read(partition, request); };
-}
-
-// Calls `visit` with the offset and key of the partition's oldest records, and deducts their size from `bytes_left`. Returns whether it
-// has reached the end.
-template <typename Visit>
-Result<bool> scan_keys(const ReadRecords& read, const client::PartitionInfo& partition, std::uint64_t& bytes_left, Visit visit) {
-  if (partition.refused) return fail(*partition.refused);
-  for (Offset from = partition.first_offset; from < partition.next_offset;) {
-    if (bytes_left == 0) return false;
-    SLUICE_TRY(const auto batch, read(partition.ref, {.from = from, .wait_max = std::chrono::seconds(5), .whole_entries = true}));
-    for (const auto& [offset, timestamp, record] : batch.records) {
-      if (record.key) visit(offset, *record.key);
-      bytes_left -= std::min<std::uint64_t>(
-          bytes_left, kKeyScanBytesPerRecord + record.key.value_or(Bytes()).size() + record.payload.value_or(Bytes()).size());
-    }
-    if (batch.next <= from)
-      return fail(sluice::Errc::kTimeout, fmt::format("cannot read partition {} to check its keys", partition.index.value()));
-    from = batch.next;
-  }
-  return true;
-}
-
-// Returns why another partitioner could separate a stored key from its next records, or an empty string. A key that its producer placed
-// elsewhere than the current partitioner would does not move.
-Result<std::string> find_moving_key(const ReadRecords& read, const client::TopicInfo& topic, client::KeyLayout wanted) {
-  const auto current = client::KeyLayout::of(topic.options);
-  std::uint64_t bytes_left = kKeyScanBytesMax;
-  std::string moving;
-  for (const client::PartitionInfo& partition : topic.partitions) {
-    const auto index = partition.index.value();
-    const auto visit = [&](Offset offset, Bytes key) {
-      if (moving.empty() && current.partition_of(key) == index && wanted.partition_of(key) != index)
-        moving = fmt::format("the key at offset {} of partition {} would move", offset.value(), index);
-    };
-    SLUICE_TRY(const bool is_complete, scan_keys(read, partition, bytes_left, visit));
-    if (!moving.empty()) break;
-    if (!is_complete) return fmt::format("it has over {} MiB of records, whose keys could move", kKeyScanBytesMax >> 20);
-  }
-  return moving;
-}
-
-// A producer can use the former partitioner for a moment after a change. Returns the place of a key that it seems to have written then,
-// or an empty string. Such records are among the oldest, because find_moving_key() limits the size of the topic at the change.
-Result<std::string> find_stranded_key(const ReadRecords& read, const client::TopicInfo& topic, client::KeyLayout current) {
-  using client::Partitioner;
-  const client::KeyLayout other{current.partitions, current.partitioner == Partitioner::kXxh3 ? Partitioner::kMurmur2 : Partitioner::kXxh3};
-  std::string stranded;
-  bool follows_current = false;
-  bool follows_neither = false;
-  bool saw_all = true;
-  for (const client::PartitionInfo& partition : topic.partitions) {
-    const auto index = partition.index.value();
-    const auto visit = [&](Offset offset, Bytes key) {
-      const bool by_current = current.partition_of(key) == index;
-      const bool by_other = other.partition_of(key) == index;
-      follows_current = follows_current || (by_current && !by_other);
-      follows_neither = follows_neither || (!by_current && !by_other);
-      if (by_other && !by_current && stranded.empty()) stranded = fmt::format("offset {} of partition {}", offset.value(), index);
-    };
-    std::uint64_t bytes_left = 2 * kKeyScanBytesMax / topic.partitions.size();
-    SLUICE_TRY(const bool is_complete, scan_keys(read, partition, bytes_left, visit));
-    saw_all = saw_all && is_complete;
-    // The producers choose the partitions, and some keys match the other partitioner by chance.
-    if (follows_neither) return std::string();
-  }
-  // Otherwise the topic is large, and has only been written by clients that have the other partitioner built in.
-  return follows_current || saw_all ? stranded : std::string();
-}
-
 Result<void> check_keys_may_move(store::RecordReader& reader, const client::TopicInfo& topic, const client::TopicOptions& wanted) {
   const auto refuse = [&](std::string_view why) {
     return fail(sluice::Errc::kInvalidArgument,
                 fmt::format("cannot change the partitioning of {}: {}", client::to_string(topic.name), why));
   };
   if (topic.name.stream == pipeline::kDeadLetterStream) return refuse("a connector keeps its dead letters in one partition");
-  if (wanted.cleanup != client::Cleanup::kDelete && topic_has_records(topic)) {
-    return refuse("it is compacted, and a key that moves would keep its old value in its old partition. Copy the records to a new topic");
-  }
-  if (wanted.cleanup != client::Cleanup::kDelete && wanted.partitioner != topic.options.partitioner) {
-    return refuse(
-        "it is compacted, and a running producer could still place keys with the old partitioner. Change the partitioner "
-        "while `cleanup` is delete, and turn compaction on afterwards");
-  }
+  // An empty topic is no exception, because a running producer keeps the former layout for a while.
+  if (wanted.cleanup != client::Cleanup::kDelete)
+    return refuse("it is compacted, and a key that moves would keep its old value in its old partition. Create a new topic");
   SLUICE_TRY(const bool has_changes, holds_change_events(reader, topic.partitions.front()));
   if (has_changes) return refuse("it holds change events, which a mirror must apply in the order of one partition");
-  // check_compaction_may_start() protects a topic with added partitions. Nothing records a former partitioner.
+  // Nothing records a former partitioner, so it may change only in a topic that can never be compacted.
   if (wanted.partitioner == topic.options.partitioner || topic.partitions.back().is_added) return {};
-  SLUICE_TRY(const std::string moving, find_moving_key(reads_of(reader), topic, client::KeyLayout::of(wanted)));
-  if (moving.empty()) return {};
-  return refuse(moving +
-                ", and compaction would keep a moved key's old value. Use a new topic, or empty this one with `sluice topic purge` once "
-                "its consumers have caught up");
+  return refuse(
+      "it has several partitions, and if it were compacted later, a key that moved would keep its old value. Create a new topic with "
+      "that partitioner");
 }
 
 }  // namespace
@@ -140,27 +59,18 @@ std::vector<ConsumerLag> consumer_lags(const client::TopicInfo& topic) {
   return lags;
 }
 
-Result<void> check_compaction_may_start(const ReadRecords& read, const client::TopicInfo& topic, const client::TopicOptions& wanted) {
+Result<void> check_compaction_may_start(const client::TopicInfo& topic, const client::TopicOptions& wanted) {
   const bool starts = topic.options.cleanup == client::Cleanup::kDelete && wanted.cleanup != client::Cleanup::kDelete;
-  if (!starts || topic.partitions.size() == 1 || !topic_has_records(topic)) return {};
-  if (!topic.partitions.back().is_added) {
-    SLUICE_TRY(const std::string stranded, find_stranded_key(read, topic, client::KeyLayout::of(topic.options)));
-    if (stranded.empty()) return {};
-    return fail(sluice::Errc::kInvalidArgument,
-                fmt::format("cannot compact {}: the key at {} was placed by another partitioner than {}, and would keep its old value "
-                            "there. If all producers use the other partitioner, set it first. Otherwise use a new compacted topic, or "
-                            "empty this one with `sluice topic purge`",
-                            client::to_string(topic.name), stranded, metadata::to_string(topic.options.partitioner)));
-  }
+  if (!starts || !topic.partitions.back().is_added) return {};
   return fail(sluice::Errc::kInvalidArgument,
               fmt::format("cannot compact {}: partitions were added to it, and a key that moved would keep its old value in its old "
-                          "partition, even after a tombstone. Use a new compacted topic, or empty this one with `sluice topic purge`",
+                          "partition, even after a tombstone. Create a new compacted topic",
                           client::to_string(topic.name)));
 }
 
 Result<std::vector<std::string>> review_topic_change(store::RecordReader& reader, const client::TopicInfo& topic,
                                                      const client::TopicOptions& wanted) {
-  SLUICE_CHECK(check_compaction_may_start(reads_of(reader), topic, wanted));
+  SLUICE_CHECK(check_compaction_may_start(topic, wanted));
   std::vector<std::string> warnings;
   if (wanted.partitions > 1 && client::KeyLayout::of(wanted) != client::KeyLayout::of(topic.options)) {
     SLUICE_CHECK(check_keys_may_move(reader, topic, wanted));

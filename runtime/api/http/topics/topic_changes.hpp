@@ -2,7 +2,6 @@
 // What a change of a topic's partitions or options does to the records and connectors that it already has.
 #pragma once
 
-#include <functional>
 #include <string>
 #include <vector>
 
@@ -14,11 +13,8 @@ namespace sluice::http {
 [[nodiscard]] Result<std::vector<std::string>> review_topic_change(store::RecordReader& reader, const client::TopicInfo& topic,
                                                                    const client::TopicOptions& wanted);
 
-using ReadRecords = std::function<Result<client::ReadResult>(client::PartitionRef, const client::ReadRequest&)>;
-
-// The part of review_topic_change() that refuses to compact records whose keys may have moved to other partitions. Blocks.
-[[nodiscard]] Result<void> check_compaction_may_start(const ReadRecords& read, const client::TopicInfo& topic,
-                                                      const client::TopicOptions& wanted);
+// The part of review_topic_change() that refuses to compact a topic whose keys may have moved to other partitions.
+[[nodiscard]] Result<void> check_compaction_may_start(const client::TopicInfo& topic, const client::TopicOptions& wanted);
 
 // The records that a consumer group has not committed, over all partitions in which it has a position.
 struct ConsumerLag {

@@ -72,6 +72,18 @@ TEST_F(TopicChanges, ChangesFromTheSameBaseKeepEachOther) {
   EXPECT_EQ(catalog_.find(name_)->options, (TopicOptions{.partitions = 2, .retention = {.bytes = 10}, .batch_bytes_max = 1000}));
 }
 
+TEST_F(TopicChanges, CompactionAndAddedPartitionsExcludeEachOther) {
+  const TopicOptions base;
+  const TopicOptions compacted{.cleanup = Cleanup::kCompact};
+  ASSERT_TRUE(apply(RaiseFeatureLevel{}));
+  ASSERT_TRUE(apply(CreateTopic{name_, base, View(0)}));
+  ASSERT_TRUE(apply(ConfigureTopic{name_, compacted, base}));
+  EXPECT_TRUE(apply(AddPartitions{name_, 2, View(0)}).error().is(Errc::kInvalidOption));
+  ASSERT_TRUE(apply(ConfigureTopic{name_, base, compacted}));
+  ASSERT_TRUE(apply(AddPartitions{name_, 2, View(0)}));
+  EXPECT_TRUE(apply(ConfigureTopic{name_, compacted, base}).error().is(Errc::kInvalidOption));
+}
+
 TEST_F(TopicChanges, FixedOptionsAreRefusedByName) {
   ASSERT_TRUE(apply(RaiseFeatureLevel{}));
   ASSERT_TRUE(apply(CreateTopic{name_, {}, View(0)}));
