@@ -96,6 +96,7 @@ FailureConfig bind_failure(const Reader& reader) {
   out.transient.then = disposition(reader.text({"failure", "transient", "then"}));
   out.record = disposition(reader.text({"failure", "record"}));
   out.dead_letter_ratio_max = reader.maybe<double>({"failure", "dead_letter", "max_ratio"}).value_or(out.dead_letter_ratio_max);
+  out.gaps_acknowledged_before = parse_rfc3339(reader.text({"failure", "acknowledge_gaps_before"})).value_or(TimestampUs());
   return out;
 }
 

@@ -51,6 +51,7 @@ struct FailureConfig {
   TransientPolicy transient;
   Disposition record = Disposition::kDeadLetter;
   double dead_letter_ratio_max = 0.5;  // of the last 1000 outcomes, judged once there are 100
+  TimestampUs gaps_acknowledged_before{};
   friend bool operator==(const FailureConfig&, const FailureConfig&) = default;
 };
 

@@ -88,4 +88,9 @@ std::optional<std::string> judge_start_from(const Tree& value) {
   return fmt::format("is `{}`; it must be earliest, latest or a time with its offset, such as 2026-03-01T12:30:00Z", shown(value));
 }
 
+std::optional<std::string> judge_time(const Tree& value) {
+  if (parse_rfc3339(text_of(value))) return std::nullopt;
+  return fmt::format("is `{}`; it must be a time with its offset, such as 2026-03-01T12:30:00Z", shown(value));
+}
+
 }  // namespace sluice::config

@@ -26,5 +26,6 @@ inline constexpr std::size_t kSocketPathBytesMax = 107;
 [[nodiscard]] std::optional<std::string> judge_topic_name(const Tree& value);
 [[nodiscard]] std::optional<std::string> judge_connector_key(const Tree& value);
 [[nodiscard]] std::optional<std::string> judge_start_from(const Tree& value);
+[[nodiscard]] std::optional<std::string> judge_time(const Tree& value);
 
 }  // namespace sluice::config

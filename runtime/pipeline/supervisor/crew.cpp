@@ -72,7 +72,7 @@ Crew::Crew(const WorkerContext& context, bool paused, const std::optional<plugin
   const auto dead_letters = std::make_shared<DeadLetterWriter>(context.store, *context.config, context.placement);
   const auto outcomes = std::make_shared<OutcomeWindow>(context.config->failure.dead_letter_ratio_max);
   if (!context.config->transforms_json.empty())
-    transform_status_ = std::make_shared<TransformStatus>(*context.store, *context.clock, context.config->key, context.config->secrets);
+    transform_status_ = std::make_shared<TransformStatus>(*context.store, *context.clock, *context.config);
   for (std::uint32_t index = 0; index < count; ++index) {
     WorkerContext own = context;
     own.transform_status = transform_status_;

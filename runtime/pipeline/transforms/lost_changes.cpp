@@ -7,6 +7,7 @@
 #include <boost/json.hpp>
 
 #include "runtime/base/text.hpp"
+#include "runtime/base/time_format.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/transform/changes/change_records.hpp"
 #include "runtime/transform/json.hpp"
@@ -31,11 +32,32 @@ std::string member_text(const transform::Value& object, std::string_view name) {
   return clean_text(member_or_null(object, name).text(), kLostNameBytesMax);
 }
 
+bool has_outbox_step(const config::ConnectorConfig& config) {
+  transform::Arena arena;
+  const transform::Value steps =
+      member_or_null(transform::parse_json(config.transforms_json, arena).value_or(transform::Value()), "transforms");
+  return std::ranges::any_of(steps.items(), [](const auto& step) { return member_or_null(step, "type").text() == "route_outbox"; });
+}
+
 }  // namespace
+
+LostChanges::LostChanges(const store::Store& store, const Clock& clock, const config::ConnectorConfig& config)
+    : store_(store),
+      clock_(clock),
+      connector_(config.key),
+      acknowledged_us_(config.failure.gaps_acknowledged_before.value()),
+      routes_outbox_(has_outbox_step(config)),
+      finder_(config) {}
+
+// The name of a lasting loss does not start with a connector's key and a space, so omit_dropped_tables() keeps it.
+std::string LostChanges::Loss::name() const {
+  return source.empty() && is_lasting ? table : source + (is_lasting ? '/' : ' ') + table;
+}
 
 void LostChanges::observe(const RecordView& record, bool lost, std::vector<Observation>& out) {
   const auto capture = record.headers.find(transform::kCaptureHeader);
   const auto header = capture ? capture : record.headers.find("sluice.table");
+  if (!header && lost && record.payload) out.push_back({.table_header = {}, .lost = true, .foreign = record});
   if (!header) return;
   const std::string_view payload = as_text(record.payload.value_or(Bytes()));
   const bool removes = lost && capture && (payload.contains(R"("op":"d")") || payload.contains(R"("op":"t")"));
@@ -51,12 +73,14 @@ LostChanges::Losses LostChanges::decode(const std::optional<client::SourceState>
   const transform::Value list = transform::parse_json(as_text(state->bytes), arena).value_or(transform::Value());
   for (const transform::Value& item : list.items()) {
     const auto text = [&](std::string_view name) { return std::string(member_or_null(item, name).text()); };
-    losses[text("source") + ' ' + text("table")] = {text("table"),
-                                                    text("source"),
-                                                    text("origin"),
-                                                    member_or_null(item, "version").to_int64().value_or(0),
-                                                    member_or_null(item, "since_us").to_int64().value_or(0),
-                                                    member_or_null(item, "needs_truncate").is_true()};
+    const Loss loss{text("table"),
+                    text("source"),
+                    text("origin"),
+                    member_or_null(item, "version").to_int64().value_or(0),
+                    member_or_null(item, "since_us").to_int64().value_or(0),
+                    member_or_null(item, "needs_truncate").is_true(),
+                    member_or_null(item, "is_lasting").is_true()};
+    losses[loss.name()] = loss;
   }
   return losses;
 }
@@ -69,16 +93,26 @@ std::string LostChanges::encode(const Losses& losses) {
                                            {"origin", loss.origin},
                                            {"version", loss.version},
                                            {"since_us", loss.since_us},
-                                           {"needs_truncate", loss.needs_truncate}});
+                                           {"needs_truncate", loss.needs_truncate},
+                                           {"is_lasting", loss.is_lasting}});
   }
   return boost::json::serialize(items);
 }
 
-bool LostChanges::apply(const std::vector<Observation>& observations, Losses& losses) const {
-  bool changed = false;
+void LostChanges::add_lasting(const std::string& source, const std::string& table, Losses& losses) const {
+  std::erase_if(losses, [this](const auto& entry) { return is_acknowledged(entry.second); });
+  // An acknowledgement never covers a later loss, whatever the clock says.
+  Loss loss{.table = table, .source = source, .since_us = std::max(clock_.wall().value(), acknowledged_us_), .is_lasting = true};
+  if (losses.size() >= kLostTablesMax && !losses.contains(loss.name())) loss.table = loss.source = "";
+  losses[loss.name()] = loss;
+}
+
+bool LostChanges::apply(const std::vector<Observation>& observations, const std::set<std::string>& foreign_tables, Losses& losses) const {
+  for (const std::string& table : foreign_tables) add_lasting("", table, losses);
+  bool changed = !foreign_tables.empty();
   transform::Arena arena;
   for (const Observation& seen : observations) {
-    if (!seen.lost && losses.empty()) continue;
+    if (seen.foreign || (!seen.lost && losses.empty())) continue;
     const auto info = transform::parse_json(seen.table_header, arena);
     if (!info || info->find("name") == nullptr) continue;
     const std::string schema = member_text(*info, "schema");
@@ -88,7 +122,12 @@ bool LostChanges::apply(const std::vector<Observation>& observations, Losses& lo
               member_or_null(*info, "version").to_int64().value_or(0),
               clock_.wall().value(),
               seen.removes_rows};
-    const std::string name = loss.source + ' ' + loss.table;
+    if (seen.lost && routes_outbox_) {
+      add_lasting(loss.source, loss.table, losses);
+      changed = true;
+      continue;
+    }
+    const std::string name = loss.name();
     const auto known = losses.find(name);
     const bool is_newer = known == losses.end() || loss.origin != known->second.origin || loss.version > known->second.version;
     const bool had_removal = known != losses.end() && known->second.needs_truncate;
@@ -119,10 +158,17 @@ Result<void> LostChanges::refresh() {
 }
 
 Result<void> LostChanges::note(const std::vector<Observation>& observations) {
-  if (observations.empty()) return {};
+  std::set<std::string> foreign_tables;
+  for (const Observation& seen : observations) {
+    if (!seen.foreign) continue;
+    SLUICE_TRY(const auto table, finder_.table_of(*seen.foreign));
+    if (table) foreign_tables.insert(clean_text(*table, kLostNameBytesMax));
+  }
+  if (foreign_tables.empty() && std::ranges::all_of(observations, [](const Observation& seen) { return seen.foreign.has_value(); }))
+    return {};
   // A failed read is repeated with the next batch, and a write reads the list anyway.
   std::ignore = refresh();
-  if (Losses trial = copy(); !apply(observations, trial)) return {};
+  if (Losses trial = copy(); !apply(observations, foreign_tables, trial)) return {};
   const std::lock_guard lock(store_mutex_);
   auto topic = store_.topics.describe_topic(dead_letter_topic(connector_));
   if (!topic && topic.error().is(client::Errc::kTopicNotFound)) topic = store_.topics.create_topic(dead_letter_topic(connector_), {});
@@ -130,7 +176,7 @@ Result<void> LostChanges::note(const std::vector<Observation>& observations) {
   const client::PartitionRef partition = topic->partitions.front().ref;
   SLUICE_TRY(const auto begun, store_.states.begin_source(partition, {kLostChangesSource}));
   Losses losses = decode(begun.state);
-  if (apply(observations, losses)) {
+  if (apply(observations, foreign_tables, losses)) {
     const std::string text = encode(losses);
     const Bytes bytes = as_bytes(text);
     client::AppendBatch batch;
@@ -155,18 +201,30 @@ void LostChanges::replace(Losses losses) {
   losses_ = std::move(losses);
 }
 
+std::string LostChanges::hint_for(const Loss& loss) const {
+  const std::string fix = fmt::format("Fix the transform; `sluice dlq list {}` shows the errors of dead letters.", connector_);
+  if (loss.is_lasting) {
+    return fmt::format(
+        R"({} {} Then set `failure.acknowledge_gaps_before = "{}"`.)", fix,
+        routes_outbox_ ? "Publish the missing messages again." : "Empty the table's copy, and have Debezium take a snapshot of it.",
+        format_rfc3339(TimestampUs(loss.since_us + 1)));
+  }
+  return fmt::format("{} Then run `sluice connector snapshot {} {}`, which clears this warning.{}", fix, loss.source, loss.table,
+                     loss.needs_truncate ? R"( A delete was lost, so the source needs `debezium.skipped_operations = "none"`.)" : "");
+}
+
 std::vector<plugin::Condition> LostChanges::conditions() const {
   std::vector<plugin::Condition> all;
   for (const auto& [name, loss] : copy()) {
-    all.push_back({.code = kLostChangeCode,
-                   .subject = name,
-                   .text = fmt::format("a transform failed on a change of table {}, so the destination lacks that change", loss.table),
-                   .hint = fmt::format(
-                       "Fix the transform; `sluice dlq list {}` shows the errors of dead letters. Then run `sluice connector "
-                       "snapshot {} {}`, which clears this warning.{}",
-                       connector_, loss.source, loss.table,
-                       loss.needs_truncate ? R"( A delete was lost, so the source needs `debezium.skipped_operations = "none"`.)" : ""),
-                   .since = TimestampUs(loss.since_us)});
+    if (is_acknowledged(loss)) continue;
+    all.push_back(
+        {.code = kLostChangeCode,
+         .subject = name,
+         .text = loss.table.empty()
+                     ? "a transform failed on a record whose table is unknown, so the destination may lack a change"
+                     : fmt::format("a transform failed on a change of table {}, so the destination lacks that change", loss.table),
+         .hint = hint_for(loss),
+         .since = TimestampUs(loss.since_us)});
   }
   return all;
 }
@@ -179,8 +237,8 @@ void LostChanges::omit_dropped_tables(std::vector<plugin::Condition>& conditions
   };
   std::map<std::string, std::vector<plugin::TableStatus>> lists;
   std::erase_if(conditions, [&](const plugin::Condition& condition) {
-    if (condition.code != kLostChangeCode) return false;
     const std::size_t space = condition.subject.find(' ');
+    if (condition.code != kLostChangeCode || space == std::string::npos) return false;
     const std::string table = condition.subject.substr(space + 1);
     const auto [list, is_new] = lists.try_emplace(condition.subject.substr(0, space));
     if (is_new) list->second = tables_of(list->first);

@@ -4,11 +4,13 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "core/base/clock.hpp"
 #include "core/entry/record.hpp"
+#include "runtime/pipeline/transforms/change_finder.hpp"
 #include "runtime/plugin/conditions.hpp"
 #include "runtime/plugin/table_set.hpp"
 #include "runtime/store/store.hpp"
@@ -16,21 +18,23 @@
 namespace sluice::pipeline {
 
 // The tables of a change source whose events a connector's transforms have failed, so that a copy of them is wrong. A table stays listed
-// until an event of a newer snapshot passes. The list is a source state in the connector's dead-letter partition, so it outlasts restarts.
-// Thread-safe.
+// until an event of a newer snapshot passes. Debezium's own events do not show that, and no snapshot brings back an outbox's deleted rows,
+// so their tables stay until the operator acknowledges them. The list is a source state in the connector's dead-letter partition, so it
+// outlasts restarts. Thread-safe.
 class LostChanges {
  public:
   struct Observation {
     std::string_view table_header;  // sluice.table or sluice.capture
     bool lost = false;
     bool table_is_gone = false;
-    bool removes_rows = false;  // a lost delete or truncate event in Debezium's envelope
+    bool removes_rows = false;            // a lost delete or truncate event in Debezium's envelope
+    std::optional<RecordView> foreign{};  // a lost record that is not from one of Sluice's change sources
   };
 
-  LostChanges(const store::Store& store, const Clock& clock, std::string connector)
-      : store_(store), clock_(clock), connector_(std::move(connector)) {}
+  LostChanges(const store::Store& store, const Clock& clock, const config::ConnectorConfig& config);
 
-  // Appends the record's observation, if it is a change event or marker and differs from the last one.
+  // Appends the record's observation, if it is lost, or is a change event or marker that differs from the last one. The record's bytes must
+  // outlive the observation.
   static void observe(const RecordView& record, bool lost, std::vector<Observation>& out);
 
   // Reads the stored list, unless that was done recently. Blocks.
@@ -51,19 +55,28 @@ class LostChanges {
     std::int64_t version = 0;  // of the snapshot that the lost event followed
     std::int64_t since_us = 0;
     bool needs_truncate = false;  // a snapshot without a truncate event leaves the removed rows in the copy
+    bool is_lasting = false;      // only an acknowledgement ends it; since_us is the time of the last lost event
+
+    [[nodiscard]] std::string name() const;
   };
-  using Losses = std::map<std::string, Loss>;  // by source and table
+  using Losses = std::map<std::string, Loss>;  // by name()
 
   [[nodiscard]] static Losses decode(const std::optional<client::SourceState>& state);
   [[nodiscard]] static std::string encode(const Losses& losses);
   // Returns whether `losses` has changed.
-  bool apply(const std::vector<Observation>& observations, Losses& losses) const;
+  bool apply(const std::vector<Observation>& observations, const std::set<std::string>& foreign_tables, Losses& losses) const;
+  void add_lasting(const std::string& source, const std::string& table, Losses& losses) const;
+  [[nodiscard]] bool is_acknowledged(const Loss& loss) const { return loss.is_lasting && loss.since_us < acknowledged_us_; }
+  [[nodiscard]] std::string hint_for(const Loss& loss) const;
   [[nodiscard]] Losses copy() const;
   void replace(Losses losses);
 
   const store::Store& store_;
   const Clock& clock_;
   const std::string connector_;
+  const std::int64_t acknowledged_us_;
+  const bool routes_outbox_;
+  ChangeFinder finder_;
   std::mutex store_mutex_;  // held during a call of the store; taken before mutex_
   std::optional<Clock::Monotonic> read_at_;
   mutable std::mutex mutex_;

@@ -8,8 +8,8 @@ namespace sluice::pipeline {
 
 // What the transforms of all workers of one connector add to its status.
 struct TransformStatus {
-  TransformStatus(const store::Store& store, const Clock& clock, const std::string& connector, const std::vector<std::string>& secrets)
-      : steps(secrets), changes(store, clock, connector) {}
+  TransformStatus(const store::Store& store, const Clock& clock, const config::ConnectorConfig& config)
+      : steps(config.secrets), changes(store, clock, config) {}
 
   StepNotices steps;
   LostChanges changes;

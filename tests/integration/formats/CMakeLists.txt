@@ -15,5 +15,8 @@ endforeach()
 sluice_python_test(Formats.registry registry_test.py)
 set_tests_properties(Formats.registry PROPERTIES LABELS "integration" TIMEOUT 300)
 
+sluice_python_test(Formats.lost_changes lost_changes_test.py)
+set_tests_properties(Formats.lost_changes PROPERTIES LABELS "integration" TIMEOUT 300)
+
 sluice_python_test(Formats.debezium debezium_test.py)
 set_tests_properties(Formats.debezium PROPERTIES LABELS "integration" TIMEOUT 300)

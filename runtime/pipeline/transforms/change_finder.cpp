@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/pipeline/transforms/change_finder.hpp"
+
+#include <fmt/format.h>
+#include <boost/json.hpp>
+
+#include "runtime/base/text.hpp"
+#include "runtime/config/transforms/transform_config.hpp"
+#include "runtime/plugin/outcome.hpp"
+#include "runtime/transform/json.hpp"
+
+namespace sluice::pipeline {
+namespace {
+
+transform::Value event_member(const transform::Value& object, std::string_view name) {
+  const transform::Value* const member = object.find(name);
+  return member != nullptr ? *member : transform::Value();
+}
+
+std::optional<std::string> changed_table(const transform::Value& document) {
+  const transform::Value event = document.find("op") != nullptr ? document : event_member(document, "payload");
+  const std::string_view op = event_member(event, "op").text();
+  if (op.size() != 1 || !std::string_view("crudt").contains(op)) return std::nullopt;
+  const transform::Value source = event_member(event, "source");
+  const auto either = [&](std::string_view name, std::string_view other) {
+    const std::string_view text = event_member(source, name).text();
+    return text.empty() ? event_member(source, other).text() : text;
+  };
+  const std::string_view table = either("table", "collection");
+  const std::string_view schema = either("schema", "db");
+  if (table.empty()) return std::nullopt;
+  return fmt::format("{}{}{}", schema, schema.empty() ? "" : ".", table);
+}
+
+bool has_setting(const boost::json::value& settings, std::string_view pointer, const boost::json::value& wanted) {
+  boost::system::error_code absent;
+  const boost::json::value* const found = settings.find_pointer(pointer, absent);
+  return found != nullptr && *found == wanted;
+}
+
+}  // namespace
+
+ChangeFinder::ChangeFinder(const config::ConnectorConfig& config) {
+  boost::system::error_code invalid;
+  const boost::json::value chain = boost::json::parse(config.transforms_json, invalid);
+  const auto reads = [&](const char* type) {
+    return has_setting(chain, "/input_format", type) || has_setting(chain, "/input_format/type", type);
+  };
+  expects_changes_ = reads("connect_json") || has_setting(chain, "/input_format/connect_types", true) ||
+                     has_setting(boost::json::parse(config.plugin_config_json, invalid), "/mode", "cdc");
+  if (!reads("avro") && !reads("protobuf") && !reads("json_schema")) return;
+  boost::json::value format = chain.at("input_format");
+  // A value that cannot be converted must not hide its table.
+  if (format.is_object()) format.get_object().erase("connect_types");
+  decoding_ = config;
+  decoding_->transforms_json = boost::json::serialize(boost::json::object{{"input_format", format}, {"output_format", "json"}});
+}
+
+ChangeFinder::~ChangeFinder() = default;
+
+Result<std::string> ChangeFinder::decode(const RecordView& record) {
+  const std::lock_guard lock(mutex_);
+  if (!decoder_) {
+    SLUICE_TRY(decoder_, config::make_chain(*decoding_));
+  }
+  Result<std::string> json;
+  decoder_->run({&record, 1}, {}, [&](std::size_t, const transform::Transformed& result) {
+    if (result.failure && result.failure->error.kind() == ErrorKind::kRetry)
+      json = fail(sluice::Errc::kTimeout, clean_text(result.failure->error.message(), plugin::kOutcomeTextBytesMax, decoding_->secrets));
+    if (!result.outputs.empty()) json = std::string(as_text(result.outputs.front().record.payload.value_or(Bytes())));
+  });
+  return json;
+}
+
+Result<std::optional<std::string>> ChangeFinder::table_of(const RecordView& record) {
+  std::string decoded;
+  if (decoding_) {
+    SLUICE_TRY(decoded, decode(record));
+  }
+  std::string_view json = decoding_ ? decoded : as_text(*record.payload);
+  if (json.starts_with("\xEF\xBB\xBF")) json.remove_prefix(3);
+  transform::Arena arena;
+  if (const auto document = transform::parse_json(json, arena)) return changed_table(*document);
+  return expects_changes_ ? std::optional<std::string>("") : std::nullopt;
+}
+
+}  // namespace sluice::pipeline
