@@ -51,7 +51,8 @@ class MysqlServer(Server):
             run(self.program, *self.common, "--initialize-insecure", f"--user={getpass.getuser()}", "--skip-auto-generate-certs", *fixed)
 
     def command(self) -> list[str]:
-        own = (["--binlog-format=ROW", "--log-slave-updates", "--sync-binlog=1"] if self.is_mariadb else
+        own = (["--binlog-format=ROW", "--log-slave-updates", "--sync-binlog=1", "--performance-schema=ON",
+                "--performance-schema-digests-size=10000"] if self.is_mariadb else
                ["--gtid-mode=ON", "--enforce-gtid-consistency", "--loose-mysqlx=OFF", "--secure-file-priv=NULL"])
         return [self.program, *self.common, f"--user={getpass.getuser()}", "--bind-address=127.0.0.1", f"--port={self.port}",
                 f"--socket={self.socket}", f"--ssl-ca={self.tls.ca}", f"--ssl-cert={self.tls.cert}", f"--ssl-key={self.tls.key}",

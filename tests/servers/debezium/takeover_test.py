@@ -39,7 +39,7 @@ class Takeover(unittest.TestCase):
         self.assertEqual(old, history[:len(old)])
         self.assertEqual(new, history[1:][-len(new):])
         self.assertGreaterEqual(len(old) + len(new), len(history))
-        self.assertEqual([found for found in capture.status("capture")["conditions"] if found["code"] != "mysql.unlogged_unchecked"], [])
+        self.assertEqual(capture.status("capture")["conditions"], [])
 
     def test_postgres_continues_from_the_slot(self):
         self.check(PostgresDatabase, lambda properties, _: {"slot": properties["slot.name"]})

@@ -18,7 +18,7 @@ class Access(CaptureCase):
 
     def grant_as_documented(self, job):
         grants = GRANT.findall((SOURCE / "connectors/sources/mysql_cdc_source/README.md").read_text())
-        self.assertEqual(len(grants), 2)
+        self.assertEqual(len(grants), 3)
         job.source(";".join(grants).replace("sluice", job.name).replace("shop", job.name))
 
     def test_the_documented_grants_suffice(self):
@@ -40,6 +40,13 @@ class Access(CaptureCase):
         job.start()
         job.source(GRANT.search(job.complains("may not read the binary log", "GRANT").hint)[0])
         job.converges("items")
+
+    def test_a_user_who_cannot_see_unlogged_sessions_is_warned_until_the_grant(self):
+        job = self.job_as_new_user()
+        job.source(f"GRANT SELECT ON {job.name}.* TO {job.name}; GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {job.name}")
+        job.start().converges("items")
+        job.source(GRANT.search(job.complains("mysql.unlogged_unchecked", "GRANT SELECT ON performance_schema").hint)[0])
+        job.wait(lambda: not job.complaints(), "the warning to end")
 
     def test_a_cascade_from_a_table_that_the_user_could_not_read_is_not_lost(self):
         job = self.job_as_new_user()

@@ -21,7 +21,7 @@ THREE_ITEMS = "CREATE TABLE items (id INT PRIMARY KEY, v VARCHAR(20)); INSERT IN
 
 @functools.cache
 def shared_mysql():
-    return MysqlServer.launch(atexit.register, options=["--default-time-zone=+05:30", "--performance-schema=ON"])
+    return MysqlServer.launch(atexit.register, options=["--default-time-zone=+05:30"])
 
 
 @functools.cache

@@ -176,10 +176,10 @@ class WritesWithoutRows(CaptureCase):
         job.source.server.stop()
         job.source.server.start()
         job.start()
-        hint = job.complains("mysql.unlogged", "verify --repair").hint
+        hint = job.complains("a session set sql_log_bin", "verify --repair").hint
         job.verify("--repair")
         acknowledge(job, hint)
-        self.assertEqual(job.complaints(), [])
+        self.assertNotIn("mysql.unlogged", [complaint.code for complaint in job.complaints()])
         job.converges("items")
 
     def test_a_restart_of_the_server_is_shown_as_a_gap_in_that_check(self):
@@ -191,13 +191,19 @@ class WritesWithoutRows(CaptureCase):
         job.source.server.start()
         condition = job.wait(lambda: blind_spot(job), "the notice")
         self.assertRegex(condition["text"] + condition["hint"], "restarted.*mirror verify")
+        self.assertEqual(condition["severity"], "warning")
         acknowledge(job, condition["hint"])
         self.assertIsNone(blind_spot(job))
 
-    def test_a_server_without_performance_schema_is_shown_as_unchecked(self):
+    def test_a_server_without_performance_schema_causes_a_warning_until_the_risk_is_accepted(self):
         job = self.mirror(server=MysqlServer.launch(self.addCleanup, options=["--performance-schema=OFF"]))
-        self.assertRegex(blind_spot(job)["hint"], "mirror verify.*performance_schema = ON")
-        self.assertIn("cannot be noticed", job.daemon.output("doctor"))
+        job.complains("mysql.unlogged_unchecked", "performance_schema = ON.*accept_unlogged_risk = true")
+        self.assertIn("performance_schema = ON", job.daemon.output("doctor"))
+        with job.down():
+            self.assertIn("performance_schema = ON", job.daemon.output("doctor"))
+            job.capture["accept_unlogged_risk"] = True
+        job.settle()
+        self.assertEqual((job.complaints(), blind_spot(job)["severity"]), ([], "info"))
 
     def test_a_filter_of_the_log_causes_a_warning(self):
         job = self.mirror(server=MysqlServer.launch(self.addCleanup, options=["--binlog-ignore-db=scratch"]))

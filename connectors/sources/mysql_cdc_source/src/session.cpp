@@ -35,8 +35,7 @@ bool Session::starts_over() const {
 
 void Session::inspect() {
   definitions_.list();
-  server_.check_unlogged_sessions();
-  if (!starts_over()) note_unlogged_session();
+  check_unlogged_sessions();
   CaptureStatus status = CaptureStatus::of(parts_, nullptr, {});
   if (!state_.capture && !status.tables.empty() &&
       std::ranges::all_of(status.tables, [](const auto& table) { return table.second.state == "held"; })) {
@@ -47,7 +46,9 @@ void Session::inspect() {
 }
 
 // The notice is stored, because the server forgets the session when it restarts.
-void Session::note_unlogged_session() {
+void Session::check_unlogged_sessions() {
+  server_.check_unlogged_sessions();
+  if (starts_over()) return;
   constexpr auto kUnlogged = debezium::Notices::Kind::kUnlogged;
   const std::int64_t last_us = server_.unlogged_sessions().last_us;
   // The commit position is about the time at which the generation began.
@@ -103,8 +104,7 @@ void Session::start() {
   // successor's.
   ++state_.edit().epoch;
   backlog_end_ = server_.log_end();
-  server_.check_unlogged_sessions();
-  note_unlogged_session();
+  check_unlogged_sessions();
   tracker_.start();
   reader_.emplace(parts_, tracker_, rows_, events_);
   context_.log(LogLevel::kInfo, fmt::format("streaming the binary log after \"{}\"", state_.position->gtids.text()));
@@ -137,8 +137,7 @@ void Session::fill(const PollRequest& request) {
   const bool is_due = context_.monotonic_ns() >= next_idle_ns_;
   if (is_due) {
     server_.check_settings();
-    server_.check_unlogged_sessions();
-    note_unlogged_session();
+    check_unlogged_sessions();
     check_catalog();
     snapshots_.repeat_cascaded();
     next_idle_ns_ = net::deadline_after(context_, settings_.idle_interval);

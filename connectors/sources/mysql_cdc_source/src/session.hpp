@@ -31,7 +31,7 @@ class Session {
   [[nodiscard]] bool starts_over() const;
   void start_over();
   void follow_failover();
-  void note_unlogged_session();
+  void check_unlogged_sessions();
   [[nodiscard]] bool work_between_transactions();
 
   const Settings& settings_;

@@ -18,6 +18,8 @@ void Settings::bind(Binding<Settings>& b) {
                     "Columns that are left out of every event, such as `users.password` or `*.*.secret_*`.");
   b.optional("cascades", &Settings::cascades, CascadePolicy::kHold,
              "When a foreign key may have changed a table without log events: report it as held, read it again, or do nothing.");
+  b.optional("accept_unlogged_risk", &Settings::accept_unlogged_risk, false,
+             "Do not warn when the server cannot show whether a session has set `sql_log_bin`.");
   b.optional("start_position", &Settings::start_position, "",
              "GTID set after which the first start reads. Defaults to the server's current position.");
   b.optional("generation", &Settings::generation, 1, {1, 1'000'000},

@@ -20,6 +20,7 @@ struct Settings : mysql::ConnectionConfig, cdc::CaptureSettings {
   std::string start_position;
   std::int64_t generation = 0;
   CascadePolicy cascades = CascadePolicy::kHold;
+  bool accept_unlogged_risk = false;
 
   static void bind(Binding<Settings>& b);
   void validate() const;

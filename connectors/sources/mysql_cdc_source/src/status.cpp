@@ -105,20 +105,21 @@ void add_unlogged_blind_spot(CaptureStatus& status, const CaptureParts& parts) {
   const std::int64_t started_us = parts.server.started_us();
   // The time of the start is known only to a second or two, and differs by as much between connections.
   constexpr std::int64_t kUptimeErrorUs = 3'000'000;
+  Problem problem;
   if (const auto& obstacle = parts.server.unlogged_sessions().obstacle; !obstacle.text.empty()) {
-    add_condition(status, "",
-                  {kCode, "writes with sql_log_bin = 0 cannot be noticed: " + obstacle.text,
-                   fmt::format("Run `sluice mirror verify` on a schedule and after a restore. To get a warning, {}.", obstacle.cure)},
-                  Severity::kInfo);
+    problem = {kCode, "writes with sql_log_bin = 0 cannot be noticed: " + obstacle.text, obstacle.cure + '.'};
   } else if (position && started_us > std::max(position->commit, debezium::acknowledged_us(parts.settings))) {
-    add_condition(status, "",
-                  {kCode,
-                   fmt::format("the server restarted at {}, so a write or restore with sql_log_bin = 0 just before may have gone unnoticed",
-                               us_to_rfc3339(started_us)),
-                   fmt::format(R"(Run `sluice mirror verify`. Then set `acknowledge_gaps_before = "{}"`.)",
-                               us_to_rfc3339(started_us + kUptimeErrorUs))},
-                  Severity::kInfo);
+    problem = {kCode,
+               fmt::format("the server restarted at {}, so a write or restore with sql_log_bin = 0 just before may have gone unnoticed",
+                           us_to_rfc3339(started_us)),
+               fmt::format(R"(Run `sluice mirror verify`. Then set `acknowledge_gaps_before = "{}"`.)",
+                           us_to_rfc3339(started_us + kUptimeErrorUs))};
+  } else {
+    return;
   }
+  const bool is_accepted = parts.settings.accept_unlogged_risk;
+  if (!is_accepted) problem.hint += " Or set `accept_unlogged_risk = true`, and run `sluice mirror verify` on a schedule.";
+  add_condition(status, "", problem, is_accepted ? Severity::kInfo : Severity::kWarning);
 }
 
 }  // namespace

@@ -88,6 +88,8 @@ void Server::check_settings() {
   const std::string relays = variables_.contains("log_replica_updates") ? "log_replica_updates" : "log_slave_updates";
   if (variable(relays) == "OFF" && is_replica()) require(relays, "ON");
   if (wrong.empty()) return;
+  // Its absence only causes a warning, but the same restart can turn it on.
+  if (!settings_.accept_unlogged_risk && variable("performance_schema") == "OFF") sql::append_item(lines, "performance_schema = ON");
   throw ConnectorError("mysql.setup", "the server's settings do not allow change data capture: " + wrong,
                        {.hint = fmt::format("Put these lines under [mysqld] in its configuration, and restart it: {}.", lines)});
 }
@@ -117,9 +119,14 @@ void Server::check_unlogged_sessions() {
   const auto microseconds = [this](const std::string& seconds) {
     return parse_number<std::int64_t>(sql_->query(fmt::format("SELECT FLOOR(({}) * 1000000)", seconds)).at(0).at(0)).value_or(0);
   };
-  if (started_us_ == 0) started_us_ = microseconds("UNIX_TIMESTAMP() - " + sql_->query("SHOW GLOBAL STATUS LIKE 'Uptime'").at(0).at(1));
+  if (started_us_ == 0) {
+    // In this order the result is never late, so a server that started just before the connector does not seem to have restarted.
+    const std::int64_t now_us = microseconds("UNIX_TIMESTAMP()");
+    started_us_ = now_us - microseconds(sql_->query("SHOW GLOBAL STATUS LIKE 'Uptime'").at(0).at(1));
+  }
   if (variable("performance_schema") != "ON") {
-    unlogged_.obstacle = {.text = "performance_schema is off", .cure = "set performance_schema = ON under [mysqld]"};
+    unlogged_.obstacle = {.text = "performance_schema is off",
+                          .cure = "Put performance_schema = ON under [mysqld], and restart the server"};
     return;
   }
   constexpr std::string_view kDigests = "performance_schema.events_statements_summary_by_digest";
@@ -129,10 +136,10 @@ void Server::check_unlogged_sessions() {
     // A full table counts new statements in a row without a digest. The connector's own statements keep a working one from being empty.
     if (sql_->query(fmt::format("SELECT COUNT(*) > 0 AND COUNT(*) = COUNT(digest) FROM {}", kDigests)).at(0).at(0) != "1") {
       unlogged_.obstacle = {.text = fmt::format("{} is full or turned off", kDigests),
-                            .cure = "enable the consumer statements_digest, or raise performance_schema_digests_size"};
+                            .cure = "Enable the consumer statements_digest, or raise performance_schema_digests_size"};
     }
   } catch (const mysql::ServerError& error) {
-    unlogged_.obstacle = {.text = error.what(), .cure = fmt::format("run GRANT SELECT ON {} TO {}", kDigests, account_)};
+    unlogged_.obstacle = {.text = error.what(), .cure = fmt::format("Run GRANT SELECT ON {} TO {}", kDigests, account_)};
   }
 }
 
