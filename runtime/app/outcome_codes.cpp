@@ -16,8 +16,8 @@ std::span<const ErrorInfo> outcome_codes() {
       {"config.rejected", kInvalidInput, "The connector file is invalid; the message gives the line. Fix it and run `sluice reload`."},
       {"pipeline.all_partitions_refused", kRetry, "All of the sink's partitions are offline. `sluice topic describe` shows why."},
       {"pipeline.change_not_transformed", kGiveUp,
-       "A transform failed on a change event, so the copy of its table lacks that change. Fix the transform, then run `sluice connector "
-       "snapshot` for the table, which clears the condition."},
+       "A transform failed on a change event, so the copy of its table lacks that change. Fix the transform and take a snapshot of the "
+       "table. The hint says what clears the condition."},
       {"pipeline.changes_expired", kConflict,
        "A mirror's sink skipped change records that retention had deleted. Run `sluice connector snapshot SOURCE TABLE...`. A seek of the "
        "sink clears the condition."},
@@ -136,12 +136,13 @@ std::span<const ErrorInfo> outcome_codes() {
       {"mysql.no_table", kRetry, "An entry of `tables` matches no table that the user may read. The other tables are captured."},
       {"mysql.partitions", kRetry, "Change events use only partition 0 of each topic, to keep a table in order."},
       {"mysql.position_lost", kGiveUp, "The server's binary log does not continue the stored position. Raise `generation` to start over."},
+      {"mysql.skipped_changes", kInvalidInput, "A short-lived row of a table without a key may have no events. Give the table a key."},
       {"mysql.snapshot", kRetry, "A table is being read again, or its snapshot cannot go on. The message gives the reason."},
       {"mysql.snapshot_needed", kRetry, "Rows changed without events, and the connector may not read the table again. Request a snapshot."},
       {"mysql.state", kGiveUp, "The stored state belongs to another kind of connector. Give the connector a new key."},
       {"mysql.table", kRetry, "One table cannot be captured or read. The message names the cure; the other tables go on."},
       {"mysql.unlogged", kRetry, "A session has set sql_log_bin, so it may have written rows without events. Run `sluice mirror verify`."},
-      {"mysql.unlogged_unchecked", kRetry, "The server cannot show whether a session has set sql_log_bin. Run `sluice mirror verify`."},
+      {"mysql.unlogged_unchecked", kRetry, "The server cannot show whether a session has set sql_log_bin. Follow the hint."},
       {"mysql.base64", kInvalidInput, "A binary column stores base64 text undecoded. Set `connect_types` in the input format."},
       {"mysql.collation", kInvalidInput, "A key of a mirrored table ignores case, so rows can collide. Use a binary collation."},
       {"mysql.triggers", kRetry, "A trigger on a mirrored table can change its rows. Drop the trigger at the target."},

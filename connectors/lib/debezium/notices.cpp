@@ -22,12 +22,11 @@ Condition describe_notice(Notices::Kind kind, const std::string& subject, std::i
             .text = fmt::format("consumers keep the rows of {}, which was dropped or renamed, or is no longer captured", table),
             .hint = "Delete or keep its rows at the consumers."};
   }
-  if (kind == Notices::Kind::kSkippedChanges) {
-    return {
-        .code = "postgres.skipped_changes",
-        .subject = subject,
-        .text = fmt::format("{} has no key, and a row that was inserted and deleted before its snapshot ended may have no events", table),
-        .hint = "Copies of the table are right. If consumers need every change, as from an outbox, give the table a primary key."};
+  if (kind == Notices::Kind::kSkippedChanges || kind == Notices::Kind::kSkippedMysqlChanges) {
+    return {.code = kind == Notices::Kind::kSkippedChanges ? "postgres.skipped_changes" : "mysql.skipped_changes",
+            .subject = subject,
+            .text = fmt::format("{} has no key, and a row that was removed before its snapshot ended may have no events", table),
+            .hint = "A mirror needs no repair. If consumers need every change, as from an outbox, give the table a primary key."};
   }
   if (kind == Notices::Kind::kUnlogged) {
     return {.code = "mysql.unlogged",

@@ -19,7 +19,7 @@ namespace sluice::debezium {
 class Notices {
  public:
   // The numbers are stored.
-  enum class Kind : std::uint8_t { kDroppedTable, kFailover, kSkippedChanges, kUnlogged };
+  enum class Kind : std::uint8_t { kDroppedTable, kFailover, kSkippedChanges, kUnlogged, kSkippedMysqlChanges };
 
   // `table` is a TableId::label, or empty.
   [[nodiscard]] bool has(const cdc::CaptureSettings& settings, Kind kind, const std::string& table) const;

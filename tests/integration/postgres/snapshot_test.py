@@ -3,6 +3,7 @@
 import itertools
 import json
 import random
+import re
 
 from tests.integration.postgres.database import TOASTED, repeating
 from tests.integration.postgres.mirror_case import ALL_TABLES, ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase, both_ways
@@ -243,9 +244,10 @@ class NotNeeded(MirrorCase):
 
 
 class KeylessOutbox(SnapshotCase):
-    def lose_a_row(self, **capture):
-        """Stops the first snapshot while it holds back the insert and the delete of a row."""
-        job = self.slow_job(KEYLESS + FILL, rate=50)
+    def hold_back_a_row(self, **capture):
+        """The first snapshot is running, and holds back the insert and the delete of a row."""
+        job = self.slow_job(KEYLESS + FILL + ALL_TABLES, rate=50)
+        job.capture["publication"] = "own"
         job.capture |= capture
         job.sink_topics = 'topic = "public.other"'
         step = ('\ntransforms = [{ type = "route_outbox", when = { field = "$topic", equals = "public.items" }, topic = "messages", '
@@ -258,6 +260,10 @@ class KeylessOutbox(SnapshotCase):
         job.others_flow()
         self.assertEqual((job.state("capture", "items"), job.complaints()), ("snapshot", []))
         job.capture_options = step
+        return job
+
+    def lose_a_row(self, **capture):
+        job = self.hold_back_a_row(**capture)
         job.reload()
         job.wait(lambda: job.state("capture", "items") == "streaming", "the second snapshot")
         return job
@@ -267,6 +273,30 @@ class KeylessOutbox(SnapshotCase):
         job.complains("change_not_transformed.*public.items")
         [letter] = job.daemon.get("connectors/capture/dead-letters")["dead_letters"]
         self.assertIn("primary key", json.dumps(letter))
+
+    def test_the_warning_outlasts_a_snapshot_and_the_table(self):
+        job = self.lose_a_row()
+        job.complains("change_not_transformed.*public.items")
+        job.snapshot("items")
+        job.wait(lambda: job.topic_ends()["db/messages"] > 2 * ROWS and job.state("capture", "items") == "streaming", "the third snapshot")
+        job.source("DROP TABLE items")
+        job.wait(lambda: not job.state("capture", "items"), "the source to notice")
+        job.others_flow()
+        job.crash()
+        hint = job.complains("change_not_transformed.*public.items", "Publish the missing messages").hint
+        job.capture_options += "\n" + re.search("`(failure.*?)`", hint)[1]
+        job.reload()
+        job.others_flow()
+        self.assertEqual(job.complaints(), [])
+
+    def test_a_table_that_is_dropped_during_its_snapshot_is_reported(self):
+        job = self.hold_back_a_row()
+        with job.down():
+            job.source("DROP TABLE items")
+        job.wait(lambda: "no longer captured" in job.daemon.log(), "the source to notice")
+        job.others_flow()
+        job.crash()
+        job.complains("postgres.skipped_changes.*items", "primary key")
 
     def test_it_is_reported_without_truncate_events(self):
         job = self.lose_a_row(truncate_events=False)

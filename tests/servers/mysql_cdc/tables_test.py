@@ -149,5 +149,38 @@ class Tables(CaptureCase):
         job.converges("items")
 
 
+class KeylessOutbox(CaptureCase):
+    def write_before_the_snapshot(self, script, **capture):
+        """The script's changes precede the first snapshot of the table `box`."""
+        job = self.mirror("CREATE TABLE box (n INT); INSERT INTO box VALUES (1)", tables=["other"], **capture)
+        with job.down():
+            job.source(script)
+            job.capture["tables"] = ["other", "box"]
+        return job
+
+    def test_a_short_lived_row_has_events_that_a_mirror_skips(self):
+        job = self.write_before_the_snapshot("INSERT INTO box VALUES (2), (3); DELETE FROM box WHERE n < 3")
+        job.converges("box")
+        self.assertEqual([(event["op"], (event["after"] or event["before"] or {}).get("n")) for event in job.events("box")],
+                         [("c", 2), ("c", 3), ("d", 1), ("d", 2), ("t", None), ("r", 3)])
+        self.assertEqual(job.complaints(), [])
+
+    def test_without_truncate_events_a_removed_row_is_reported(self):
+        for removal in ("DELETE FROM box", "TRUNCATE box", "DROP TABLE box"):
+            with self.subTest(removal):
+                job = self.write_before_the_snapshot(f"INSERT INTO box VALUES (2); {removal}", truncate_events=False)
+                job.complains("mysql.skipped_changes.*box", "primary key")
+                job.daemon.kill()
+
+    def test_a_table_that_is_dropped_during_its_snapshot_is_reported(self):
+        job = self.job("CREATE TABLE box (n INT); INSERT INTO box VALUES " + ", ".join(f"({n})" for n in range(10_000)))
+        job.capture_options = "rate_limit.records_per_second = 50\nbatching.max_records = 50"
+        job.start().wait(lambda: job.topic_ends().get(f"db/{job.name}.box", 0) > 100, "the first rows")
+        with job.down():
+            job.source("DROP TABLE box")
+            job.capture_options = ""
+        job.complains("mysql.skipped_changes.*box", "primary key")
+
+
 if __name__ == "__main__":
     main()

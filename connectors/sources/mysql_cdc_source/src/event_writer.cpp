@@ -56,7 +56,8 @@ cdc::TableInfo EventWriter::table_info(const Layout& table, const TableState& kn
           .column_ids = table.ids,
           .markers = parts_.settings.truncate_events,
           .atomic = atomic,
-          .fork = state_.capture->fork};
+          .fork = state_.capture->fork,
+          .covered = known.awaits_first_snapshot() && table.key.empty() && parts_.settings.emits_truncates()};
 }
 
 const EventFormat& EventWriter::format(Layout& table, bool atomic) {

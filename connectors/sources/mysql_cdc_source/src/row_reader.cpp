@@ -84,8 +84,9 @@ void RowReader::read_rows(Table& table, const RowsEvent& event, Stamp& stamp, bo
       ++first.index;
       tracker_.introduce(*table.layout, first);
     }
-    // Consumers could not tell these rows from those of the snapshot.
-    sends = known->step != Step::kWaiting || known->reload || !table.layout->key.empty();
+    // Without a truncate event, consumers could not tell these rows from those of the snapshot.
+    sends = !known->awaits_first_snapshot() || !table.layout->key.empty() || parts_.settings.emits_truncates();
+    if (!sends && event.operation == 'd') tracker_.warn_of_skipped_rows(table.name);
     table.lag_ms = std::max<std::int64_t>(0, (parts_.context.wall_us() - stamp.time_us) / 1000);
   }
   stamp.row = 0;

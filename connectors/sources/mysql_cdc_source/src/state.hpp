@@ -57,6 +57,7 @@ struct TableState {
 
   [[nodiscard]] bool has_work() const { return step != Step::kStreaming || !keys.empty(); }
   [[nodiscard]] bool in_snapshot() const { return step == Step::kWaiting || step == Step::kReading; }
+  [[nodiscard]] bool awaits_first_snapshot() const { return step == Step::kWaiting && !reload; }
 };
 using Step = TableState::Step;
 

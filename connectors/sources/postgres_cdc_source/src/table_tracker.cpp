@@ -207,7 +207,9 @@ void TableTracker::release(const TableState& table) {
     events_.marker(layout, cdc::Marker::Kind::kGone, events_.next_stamp());
   }
   if (consumers_have_rows(table)) events_.notice(debezium::Notices::Kind::kDroppedTable, table.name);
-  if (table.unsent != TableState::Unsent::kNothing) events_.lose_unsent_rows(table.name);
+  // No further snapshot can bring the missing rows, or tell the consumers about them.
+  const bool is_partly_read = table.version != 0 && table.step != Step::kStreaming && table.shape && table.shape->key.empty();
+  if (is_partly_read || table.unsent != TableState::Unsent::kNothing) events_.notice(debezium::Notices::Kind::kSkippedChanges, table.name);
   facts_.erase(table.name.oid);
   state_.edit().tables.erase(table.name.oid);
 }

@@ -49,6 +49,17 @@ bool TableTracker::captures(const TableName& name) {
   return true;
 }
 
+bool TableTracker::is_keyless(const TableState& table) const {
+  return table.key_signature == Layout::of(table, {}, parts_.selection).key_signature;
+}
+
+void TableTracker::warn_of_skipped_rows(const TableName& name) {
+  constexpr auto kSkipped = debezium::Notices::Kind::kSkippedMysqlChanges;
+  const std::string label = debezium::TableId{name.database, name.table}.label();
+  if (!state_.capture->notices.has(parts_.settings, kSkipped, label))
+    state_.edit().notices.add(parts_.settings, kSkipped, label, parts_.context.wall_us());
+}
+
 void TableTracker::release(const TableName& name, const Stamp& stamp) {
   const auto known = state_.table(name);
   if (!known) return;
@@ -57,6 +68,8 @@ void TableTracker::release(const TableName& name, const Stamp& stamp) {
     events_.marker(layout, cdc::Marker::Kind::kGone, stamp);
     note_dropped(parts_, name);
   }
+  if (known->in_snapshot() && !known->reload && is_keyless(*known) && (known->version != 0 || !parts_.settings.emits_truncates()))
+    warn_of_skipped_rows(name);
   if (!parts_.settings.exclude_columns.empty()) predecessors_[name] = known;
   state_.edit().tables.erase(name);
   facts_.erase(name);
@@ -259,6 +272,7 @@ void TableTracker::alter(const Effect& effect, const Stamp& stamp) {
 void TableTracker::truncate(const TableName& name, const Stamp& stamp) {
   const auto known = state_.table(name);
   if (known->step == Step::kCreated) return;
+  if (known->awaits_first_snapshot() && is_keyless(*known) && !parts_.settings.emits_truncates()) warn_of_skipped_rows(name);
   Layout layout = Layout::of(*known, facts_[name].columns, parts_.selection);
   if (layout.signature != known->signature || layout.blocked) {
     layout = {.name = name};
@@ -271,9 +285,8 @@ void TableTracker::reread(const TableName& name, const std::string& reason, Caus
   if (!known) return;
   ++facts_[name].attempt;
   if (cause != Cause::kRequest && !known->in_snapshot()) {
-    const bool is_keyless = known->key_signature == Layout::of(*known, {}, parts_.selection).key_signature;
     if (!parts_.settings.snapshot) return events_.report(name, "mysql.snapshot_needed", reason + ", and `snapshot` is off", "");
-    if (!parts_.settings.emits_truncates() && is_keyless) {
+    if (!parts_.settings.emits_truncates() && is_keyless(*known)) {
       return events_.report(name, "mysql.snapshot_needed", reason + ", and a snapshot without a truncate event would repeat its rows",
                             "Delete its rows at the consumers.");
     }

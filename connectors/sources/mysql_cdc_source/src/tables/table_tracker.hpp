@@ -41,6 +41,8 @@ class TableTracker {
   [[nodiscard]] std::uint64_t attempt(const TableName& name) { return facts_[name].attempt; }
   // Consumers empty a table when its snapshot begins, so the log must first have a state in which the snapshot is due.
   [[nodiscard]] bool may_read(const TableName& name) { return facts_[name].required_revision <= parts_.progress.stored.capture->revision; }
+  // A row of a table without a key has been removed, and its insert may have had no event.
+  void warn_of_skipped_rows(const TableName& name);
 
  private:
   struct Facts {
@@ -53,6 +55,7 @@ class TableTracker {
 
   void add(const TableName& name, Step step, std::int64_t salt);
   void adopt(const Definition& table);
+  [[nodiscard]] bool is_keyless(const TableState& table) const;
   void compare(const Layout& layout);
   void release(const TableName& name, const Stamp& stamp);
   void create(const Effect& effect, Stamp& stamp);
