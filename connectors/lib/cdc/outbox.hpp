@@ -34,11 +34,8 @@ struct Event {
   Format format = Format::kJson;
 };
 
-// The end of a stored state, which is a JSON object, if the log has no event that follows the state. See Outbox::rest.
-inline constexpr std::string_view kAtRestEnd = R"(,"at_rest":true})";
-
 // Holds events from the time they are read until the log acknowledges them. A nack or a lost connection therefore never makes the reader
-// go back. `State` is the position to resume from after an event, and has `std::string encode() const`.
+// go back. `State` is the position to resume from after an event, and has `std::string encode() const` and `bool at_rest`.
 template <typename State>
 class Outbox {
  public:
@@ -62,7 +59,7 @@ class Outbox {
     return entries_.size() - sent_ >= request.max_records || unsent_bytes_ >= request.max_bytes;
   }
 
-  // Marks the stored state with kAtRestEnd once no event has been sent for `pause`. The next event then waits until a state without the
+  // Marks the stored state as `at_rest` once no event has been sent for `pause`. The next event then waits until a state without the
   // mark is stored, because a crash can leave a batch's events in the log without its state.
   void rest(const State& stored, std::uint64_t now_ns, std::chrono::nanoseconds pause) {
     if (std::exchange(sent_event_, false)) last_event_ns_ = now_ns;
@@ -80,9 +77,9 @@ class Outbox {
     std::size_t end = sent_;
     while (end < (waking_ ? 1 : entries_.size()) && append(entries_[end].event, writer)) ++end;
     if (end == sent_) return;
-    std::string state = entries_[end - 1].state.encode();
-    if (resting_) state.replace(state.size() - 1, 1, kAtRestEnd);
-    writer.checkpoint(state);
+    State state = entries_[end - 1].state;
+    state.at_rest = resting_.has_value();
+    writer.checkpoint(state.encode());
     batches_.push_back(end - sent_);
     for (; sent_ < end; ++sent_) unsent_bytes_ -= entries_[sent_].bytes();
   }

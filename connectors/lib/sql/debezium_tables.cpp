@@ -93,7 +93,7 @@ bool DebeziumTables::read_columns(const Record& record, const RowChange& change)
     if (event["after"].kind() != JsonKind::kObject) return false;
     if (const std::string_view types = header_or_empty(record, "sluice.types"); !types.empty()) {
       // The `source` block, which follows the rows, changes with Debezium's version.
-      columns = types.substr(0, types.rfind(",source:struct<"));
+      columns = types.substr(0, types.rfind(R"(,"source":struct<)"));
       basis = "types";
     } else {
       // A format that omits nulls, as Protobuf does, shows only some of the names.

@@ -75,7 +75,7 @@ class Tables(Job):
 
     def test_changed_columns_are_shown_without_a_connect_schema(self):
         avro = {"values": "postgres_text"}
-        typed = "struct<after:struct<id:int32,a:{}>,source:struct<{}:string>>".format
+        typed = 'struct<"after":struct<"id":int32,"a":{}>,"source":struct<"{}":string>>'.format
         for same, changed in (
                 ([schemaless({"id": 1, "a": 1}, **avro), schemaless({"id": 2, "a": None}, **avro)], schemaless({"id": 3, "b": 1}, **avro)),
                 ([schemaless({"id": 1, "a": 1})], schemaless({"id": 3})),

@@ -5,7 +5,7 @@ namespace sluice::mysql_cdc {
 
 void CdcSource::open(std::optional<std::string_view> state) {
   if (state) progress_.stored = progress_.resume = progress_.state = State::decode(*state);
-  progress_.caught_up = state && state->ends_with(cdc::kAtRestEnd);
+  progress_.caught_up = progress_.stored.at_rest;
   check_connectivity(context_, settings_.connect.policy(), [this] { Session(settings_, context_, progress_, board_).inspect(); });
 }
 

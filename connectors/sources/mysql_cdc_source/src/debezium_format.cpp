@@ -3,6 +3,7 @@
 
 #include <bit>
 
+#include "connectors/lib/debezium/shared_topics.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::mysql_cdc {
@@ -124,12 +125,12 @@ cdc::Event DebeziumFormat::event(char op, const Stamp& stamp, const cdc::RowImag
 
 void note_dropped(const CaptureParts& parts, const TableName& table) {
   if (!parts.settings.is_debezium()) return;
-  parts.progress.state.edit().notices.add(parts.settings, debezium::Notices::Kind::kDroppedTable,
+  parts.progress.state.edit().notices.add(parts.settings, cdc::Notices::Kind::kDroppedTable,
                                           debezium::TableId{table.database, table.table}.label(), parts.context.wall_us());
 }
 
 void forget_dropped(const CaptureParts& parts, const TableName& table) {
-  constexpr auto kDropped = debezium::Notices::Kind::kDroppedTable;
+  constexpr auto kDropped = cdc::Notices::Kind::kDroppedTable;
   State& state = parts.progress.state;
   const std::string label = debezium::TableId{table.database, table.table}.label();
   if (state.capture->notices.has(parts.settings, kDropped, label)) state.edit().notices.remove(kDropped, label);

@@ -49,10 +49,10 @@ void Session::inspect() {
 void Session::check_unlogged_sessions() {
   server_.check_unlogged_sessions();
   if (starts_over()) return;
-  constexpr auto kUnlogged = debezium::Notices::Kind::kUnlogged;
+  constexpr auto kUnlogged = cdc::Notices::Kind::kUnlogged;
   const std::int64_t last_us = server_.unlogged_sessions().last_us;
   // The commit position is about the time at which the generation began.
-  if (last_us > std::max({state_.position->commit, state_.capture->notices.found_us(kUnlogged), debezium::acknowledged_us(settings_)}))
+  if (last_us > std::max({state_.position->commit, state_.capture->notices.found_us(kUnlogged), cdc::acknowledged_us(settings_)}))
     state_.edit().notices.add(settings_, kUnlogged, "", last_us);
 }
 
@@ -71,7 +71,7 @@ void Session::start_over() {
   capture.server = server_.name();
   capture.fork = 0;
   capture.prepared.clear();
-  capture.notices.remove(debezium::Notices::Kind::kUnlogged, "");
+  capture.notices.remove(cdc::Notices::Kind::kUnlogged, "");
   tracker_.reread_all("`generation` changed", TableTracker::Cause::kMigration);
 }
 
@@ -84,7 +84,7 @@ void Session::follow_failover() {
   state_.edit().fork = position->commit + (state_.index == 0 ? 2 : 3);
   state_.position = std::move(position);
   if (settings_.is_debezium() && !progress_.caught_up)
-    state_.edit().notices.add(settings_, debezium::Notices::Kind::kFailover, "", context_.wall_us());
+    state_.edit().notices.add(settings_, cdc::Notices::Kind::kFailover, "", context_.wall_us());
   const auto capture = state_.capture;
   for (const auto& [name, table] : capture->tables) {
     state_.update(name, [](TableState& t) {

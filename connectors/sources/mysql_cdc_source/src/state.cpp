@@ -136,13 +136,13 @@ void State::update(const TableName& name, const std::function<void(TableState&)>
 
 std::string State::encode() const {
   return fmt::format(R"({{"gtids":{},"commit":{},"open":{},"index":{},"last":{},"configured_generation":{},"origin":{},"generation":{},)"
-                     R"("server":{},"routing":{},"epoch":{},"fork":{},"prepared":{{{}}},"tables":[{}]{}}})",
+                     R"("server":{},"routing":{},"epoch":{},"fork":{},"prepared":{{{}}},"tables":[{}]{}{}}})",
                      json_quote(position->gtids.text()), position->commit, json_quote(position->open), index,
                      encode_bookmark(position->last), capture->configured_generation, json_quote(capture->origin),
                      json_quote(capture->generation), json_quote(capture->server), capture->routing, capture->epoch, capture->fork,
                      encode_list(capture->prepared, [](const auto& xa) { return json_quote(xa.first) + ':' + encode_bookmark(xa.second); }),
                      encode_list(capture->tables, [](const auto& table) { return std::string_view(table.second->encoded); }),
-                     capture->notices.encode());
+                     capture->notices.encode(), at_rest ? R"(,"at_rest":true)" : "");
 }
 
 State State::decode(std::string_view text) {
@@ -165,7 +165,8 @@ State State::decode(std::string_view text) {
                   .routing = number_of(root["routing"]),
                   .epoch = number_of(root["epoch"]),
                   .fork = number_of(root["fork"])};
-  state.edit().notices = debezium::Notices::decode(root);
+  state.edit().notices = cdc::Notices::decode(root);
+  state.at_rest = root["at_rest"].as_bool().value_or(false);
   for (const JsonValue xa : root["prepared"]) state.edit().prepared.emplace(xa.key(), decode_bookmark(xa));
   for (const JsonValue table : root["tables"]) state.put(decode_table(table));
   return state;

@@ -7,9 +7,10 @@
 
 #include "binlog/column.hpp"
 #include "binlog/gtid.hpp"
+#include "connectors/lib/cdc/notices.hpp"
 #include "connectors/lib/cdc/outbox.hpp"
 #include "connectors/lib/cdc/problem.hpp"
-#include "connectors/lib/debezium/notices.hpp"
+#include "connectors/lib/debezium/losses.hpp"
 
 namespace sluice::mysql_cdc {
 
@@ -80,7 +81,7 @@ struct Capture {
   std::uint64_t revision = 0;  // grows with each edit; not stored
   std::map<TableName, std::shared_ptr<const TableState>> tables = {};
   std::map<std::string, Bookmark> prepared = {};  // XA transactions
-  debezium::Notices notices = {};
+  cdc::Notices notices = {};
 };
 
 // Transactions are numbered in the order in which they are read. The numbers are even, and the odd ones are left for snapshots.
@@ -96,6 +97,7 @@ struct State {
   std::shared_ptr<const Position> position = {};
   std::int64_t index = 0;      // how much of the open transaction has been read
   std::int64_t confirmed = 0;  // see Session::catch_up; not stored
+  bool at_rest = false;        // the log has no event that follows this state; see cdc::Outbox::rest
 
   // Replaces `capture` with a copy and returns it for editing. Queued events keep the old one.
   Capture& edit();

@@ -108,7 +108,7 @@ void add_unlogged_blind_spot(CaptureStatus& status, const CaptureParts& parts) {
   Problem problem;
   if (const auto& obstacle = parts.server.unlogged_sessions().obstacle; !obstacle.text.empty()) {
     problem = {kCode, "writes with sql_log_bin = 0 cannot be noticed: " + obstacle.text, obstacle.cure + '.'};
-  } else if (position && started_us > std::max(position->commit, debezium::acknowledged_us(parts.settings))) {
+  } else if (position && started_us > std::max(position->commit, cdc::acknowledged_us(parts.settings))) {
     problem = {kCode,
                fmt::format("the server restarted at {}, so a write or restore with sql_log_bin = 0 just before may have gone unnoticed",
                            us_to_rfc3339(started_us)),

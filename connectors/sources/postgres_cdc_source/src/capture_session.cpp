@@ -69,7 +69,7 @@ CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, 
   if (fork != 0) capture.fork = fork;
   // After a crash, the log can have events past the stored position. Debezium's envelope has no marker that withdraws them.
   if (fork != 0 && config_.is_debezium() && !progress.caught_up)
-    capture.notices.add(config_, debezium::Notices::Kind::kFailover, "", context_.wall_us());
+    capture.notices.add(config_, cdc::Notices::Kind::kFailover, "", context_.wall_us());
   progress.latest.timeline = timeline;
   tracker_.start(std::move(first), progress.starts_over);
   const std::string undecodable = std::exchange(progress.undecodable, {});

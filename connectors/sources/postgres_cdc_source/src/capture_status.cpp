@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/debezium/shared_topics.hpp"
+
 namespace sluice::postgres {
 
 TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& conditions) const {

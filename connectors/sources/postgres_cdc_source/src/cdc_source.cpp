@@ -24,7 +24,7 @@ void CdcSource::open(std::optional<std::string_view> state) {
     progress_.starts_over = true;
   }
   progress_.stored = progress_.state;
-  progress_.caught_up = state && state->ends_with(cdc::kAtRestEnd);
+  progress_.caught_up = progress_.stored.at_rest;
   check_connectivity(context_, config_.connect.policy(), [this] { check_server(); });
 }
 

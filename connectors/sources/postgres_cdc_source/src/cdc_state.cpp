@@ -190,10 +190,10 @@ std::string CdcState::encode() const {
     if (revision > capture->revision) requests.push_back(oid);
   }
   return fmt::format(R"({{"slot":{},"system_id":{},"generation":{},"lsn":{},"index":{},"last_snapshot_lsn":0,"epoch":{},"fork":{},)"
-                     R"("timeline":[{},{}],"unseen":[{}],"requests":[{}],"snapshots":{{{}}}{}}})",
+                     R"("timeline":[{},{}],"unseen":[{}],"requests":[{}],"snapshots":{{{}}}{}{}}})",
                      cdc::json_quote(capture->slot), cdc::json_quote(capture->system_id), cdc::json_quote(capture->generation),
                      position.lsn, position.index, capture->epoch, capture->fork, latest->timeline.id, latest->timeline.start, unseen,
-                     fmt::join(requests, ","), tables, capture->notices.encode());
+                     fmt::join(requests, ","), tables, capture->notices.encode(), at_rest ? R"(,"at_rest":true)" : "");
 }
 
 CdcState CdcState::decode(std::string_view text, Latest& latest) {
@@ -211,7 +211,8 @@ CdcState CdcState::decode(std::string_view text, Latest& latest) {
   stored.generation = state_text(root["generation"]);
   stored.epoch = optional_number(root["epoch"]);
   stored.fork = optional_number(root["fork"]);
-  stored.notices = debezium::Notices::decode(root);
+  stored.notices = cdc::Notices::decode(root);
+  state.at_rest = root["at_rest"].as_bool().value_or(false);
   for (const JsonValue table : root["snapshots"]) state.put(decode_table(table));
   if (root["timeline"].exists()) {
     const auto timeline = state_items(root["timeline"], 2);

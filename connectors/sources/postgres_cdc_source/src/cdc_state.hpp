@@ -10,7 +10,8 @@
 #include <string_view>
 
 #include "catalog/table_definition.hpp"
-#include "connectors/lib/debezium/notices.hpp"
+#include "connectors/lib/cdc/notices.hpp"
+#include "connectors/lib/debezium/losses.hpp"
 #include "visibility.hpp"
 
 namespace sluice::postgres {
@@ -80,7 +81,7 @@ struct Capture {
   std::uint64_t fork = 0;       // where the server's history left that of the last server
   std::uint64_t revision = 0;   // grows with each edit; not stored
   std::map<Oid, std::shared_ptr<const TableState>> tables = {};
-  debezium::Notices notices = {};
+  cdc::Notices notices = {};
 };
 
 struct Timeline {
@@ -101,6 +102,7 @@ struct CdcState {
   std::shared_ptr<const Capture> capture;  // null before the first start
   Position position;
   const Latest* latest = nullptr;
+  bool at_rest = false;  // the log has no event that follows this state; see cdc::Outbox::rest
 
   // Replaces `capture` with a copy and returns it for editing. Queued events keep the old one.
   Capture& edit();

@@ -53,9 +53,9 @@ cdc::Event EventWriter::debezium_event(const TableLayout& table, char op, const 
                                .source = std::string_view(scratch_).substr(0, source_end)});
 }
 
-void EventWriter::notice(debezium::Notices::Kind kind, const TableName& table) {
+void EventWriter::notice(cdc::Notices::Kind kind, const TableName& table) {
   const std::string label = debezium::TableId{table.schema, table.name}.label();
-  const bool applies = config_.is_debezium() || kind == debezium::Notices::Kind::kSkippedChanges;
+  const bool applies = config_.is_debezium() || kind == cdc::Notices::Kind::kSkippedChanges;
   if (applies && !state_.capture->notices.has(config_, kind, label)) state_.edit().notices.add(config_, kind, label, context_.wall_us());
 }
 

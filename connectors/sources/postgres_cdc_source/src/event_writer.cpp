@@ -129,13 +129,13 @@ void EventWriter::truncate(TableLayout& table, const Stamp& stamp) {
   }
   push(table, std::move(out));
   const std::string label = debezium::TableId{table.name.schema, table.name.name}.label();
-  constexpr auto kDropped = debezium::Notices::Kind::kDroppedTable;
+  constexpr auto kDropped = cdc::Notices::Kind::kDroppedTable;
   if (stamp.xid == 0 && state_.capture->notices.has(config_, kDropped, label)) state_.edit().notices.remove(kDropped, label);
 }
 
 // A mirror is right anyway, so the source warns only if its events are not meant for one.
 void EventWriter::lose_unsent_rows(const TableName& table) {
-  if (!config_.emits_markers()) return notice(debezium::Notices::Kind::kSkippedChanges, table);
+  if (!config_.emits_markers()) return notice(cdc::Notices::Kind::kSkippedChanges, table);
   if (state_.table(table.oid)->unsent != TableState::Unsent::kLost)
     state_.update(table.oid, [](TableState& t) { t.unsent = TableState::Unsent::kLost; });
 }

@@ -67,7 +67,7 @@ class EventWriter {
   // Tells the consumers that need every change that a row of a table without a key may have no events.
   void lose_unsent_rows(const TableName& table);
   // These two do nothing without Debezium's envelope, except for kSkippedChanges.
-  void notice(debezium::Notices::Kind kind, const TableName& table);
+  void notice(cdc::Notices::Kind kind, const TableName& table);
   void note_loss(Oid table, const std::string& column, debezium::Loss loss);
   // Records that consumers lack rows of the table. Keeps an earlier problem.
   void report(const TableName& table, std::string code, std::string_view cause, std::string_view cure);

@@ -104,7 +104,7 @@ void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, co
   if (table->partitioned && (!known->shape || known->shape->basis != table->shape.basis)) stale_roots_.insert(oid);
   if (!same || !facts.definition) facts.valid_from = from.visibility.horizon();
   if (known->shape && known->name != table->name && consumers_have_rows(*known))
-    events_.notice(debezium::Notices::Kind::kDroppedTable, known->name);
+    events_.notice(cdc::Notices::Kind::kDroppedTable, known->name);
   facts.definition = table;
   facts.observed_xmin = from.visibility.xmin();
   if (same && known->entry == table->entry && known->legacy_version == table->legacy_version && known->partitions.empty() &&
@@ -206,10 +206,10 @@ void TableTracker::release(const TableState& table) {
     TableLayout layout{.name = table.name, .format = RowFormat({}, sql_), .column_ids = {}};
     events_.marker(layout, cdc::Marker::Kind::kGone, events_.next_stamp());
   }
-  if (consumers_have_rows(table)) events_.notice(debezium::Notices::Kind::kDroppedTable, table.name);
+  if (consumers_have_rows(table)) events_.notice(cdc::Notices::Kind::kDroppedTable, table.name);
   // No further snapshot can bring the missing rows, or tell the consumers about them.
   const bool is_partly_read = table.version != 0 && table.step != Step::kStreaming && table.shape && table.shape->key.empty();
-  if (is_partly_read || table.unsent != TableState::Unsent::kNothing) events_.notice(debezium::Notices::Kind::kSkippedChanges, table.name);
+  if (is_partly_read || table.unsent != TableState::Unsent::kNothing) events_.notice(cdc::Notices::Kind::kSkippedChanges, table.name);
   facts_.erase(table.name.oid);
   state_.edit().tables.erase(table.name.oid);
 }

@@ -54,7 +54,7 @@ bool TableTracker::is_keyless(const TableState& table) const {
 }
 
 void TableTracker::warn_of_skipped_rows(const TableName& name) {
-  constexpr auto kSkipped = debezium::Notices::Kind::kSkippedMysqlChanges;
+  constexpr auto kSkipped = cdc::Notices::Kind::kSkippedMysqlChanges;
   const std::string label = debezium::TableId{name.database, name.table}.label();
   if (!state_.capture->notices.has(parts_.settings, kSkipped, label))
     state_.edit().notices.add(parts_.settings, kSkipped, label, parts_.context.wall_us());

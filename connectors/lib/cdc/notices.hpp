@@ -5,14 +5,16 @@
 #include <map>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "connectors/lib/debezium/losses.hpp"
+#include <sluice/json_document.hpp>
 
-namespace sluice::debezium {
+#include "connectors/lib/cdc/capture_settings.hpp"
+#include "connectors/lib/cdc/status_board.hpp"
+
+namespace sluice::cdc {
 
 // The time in `acknowledge_gaps_before`, or 0.
-[[nodiscard]] std::int64_t acknowledged_us(const cdc::CaptureSettings& settings);
+[[nodiscard]] std::int64_t acknowledged_us(const CaptureSettings& settings);
 
 // What has happened at the source without an event, mostly because Debezium's format has none for it. A source stores the notices with
 // its state. Each is a warning until the operator acknowledges it.
@@ -21,9 +23,9 @@ class Notices {
   // The numbers are stored.
   enum class Kind : std::uint8_t { kDroppedTable, kFailover, kSkippedChanges, kUnlogged, kSkippedMysqlChanges };
 
-  // `table` is a TableId::label, or empty.
-  [[nodiscard]] bool has(const cdc::CaptureSettings& settings, Kind kind, const std::string& table) const;
-  void add(const cdc::CaptureSettings& settings, Kind kind, const std::string& table, std::int64_t now_us);
+  // `table` is a debezium::TableId::label, or empty.
+  [[nodiscard]] bool has(const CaptureSettings& settings, Kind kind, const std::string& table) const;
+  void add(const CaptureSettings& settings, Kind kind, const std::string& table, std::int64_t now_us);
   // 0 if there is no such notice.
   [[nodiscard]] std::int64_t found_us(Kind kind) const {
     const auto found = found_us_.find({kind, ""});
@@ -31,7 +33,7 @@ class Notices {
   }
   void remove(Kind kind, const std::string& table) { found_us_.erase({kind, table}); }
 
-  void show(const cdc::CaptureSettings& settings, cdc::StatusBoard::Conditions& conditions) const;
+  void show(const CaptureSettings& settings, StatusBoard::Conditions& conditions) const;
 
   // The member ,"notices":[...] of the state, or nothing.
   [[nodiscard]] std::string encode() const;
@@ -41,7 +43,4 @@ class Notices {
   std::map<std::pair<Kind, std::string>, std::int64_t> found_us_;
 };
 
-// Adds a warning for each topic that several of the tables have.
-void show_shared_topics(const cdc::CaptureSettings& settings, const std::vector<TableId>& tables, cdc::StatusBoard::Conditions& conditions);
-
-}  // namespace sluice::debezium
+}  // namespace sluice::cdc

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/debezium/notices.hpp"
+#include "connectors/lib/cdc/notices.hpp"
 
 #include <fmt/format.h>
 #include <sluice/time/rfc3339.hpp>
 
-#include "connectors/lib/debezium/table_encoder.hpp"
+#include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/sql/text.hpp"
 
-namespace sluice::debezium {
+namespace sluice::cdc {
 namespace {
 
 // The state has a size limit. Further tables share a notice without a name.
@@ -42,21 +42,21 @@ Condition describe_notice(Notices::Kind kind, const std::string& subject, std::i
 
 }  // namespace
 
-std::int64_t acknowledged_us(const cdc::CaptureSettings& settings) {
+std::int64_t acknowledged_us(const CaptureSettings& settings) {
   return rfc3339_to_us(settings.acknowledge_gaps_before).value_or(0);
 }
 
-bool Notices::has(const cdc::CaptureSettings& settings, Kind kind, const std::string& table) const {
+bool Notices::has(const CaptureSettings& settings, Kind kind, const std::string& table) const {
   const auto found = found_us_.find({kind, table});
   return found != found_us_.end() && found->second >= acknowledged_us(settings);
 }
 
-void Notices::add(const cdc::CaptureSettings& settings, Kind kind, const std::string& table, std::int64_t now_us) {
+void Notices::add(const CaptureSettings& settings, Kind kind, const std::string& table, std::int64_t now_us) {
   std::erase_if(found_us_, [before = acknowledged_us(settings)](const auto& entry) { return entry.second < before; });
   found_us_[{kind, found_us_.size() < kNoticesMax ? table : ""}] = now_us;
 }
 
-void Notices::show(const cdc::CaptureSettings& settings, cdc::StatusBoard::Conditions& conditions) const {
+void Notices::show(const CaptureSettings& settings, StatusBoard::Conditions& conditions) const {
   for (const auto& [key, found_us] : found_us_) {
     if (found_us < acknowledged_us(settings) || (key.first == Kind::kDroppedTable && !settings.truncate_events)) continue;
     Condition condition = describe_notice(key.first, key.second, found_us);
@@ -69,7 +69,7 @@ std::string Notices::encode() const {
   std::string items;
   for (const auto& [key, found_us] : found_us_) {
     sql::append_item(
-        items, fmt::format(R"({{"kind":{},"table":{},"found_us":{}}})", static_cast<int>(key.first), cdc::json_quote(key.second), found_us),
+        items, fmt::format(R"({{"kind":{},"table":{},"found_us":{}}})", static_cast<int>(key.first), json_quote(key.second), found_us),
         ",");
   }
   return items.empty() ? "" : fmt::format(R"(,"notices":[{}])", items);
@@ -84,20 +84,4 @@ Notices Notices::decode(JsonValue state) {
   return notices;
 }
 
-void show_shared_topics(const cdc::CaptureSettings& settings, const std::vector<TableId>& tables,
-                        cdc::StatusBoard::Conditions& conditions) {
-  std::map<std::string, const TableId*> owners;
-  for (const TableId& table : tables) {
-    const auto [owner, is_first] = owners.emplace(topic_of(settings, table), &table);
-    if (is_first) continue;
-    const Condition condition{
-        .code = "debezium.shared_topic",
-        .subject = table.label(),
-        .text = fmt::format("the tables {} and {} share the topic {}, so consumers and compaction can take one's rows for the other's",
-                            owner->second->label(), table.label(), owner->first),
-        .hint = "Rename one of them, or exclude it and capture it with a second connector that has another `topic_prefix`."};
-    conditions[{condition.code, condition.subject}] = condition;
-  }
-}
-
-}  // namespace sluice::debezium
+}  // namespace sluice::cdc
