@@ -12,6 +12,7 @@
 #include "core/base/clock.hpp"
 #include "core/entry/limits.hpp"
 #include "runtime/transform/changes/change_records.hpp"
+#include "runtime/transform/changes/row_schema.hpp"
 #include "runtime/transform/changes/unchanged.hpp"
 #include "runtime/transform/json.hpp"
 #include "runtime/transform/plan.hpp"
@@ -50,10 +51,9 @@ Result<void> mark_database_text(RecordView& record, Arena& arena) {
   return {};
 }
 
-// s3_sink reads this header to choose the column types of a Parquet file.
-void describe_columns(Event& event, std::string_view types, Arena& arena) {
-  Value* const headers = types.empty() ? nullptr : event.metadata(arena).find("headers");
-  if (headers != nullptr && headers->is(Kind::kObject)) headers->set(arena, "sluice.types", Value::string(types));
+void describe_columns(Event& event, std::string_view header, std::string_view text, Arena& arena) {
+  Value* const headers = text.empty() ? nullptr : event.metadata(arena).find("headers");
+  if (headers != nullptr && headers->is(Kind::kObject)) headers->set(arena, header, Value::string(text));
 }
 
 // An unset id stays unset.
@@ -157,7 +157,9 @@ class PlannedChain final : public Chain {
       unchanged_[index_of(event)].read(**value, arena_);
       event.value = **value;
       event.tombstone = event.value.is(Kind::kNull) && plan_.decoder->null_is_tombstone();
-      describe_columns(event, plan_.decoder->column_types(), arena_);
+      // s3_sink reads this header to choose the column types of a Parquet file.
+      describe_columns(event, "sluice.types", plan_.decoder->column_types(), arena_);
+      if (row_schemas_ != nullptr) describe_columns(event, kRowSchemaHeader, row_schemas_->row_schema(), arena_);
     }
     const bool detects_key = plan_.connect != nullptr && !plan_.keys.decoder;
     if (const auto keyed = detects_key ? plan_.connect->convert_key(event, arena_) : plan_.keys.decode(event, arena_); !keyed) {
@@ -280,6 +282,7 @@ class PlannedChain final : public Chain {
   }
 
   Plan plan_;
+  RowSchemaReader* row_schemas_ = dynamic_cast<RowSchemaReader*>(plan_.decoder.get());
   RunOptions options_;
   TimestampUs now_;
   std::span<const RecordView> chunk_;

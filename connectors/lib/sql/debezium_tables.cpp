@@ -90,13 +90,12 @@ bool DebeziumTables::read_columns(const Record& record, const RowChange& change)
   std::string_view basis = "schema";
   if (!change.is_debezium) {
     const JsonValue event = change.undescribed_event;
-    if (event["after"].kind() != JsonKind::kObject) return false;
-    if (const std::string_view types = header_or_empty(record, "sluice.types"); !types.empty()) {
-      // The `source` block, which follows the rows, changes with Debezium's version.
-      columns = types.substr(0, types.rfind(R"(,"source":struct<)"));
-      basis = "types";
+    if (const std::string_view checksum = header_or_empty(record, "sluice.row_schema"); !checksum.empty()) {
+      columns = checksum;
+      basis = "checksum";
     } else {
-      // A format that omits nulls, as Protobuf does, shows only some of the names.
+      if (event["after"].kind() != JsonKind::kObject) return false;
+      // A format that omits nulls shows only some of the names.
       if (!event["before"].is_null() && !event["transaction"].is_null()) return false;
       names_.clear();
       for (const JsonValue member : event["after"]) names_.append(member.key()).push_back('\0');

@@ -6,6 +6,7 @@
 
 #include "runtime/transform/format/avro/avro.hpp"
 #include "runtime/transform/format/columns/column_types.hpp"
+#include "runtime/transform/format/columns/row_schema.hpp"
 #include "runtime/transform/format/connect/connect_json.hpp"
 #include "runtime/transform/format/csv_codec.hpp"
 #include "runtime/transform/format/flatbuffers.hpp"
@@ -42,6 +43,7 @@ class SchemaCodecBuilder {
       std::unique_ptr<Schema> schema;
       if (described) schema = std::make_unique<DescribedAvroSchema>(texts, reader, chosen);
       if (!described) schema = std::make_unique<AvroSchema>(texts, reader, chosen);
+      schema = with_row_schema(std::move(schema), texts);
       return framed ? with_confluent_bytes(std::move(schema)) : std::move(schema);
     };
     load("schema", [&](const path& file) {

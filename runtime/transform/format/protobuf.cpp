@@ -14,6 +14,7 @@
 #include <set>
 
 #include "runtime/transform/format/columns/column_types.hpp"
+#include "runtime/transform/format/columns/row_schema.hpp"
 #include "runtime/transform/format/protobuf_imports.hpp"
 #include "runtime/transform/format/protobuf_values.hpp"
 #include "runtime/transform/format/wire.hpp"
@@ -84,7 +85,7 @@ bool is_proto_group(const pb::Descriptor& type) {
   return declares(parent->FindFieldByName(name)) || declares(parent->FindExtensionByName(name));
 }
 
-class ProtobufSchema final : public Schema {
+class ProtobufSchema final : public Schema, public transform::RowSchemaReader {
  public:
   // The last of `names` is the main file.
   // `written_entries` names the map entries that the registry's text declares as messages.
@@ -113,6 +114,15 @@ class ProtobufSchema final : public Schema {
     const auto [types, added] = column_types_.try_emplace(decoded_);
     if (added) types->second = protobuf_column_types(*decoded_, options_.connect_types);
     return types->second;
+  }
+
+  [[nodiscard]] std::string_view row_schema() override {
+    const auto [checksum, added] = row_schemas_.try_emplace(decoded_);
+    if (added) {
+      const pb::LogSilencer quiet;
+      checksum->second = protobuf_row_schema(*decoded_);
+    }
+    return checksum->second;
   }
 
   void encode(const Value& value, std::string& out) override {
@@ -208,6 +218,7 @@ class ProtobufSchema final : public Schema {
   const pb::Descriptor* message_ = nullptr;
   const pb::Descriptor* decoded_ = nullptr;
   std::map<const pb::Descriptor*, std::string> column_types_;
+  std::map<const pb::Descriptor*, std::string> row_schemas_;
 };
 
 }  // namespace

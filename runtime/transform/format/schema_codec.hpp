@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 
+#include "runtime/transform/changes/row_schema.hpp"
 #include "runtime/transform/codec.hpp"
 #include "runtime/transform/format/registry.hpp"
 #include "runtime/transform/format/subject.hpp"
@@ -12,7 +13,7 @@
 namespace sluice::format {
 
 // A codec whose schemas come from a file or a registry. With a registry, it reads and writes the framing of framing.hpp.
-class SchemaCodec final : public transform::Codec {
+class SchemaCodec final : public transform::Codec, public transform::RowSchemaReader {
  public:
   struct Settings {
     std::string_view name{};
@@ -37,6 +38,7 @@ class SchemaCodec final : public transform::Codec {
   }
   [[nodiscard]] std::string_view schema_header() const override;
   [[nodiscard]] std::string_view column_types() override { return settings_.column_types ? decoded_with_->column_types() : ""; }
+  [[nodiscard]] std::string_view row_schema() override;
   void cancel() override {
     if (settings_.registry) settings_.registry->cancel();
   }

@@ -4,15 +4,18 @@ import json
 import re
 import unittest
 
+from tests.integration.formats.registry_test import MockRegistry, binary, frame
 from tests.servers.debezium_sinks.databases import MysqlDatabase, PostgresDatabase, empty_targets
 from tests.servers.debezium_sinks.sinks_test import CONNECT, TOPIC, dead_letters, produce, rows_or_none, sink_file, wait_for_status
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
 from tests.support.mysql_server import MysqlServer
+from tests.support.quiet_server import QuietServer
 from tests.support.waiting import wait_for
 
 CAPTURE = {"connector": "capture", "origin": "o", "id": "1", "name": "t", "phase": "streaming"}
+SCALED = 'confluent.type.Decimal a = 2 [(confluent.field_meta) = { params: [{ key: "scale", value: "%d" }] }]'
 
 
 def record(payload, key=None, **headers):
@@ -35,6 +38,24 @@ def converted(value, connector="postgresql", number=1):
 def schemaless(row, **headers):
     """As JsonConverter without schemas writes an event, and as the format avro leaves one."""
     return record({"op": "c", "before": None, "after": row, "source": {"version": "3", "table": "t"}}, {"id": row["id"]}, **headers)
+
+
+def avro_event(column, number):
+    """The schema and payload of an insert whose column `a` is null. Each number has another `source` block, as after an upgrade."""
+    def struct(name, **fields):
+        return {"type": "record", "name": name, "fields": [{"name": field, "type": kind} for field, kind in fields.items()]}
+
+    source = struct("Source", version="string", table="string", **{f"new{number}": "null"})
+    schema = struct("Envelope", before=["null", struct("Value", id="int", a=["null", column])], after=["null", "Value"], source=source, op="string")
+    return json.dumps(schema), b"\0\2" + bytes([2 * number]) + b"\0" + b"\x023\x02t\x02c"
+
+
+def protobuf_event(column, number):
+    """Like avro_event."""
+    schema = (f'syntax = "proto3"; import "confluent/meta.proto"; import "confluent/type/decimal.proto"; message Envelope {{ '
+              f"Value before = 1; Value after = 2; Source source = 3; string op = 4; message Value {{ int32 id = 1; {column}; }} "
+              f"message Source {{ string version = 1; string table = 2; string new{number} = 3; }} }}")
+    return schema, b"\0\x12\x02\x08" + bytes([number]) + b"\x1a\x06\x0a\x013\x12\x01t\x22\x01c"
 
 
 def positioned(commit, fork=0, route=""):
@@ -75,12 +96,9 @@ class Tables(Job):
 
     def test_changed_columns_are_shown_without_a_connect_schema(self):
         avro = {"values": "postgres_text"}
-        typed = 'struct<"after":struct<"id":int32,"a":{}>,"source":struct<"{}":string>>'.format
         for same, changed in (
                 ([schemaless({"id": 1, "a": 1}, **avro), schemaless({"id": 2, "a": None}, **avro)], schemaless({"id": 3, "b": 1}, **avro)),
-                ([schemaless({"id": 1, "a": 1})], schemaless({"id": 3})),
-                ([schemaless({"id": 1, "a": 1}, **avro), schemaless({"id": 2, "a": 1}, **avro, types=typed("int32", "old")),
-                  schemaless({"id": 3}, **avro, types=typed("int32", "new"))], schemaless({"id": 4, "a": 1}, **avro, types=typed("int64", "new")))):
+                ([schemaless({"id": 1, "a": 1})], schemaless({"id": 3}))):
             self.start(PostgresDatabase("CREATE TABLE t (id int PRIMARY KEY, a int, b int)"), "")
             self.deliver(*same)
             self.assertNotIn("mirror.columns_changed", self.hints())
@@ -88,6 +106,33 @@ class Tables(Job):
             self.deliver(changed)
             self.assertIn("mirror.columns_changed", self.hints())
             self.daemon.kill()
+
+    def test_changed_columns_are_shown_in_avro_and_protobuf_with_default_settings(self):
+        registry = QuietServer(MockRegistry)
+        self.addCleanup(registry.stop)
+        registry.server.requests = []
+        uuid = {"type": "string", "connect.name": "io.debezium.data.Uuid"}
+        for kind, make, same, changed in (
+                ("avro", avro_event, ["string", {"type": "string", "connect.default": "x"}], uuid),
+                ("avro", avro_event, ["int"], "long"),
+                ("protobuf", protobuf_event, ["int32 a = 2"], "int32 b = 2"),
+                ("protobuf", protobuf_event, ["int32 a = 2"], "int64 a = 2"),
+                ("protobuf", protobuf_event, [SCALED % 3], SCALED % 2)):
+            with self.subTest(changed):
+                registry.server.routes, events = {}, []
+                for number, column in enumerate([*same, same[0], changed], 1):
+                    schema, payload = make(column, number)
+                    registry.server.routes[f"/schemas/ids/{number}"] = {"schema": schema, "schemaType": kind.upper()}
+                    events.append(binary(frame(number) + payload, json.dumps({"id": number}).encode()))
+                self.start(PostgresDatabase("CREATE TABLE t (id int PRIMARY KEY, a text)"),
+                           f'input_format = {{ type = "{kind}", registry = "{registry.url.removesuffix("/records")}" }}')
+                self.deliver(*events[:-1])
+                self.assertNotIn("mirror.columns_changed", self.hints())
+                self.restart()
+                self.deliver(events[-1])
+                self.assertIn("mirror.columns_changed", self.hints())
+                self.assertEqual(len(self.target.rows("t")), len(events))
+                self.daemon.kill()
 
     def test_a_user_without_the_sinks_tables_is_warned(self):
         target = MysqlDatabase("CREATE TABLE t (a int)")

@@ -26,7 +26,7 @@ def sink_file(target, top=CONNECT, topics=TOPIC, **settings):
 
 def produce(daemon, topic, records):
     daemon.run("topic", "create", topic)
-    lines = (json.dumps({name: record[name] for name in ("key", "payload", "headers")}) for record in records)
+    lines = (json.dumps({name: record[name] for name in ("key", "payload", "key_base64", "payload_base64", "headers") if name in record}) for record in records)
     daemon.command("produce", topic, stdin="\n".join(lines))
 
 
