@@ -208,8 +208,8 @@ void TableTracker::release(const TableState& table) {
   }
   if (consumers_have_rows(table)) events_.notice(cdc::Notices::Kind::kDroppedTable, table.name);
   // No further snapshot can bring the missing rows, or tell the consumers about them.
-  const bool is_partly_read = table.version != 0 && table.step != Step::kStreaming && table.shape && table.shape->key.empty();
-  if (is_partly_read || table.unsent != TableState::Unsent::kNothing) events_.notice(cdc::Notices::Kind::kSkippedChanges, table.name);
+  const bool is_unread = table.step != Step::kStreaming && table.shape && table.shape->key.empty();
+  if (is_unread || table.unsent != TableState::Unsent::kNothing) events_.notice(cdc::Notices::Kind::kSkippedChanges, table.name);
   facts_.erase(table.name.oid);
   state_.edit().tables.erase(table.name.oid);
 }

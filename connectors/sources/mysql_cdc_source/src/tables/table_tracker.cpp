@@ -68,8 +68,7 @@ void TableTracker::release(const TableName& name, const Stamp& stamp) {
     events_.marker(layout, cdc::Marker::Kind::kGone, stamp);
     note_dropped(parts_, name);
   }
-  if (known->in_snapshot() && !known->reload && is_keyless(*known) && (known->version != 0 || !parts_.settings.emits_truncates()))
-    warn_of_skipped_rows(name);
+  if (known->in_snapshot() && !known->reload && is_keyless(*known)) warn_of_skipped_rows(name);
   if (!parts_.settings.exclude_columns.empty()) predecessors_[name] = known;
   state_.edit().tables.erase(name);
   facts_.erase(name);
