@@ -12,6 +12,8 @@
 namespace sluice::pipeline {
 namespace {
 
+constexpr std::size_t kFoundNameBytesMax = 256;
+
 transform::Value event_member(const transform::Value& object, std::string_view name) {
   const transform::Value* const member = object.find(name);
   return member != nullptr ? *member : transform::Value();
@@ -58,30 +60,31 @@ ChangeFinder::ChangeFinder(const config::ConnectorConfig& config) {
 
 ChangeFinder::~ChangeFinder() = default;
 
-Result<std::string> ChangeFinder::decode(const RecordView& record) {
+void ChangeFinder::add_table(std::string_view json, std::set<std::string>& tables) const {
+  if (json.starts_with("\xEF\xBB\xBF")) json.remove_prefix(3);
+  transform::Arena arena;
+  const auto document = transform::parse_json(json, arena);
+  if (!document && expects_changes_) tables.insert("");
+  if (const auto table = document ? changed_table(*document) : std::nullopt) tables.insert(clean_text(*table, kFoundNameBytesMax));
+}
+
+Result<std::set<std::string>> ChangeFinder::tables_of(std::span<const RecordView> records) {
+  std::set<std::string> tables;
+  if (!decoding_ || records.empty()) {
+    for (const RecordView& record : records) add_table(as_text(*record.payload), tables);
+    return tables;
+  }
   const std::lock_guard lock(mutex_);
   if (!decoder_) {
     SLUICE_TRY(decoder_, config::make_chain(*decoding_));
   }
-  Result<std::string> json;
-  decoder_->run({&record, 1}, {}, [&](std::size_t, const transform::Transformed& result) {
-    if (result.failure && result.failure->error.kind() == ErrorKind::kRetry)
-      json = fail(sluice::Errc::kTimeout, clean_text(result.failure->error.message(), plugin::kOutcomeTextBytesMax, decoding_->secrets));
-    if (!result.outputs.empty()) json = std::string(as_text(result.outputs.front().record.payload.value_or(Bytes())));
+  std::optional<std::string> unavailable;
+  decoder_->run(records, {}, [&](std::size_t, const transform::Transformed& result) {
+    if (result.failure && result.failure->error.kind() == ErrorKind::kRetry) unavailable = result.failure->error.message();
+    add_table(result.outputs.empty() ? "" : as_text(result.outputs.front().record.payload.value_or(Bytes())), tables);
   });
-  return json;
-}
-
-Result<std::optional<std::string>> ChangeFinder::table_of(const RecordView& record) {
-  std::string decoded;
-  if (decoding_) {
-    SLUICE_TRY(decoded, decode(record));
-  }
-  std::string_view json = decoding_ ? decoded : as_text(*record.payload);
-  if (json.starts_with("\xEF\xBB\xBF")) json.remove_prefix(3);
-  transform::Arena arena;
-  if (const auto document = transform::parse_json(json, arena)) return changed_table(*document);
-  return expects_changes_ ? std::optional<std::string>("") : std::nullopt;
+  if (unavailable) return fail(sluice::Errc::kTimeout, clean_text(*unavailable, plugin::kOutcomeTextBytesMax, decoding_->secrets));
+  return tables;
 }
 
 }  // namespace sluice::pipeline

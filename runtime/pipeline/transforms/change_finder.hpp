@@ -4,6 +4,8 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 
 #include "core/entry/record.hpp"
@@ -22,13 +24,12 @@ class ChangeFinder {
   explicit ChangeFinder(const config::ConnectorConfig& config);
   ~ChangeFinder();
 
-  // Returns the qualified table of a change event, and nothing for another record. The name is empty if the record cannot be decoded and
-  // the connector's settings suggest change events. The record has a payload. Blocks on a schema registry; an error is retryable.
-  [[nodiscard]] Result<std::optional<std::string>> table_of(const RecordView& record);
+  // Returns the qualified tables of the change events among the records, which have payloads. An empty name stands for records that cannot
+  // be decoded, if the connector's settings suggest change events. Blocks on a schema registry; an error is retryable.
+  [[nodiscard]] Result<std::set<std::string>> tables_of(std::span<const RecordView> records);
 
  private:
-  // Empty if the payload cannot be decoded.
-  [[nodiscard]] Result<std::string> decode(const RecordView& record);
+  void add_table(std::string_view json, std::set<std::string>& tables) const;
 
   bool expects_changes_ = false;
   std::optional<config::ConnectorConfig> decoding_;  // has only the input format, if that needs a schema

@@ -158,14 +158,12 @@ Result<void> LostChanges::refresh() {
 }
 
 Result<void> LostChanges::note(const std::vector<Observation>& observations) {
-  std::set<std::string> foreign_tables;
+  std::vector<RecordView> foreign;
   for (const Observation& seen : observations) {
-    if (!seen.foreign) continue;
-    SLUICE_TRY(const auto table, finder_.table_of(*seen.foreign));
-    if (table) foreign_tables.insert(clean_text(*table, kLostNameBytesMax));
+    if (seen.foreign) foreign.push_back(*seen.foreign);
   }
-  if (foreign_tables.empty() && std::ranges::all_of(observations, [](const Observation& seen) { return seen.foreign.has_value(); }))
-    return {};
+  SLUICE_TRY(const auto foreign_tables, finder_.tables_of(foreign));
+  if (foreign_tables.empty() && foreign.size() == observations.size()) return {};
   // A failed read is repeated with the next batch, and a write reads the list anyway.
   std::ignore = refresh();
   if (Losses trial = copy(); !apply(observations, foreign_tables, trial)) return {};

@@ -248,6 +248,7 @@ class KeylessOutbox(SnapshotCase):
         """The first snapshot is running, and holds back the insert and the delete of a row."""
         job = self.slow_job(KEYLESS + FILL + ALL_TABLES, rate=50)
         job.capture["publication"] = "own"
+        del job.capture["tables"]
         job.capture |= capture
         job.sink_topics = 'topic = "public.other"'
         step = ('\ntransforms = [{ type = "route_outbox", when = { field = "$topic", equals = "public.items" }, topic = "messages", '

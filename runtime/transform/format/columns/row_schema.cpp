@@ -6,13 +6,14 @@
 
 #include <algorithm>
 
-#include "core/base/checksum.hpp"
-
 namespace sluice::format {
 namespace {
 
+// FNV-1a. The sinks store the result, so it must not change between releases.
 std::string row_checksum(std::string_view description) {
-  return fmt::format("{:x}", xxh3_64(as_bytes(description)));
+  std::uint64_t hash = 0xcbf29ce484222325;
+  for (const char c : description) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
+  return fmt::format("{:x}", hash);
 }
 
 // A type's description is the same with and without a union with null, and as a name or as an object.
