@@ -35,7 +35,7 @@ struct Event {
 };
 
 // Holds events from the time they are read until the log acknowledges them. A nack or a lost connection therefore never makes the reader
-// go back. `State` is the position to resume from after an event, and has `std::string encode() const` and `bool at_rest`.
+// go back. `State` is the position to resume from after an event, and has `std::string encode() const`. rest() also needs `bool at_rest`.
 template <typename State>
 class Outbox {
  public:
@@ -78,7 +78,7 @@ class Outbox {
     while (end < (waking_ ? 1 : entries_.size()) && append(entries_[end].event, writer)) ++end;
     if (end == sent_) return;
     State state = entries_[end - 1].state;
-    state.at_rest = resting_.has_value();
+    if constexpr (requires { state.at_rest; }) state.at_rest = resting_.has_value();
     writer.checkpoint(state.encode());
     batches_.push_back(end - sent_);
     for (; sent_ < end; ++sent_) unsent_bytes_ -= entries_[sent_].bytes();
