@@ -38,6 +38,8 @@ class AppendBatch {
   // Overrides the topic's codec. A repeated request matches its first attempt only if both use the same codec.
   void set_codec(entry::Codec codec) { codec_ = codec; }
   void reserve(std::size_t bytes) { builder_.reserve(bytes); }
+  // Spares append() the compression, if `codec` is the topic's and no record is added.
+  void compress_ahead(entry::Codec codec) { builder_.compress_ahead(codec_.value_or(codec)); }
 
   [[nodiscard]] std::uint32_t count() const { return builder_.count(); }
   [[nodiscard]] std::size_t size_bytes() const { return builder_.bytes(); }  // of the records, before compression

@@ -28,29 +28,32 @@ BatchView::Buffer compression_scratch(std::size_t size) {
   return kReused;
 }
 
-// Replaces the frames in `bytes` with their compressed form, if that is worthwhile.
-void compress_frames(Codec codec, EntryHeader& header, ByteVector& bytes) {
-  const Bytes frames = Bytes(bytes).subspan(kEntryHeaderBytes, header.messages_bytes);
-  if (codec == Codec::kNone || frames.size() < kCompressBytesMin) return;
+// Returns the codec that was used and the compressed frames, or kNone if compression is not worthwhile.
+std::pair<Codec, ByteVector> compress_frames(Codec codec, Bytes frames, std::uint32_t count) {
+  if (codec == Codec::kNone || frames.size() < kCompressBytesMin) return {Codec::kNone, {}};
   const std::size_t size_max = frames.size() - frames.size() / 8;
   const BatchView::Buffer scratch = compression_scratch(size_max);
   auto size = compress(codec, frames, {scratch.get(), size_max});
   // The format requires a byte per record, so that repair can bound a segment's offsets by its size. zstd can fall below that.
-  if (size && *size < header.message_count) {
+  if (size && *size < count) {
     codec = Codec::kLz4;
     size = compress(codec, frames, {scratch.get(), size_max});
   }
-  if (!size || *size < header.message_count) return;
+  if (!size || *size < count) return {Codec::kNone, {}};
+  return {codec, ByteVector(scratch.get(), scratch.get() + *size)};
+}
 
-  const Bytes state = Bytes(bytes).subspan(kEntryHeaderBytes + frames.size());
+// Replaces the frames in `bytes` with their compressed form.
+void replace_frames(Codec codec, Bytes frames, EntryHeader& header, ByteVector& bytes) {
+  const Bytes state = Bytes(bytes).subspan(kEntryHeaderBytes + header.messages_bytes);
   header.codec = codec;
-  header.uncompressed_bytes = std::exchange(header.messages_bytes, narrow<std::uint32_t>(*size));
-  header.size = narrow<std::uint32_t>(kEntryHeaderBytes + *size + state.size());
+  header.uncompressed_bytes = std::exchange(header.messages_bytes, narrow<std::uint32_t>(frames.size()));
+  header.size = narrow<std::uint32_t>(kEntryHeaderBytes + frames.size() + state.size());
   ByteVector compressed;
   compressed.reserve(header.stored_bytes());  // the log's cache counts no spare capacity
   ByteWriter writer(compressed);
   writer.put_zeros(kEntryHeaderBytes);
-  writer.put_bytes({scratch.get(), *size});
+  writer.put_bytes(frames);
   writer.put_bytes(state);
   bytes = std::move(compressed);
 }
@@ -74,9 +77,27 @@ Result<void> BatchBuilder::add(const RecordView& record) {
   return {};
 }
 
+void BatchBuilder::rebase_timestamps() {
+  if (min_origin_ == first_origin_) return;
+  const std::uint64_t shift = origin_delta(min_origin_, first_origin_);
+  for (std::size_t at = kEntryHeaderBytes; at < bytes_.size(); at += frame::load_sizes(bytes_.data() + at).frame()) {
+    std::byte* const field = bytes_.data() + at + frame::kTimestampDelta;
+    store_le(field, load_le<std::uint64_t>(field) + shift);
+  }
+  first_origin_ = min_origin_;
+}
+
+void BatchBuilder::compress_ahead(Codec codec) {
+  if (compressed_.requested == codec && compressed_.count == count_) return;
+  rebase_timestamps();
+  auto [used, frames] = compress_frames(codec, Bytes(bytes_).subspan(kEntryHeaderBytes), count_);
+  compressed_ = {.requested = codec, .count = count_, .codec = used, .frames = std::move(frames)};
+}
+
 Result<EntryDraft> BatchBuilder::finish(std::optional<Bytes> source_state, Codec codec) && {
   if (count_ == 0 && !SLUICE_MUTATED(kEmptyBatchTaken)) return fail(Errc::kBatchEmpty, "a batch needs at least one record");
   const std::size_t messages_bytes = bytes_.size() - kEntryHeaderBytes;
+  compress_ahead(codec);
   if (source_state) {
     if (source_state->empty() || source_state->size() > kStateSectionBytesMax) {
       return fail(Errc::kStateTooLarge,
@@ -86,20 +107,13 @@ Result<EntryDraft> BatchBuilder::finish(std::optional<Bytes> source_state, Codec
       return fail(Errc::kBatchFull, "the source state does not fit into the entry");
     bytes_.insert(bytes_.end(), source_state->begin(), source_state->end());
   }
-  if (min_origin_ != first_origin_) {
-    const std::uint64_t shift = origin_delta(min_origin_, first_origin_);
-    for (std::size_t at = kEntryHeaderBytes; at < kEntryHeaderBytes + messages_bytes; at += frame::load_sizes(bytes_.data() + at).frame()) {
-      std::byte* const field = bytes_.data() + at + frame::kTimestampDelta;
-      store_le(field, load_le<std::uint64_t>(field) + shift);
-    }
-  }
   EntryHeader header;
   header.kind = EntryKind::kMessages;
   header.size = narrow<std::uint32_t>(bytes_.size());
   header.message_count = count_;
   header.messages_bytes = narrow<std::uint32_t>(messages_bytes);
   header.min_origin_timestamp = min_origin_;
-  compress_frames(codec, header, bytes_);
+  if (compressed_.codec != Codec::kNone) replace_frames(compressed_.codec, compressed_.frames, header, bytes_);
   return EntryDraft::complete(header, std::move(bytes_));
 }
 

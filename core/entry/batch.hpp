@@ -29,16 +29,28 @@ class BatchBuilder {
   [[nodiscard]] bool empty() const { return count_ == 0; }
   [[nodiscard]] std::size_t bytes() const { return bytes_.size(); }  // of the entry so far
 
+  // Does the compression of finish() now. The work is lost if a record is added, or if finish() gets another codec.
+  void compress_ahead(Codec codec);
   // Compresses the frames with `codec`, unless they are too small or would shrink by less than an eighth.
   // Errors: entry.batch_empty, entry.state_too_large, entry.batch_full (no room for the state).
   [[nodiscard]] Result<EntryDraft> finish(std::optional<Bytes> source_state = std::nullopt, Codec codec = Codec::kNone) &&;
 
  private:
+  struct Compressed {
+    Codec requested = Codec::kNone;
+    std::uint32_t count = 0;
+    Codec codec = Codec::kNone;  // kNone if compression is not worthwhile
+    ByteVector frames{};
+  };
+
+  void rebase_timestamps();
+
   std::size_t bytes_max_;
   ByteVector bytes_;
   std::uint32_t count_ = 0;
   TimestampUs first_origin_;
   TimestampUs min_origin_;
+  Compressed compressed_;
 };
 
 struct PositionedRecord {

@@ -63,6 +63,9 @@ class RecordWriter {
   // Copies the records and stores them contiguously, possibly in one batch with those of other callers. Blocks while the buffer is full.
   virtual void send(PartitionRef partition, std::span<const RecordView> records, Completion<client::AppendResult> done) = 0;
 
+  // Optional: does the compression of a later append now, while the caller would otherwise wait.
+  virtual void compress_ahead(PartitionRef /*partition*/, client::AppendBatch& /*batch*/) {}
+
   [[nodiscard]] virtual bool has_transactions() const { return false; }
   // Stores one source's batches atomically. Only the last may have a state. Several batches require has_transactions().
   // A split must wait for the result before it sends its next state, which would otherwise cover a failed append.

@@ -61,6 +61,9 @@ Result<void> SourceWorker::append_all(Polled& polled) {
   with_state.push_back({last.to, std::move(last.batch)});
   context_.store->writer.append_transaction(std::move(with_state), counted());
   if (polled.report.records > 0) poll_ahead();  // an origin that has nothing is asked at its own pace
+  if (ahead_) {
+    for (PolledRecords::Part& part : ahead_->records.parts) context_.store->writer.compress_ahead(part.to, part.batch);
+  }
   const auto appended = await_appends();
   if (!appended && appended.error().is(client::Errc::kPartitionLimit)) split.refused = appended.error();
   SLUICE_CHECK(appended);

@@ -62,6 +62,7 @@ class NativeStore final : public TopicAdmin,
   void append_async(PartitionRef partition, client::AppendBatch batch, Completion<client::AppendResult> done) override {
     client_.append(partition, std::move(batch), std::move(done));
   }
+  void compress_ahead(PartitionRef partition, client::AppendBatch& batch) override { batch.compress_ahead(client_.compression(partition)); }
   void send(PartitionRef partition, std::span<const RecordView> records, Completion<client::AppendResult> done) override {
     producers_.of(partition)->send(records, std::move(done));
   }

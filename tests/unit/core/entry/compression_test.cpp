@@ -53,6 +53,27 @@ TEST_P(Compression, RoundTripsRecordsAndLeavesTheStateUncompressed) {
   }
 }
 
+TEST_P(Compression, AheadOfTimeGivesTheSameEntry) {
+  const auto entry = [&](std::size_t ahead_after, Codec ahead) {
+    BatchBuilder builder;
+    for (std::size_t i = 0; i < lines_.size(); ++i) {
+      RecordView record;
+      record.payload = as_bytes(lines_[i]);
+      record.origin_timestamp = TimestampUs(100 - static_cast<std::int64_t>(i));
+      EXPECT_TRUE(builder.add(record));
+      if (i == ahead_after) builder.compress_ahead(ahead);
+    }
+    EntryStamp stamp{};
+    stamp.op = Op(1);
+    const SharedEntry stamped = std::move(builder).finish(as_bytes("state"), GetParam()).value().stamp(stamp);
+    return std::string(as_text(stamped.view.bytes()));
+  };
+  const std::string expected = entry(lines_.size(), Codec::kNone);
+  for (std::size_t after = 0; after < lines_.size(); ++after) {
+    for (const Codec codec : {Codec::kNone, Codec::kLz4, Codec::kZstd}) EXPECT_TRUE(entry(after, codec) == expected) << after;
+  }
+}
+
 TEST_P(Compression, StoresTinyAndIncompressibleBatchesAsTheyAre) {
   SeededRandom random(1);
   std::string noise(5000, ' ');
