@@ -207,8 +207,8 @@ Schema batching_schema() {
                .maximum = 3600 * kSecondMs},
               {.name = "min_interval",
                .kind = Kind::kDuration,
-               .description = "Bulk connectors: minimum time between polls, idle flushes and offset commits under light load. 0 gives the "
-                              "lowest latency and uses more CPU.",
+               .description = "Bulk connectors: time between polls, idle flushes and offset commits in a steady trickle. Occasional "
+                              "records do not wait. 0 gives the lowest latency and uses more CPU.",
                .default_toml = "\"50ms\"",
                .minimum = 0,
                .maximum = kSecondMs},

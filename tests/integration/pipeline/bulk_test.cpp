@@ -123,5 +123,26 @@ TEST_F(BulkPipeline, ABacklogIsPolledInLargeBatchesWithoutPauses) {
   EXPECT_EQ(std::max(topic().partitions[0].next_offset, topic().partitions[1].next_offset), Offset(10'000));
 }
 
+TEST_F(BulkPipeline, ATransformedBacklogKeepsItsOrderWhenRecordsGetLarger) {
+  backend_.bulk = true;
+  backend_.source_batches_in_flight = 2;
+  // Polls grow to 4000 records during the short ones, and the next poll ends at its byte limit.
+  std::vector<std::string> input;
+  std::vector<std::string> expected;
+  for (int n = 0; n < 6000; ++n) {
+    const std::string text(n < 3000 ? 1 : 1500, 'x');
+    input.push_back(fmt::format(R"({{"n":{},"token":1,"text":"{}"}})", n, text));
+    expected.push_back(fmt::format(R"({{"n":{},"text":"{}"}})", n, text));
+  }
+  backend_.offer(input);
+  config::ConnectorConfig config = source();
+  config.batching.records_is_default = true;
+  config.transforms_json = R"({"transforms":[{"type":"delete_fields","fields":["token"]}]})";
+  start({config});
+  ASSERT_TRUE(eventually([&] { return backend_.acked == input.size(); }));
+  EXPECT_TRUE(payloads() == expected);
+  EXPECT_EQ(status("in").nacks, 0U);
+}
+
 }  // namespace
 }  // namespace sluice::pipeline
