@@ -9,6 +9,7 @@
 #include <mutex>
 #include <system_error>
 #include <thread>
+#include <vector>
 
 #include "runtime/base/cpu_count.hpp"
 
@@ -25,7 +26,7 @@ class HelperPool {
       const std::lock_guard lock(mutex_);
       if (tasks_.size() == kQueuedHelperTasksMax) tasks_.pop_front();
       tasks_.push_back(std::move(task));
-      if (idle_ < tasks_.size() && threads_ < std::max<std::size_t>(helper_count(), 1)) start_thread();
+      if (idle_ < tasks_.size() && threads_.size() < std::max<std::size_t>(helper_count(), 1)) start_thread();
     }
     offered_.notify_one();
   }
@@ -33,8 +34,7 @@ class HelperPool {
  private:
   void start_thread() {
     try {
-      std::thread([this] { serve(); }).detach();
-      ++threads_;
+      threads_.emplace_back([this] { serve(); });
     } catch (const std::system_error&) {
       return;  // at the limit of threads, callers do the work themselves
     }
@@ -57,7 +57,7 @@ class HelperPool {
   std::mutex mutex_;
   std::condition_variable offered_;
   std::deque<std::function<void()>> tasks_;
-  std::size_t threads_ = 0;
+  std::vector<std::thread> threads_;
   std::size_t idle_ = 0;
 };
 
