@@ -59,6 +59,7 @@ INCLUDES.update({
     "runtime/plugin/isolation": CLIENT + ["runtime/plugin"],
     "runtime/plugin/host": CLIENT + ["runtime/plugin", "runtime/plugin/isolation"],
     "runtime/transform": TRANSFORM + ["sdk/src/json_reader.hpp", "sdk/src/unavailable_value.hpp", "sdk/src/debezium_records.hpp", "sluice/csv_parser.hpp",
+                                      "sdk/src/pure/json_plain.hpp", "sluice/json_document.hpp",
                                       "sluice/csv_writer.hpp"],
     "runtime/transform/format": ["runtime/transform", "runtime/base/parse_number.hpp", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp",
                                  "sdk/src/unavailable_value.hpp"] + PURE_SDK + HTTP_SDK,
