@@ -32,6 +32,7 @@
 #include "runtime/app/daemon/credential_reloader.hpp"
 #include "runtime/app/daemon/departure.hpp"
 #include "runtime/app/daemon/drain_watch.hpp"
+#include "runtime/app/daemon/heap_trimmer.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
 #include "runtime/app/daemon/reloader.hpp"
 #include "runtime/app/daemon/watchdog.hpp"
@@ -428,7 +429,10 @@ void run_daemon(const Console& console, const RunOptions& options) {
     const ExitCode code = console.report(started.error());
     finish(daemon, departure, allowed, code);
   }
-  const Departure::Reason reason = departure.wait([&] { daemon.request_reload(); });
+  const Departure::Reason reason = [&] {
+    const HeapTrimmer trimmer;
+    return departure.wait([&] { daemon.request_reload(); });
+  }();
   if (reason.fatal) leave_fatal(*reason.fatal);
   const std::string cause = daemon.stops_itself() ? "shutting down" : reason.signal;
   daemon_log().info("{}: draining, at most {} s", cause, std::chrono::duration<double>(allowed).count());

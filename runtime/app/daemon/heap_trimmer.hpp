@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <thread>
+
+namespace sluice::app {
+
+// Returns free heap pages to the system when the process has grown. glibc keeps freed batch buffers in the arena of each thread that
+// allocated them, so under a long backlog the resident size would otherwise creep far beyond the memory in use.
+class HeapTrimmer {
+ public:
+  // A smaller process reuses its buffers without page faults.
+  static constexpr std::uint64_t kResidentBytesMin = 96ULL << 20;
+
+  HeapTrimmer();
+
+  // Calls `trim` if `resident_bytes` exceeds both kResidentBytesMin and, by an eighth, `lowest`. Returns the next value of `lowest`, which
+  // is the smallest size since the last trim.
+  [[nodiscard]] static std::uint64_t check(std::uint64_t lowest, const std::function<std::uint64_t()>& resident_bytes,
+                                           const std::function<void()>& trim);
+
+ private:
+  std::jthread thread_;
+};
+
+}  // namespace sluice::app
