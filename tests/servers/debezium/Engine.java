@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.logging.LogManager;
 import org.apache.kafka.connect.json.JsonConverter;
 import org.apache.kafka.connect.source.SourceRecord;
@@ -23,12 +24,14 @@ import org.apache.kafka.connect.storage.SimpleHeaderConverter;
  */
 public class Engine {
   private static final ObjectMapper JSON = new ObjectMapper();
+  private static volatile boolean closing = false;
 
   public static void main(String[] names) throws IOException {
     LogManager.getLogManager().reset();
     List<DebeziumEngine<?>> engines = new ArrayList<>();
     for (String name : names) engines.add(start(name));
     System.in.readAllBytes();
+    closing = true;
     for (DebeziumEngine<?> engine : engines) engine.close();
     System.exit(0);
   }
@@ -39,7 +42,8 @@ public class Engine {
     converter.configure(Map.of("schemas.enable", properties.getProperty("schemas.enable", "true")), false);
     PrintStream out = new PrintStream(name + ".records", StandardCharsets.UTF_8);
     DebeziumEngine<?> engine = DebeziumEngine.create(ChangeEventFormat.of(Connect.class)).using(properties).using((success, message, error) -> {
-      if (success) return;
+      // close() stops the engine's record pool before its polling thread, which may then submit one more batch.
+      if (success || (closing && error instanceof RejectedExecutionException)) return;
       new IllegalStateException(name + ": " + message, error).printStackTrace();
       Runtime.getRuntime().halt(1);
     }).notifying(event -> out.println(line(event.record(), converter))).build();
