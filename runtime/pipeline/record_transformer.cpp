@@ -102,8 +102,6 @@ Result<std::unique_ptr<RecordTransformer>> RecordTransformer::create(const confi
   SLUICE_TRY(auto chain, config::make_chain(config));
   const auto copy = [&config] { return config::make_chain(config).value_or(nullptr); };
   chain = transform::in_parallel(std::move(chain), copy, transform::helper_count());
-  // If the store is not ready, the first change event repeats this.
-  std::ignore = status->changes.refresh();
   return std::make_unique<RecordTransformer>(config, std::move(chain), std::move(status), clock);
 }
 

@@ -69,7 +69,7 @@ struct WorkerContext {
   std::chrono::milliseconds shutdown_deadline{30'000};  // for winding down after a failure
   Clock* clock = &system_clock();
   std::function<std::vector<KnownSink>()> known_sinks{};  // of all nodes
-  std::shared_ptr<TransformStatus> transform_status{};    // of all instances; null without transforms
+  std::shared_ptr<TransformStatus> transform_status{};    // of all instances
 };
 
 // All instances together keep to the limit, but each may do something.

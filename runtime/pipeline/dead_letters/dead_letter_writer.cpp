@@ -4,14 +4,10 @@
 #include <utility>
 
 namespace sluice::pipeline {
-namespace {
 
-// Nobody can write there now. That is said of each letter, and stops nothing else.
 bool is_out_of_use(const Error& error) {
   return error.is(client::Errc::kPartitionRefused) || error.is(client::Errc::kPartitionUnavailable) || error.is(client::Errc::kStandsStill);
 }
-
-}  // namespace
 
 Result<void> DeadLetterWriter::begin(client::PartitionRef partition) {
   const std::lock_guard beginning(begin_mutex_);

@@ -13,6 +13,9 @@
 
 namespace sluice::pipeline {
 
+// Whether the error means that the dead-letter partition is offline. That fails each dead letter, and stops nothing else.
+[[nodiscard]] bool is_out_of_use(const Error& error);
+
 // Where all instances of a connector write their dead letters, in one tenure of the dead letter partition: whoever wrote there before is
 // refused from then on. docs/internals/partition-format.md, "Dead letters". Thread-safe; outlived by the client.
 class DeadLetterWriter : public std::enable_shared_from_this<DeadLetterWriter> {

@@ -9,6 +9,7 @@
 #include "runtime/pipeline/sink/position_validator.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/pipeline/topic_set.hpp"
+#include "runtime/pipeline/transforms/transform_status.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 
 namespace sluice::pipeline {
@@ -82,6 +83,7 @@ std::optional<Ending> SinkWorker::prepare_topics() {
     }
     auto dead_letters = prepare_dead_letters();
     if (!dead_letters) return to_outcome(dead_letters.error());
+    if (const auto loaded = context_.transform_status->changes.load(); !loaded) return to_outcome(loaded.error());
     return std::nullopt;
   });
 }

@@ -71,8 +71,7 @@ Crew::Crew(const WorkerContext& context, bool paused, const std::optional<plugin
   const std::uint32_t count = context.config->workers;
   const auto dead_letters = std::make_shared<DeadLetterWriter>(context.store, *context.config, context.placement);
   const auto outcomes = std::make_shared<OutcomeWindow>(context.config->failure.dead_letter_ratio_max);
-  if (!context.config->transforms_json.empty())
-    transform_status_ = std::make_shared<TransformStatus>(*context.store, *context.clock, *context.config);
+  transform_status_ = std::make_shared<TransformStatus>(*context.store, *context.clock, *context.config);
   for (std::uint32_t index = 0; index < count; ++index) {
     WorkerContext own = context;
     own.transform_status = transform_status_;
@@ -91,10 +90,8 @@ ConnectorStatus Crew::snapshot() const {
   for (const auto& runner : runners_) instances.push_back(runner->snapshot());
   ConnectorStatus together = merged(instances);
   together.source = roster_->status();
-  if (transform_status_) {
-    std::ranges::move(transform_status_->changes.conditions(), std::back_inserter(together.conditions));
-    std::ranges::move(transform_status_->steps.conditions(), std::back_inserter(together.conditions));
-  }
+  std::ranges::move(transform_status_->changes.conditions(), std::back_inserter(together.conditions));
+  std::ranges::move(transform_status_->steps.conditions(), std::back_inserter(together.conditions));
   return together;
 }
 

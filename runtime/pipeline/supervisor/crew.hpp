@@ -30,7 +30,7 @@ class Crew {
 
  private:
   std::shared_ptr<SplitRoster> roster_;
-  std::shared_ptr<TransformStatus> transform_status_;  // null without transforms
+  std::shared_ptr<TransformStatus> transform_status_;
   std::vector<std::shared_ptr<Runner>> runners_;
 };
 

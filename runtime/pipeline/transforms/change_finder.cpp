@@ -6,6 +6,7 @@
 
 #include "runtime/base/text.hpp"
 #include "runtime/config/transforms/transform_config.hpp"
+#include "runtime/pipeline/transforms/json_member.hpp"
 #include "runtime/plugin/outcome.hpp"
 #include "runtime/transform/json.hpp"
 
@@ -14,19 +15,14 @@ namespace {
 
 constexpr std::size_t kFoundNameBytesMax = 256;
 
-transform::Value event_member(const transform::Value& object, std::string_view name) {
-  const transform::Value* const member = object.find(name);
-  return member != nullptr ? *member : transform::Value();
-}
-
 std::optional<std::string> changed_table(const transform::Value& document) {
-  const transform::Value event = document.find("op") != nullptr ? document : event_member(document, "payload");
-  const std::string_view op = event_member(event, "op").text();
+  const transform::Value event = document.find("op") != nullptr ? document : member_or_null(document, "payload");
+  const std::string_view op = member_or_null(event, "op").text();
   if (op.size() != 1 || !std::string_view("crudt").contains(op)) return std::nullopt;
-  const transform::Value source = event_member(event, "source");
+  const transform::Value source = member_or_null(event, "source");
   const auto either = [&](std::string_view name, std::string_view other) {
-    const std::string_view text = event_member(source, name).text();
-    return text.empty() ? event_member(source, other).text() : text;
+    const std::string_view text = member_or_null(source, name).text();
+    return text.empty() ? member_or_null(source, other).text() : text;
   };
   const std::string_view table = either("table", "collection");
   const std::string_view schema = either("schema", "db");

@@ -2,6 +2,7 @@
 #include "runtime/pipeline/transforms/lost_changes.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
@@ -9,6 +10,8 @@
 #include "runtime/base/text.hpp"
 #include "runtime/base/time_format.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
+#include "runtime/pipeline/transforms/json_member.hpp"
 #include "runtime/transform/changes/change_records.hpp"
 #include "runtime/transform/json.hpp"
 
@@ -22,11 +25,6 @@ constexpr std::size_t kLostTablesMax = 500;
 constexpr std::size_t kLostNameBytesMax = 256;
 // A worker on another node may have cleared an entry.
 constexpr std::chrono::seconds kLostChangesRefresh{30};
-
-transform::Value member_or_null(const transform::Value& object, std::string_view name) {
-  const transform::Value* const member = object.find(name);
-  return member != nullptr ? *member : transform::Value();
-}
 
 std::string member_text(const transform::Value& object, std::string_view name) {
   return clean_text(member_or_null(object, name).text(), kLostNameBytesMax);
@@ -46,12 +44,13 @@ LostChanges::LostChanges(const store::Store& store, const Clock& clock, const co
       clock_(clock),
       connector_(config.key),
       acknowledged_us_(config.failure.gaps_acknowledged_before.value()),
+      has_transforms_(!config.transforms_json.empty()),
       routes_outbox_(has_outbox_step(config)),
       finder_(config) {}
 
-// The name of a lasting loss does not start with a connector's key and a space, so omit_dropped_tables() keeps it.
+// The name of an outbox's loss does not start with a connector's key and a space, so omit_dropped_tables() keeps it.
 std::string LostChanges::Loss::name() const {
-  return source.empty() && is_lasting ? table : source + (is_lasting ? '/' : ' ') + table;
+  return source.empty() && is_lasting ? table : source + (is_outbox ? '/' : ' ') + table;
 }
 
 void LostChanges::observe(const RecordView& record, bool lost, std::vector<Observation>& out) {
@@ -79,7 +78,8 @@ LostChanges::Losses LostChanges::decode(const std::optional<client::SourceState>
                     member_or_null(item, "version").to_int64().value_or(0),
                     member_or_null(item, "since_us").to_int64().value_or(0),
                     member_or_null(item, "needs_truncate").is_true(),
-                    member_or_null(item, "is_lasting").is_true()};
+                    member_or_null(item, "is_lasting").is_true(),
+                    member_or_null(item, "is_outbox").is_true()};
     losses[loss.name()] = loss;
   }
   return losses;
@@ -94,15 +94,29 @@ std::string LostChanges::encode(const Losses& losses) {
                                            {"version", loss.version},
                                            {"since_us", loss.since_us},
                                            {"needs_truncate", loss.needs_truncate},
-                                           {"is_lasting", loss.is_lasting}});
+                                           {"is_lasting", loss.is_lasting},
+                                           {"is_outbox", loss.is_outbox}});
   }
   return boost::json::serialize(items);
 }
 
+std::int64_t LostChanges::unacknowledged_now_us() const {
+  return std::max(clock_.wall().value(), acknowledged_us_);
+}
+
+bool LostChanges::make_lasting(Losses& losses) const {
+  bool changed = false;
+  for (auto& [name, loss] : losses) {
+    if (std::exchange(loss.is_lasting, true)) continue;
+    loss.since_us = unacknowledged_now_us();
+    changed = true;
+  }
+  return changed;
+}
+
 void LostChanges::add_lasting(const std::string& source, const std::string& table, Losses& losses) const {
   std::erase_if(losses, [this](const auto& entry) { return is_acknowledged(entry.second); });
-  // An acknowledgement never covers a later loss, whatever the clock says.
-  Loss loss{.table = table, .source = source, .since_us = std::max(clock_.wall().value(), acknowledged_us_), .is_lasting = true};
+  Loss loss{.table = table, .source = source, .since_us = unacknowledged_now_us(), .is_lasting = true, .is_outbox = routes_outbox_};
   if (losses.size() >= kLostTablesMax && !losses.contains(loss.name())) loss.table = loss.source = "";
   losses[loss.name()] = loss;
 }
@@ -133,7 +147,9 @@ bool LostChanges::apply(const std::vector<Observation>& observations, const std:
     const bool had_removal = known != losses.end() && known->second.needs_truncate;
     const bool keeps_rows = had_removal && info->find("markers") != nullptr;  // the member is present only if it is false
     loss.needs_truncate = loss.needs_truncate || keeps_rows;
-    if (seen.lost && (is_newer || (seen.removes_rows && !had_removal)) && (known != losses.end() || losses.size() < kLostTablesMax)) {
+    const bool was_lasting = known != losses.end() && known->second.is_lasting;
+    if (seen.lost && (is_newer || was_lasting || (seen.removes_rows && !had_removal)) &&
+        (known != losses.end() || losses.size() < kLostTablesMax)) {
       losses[name] = std::move(loss);
       changed = true;
     } else if (!seen.lost && known != losses.end() && ((is_newer && !keeps_rows) || seen.table_is_gone)) {
@@ -142,6 +158,16 @@ bool LostChanges::apply(const std::vector<Observation>& observations, const std:
     }
   }
   return changed;
+}
+
+Result<void> LostChanges::load() {
+  // A damaged dead-letter partition is reported elsewhere, and must not stop the connector.
+  if (const auto read = refresh(); !read && !is_out_of_use(read.error())) return read;
+  Losses losses = copy();
+  if (has_transforms_ || !make_lasting(losses)) return {};
+  // A sink must start even if the disk is full. The next start repeats the write.
+  if (!update([this](Losses& stored) { return make_lasting(stored); })) replace(std::move(losses));
+  return {};
 }
 
 Result<void> LostChanges::refresh() {
@@ -167,6 +193,10 @@ Result<void> LostChanges::note(const std::vector<Observation>& observations) {
   // A failed read is repeated with the next batch, and a write reads the list anyway.
   std::ignore = refresh();
   if (Losses trial = copy(); !apply(observations, foreign_tables, trial)) return {};
+  return update([&](Losses& stored) { return apply(observations, foreign_tables, stored); });
+}
+
+Result<void> LostChanges::update(const std::function<bool(Losses&)>& edit) {
   const std::lock_guard lock(store_mutex_);
   auto topic = store_.topics.describe_topic(dead_letter_topic(connector_));
   if (!topic && topic.error().is(client::Errc::kTopicNotFound)) topic = store_.topics.create_topic(dead_letter_topic(connector_), {});
@@ -174,7 +204,7 @@ Result<void> LostChanges::note(const std::vector<Observation>& observations) {
   const client::PartitionRef partition = topic->partitions.front().ref;
   SLUICE_TRY(const auto begun, store_.states.begin_source(partition, {kLostChangesSource}));
   Losses losses = decode(begun.state);
-  if (apply(observations, foreign_tables, losses)) {
+  if (edit(losses)) {
     const std::string text = encode(losses);
     const Bytes bytes = as_bytes(text);
     client::AppendBatch batch;
@@ -200,15 +230,19 @@ void LostChanges::replace(Losses losses) {
 }
 
 std::string LostChanges::hint_for(const Loss& loss) const {
-  const std::string fix = fmt::format("Fix the transform; `sluice dlq list {}` shows the errors of dead letters.", connector_);
-  if (loss.is_lasting) {
-    return fmt::format(
-        R"({} {} Then set `failure.acknowledge_gaps_before = "{}"`.)", fix,
-        routes_outbox_ ? "Publish the missing messages again." : "Empty the table's copy, and have Debezium take a snapshot of it.",
-        format_rfc3339(TimestampUs(loss.since_us + 1)));
+  std::string hint =
+      has_transforms_ ? fmt::format("Fix the transform; `sluice dlq list {}` shows the errors of dead letters. ", connector_) : "";
+  if (loss.is_outbox) {
+    hint += "Publish the missing messages again.";
+  } else if (loss.source.empty() && loss.is_lasting) {
+    hint += "Empty the table's copy, and have Debezium take a snapshot of it.";
+  } else {
+    hint += fmt::format("{} `sluice connector snapshot {} {}`{}.", has_transforms_ ? "Then run" : "Run", loss.source, loss.table,
+                        has_transforms_ ? ", which clears this warning" : "");
+    if (loss.needs_truncate) hint += R"( A delete was lost, so the source needs `debezium.skipped_operations = "none"`.)";
   }
-  return fmt::format("{} Then run `sluice connector snapshot {} {}`, which clears this warning.{}", fix, loss.source, loss.table,
-                     loss.needs_truncate ? R"( A delete was lost, so the source needs `debezium.skipped_operations = "none"`.)" : "");
+  if (!loss.is_lasting) return hint;
+  return fmt::format(R"({} Then set `failure.acknowledge_gaps_before = "{}"`.)", hint, format_rfc3339(TimestampUs(loss.since_us + 1)));
 }
 
 std::vector<plugin::Condition> LostChanges::conditions() const {

@@ -19,8 +19,8 @@ namespace sluice::pipeline {
 
 // The tables of a change source whose events a connector's transforms have failed, so that a copy of them is wrong. A table stays listed
 // until an event of a newer snapshot passes. Debezium's own events do not show that, and no snapshot brings back an outbox's deleted rows,
-// so their tables stay until the operator acknowledges them. The list is a source state in the connector's dead-letter partition, so it
-// outlasts restarts. Thread-safe.
+// so their tables stay until the operator acknowledges them. So do all tables once the connector has no transforms, because nothing then
+// observes its events. The list is a source state in the connector's dead-letter partition, so it outlasts restarts. Thread-safe.
 class LostChanges {
  public:
   struct Observation {
@@ -37,8 +37,8 @@ class LostChanges {
   // outlive the observation.
   static void observe(const RecordView& record, bool lost, std::vector<Observation>& out);
 
-  // Reads the stored list, unless that was done recently. Blocks.
-  [[nodiscard]] Result<void> refresh();
+  // Reads the stored list when a worker starts. Blocks; an error is retryable.
+  [[nodiscard]] Result<void> load();
   // Stores the effect of the observations. Call it before their records are settled. Blocks if the list changes.
   [[nodiscard]] Result<void> note(const std::vector<Observation>& observations);
   [[nodiscard]] std::vector<plugin::Condition> conditions() const;
@@ -55,7 +55,8 @@ class LostChanges {
     std::int64_t version = 0;  // of the snapshot that the lost event followed
     std::int64_t since_us = 0;
     bool needs_truncate = false;  // a snapshot without a truncate event leaves the removed rows in the copy
-    bool is_lasting = false;      // only an acknowledgement ends it; since_us is the time of the last lost event
+    bool is_lasting = false;      // an acknowledgement ends it; no lost event is later than since_us
+    bool is_outbox = false;
 
     [[nodiscard]] std::string name() const;
   };
@@ -63,9 +64,16 @@ class LostChanges {
 
   [[nodiscard]] static Losses decode(const std::optional<client::SourceState>& state);
   [[nodiscard]] static std::string encode(const Losses& losses);
-  // Returns whether `losses` has changed.
+  // Reads the stored list, unless that was done recently.
+  [[nodiscard]] Result<void> refresh();
+  // Reads the stored list, and writes it if `edit` returns true.
+  [[nodiscard]] Result<void> update(const std::function<bool(Losses&)>& edit);
+  // These two return whether `losses` has changed.
+  bool make_lasting(Losses& losses) const;
   bool apply(const std::vector<Observation>& observations, const std::set<std::string>& foreign_tables, Losses& losses) const;
   void add_lasting(const std::string& source, const std::string& table, Losses& losses) const;
+  // An acknowledgement never covers a later loss, whatever the clock says.
+  [[nodiscard]] std::int64_t unacknowledged_now_us() const;
   [[nodiscard]] bool is_acknowledged(const Loss& loss) const { return loss.is_lasting && loss.since_us < acknowledged_us_; }
   [[nodiscard]] std::string hint_for(const Loss& loss) const;
   [[nodiscard]] Losses copy() const;
@@ -75,6 +83,7 @@ class LostChanges {
   const Clock& clock_;
   const std::string connector_;
   const std::int64_t acknowledged_us_;
+  const bool has_transforms_;
   const bool routes_outbox_;
   ChangeFinder finder_;
   std::mutex store_mutex_;  // held during a call of the store; taken before mutex_

@@ -17,20 +17,35 @@ def change(table, op="u"):
     return {"op": op, "source": {"db": "shop", "schema": "public", "table": table}}
 
 
+class Raw(dict):
+    """A whole record, as `sluice produce` reads it."""
+
+
+def record_of(payload):
+    return payload if isinstance(payload, Raw) else binary(payload if isinstance(payload, bytes) else json.dumps(payload).encode())
+
+
 class LostChanges(RegistryTest):
     def send(self, *payloads):
         """Returns once the sink has dealt with the payloads."""
         if not self.daemon.running():
             self.daemon.start()
         wait_for(lambda: self.daemon.serving(["c"]), "the sink")
-        records = (binary(payload if isinstance(payload, bytes) else json.dumps(payload).encode()) for payload in payloads)
-        self.daemon.command("produce", "s/t", stdin="".join(json.dumps(record) + "\n" for record in records))
+        self.daemon.command("produce", "s/t", stdin="".join(json.dumps(record_of(payload)) + "\n" for payload in payloads))
         end = self.daemon.get("topics/s/t")["partitions"][0]["next_offset"]
         wait_for(lambda: [partition["committed_next"] for partition in self.daemon.status("c")["partitions"]] == [end], "the records")
 
     def hints(self):
         return {found["subject"]: found["hint"] for found in self.daemon.status("c")["conditions"]
                 if found["code"] == "pipeline.change_not_transformed"}
+
+    def acknowledgement(self):
+        return {"acknowledge_gaps_before": max(re.search(r'failure.acknowledge_gaps_before = "(.*?)"', hint)[1] for hint in self.hints().values())}
+
+    def redeploy(self, **settings):
+        self.daemon.kill()
+        self.deploy(**settings)
+        self.send(change("orders", "c"))
 
     def test_the_warning_lasts_until_it_is_acknowledged(self):
         self.deploy(transforms=REJECT)
@@ -40,13 +55,29 @@ class LostChanges(RegistryTest):
         self.daemon.kill()
         self.send(change("orders", "c"))
         self.assertCountEqual(self.hints(), ["public.orders", "public.two words"])
-        time = max(re.search(r'failure.acknowledge_gaps_before = "(.*?)"', hint)[1] for hint in self.hints().values())
-        self.deploy(transforms=REJECT, failure={"acknowledge_gaps_before": time})
+        self.deploy(transforms=REJECT, failure=self.acknowledgement())
         self.daemon.cli("reload")
         self.send(change("orders", "c"))
         self.assertEqual(self.hints(), {})
         self.send(change("orders"))
         self.assertCountEqual(self.hints(), ["public.orders"])
+
+    def test_the_warning_outlasts_the_transforms(self):
+        table = json.dumps({"connector": "db", "origin": "o", "schema": "public", "name": "own", "version": 1})
+        own = {"payload": json.dumps(change("own")), "headers": [{"name": "sluice.table", "value": table}]}
+        earlier = {"acknowledge_gaps_before": "2200-01-01T00:00:00Z"}
+        self.deploy(transforms=REJECT, failure=earlier)
+        self.send(change("orders"), Raw(own))
+        self.redeploy(failure=earlier)
+        self.assertCountEqual(self.hints(), ["public.orders", "db public.own"])
+        self.assertIn("sluice connector snapshot db public.own", self.hints()["db public.own"])
+        failure = self.acknowledgement()
+        self.redeploy(failure=failure)
+        self.assertEqual(self.hints(), {})
+        self.redeploy(transforms=REJECT, failure=failure)
+        self.assertEqual(self.hints(), {})
+        self.send(Raw(own))
+        self.assertCountEqual(self.hints(), ["db public.own"])
 
     def test_an_event_that_a_step_drops_after_an_error_is_reported(self):
         self.deploy(transforms=[REJECT[0] | {"on_error": "drop"}], failure={"acknowledge_gaps_before": "2200-01-01T00:00:00Z"})
