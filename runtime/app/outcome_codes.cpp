@@ -32,6 +32,9 @@ std::span<const ErrorInfo> outcome_codes() {
       {"pipeline.had_splits", kInvalidInput,
        "The source has stored positions per split but now runs without splits, so it would resume from an outdated position. Restore its "
        "previous configuration or use a new connector key."},
+      {"pipeline.moved_keys", kConflict,
+       "A Kafka topic is compacted and has added partitions, so a key that moved keeps its old value. Set `cleanup` to delete, or create "
+       "a new topic."},
       {"pipeline.newer_state", kGiveUp,
        "The source's state in the log was written by a newer version of the plugin. Install that version again."},
       {"pipeline.no_matching_topic", kRetry, "No topic matches the sink's topic_pattern. The sink starts when one is created."},

@@ -13,6 +13,7 @@
 #include "runtime/base/logging.hpp"
 #include "runtime/definitions/service.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/pipeline/sink/sink_lag.hpp"
 #include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::http {
@@ -20,6 +21,10 @@ namespace sluice::http {
 namespace json = boost::json;
 
 namespace {
+
+constexpr const char* kMovedKeysWarning =
+    "The topic is compacted and has added partitions, so a key that moved keeps its old value. Set `cleanup` to delete, or create a new "
+    "topic.";
 
 Result<Response> list_topics(Api& api, const Request& request) {
   SLUICE_TRY(const auto topics, api.store.topics.list_topics());
@@ -69,6 +74,7 @@ Result<Response> describe_topic(Api& api, const Request& request) {
   SLUICE_TRY(const auto topic, api.store.topics.describe_topic(topic_parameter(request)));
   json::object out = topic_json(topic);
   if (api.started) add_topic_users(*api.definition_service.loaded(), topic, out);
+  if (pipeline::has_moved_keys(topic)) out["warnings"] = json::array{kMovedKeysWarning};
   return json_response(out);
 }
 
@@ -81,12 +87,7 @@ Result<Response> change_topic(Api& api, const json::object& body, client::TopicI
   if (!dry_run.value_or(false)) {
     SLUICE_TRY(topic, change(topic.name));
   }
-  // The catalog refuses the later of two concurrent changes, but Kafka does not.
-  if (topic.options.cleanup != client::Cleanup::kDelete && topic.partitions.back().is_added) {
-    warnings.emplace_back(
-        "The topic is compacted and has added partitions, so a key that moved keeps its old value. Set `cleanup` to delete, or create a "
-        "new topic.");
-  }
+  if (pipeline::has_moved_keys(topic)) warnings.emplace_back(kMovedKeysWarning);
   json::object out = topic_json(topic);
   out["warnings"] = json::value_from(warnings);
   return json_response(out);

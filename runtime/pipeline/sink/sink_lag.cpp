@@ -67,6 +67,15 @@ plugin::Condition expired_changes(const std::string& key, const PartitionStatus&
           .since = since};
 }
 
+plugin::Condition moved_keys(const client::TopicName& name, TimestampUs since) {
+  const std::string topic = client::to_string(name);
+  return {.code = "pipeline.moved_keys",
+          .subject = topic,
+          .text = fmt::format("topic {} is compacted and has added partitions, so a key that moved keeps its old value", topic),
+          .hint = fmt::format("Run `sluice topic configure {} --cleanup delete`, or create a new compacted topic.", topic),
+          .since = since};
+}
+
 }  // namespace
 
 void show_lag(const store::Store& store, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status) {
@@ -74,6 +83,7 @@ void show_lag(const store::Store& store, const config::ConnectorConfig& config, 
   for (const client::TopicName& name : names) {
     const auto topic = store.topics.describe_topic(name);
     if (!topic) continue;
+    if (has_moved_keys(*topic)) status.conditions.push_back(moved_keys(name, status.since));
     for (const client::PartitionInfo& partition : topic->partitions) {
       if (partition.refused) continue;
       PartitionStatus* const shown = find_or_add(store, config.key, topic->name, partition, status);

@@ -13,4 +13,10 @@ namespace sluice::pipeline {
 // position in partitions that no worker has got yet. What the log does not answer stays as it is. Blocks for short calls of the core.
 void show_lag(const store::Store& store, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status);
 
+// Whether the topic is compacted although partitions were added to it. Sluice's log refuses the second change; Kafka accepts it from a
+// concurrent request or from its own tools.
+[[nodiscard]] inline bool has_moved_keys(const client::TopicInfo& topic) {
+  return topic.options.cleanup != client::Cleanup::kDelete && topic.partitions.back().is_added;
+}
+
 }  // namespace sluice::pipeline

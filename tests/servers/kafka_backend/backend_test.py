@@ -115,6 +115,23 @@ class Backend(unittest.TestCase):
         other = self.worker({}, "b")
         wait(lambda: other.api("topics/db/lines").get("options") == before | changes, "the options on another worker")
 
+    def test_a_grown_topic_that_kafka_compacts_is_reported(self):
+        files = {"out": connector_file("out", "null_sink", LINES)}
+        worker = self.worker(files)
+        wait(lambda: worker.api("connectors/out").get("partitions"), "the sink")
+        worker.cli("topic", "add-partitions", "db/lines", "--total", "2", "--yes")
+
+        def codes():
+            return [condition["code"] for condition in worker.api("connectors/out").get("conditions", [])]
+        self.assertEqual(codes(), [])
+        self.broker.tool("kafka.admin.ConfigCommand", "--alter", "--topic", self.topic, "--add-config", "cleanup.policy=compact")
+        worker.kill()  # it caches the topic's settings for a minute
+        worker = self.worker(files)
+        wait(lambda: codes() == ["pipeline.moved_keys"], "the warning")
+        self.assertIn("keeps its old value", worker.output("topic", "describe", "db/lines"))
+        worker.cli("topic", "configure", "db/lines", "--cleanup", "delete", "--yes")
+        wait(lambda: not codes(), "the end of the warning")
+
     def test_kafka_tools_see_records_and_lag(self):
         self.write(3000)
         worker = self.worker(self.files)

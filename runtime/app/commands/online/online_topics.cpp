@@ -295,6 +295,7 @@ Result<ExitCode> topic_describe(const Console& console, const ServerOptions& ser
     console.print_json(answer);
   } else {
     print_topic(console, answer);
+    print_topic_warnings(console, answer);
   }
   return ExitCode::kOk;
 }
