@@ -108,6 +108,21 @@ class UnchangedColumn:
     __bool__ = __len__ = __iter__ = __contains__ = __getitem__ = __hash__ = __str__ = __repr__ = __format__ = __sizeof__ = _read
 
 
+def find_stored_type(code: types.CodeType) -> str:
+    """Code can put `type` into a container or a default argument, where the trace of a later call does not see it."""
+    steps = list(dis.get_instructions(code)) if "type" in code.co_names else []
+    for index, load in enumerate(steps):
+        if load.opname not in ("LOAD_GLOBAL", "LOAD_NAME") or load.argval != "type":
+            continue
+        following = steps[index + 1].opname
+        # Only Python 3.11 and later mark the function of a call.
+        is_called = "NULL" in load.argrepr or "PUSH_NULL" in (steps[index - 1].opname, following)
+        is_compared = following in ("IS_OP", "COMPARE_OP") or ("CALL" in following and bool({"isinstance", "issubclass"} & set(code.co_names)))
+        if not is_called and not is_compared:
+            return f"{os.path.basename(code.co_filename)} may store the function type"
+    return next(filter(None, (find_stored_type(inner) for inner in code.co_consts if isinstance(inner, types.CodeType))), "")
+
+
 class Guard:
     """Watches a call whose record has an UnchangedColumn.
 
@@ -127,15 +142,10 @@ class Guard:
         self._compiled_module = ""
         self._stored_type = ""
 
-    def note_stored_type(self, code: types.CodeType) -> None:
-        """A module or class body can put `type` into a container or a default argument. A call shows only a global alias."""
-        instructions = list(dis.get_instructions(code))
-        for load, following in zip(instructions, instructions[1:]):  # noqa: B905, RUF007
-            is_alias = following.opname == "STORE_NAME" and code.co_name == "<module>"
-            if load.opname == "LOAD_NAME" and load.argval == "type" and not is_alias:
-                self._stored_type = "it uses type outside a function"
-            elif isinstance(load.argval, types.CodeType) and not load.argval.co_flags & inspect.CO_OPTIMIZED:
-                self.note_stored_type(load.argval)
+    def audit(self, event: str, arguments: tuple[Any, ...]) -> None:
+        """The event `exec` shows the code of the script and of each module that it imports."""
+        if event == "exec" and isinstance(arguments[0], types.CodeType) and not self._is_exempt(arguments[0].co_filename):
+            self._stored_type = self._stored_type or find_stored_type(arguments[0])
 
     def run(self, call: Callable[[], bytes], hint: str) -> bytes:
         self.is_active, self.was_read, self.uncalled_methods, self._doubt = True, False, 0, ""
@@ -430,9 +440,8 @@ class Script:
         linecache.cache[self.path] = (len(source), None, source.decode("utf-8-sig", "replace").split("\n"), self.path)
         module = sys.modules["sluice_transform"] = types.ModuleType("sluice_transform")
         module.__file__ = self.path
-        code = compile(source, self.path, "exec", dont_inherit=True)
-        GUARD.note_stored_type(code)
-        exec(code, module.__dict__)
+        sys.addaudithook(GUARD.audit)
+        exec(compile(source, self.path, "exec", dont_inherit=True), module.__dict__)
         self.function = self._bind(getattr(module, self.setup["function"], None))
         if not self.may_change_keys and assigns_key(source, self.setup["function"]):
             raise UsageError(KEY_CHANGE)

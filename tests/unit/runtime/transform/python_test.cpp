@@ -151,14 +151,14 @@ TEST_F(Python, AScriptCannotTestAnUnchangedToastColumn) {
 TEST_F(Python, ATestThatNeverCallsAnUnchangedToastColumnFailsTheRecord) {
   write("helper.py", "def is_text(value):\n  return type(value) is str\n");
   const auto chain =
-      chain_of(script("import concurrent.futures, datetime, helper, sys\nkind = type\npool = concurrent.futures.ThreadPoolExecutor(1)\n"
+      chain_of(script("import concurrent.futures, datetime, helper, sys\npool = concurrent.futures.ThreadPoolExecutor(1)\n"
                       "def is_pair(t):\n  match t:\n    case [_, _]: return True\n"
                       "def is_named(t):\n  match t:\n    case {'name': _}: return True\n"
                       "def transform(r):\n  t = r.value['after']['t']\n  try:\n"
                       "    r.value = bool(eval(r.value['test']))\n  except Exception:\n    r.value = False\n  return r\n"));
-  for (const std::string test : {"type(t) is str", "kind(t) is str", "str in map(type, [t])", "helper.is_text(t)", "is_pair(t)",
-                                 "pool.submit(helper.is_text, t).result()", "is_named(t)", "hasattr(t, 'upper')", "hasattr(t, '__len__')",
-                                 "sys.getsizeof(t) > 900", "datetime.date.fromisoformat(t)"}) {
+  for (const std::string test : {"type(t) is str", "helper.is_text(t)", "is_pair(t)", "pool.submit(helper.is_text, t).result()",
+                                 "is_named(t)", "hasattr(t, 'upper')", "hasattr(t, '__len__')", "sys.getsizeof(t) > 900",
+                                 "datetime.date.fromisoformat(t)", "str in map(type, [t])"}) {
     const auto run = [&](std::string_view value) {
       return run_batch(*chain, {fmt::format("{{`test`:`{}`,`after`:{{`t`:`{}`}}}}", test, value)}).front();
     };
@@ -168,10 +168,20 @@ TEST_F(Python, ATestThatNeverCallsAnUnchangedToastColumnFailsTheRecord) {
 }
 
 TEST_F(Python, AStoredTypeFunctionCouldTestAnUnchangedToastColumn) {
-  for (const std::string stored : {"tests = [type]", "def kind(v, of=type): return of(v)", "class Tests:\n  of = type"}) {
-    check(script(stored + "\ndef transform(r):\n  return r\n"),
-          {{"{`n`:1}", "{`n`:1}"}, {"{`op`:`u`,`after`:{`t`:`__debezium_unavailable_value`}}", "!uses type outside a function"}});
+  const std::string event = "{`op`:`u`,`after`:{`t`:`__debezium_unavailable_value`}}";
+  const std::string function = "\ndef transform(r):\n  return r\n";
+  int modules = 0;
+  for (const std::string stored : {"kind = type", "tests = [type]", "def kind(v, of=type): return of(v)", "class Tests:\n  of = type",
+                                   "tests = []\ndef add(): tests.append(type)\nadd()"}) {
+    check(script(stored + function), {{"{`n`:1}", "{`n`:1}"}, {event, "!step.py may store the function type"}});
+    const std::string module = fmt::format("helper{}", ++modules);
+    write(module + ".py", stored);
+    check(script(fmt::format("import {}{}", module, function)), {{event, fmt::format("!{}.py may store the function type", module)}});
   }
+  check(script("import dataclasses\n@dataclasses.dataclass(frozen=True)\nclass Row:\n  n: int\n"
+               "NONE = type(None)\ndef is_class(v): return isinstance(v, type)" +
+               function),
+        {{event, event}});
 }
 
 TEST_F(Python, ACompiledModuleCouldTestAnUnchangedToastColumn) {
