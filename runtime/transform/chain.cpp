@@ -159,7 +159,10 @@ class PlannedChain final : public Chain {
       event.tombstone = event.value.is(Kind::kNull) && plan_.decoder->null_is_tombstone();
       // s3_sink reads this header to choose the column types of a Parquet file.
       describe_columns(event, "sluice.types", plan_.decoder->column_types(), arena_);
-      if (row_schemas_ != nullptr) describe_columns(event, kRowSchemaHeader, row_schemas_->row_schema(), arena_);
+      if (const RowSchema* const row = row_schemas_ != nullptr ? row_schemas_->row_schema() : nullptr) {
+        describe_columns(event, kRowSchemaHeader, row->checksum, arena_);
+        describe_columns(event, kUntypedIntegerHeader, row->untyped_integer, arena_);
+      }
     }
     const bool detects_key = plan_.connect != nullptr && !plan_.keys.decoder;
     if (const auto keyed = detects_key ? plan_.connect->convert_key(event, arena_) : plan_.keys.decode(event, arena_); !keyed) {

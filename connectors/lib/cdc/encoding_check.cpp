@@ -35,6 +35,7 @@ std::string_view first_encoded_column(JsonValue envelope_schema) {
 }  // namespace
 
 void EncodingCheck::check(const Record& record, const ChangeEvent& event) {
+  check_untyped_integer(record);
   if (!event.source_columns.empty() || !header_or_empty(record, kValuesHeader).empty()) return;
   if (event.envelope.key() != "payload") {
     if (warned_ || !event.envelope["source"]["version"].exists()) return;
@@ -52,9 +53,24 @@ void EncodingCheck::check(const Record& record, const ChangeEvent& event) {
 }
 
 void EncodingCheck::check_row(const Record& record) {
+  check_untyped_integer(record);
   if (warned_ || header_or_empty(record, kValuesHeader) != "connect_encoded") return;
   warn("the unwrapped rows have Debezium's encoding, so decimals and bytes are stored as base64, and times as numbers",
        R"(Add input_format = "connect_json" to the connector that runs unwrap_envelope.)");
+}
+
+void EncodingCheck::check_untyped_integer(const Record& record) {
+  const std::string_view column = warned_of_integer_ ? "" : header_or_empty(record, "sluice.untyped_integer");
+  if (column.empty()) return;
+  warned_of_integer_ = true;
+  context_.set_condition(
+      {.code = "mirror.encoded_values",
+       .subject = "protobuf",
+       .text = fmt::format("Debezium's Protobuf schema does not show whether int64 columns such as {} are times; a time is stored as a "
+                           "number, whose unit changes with the column's precision",
+                           column),
+       .hint = R"(Set Debezium's time.precision.mode to isostring. If no int64 column is a time, add the transform { type = )"
+               R"("delete_fields", fields = ["$headers.sluice.untyped_integer"], warn_missing = false }.)"});
 }
 
 void EncodingCheck::warn(const std::string& text, const std::string& hint) {

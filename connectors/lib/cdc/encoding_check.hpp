@@ -19,10 +19,12 @@ class EncodingCheck {
   void check_row(const Record& record);
 
  private:
+  void check_untyped_integer(const Record& record);
   void warn(const std::string& text, const std::string& hint);
 
   const Context& context_;
   bool warned_ = false;
+  bool warned_of_integer_ = false;
   JsonDocument document_;
 };
 

@@ -1,19 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <string>
 #include <string_view>
 
 namespace sluice::transform {
 
 // The SQL sinks compare this header to notice that a table's columns have changed.
 inline constexpr std::string_view kRowSchemaHeader = "sluice.row_schema";
+// The mirroring sinks warn of the column that this header names.
+inline constexpr std::string_view kUntypedIntegerHeader = "sluice.untyped_integer";
+
+// Empty for a payload that is no envelope.
+struct RowSchema {
+  std::string checksum{};         // of the row's columns
+  std::string untyped_integer{};  // the first column that could be a time, in a unit that the schema does not show
+};
 
 // A codec or schema that recognizes Debezium's envelope by its schema.
 class RowSchemaReader {
  public:
   virtual ~RowSchemaReader() = default;
-  // A checksum of the row's columns in the payload that was decoded last; empty if that is no envelope. It lives as long as this object.
-  [[nodiscard]] virtual std::string_view row_schema() = 0;
+  // Describes the payload that was decoded last, or returns null. The result lives as long as this object.
+  [[nodiscard]] virtual const RowSchema* row_schema() = 0;
 };
 
 }  // namespace sluice::transform

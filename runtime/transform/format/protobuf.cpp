@@ -116,13 +116,13 @@ class ProtobufSchema final : public Schema, public transform::RowSchemaReader {
     return types->second;
   }
 
-  [[nodiscard]] std::string_view row_schema() override {
-    const auto [checksum, added] = row_schemas_.try_emplace(decoded_);
+  [[nodiscard]] const transform::RowSchema* row_schema() override {
+    const auto [row, added] = row_schemas_.try_emplace(decoded_);
     if (added) {
       const pb::LogSilencer quiet;
-      checksum->second = protobuf_row_schema(*decoded_);
+      row->second = protobuf_row_schema(*decoded_);
     }
-    return checksum->second;
+    return &row->second;
   }
 
   void encode(const Value& value, std::string& out) override {
@@ -218,7 +218,7 @@ class ProtobufSchema final : public Schema, public transform::RowSchemaReader {
   const pb::Descriptor* message_ = nullptr;
   const pb::Descriptor* decoded_ = nullptr;
   std::map<const pb::Descriptor*, std::string> column_types_;
-  std::map<const pb::Descriptor*, std::string> row_schemas_;
+  std::map<const pb::Descriptor*, transform::RowSchema> row_schemas_;
 };
 
 }  // namespace

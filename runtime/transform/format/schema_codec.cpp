@@ -31,9 +31,9 @@ std::string_view SchemaCodec::schema_header() const {
   return for_keys_ ? "__key_schema_id" : "__value_schema_id";
 }
 
-std::string_view SchemaCodec::row_schema() {
+const transform::RowSchema* SchemaCodec::row_schema() {
   auto* const reader = dynamic_cast<transform::RowSchemaReader*>(decoded_with_);
-  return reader != nullptr ? reader->row_schema() : "";
+  return reader != nullptr ? reader->row_schema() : nullptr;
 }
 
 Schema& SchemaCodec::schema_of(const SchemaId& id) {

@@ -38,7 +38,7 @@ class SchemaCodec final : public transform::Codec, public transform::RowSchemaRe
   }
   [[nodiscard]] std::string_view schema_header() const override;
   [[nodiscard]] std::string_view column_types() override { return settings_.column_types ? decoded_with_->column_types() : ""; }
-  [[nodiscard]] std::string_view row_schema() override;
+  [[nodiscard]] const transform::RowSchema* row_schema() override;
   void cancel() override {
     if (settings_.registry) settings_.registry->cancel();
   }

@@ -134,6 +134,28 @@ class Tables(Job):
                 self.assertEqual(len(self.target.rows("t")), len(events))
                 self.daemon.kill()
 
+    def test_a_protobuf_integer_that_may_be_a_time_is_shown(self):
+        registry = QuietServer(MockRegistry)
+        self.addCleanup(registry.stop)
+        registry.server.requests = []
+        reads = f'input_format = {{ type = "protobuf", connect_types = true, registry = "{registry.url.removesuffix("/records")}" }}'
+
+        def hint_for(columns, top=""):
+            schema, payload = protobuf_event(columns, 1)
+            schema = schema.replace("message Envelope", 'import "google/protobuf/timestamp.proto"; message Envelope')
+            registry.server.routes = {"/schemas/ids/1": {"schema": schema, "schemaType": "PROTOBUF"}}
+            self.start(PostgresDatabase("CREATE TABLE t (id int PRIMARY KEY, a text, b text)"), f"{reads}\n{top}")
+            self.deliver(binary(frame(1) + payload, b'{"id":1}'))
+            hint = self.hints().get("mirror.encoded_values")
+            self.assertEqual(len(self.target.rows("t")), 1)
+            self.daemon.kill()
+            return hint
+
+        self.assertIsNone(hint_for("int32 a = 2"))
+        self.assertIsNone(hint_for("int64 a = 2; google.protobuf.Timestamp b = 3"))
+        [step] = re.findall(r"{.*}", hint_for("int64 a = 2"))
+        self.assertIsNone(hint_for("int64 a = 2", f"transforms = [{step}]"))
+
     def test_a_user_without_the_sinks_tables_is_warned(self):
         target = MysqlDatabase("CREATE TABLE t (a int)")
         self.start(target)

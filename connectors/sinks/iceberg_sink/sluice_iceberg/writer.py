@@ -141,6 +141,7 @@ class MirrorWriter(Writer[Mirror]):
     def __init__(self, settings: Settings, context: Context) -> None:
         super().__init__(settings, context, Mirror)
         self._has_warned = False
+        self._has_warned_of_integer = False
 
     def _mirror_of(self, table: SourceTable) -> Mirror | None:
         return next((mirror for mirror in self._targets.values() if mirror.state.source == [table.connector, table.label]), None)
@@ -164,7 +165,7 @@ class MirrorWriter(Writer[Mirror]):
                 mirror = self._route(message, change) if change else None
                 if change and mirror and (action := mirror.prepare(message, change)):
                     actions.append(action)
-                    self._check_encoding(change)
+                    self._check_encoding(message, change)
                     if change.operation == "t":
                         self._check_rename(message, change, mirror)
             except RecordError as error:
@@ -188,7 +189,14 @@ class MirrorWriter(Writer[Mirror]):
             self._session.registry.report("*", INCOMPLETE, f"a table differs from its source: {reason}", "Look at the dead letter.")
         self._session.registry.save()
 
-    def _check_encoding(self, change: Change) -> None:
+    def _check_encoding(self, message: Message, change: Change) -> None:
+        if not self._has_warned_of_integer and "sluice.untyped_integer" in message.headers:
+            self._has_warned_of_integer = True
+            self._session.context.set_condition(
+                "mirror.encoded_values", "Debezium's Protobuf schema does not show which int64 columns are times; a time is stored as a number, "
+                "whose unit changes with the column's precision", subject="protobuf",
+                hint="Set Debezium's time.precision.mode to isostring. If no int64 column is a time, add the transform "
+                     '{ type = "delete_fields", fields = ["$headers.sluice.untyped_integer"], warn_missing = false }.')
         if change.may_be_encoded and not self._has_warned:
             self._has_warned = True
             self._session.context.set_condition(

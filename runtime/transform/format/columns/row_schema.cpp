@@ -55,18 +55,31 @@ std::string avro_row_schema(const SchemaTexts& texts) {
 
 class EnvelopeSchema final : public Schema, public transform::RowSchemaReader {
  public:
-  EnvelopeSchema(std::unique_ptr<Schema> avro, std::string checksum) : avro_(std::move(avro)), checksum_(std::move(checksum)) {}
+  EnvelopeSchema(std::unique_ptr<Schema> avro, std::string checksum) : avro_(std::move(avro)), row_{.checksum = std::move(checksum)} {}
 
   Value decode(std::string_view payload, Arena& arena) override { return avro_->decode(payload, arena); }
   void encode(const Value& value, std::string& out) override { avro_->encode(value, out); }
   [[nodiscard]] std::string registry_text() const override { return avro_->registry_text(); }
   [[nodiscard]] std::string_view column_types() override { return avro_->column_types(); }
-  [[nodiscard]] std::string_view row_schema() override { return checksum_; }
+  [[nodiscard]] const transform::RowSchema* row_schema() override { return &row_; }
 
  private:
   std::unique_ptr<Schema> avro_;
-  std::string checksum_;
+  transform::RowSchema row_;
 };
+
+// Debezium's default time types become plain int64 fields, whose unit depends on the column's precision.
+std::string first_untyped_integer(const google::protobuf::Descriptor& row) {
+  std::string name;
+  for (int i = 0; i < row.field_count(); ++i) {
+    const google::protobuf::FieldDescriptor& field = *row.field(i);
+    const std::string type = field.message_type() != nullptr ? field.message_type()->full_name() : field.type_name();
+    // Only time.precision.mode = connect produces these, and it writes no time as an integer.
+    if (type == "google.protobuf.Timestamp" || type == "google.type.Date" || type == "google.type.TimeOfDay") return "";
+    if (name.empty() && (type == "int64" || type == "google.protobuf.Int64Value")) name = field.name();
+  }
+  return name;
+}
 
 }  // namespace
 
@@ -76,13 +89,13 @@ std::unique_ptr<Schema> with_row_schema(std::unique_ptr<Schema> avro, const Sche
   return std::make_unique<EnvelopeSchema>(std::move(avro), std::move(checksum));
 }
 
-std::string protobuf_row_schema(const google::protobuf::Descriptor& type) {
+transform::RowSchema protobuf_row_schema(const google::protobuf::Descriptor& type) {
   const auto* const after = type.FindFieldByName("after");
   if (after == nullptr || after->message_type() == nullptr || type.FindFieldByName("op") == nullptr ||
       type.FindFieldByName("source") == nullptr)
-    return "";
+    return {};
   // The text has the fields' options, which hold a decimal's scale.
-  return row_checksum(after->message_type()->DebugString());
+  return {row_checksum(after->message_type()->DebugString()), first_untyped_integer(*after->message_type())};
 }
 
 }  // namespace sluice::format

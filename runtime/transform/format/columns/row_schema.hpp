@@ -17,6 +17,6 @@ namespace sluice::format {
 // Makes `avro` a RowSchemaReader if `writer` describes an envelope. Defaults and nullability do not count.
 [[nodiscard]] std::unique_ptr<Schema> with_row_schema(std::unique_ptr<Schema> avro, const SchemaTexts& writer);
 // Empty if `type` is no envelope.
-[[nodiscard]] std::string protobuf_row_schema(const google::protobuf::Descriptor& type);
+[[nodiscard]] transform::RowSchema protobuf_row_schema(const google::protobuf::Descriptor& type);
 
 }  // namespace sluice::format
