@@ -32,12 +32,8 @@ def _check_ascending(cursors: list[Any]) -> None:
         raise ConnectorError("paging.order", f"the back end returned the cursor {later} after {earlier}", hint=_ORDER_HINT)
 
 
-def _is_number(cursor: Any) -> bool:
-    return isinstance(cursor, int | Decimal) or (isinstance(cursor, str) and cursor.isdecimal())
-
-
 class Overlap(NamedTuple):
-    """A request after `cursor` returns the last emitted record again, and any item that shares its number."""
+    """A request after `cursor` returns the last emitted record again, and any item that shares its cursor."""
 
     cursor: Any
     key_crc: int | None  # of that record
@@ -58,7 +54,7 @@ class Mark(NamedTuple):
 
     cursor: Any = None
     ties: Sequence[Any] = ()
-    overlap: Overlap | None = None  # if the cursor is a record's number
+    overlap: Overlap | None = None  # if the cursor is a record's, and no list
 
     @staticmethod
     def from_state(state: Any) -> "Mark":
@@ -75,10 +71,10 @@ class Mark(NamedTuple):
     def after(self, records: Sequence[Record]) -> "Mark":
         """Returns the position once these records, which `new_records` returned, are emitted."""
         last = as_stored(records[-1].cursor) if records else None
-        if _is_number(last):
+        if last is None:
+            return self
+        if not isinstance(last, list):
             return Mark(last, overlap=Overlap.of(as_stored(records[-2].cursor) if len(records) > 1 else self.cursor, records[-1]))
-        if last is None or not isinstance(last, list):
-            return self if last is None else Mark(last)
         tied = itertools.takewhile(lambda cursor: cursor[:1] == last[:1], (as_stored(record.cursor) for record in reversed(records)))
         earlier = (self.ties or [self.cursor]) if self.cursor is not None and self.cursor[:1] == last[:1] else []
         ties = sorted([*earlier, *itertools.islice(tied, _TIES_MAX)])[-_TIES_MAX:]
@@ -97,6 +93,8 @@ class Mark(NamedTuple):
         if not kinds <= {int, str}:
             cursors = as_stored(cursors)
         first: Any = cursors[0]
+        if isinstance(first, list) and len(first) < 2:
+            raise FatalError("paging.cursor_kind", f"the cursor {first} has no id that distinguishes items with the same value", hint=_ORDER_HINT)
         if not isinstance(cursors[0], int | Decimal | list):
             return records[self._first_new_opaque(cursors):]
         try:
@@ -110,13 +108,14 @@ class Mark(NamedTuple):
             raise FatalError("paging.cursor_kind", f"the cursors of a page cannot be compared with each other, or with the stored {self.cursor!r}",
                              hint="use one kind of cursor; after changing it, give the connector a new key") from None
 
-    def new_overlapping_records(self, records: list[Record]) -> list[Record]:
-        """Like `new_records`, for the response to a request after `overlap.cursor`."""
+    def new_overlapping_records(self, records: list[Record]) -> list[Record] | None:
+        """Like `new_records`, for the response to a request after `overlap.cursor`. None means that the response does not show which are new."""
         assert self.overlap
         later = Mark(self.overlap.cursor).new_records(records)
         at = next((index for index, record in enumerate(later) if as_stored(record.cursor) == self.cursor), None)
         if at is None:
-            return self.new_records(later)
+            # The item is gone, or the back end gives it another token in each response. Only numbers can then be compared.
+            return self.new_records(later) if isinstance(self.cursor, int | Decimal) else None
         if not self.overlap.ends_with(later[at]):
             raise ConnectorError("paging.order", f"the record with the cursor {self.cursor} differs from the one that was emitted, so it may be another item",
                                  hint=f"give each record a key that does not change; {UNIQUE_HINT}")

@@ -37,13 +37,13 @@ class PagedSource(Source[S]):
     """Stores the cursor with the records, emits records again if they were not stored, and waits between requests once it has caught up.
 
     A cursor is any JSON value. Numbers and lists, such as [time, id], must ascend. Other values are opaque.
-    With numbers, each request starts one record early, which reveals an item that shares the last record's cursor.
+    Unless the cursor is a list, each request starts one record early, which reveals an item that shares the last record's cursor.
     """
 
     max_batches_in_flight = 4
     can_wait = True
     bulk = True
-    unique_cursors = False  # True: no two items can share a number, so requests need not overlap
+    unique_cursors = False  # True: no two items can share a cursor, so requests need not overlap
 
     @property
     def poll_interval(self) -> timedelta:
@@ -119,9 +119,11 @@ class PagedSource(Source[S]):
         assert mark.overlap
         for is_repeat in (False, True):
             page, listed = self.__request(mark.overlap.cursor)
-            if page.cursor is not None or any(record.cursor is None for record in listed):
+            has_cursors = page.cursor is None and all(record.cursor is not None for record in listed)
+            records = mark.new_overlapping_records(listed) if has_cursors else None
+            if records is None:
                 return self.__request(mark.cursor)
-            if (records := mark.new_overlapping_records(listed)) or page.caught_up:
+            if records or page.caught_up:
                 return page, records
             if is_repeat:
                 break

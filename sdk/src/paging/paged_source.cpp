@@ -24,6 +24,11 @@ constexpr const char* kOrderHint = "make fetch ask for ascending order; if items
 constexpr const char* kStuckCode = "paging.stuck";
 constexpr const char* kTiesCode = "paging.ties";
 
+// The author has promised that no other item has this item's cursor.
+bool claims_unique_cursor(const Item& item) {
+  return item.cursor && item.cursor->kind() != Cursor::Kind::kTimestamp;
+}
+
 // Throws unless the page's cursors ascend and have the kind of the stored one. Emitting an unsorted page would move the cursor past items
 // that were not read.
 void check_order(const std::vector<Item>& items, const std::optional<Cursor>& stored) {
@@ -37,8 +42,7 @@ void check_order(const std::vector<Item>& items, const std::optional<Cursor>& st
                        {.hint = "use one kind of cursor; after changing it, import a matching state or give the connector a new key"});
     }
     if (previous != nullptr && before) {
-      const bool is_shared =
-          cursor.kind() == Cursor::Kind::kNumber && cursor == *before && detail::fingerprint(item) != detail::fingerprint(*previous);
+      const bool is_shared = claims_unique_cursor(item) && cursor == *before && detail::fingerprint(item) != detail::fingerprint(*previous);
       if (is_shared || cursor.value() < before->value()) {
         throw ConnectorError(kOrderCode, "the back end returned " + cursor.to_string() + " after " + before->to_string(),
                              {.hint = kOrderHint});
@@ -113,14 +117,16 @@ class PagedSource::Reader {
       request_.after = position.cursor;
       tokens_.clear();
       previous_first_.reset();
+      postponed_.reset();
     }
     request_.limit = options_.page_size;
-    Page page = fetch_in_order();
-    const std::size_t listed = page.items.size();
+    std::size_t listed = 0;
+    Page page = fetch_in_order(listed);
     largest_page_ = std::max(largest_page_, listed);
     if (!position.cursor && listed > 0) position.retain(page.items);
     position.drop_repeats(page.items);
     report_stall(page, listed);
+    postpone_last_item(page, listed);
     follow_token(page);
     empty_pages_ = page.items.empty() && !page.next_token.empty() ? empty_pages_ + 1 : 0;
     // A short page does not prove that the back end has no more. Only a last page without new items does.
@@ -131,9 +137,25 @@ class PagedSource::Reader {
     reported_ = 0;
   }
 
-  Page fetch_in_order() {
+  // The next request would skip an item that shares the cursor of this page's last item. If that item opens the next page instead,
+  // check_order sees both.
+  void postpone_last_item(Page& page, std::size_t listed) {
+    postponed_.reset();
+    std::vector<Item>& items = page.items;
+    const bool may_be_full = listed >= std::min<std::size_t>(request_.limit, kSmallestPageCap) && request_.page_token.empty();
+    if (page.caught_up || (!may_be_full && page.next_token.empty())) return;
+    if (items.size() < 2 || !claims_unique_cursor(items.back()) || !claims_unique_cursor(items[items.size() - 2])) return;
+    postponed_ = std::move(items.back());
+    items.pop_back();
+  }
+
+  // Sets `listed` to the number of items in the response.
+  Page fetch_in_order(std::size_t& listed) {
     try {
       Page page = source_.fetch(request_);
+      listed = page.items.size();
+      const auto is_postponed = [&](const Item& item) { return detail::fingerprint(item) == detail::fingerprint(*postponed_); };
+      if (postponed_ && std::ranges::none_of(page.items, is_postponed)) page.items.insert(page.items.begin(), *postponed_);
       check_order(page.items, acknowledged_.position.cursor);
       check_page_order(page.items);
       return page;
@@ -242,6 +264,7 @@ class PagedSource::Reader {
   std::uint64_t due_ns_ = 0;
   std::deque<std::string> tokens_;        // of the earlier pages of this listing
   std::optional<Cursor> previous_first_;  // of the previous page of this listing
+  std::optional<Item> postponed_;         // the last item of that page, if it was not emitted
   std::uint32_t empty_pages_ = 0;
   std::size_t largest_page_ = 0;
   std::size_t reported_ = 0;  // unreadable items of page_ below this index are counted

@@ -68,7 +68,7 @@ class SourceTemplateReading : public ::testing::Test {
   void TearDown() override { items.clear(); }
   void start(std::optional<std::string> state = std::nullopt) {
     const std::optional<Outcome> failure =
-        source_->open(valid_config({{"page_size", "2"}, {"poll_interval", R"("1m")"}}), std::move(state));
+        source_->open(valid_config({{"page_size", "3"}, {"poll_interval", R"("1m")"}}), std::move(state));
     ASSERT_FALSE(failure) << failure->text;
   }
   // Everything there is, acknowledged page by page.
@@ -120,6 +120,7 @@ TEST_F(SourceTemplateReading, RefusesACorruptStateInsteadOfBeginningAgain) {
   EXPECT_FALSE(failure->hint.empty());
 }
 
+// The last item of a full page is read with the next one, which reveals an item that shares its cursor.
 TEST_F(SourceTemplateReading, MovesItsCursorWithTheAcknowledgement) {
   start();
   EXPECT_EQ(payloads_of(source_->poll()), (Payloads{"one", "two"}));
@@ -142,7 +143,7 @@ TEST_F(SourceTemplateReading, LosesNothingAtAPageBorderBetweenEqualPositions) {
   items = {{.cursor = Cursor::timestamp(200, 9), .payload = "one"},
            {.cursor = Cursor::timestamp(200, 10), .payload = "two"},
            {.cursor = Cursor::timestamp(200, 11), .payload = "three"},
-           {.cursor = Cursor::timestamp(300, 1), .payload = "four"}};
+           {.cursor = Cursor::timestamp(200, 12), .payload = "four"}};
   start();
   EXPECT_EQ(drain(), (Payloads{"one", "two", "three", "four"}));
 }

@@ -113,6 +113,7 @@ class Paging(unittest.TestCase):
         self.assert_fails("paging.cursor_kind", lambda cursor: page(datetime.datetime(2026, 1, 1)))
         self.assert_fails("paging.order", lambda cursor: page(5, 6) if cursor is None else page(3, 4))
         self.assert_fails("paging.cursor_kind", lambda cursor: page(5, None))
+        self.assert_fails("paging.cursor_kind", lambda cursor: page([5]))
 
     def test_a_number_that_items_share_across_pages_stops_the_source(self):
         for size, tie, inclusive, kind, batch in itertools.product(range(1, 5), range(5), (False, True), (int, float, str), (1, 100)):
@@ -126,6 +127,32 @@ class Paging(unittest.TestCase):
                         driver.restart()
                 self.assertEqual(raised.exception.code, "paging.order")
                 self.assertEqual(values(driver.records), list("abcde")[:min(len(driver.records), tie + 1)])
+
+    def test_a_text_that_items_share_across_pages_stops_the_source(self):
+        for size, tie, batch in itertools.product(range(1, 5), "abcde", (1, 100)):
+            with self.subTest(size=size, tie=tie, batch=batch):
+                items = sorted([*((name, name) for name in "abcdef"), (tie, "z")])
+                driver = source_of(lambda cursor, items=items, size=size: [sluice.Record(name, cursor=at) for at, name in items if at > (cursor or "")][:size])
+                with self.assertRaises(sluice.SluiceError) as raised:
+                    for _ in range(10):
+                        driver.poll(max_records=batch)
+                        driver.restart()
+                self.assertEqual(raised.exception.code, "paging.order")
+                self.assertEqual(values(driver.records), list("abcde")[:len(driver.records)])
+
+    def test_tokens_are_read_once_even_if_they_differ_in_each_response(self):
+        for salts in (itertools.repeat(""), itertools.count()):
+            items = list("abcde")
+
+            def fetch(cursor, items=items, salts=salts):
+                return [sluice.Record(name, cursor=f"{name}.{next(salts)}") for name in items if cursor is None or name > cursor[0]][:2]
+
+            driver = source_of(fetch)
+            driver.drain()
+            items[-1:] = "fg"
+            driver.restart()
+            driver.drain()
+            self.assertEqual(values(driver.records), list("abcdefg"))
 
     def test_unique_numbers_are_read_once_with_overlapping_requests(self):
         for size, inclusive, kind, batch in itertools.product((2, 3, 9), (False, True), (int, float, str), (1, 100)):

@@ -2,9 +2,11 @@
 // The templates' tests and tests/integration/scaffold/field_reports_test.cpp cover the paging itself.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <fstream>
 #include <limits>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -82,6 +84,70 @@ TEST_F(PagedSourceTest, CountsAnUnreadableItemOnceAndShowsIt) {
   EXPECT_EQ(source_->poll().records.size(), 1U);
   EXPECT_EQ(source_.host().metric("unreadable_items_total"), 1);
   EXPECT_EQ(source_.host().conditions().at(0).text, "skipped the item at 1: a blob");
+}
+
+// Pages through rows, whose numbers may repeat.
+struct TableSource final : PagedSource {
+  struct Config {
+    static void bind(Binding<Config>& /*b*/) {}
+  };
+  static constexpr Descriptor kDescriptor{.id = "table", .summary = "Pages through a table"};
+  static inline std::vector<Item> rows;
+  static inline std::uint32_t page_size = 0;
+  static inline bool has_tokens = false;
+
+  TableSource(Config /*config*/, Context& context) : PagedSource(context, {.page_size = page_size}) {}
+  void connect() override {}
+  Page fetch(const PageRequest& request) override {
+    std::size_t first = 0;
+    for (std::size_t i = 0; i < rows.size(); ++i) first = rows[i].cursor == request.after ? i + 1 : first;
+    if (!request.page_token.empty()) first = std::stoul(request.page_token);
+    Page page;
+    while (first < rows.size() && page.items.size() < request.limit) page.items.push_back(rows[first++]);
+    if (has_tokens && first < rows.size()) page.next_token = std::to_string(first);
+    return page;
+  }
+};
+
+// Returns the payloads, and a "!" for the first failure.
+std::string read_table(bool restarts) {
+  std::string read;
+  std::optional<std::string> state;
+  std::optional<testing::SourceOf<TableSource>> source;
+  for (int polls = 0; polls < 20; ++polls) {
+    if (!source || restarts) {
+      EXPECT_FALSE(source.emplace()->open("{}", state));
+    }
+    const auto report = (*source)->poll();
+    if (report.failure) return read + (report.failure->code == "paging.order" ? "!" : report.failure->code);
+    for (const auto& record : report.records) read += record.payload.value_or("");
+    if (report.records.empty()) break;
+    EXPECT_FALSE((*source)->ack());
+    state = (*source)->stored_state();
+  }
+  return read;
+}
+
+TEST(PagedSourceTies, AreFoundAtEveryPageBoundary) {
+  const std::string letters = "abcdefg";
+  for (unsigned variant = 0; variant < 32; ++variant) {
+    SCOPED_TRACE(variant);
+    const bool restarts = (variant & 1U) != 0;
+    const bool is_opaque = (variant & 2U) != 0;
+    TableSource::has_tokens = (variant & 4U) != 0;
+    TableSource::page_size = 2 + (variant >> 3U);
+    // Row `tie` has the cursor of the row before it.
+    for (std::size_t tie = 1; tie <= letters.size(); ++tie) {
+      TableSource::rows.clear();
+      for (std::size_t i = 0; i < letters.size(); ++i) {
+        const auto number = static_cast<std::int64_t>(i == tie ? i - 1 : i);
+        TableSource::rows.push_back(
+            {.cursor = is_opaque ? Cursor::opaque(std::to_string(number)) : Cursor::number(number), .payload = letters.substr(i, 1)});
+      }
+      const std::string read = read_table(restarts);
+      EXPECT_EQ(read, tie == letters.size() ? letters : letters.substr(0, std::min(read.size() - 1, tie - 1)) + "!") << tie;
+    }
+  }
 }
 
 TEST(PagePosition, SurvivesEncoding) {
