@@ -28,6 +28,12 @@ std::string new_registration(const std::string& topic) {
   return registration_prefix(topic) + to_hex(system_random().next_u128());
 }
 
+// The number of partitions that the topic had when it was registered; 0 if the row does not say.
+std::uint64_t registered_partitions(const Numbers& identity) {
+  if (identity.size() == 2) return identity[1];
+  return identity.size() > 3 ? identity[identity.size() - 3] + 1 : 0;  // a migrated topic has a range for each partition
+}
+
 Result<Properties> retention_settings(const client::RetentionOptions& retention) {
   if (retention.wait_for_consumers && (retention.bytes || retention.age)) {
     return fail(Errc::kSetup, "Kafka's retention does not wait for sinks: set wait_for_consumers to false, or use only hard_bytes");
@@ -99,6 +105,9 @@ Result<client::TopicInfo> Topics::create_topic(const client::TopicName& name, co
   SLUICE_CHECK(internal_.admin().create(topic, narrow<int>(options.partitions), settings));
   SLUICE_CHECK(internal_.meta().put(stale));
   cache_settings(topic, std::move(settings));
+  TopicLayout layout{.name = topic};
+  layout.has_leader.resize(options.partitions);
+  SLUICE_CHECK(register_missing({&layout, 1}));
   if (options.partitioner != client::Partitioner::kXxh3) SLUICE_CHECK(store_extras(topic, {.partitioner = options.partitioner}));
   return describe_topic(name);
 }
@@ -290,7 +299,8 @@ Properties Topics::tombstones(const std::string& topic) {
 Result<void> Topics::register_missing(std::span<const TopicLayout> layouts) {
   Properties rows;
   for (const TopicLayout& layout : layouts) {
-    if (internal_.meta().oldest(registration_prefix(layout.name)).revision == 0) rows[new_registration(layout.name)] = encode_numbers({0});
+    if (internal_.meta().oldest(registration_prefix(layout.name)).revision == 0)
+      rows[new_registration(layout.name)] = encode_numbers({0, layout.has_leader.size()});
   }
   return internal_.meta().put(rows);
 }
@@ -315,10 +325,12 @@ Result<std::vector<client::TopicInfo>> Topics::inspect(std::span<const TopicLayo
     topic.options = options_from(settings_of(layout.name), layout.has_leader.size());
     const Extras extras = extras_of(layout.name);
     topic.options.partitioner = extras.partitioner;
+    // Kafka's own tools add partitions without telling Sluice.
+    const std::uint64_t first_added = registered_partitions(identity) != 0 ? registered_partitions(identity) : extras.first_added;
     for (std::uint32_t i = 0; i < topic.options.partitions; ++i) {
       SLUICE_TRY(const Route to, route(TopicPartition{layout.name, narrow<std::int32_t>(i)}));
       auto& partition = topic.partitions.emplace_back(client::PartitionInfo{PartitionIndex(i), to.ref});
-      partition.is_added = extras.first_added != 0 && i >= extras.first_added;
+      partition.is_added = first_added != 0 && i >= first_added;
       if (layout.has_leader[i]) {
         partition.gaps = to.gaps;
         partition.first_offset = to.from_kafka(firsts[next]);

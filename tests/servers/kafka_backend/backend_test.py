@@ -119,7 +119,7 @@ class Backend(unittest.TestCase):
         files = {"out": connector_file("out", "null_sink", LINES)}
         worker = self.worker(files)
         wait(lambda: worker.api("connectors/out").get("partitions"), "the sink")
-        worker.cli("topic", "add-partitions", "db/lines", "--total", "2", "--yes")
+        self.broker.tool("org.apache.kafka.tools.TopicCommand", "--alter", "--topic", self.topic, "--partitions", "2")
 
         def codes():
             return [condition["code"] for condition in worker.api("connectors/out").get("conditions", [])]
