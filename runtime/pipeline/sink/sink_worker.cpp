@@ -189,6 +189,7 @@ Ending SinkWorker::serve() {
       partition->commit(turn);
     }
     if (!partitions_.back()->reader.is_redrive() && (patterns_.changed(turn) || restart_for_new_layout())) break;
+    context_.transform_status->changes.load_if_missed();
     const bool busy = writer_->step(turn);
     if (partitions_.back()->redrive_done()) end_redrive();
     writer_->show(turn);

@@ -8,6 +8,7 @@
 #include <sluice/abi/traits.h>
 
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/transforms/transform_status.hpp"
 
 namespace sluice::pipeline {
 namespace {
@@ -23,6 +24,7 @@ Ending SourceWorker::serve() {
   show_retry();
   while (!stopping() && !ending_) {
     if (!ahead_ && !unstored_action_ && restart_for_new_layout()) break;
+    context_.transform_status->changes.load_if_missed();
     // What was handed out already gets its answer first: somebody may wait for it.
     if (!ahead_ && !unstored_action_ && (paused() || sinks_are_behind()) && !pause()) continue;
     inbox_->run(Instant{0});

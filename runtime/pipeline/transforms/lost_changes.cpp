@@ -25,6 +25,7 @@ constexpr std::size_t kLostTablesMax = 500;
 constexpr std::size_t kLostNameBytesMax = 256;
 // A worker on another node may have cleared an entry.
 constexpr std::chrono::seconds kLostChangesRefresh{30};
+constexpr std::chrono::seconds kLostChangesRetry{10};
 
 std::string member_text(const transform::Value& object, std::string_view name) {
   return clean_text(member_or_null(object, name).text(), kLostNameBytesMax);
@@ -161,13 +162,20 @@ bool LostChanges::apply(const std::vector<Observation>& observations, const std:
 }
 
 Result<void> LostChanges::load() {
-  // A damaged dead-letter partition is reported elsewhere, and must not stop the connector.
-  if (const auto read = refresh(); !read && !is_out_of_use(read.error())) return read;
+  const auto read = refresh();
+  load_again_at_ = read ? Clock::Monotonic::max() : clock_.monotonic() + kLostChangesRetry;
+  // An offline dead-letter partition is reported elsewhere, and must not stop the connector.
+  if (!read && !is_out_of_use(read.error())) return fail(read.error());
   Losses losses = copy();
   if (has_transforms_ || !make_lasting(losses)) return {};
   // A sink must start even if the disk is full. The next start repeats the write.
   if (!update([this](Losses& stored) { return make_lasting(stored); })) replace(std::move(losses));
   return {};
+}
+
+void LostChanges::load_if_missed() {
+  const Clock::Monotonic due = load_again_at_;
+  if (due != Clock::Monotonic::max() && clock_.monotonic() >= due) std::ignore = load();
 }
 
 Result<void> LostChanges::refresh() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -39,6 +40,8 @@ class LostChanges {
 
   // Reads the stored list when a worker starts. Blocks; an error is retryable.
   [[nodiscard]] Result<void> load();
+  // Repeats load() now and then if it found the dead-letter partition offline. Otherwise returns at once.
+  void load_if_missed();
   // Stores the effect of the observations. Call it before their records are settled. Blocks if the list changes.
   [[nodiscard]] Result<void> note(const std::vector<Observation>& observations);
   [[nodiscard]] std::vector<plugin::Condition> conditions() const;
@@ -86,6 +89,7 @@ class LostChanges {
   const bool has_transforms_;
   const bool routes_outbox_;
   ChangeFinder finder_;
+  std::atomic<Clock::Monotonic> load_again_at_{Clock::Monotonic::max()};
   std::mutex store_mutex_;  // held during a call of the store; taken before mutex_
   std::optional<Clock::Monotonic> read_at_;
   mutable std::mutex mutex_;
