@@ -51,6 +51,7 @@ TRANSIENT = (ImportError, ConnectionError, TimeoutError, socket.gaierror, socket
 TRANSIENT_ERRNOS = (errno.ENETDOWN, errno.ENETUNREACH, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.EADDRNOTAVAIL, errno.EMFILE, errno.ENFILE,
                     errno.ENOSPC)
 TRANSIENT_STATUSES = (408, 429, 502, 503, 504)
+STORES_TYPE = "may store the function type"
 KEY_CHANGE = 'the script changes keys, so set tombstones = "call" and change their keys too, or set tombstones = "pass"'
 
 
@@ -108,19 +109,19 @@ class UnchangedColumn:
     __bool__ = __len__ = __iter__ = __contains__ = __getitem__ = __hash__ = __str__ = __repr__ = __format__ = __sizeof__ = _read
 
 
-def find_stored_type(code: types.CodeType) -> str:
+def may_store_type(code: types.CodeType) -> bool:
     """Code can put `type` into a container or a default argument, where the trace of a later call does not see it."""
     steps = list(dis.get_instructions(code)) if "type" in code.co_names else []
     for index, load in enumerate(steps):
         if load.opname not in ("LOAD_GLOBAL", "LOAD_NAME") or load.argval != "type":
             continue
         following = steps[index + 1].opname
-        # Only Python 3.11 and later mark the function of a call.
-        is_called = "NULL" in load.argrepr or "PUSH_NULL" in (steps[index - 1].opname, following)
-        is_compared = following in ("IS_OP", "COMPARE_OP") or ("CALL" in following and bool({"isinstance", "issubclass"} & set(code.co_names)))
-        if not is_called and not is_compared:
-            return f"{os.path.basename(code.co_filename)} may store the function type"
-    return next(filter(None, (find_stored_type(inner) for inner in code.co_consts if isinstance(inner, types.CodeType))), "")
+        # From Python 3.11 on, a null marks the function of a call. Python 3.13 pushes it after the function.
+        is_called = "NULL" in load.argrepr or (following if sys.version_info >= (3, 13) else steps[index - 1].opname) == "PUSH_NULL"
+        is_class = ("CALL" in following or following == "BUILD_TUPLE") and bool({"isinstance", "issubclass"} & set(code.co_names))
+        if not is_called and not is_class and following not in ("IS_OP", "COMPARE_OP"):
+            return True
+    return any(may_store_type(inner) for inner in code.co_consts if isinstance(inner, types.CodeType))
 
 
 class Guard:
@@ -141,11 +142,17 @@ class Guard:
         self._module_count = len(sys.modules)
         self._compiled_module = ""
         self._stored_type = ""
+        self._storing_files: set[str] = set()  # of installed packages, which count only while their code runs
 
     def audit(self, event: str, arguments: tuple[Any, ...]) -> None:
         """The event `exec` shows the code of the script and of each module that it imports."""
-        if event == "exec" and isinstance(arguments[0], types.CodeType) and not self._is_exempt(arguments[0].co_filename):
-            self._stored_type = self._stored_type or find_stored_type(arguments[0])
+        code = arguments[0] if event == "exec" else None
+        if not isinstance(code, types.CodeType) or self._is_exempt(code.co_filename) or not may_store_type(code):
+            return
+        if "-packages" in code.co_filename:
+            self._storing_files.add(code.co_filename)
+        else:
+            self._stored_type = f"{os.path.basename(code.co_filename)} {STORES_TYPE}"
 
     def run(self, call: Callable[[], bytes], hint: str) -> bytes:
         self.is_active, self.was_read, self.uncalled_methods, self._doubt = True, False, 0, ""
@@ -167,6 +174,8 @@ class Guard:
         is_exempt = self._is_exempt(frame.f_code.co_filename)
         if event == "call":
             frame.f_trace_lines = not is_exempt and bool(self._tests_by_line(frame))
+            if frame.f_code.co_filename in self._storing_files:
+                self._note_doubt(frame, STORES_TYPE)
         elif event == "line" and (test := self._tests_by_line(frame).get(frame.f_lineno)):
             self._note_doubt(frame, test)
         elif event == "exception" and issubclass(argument[0], TypeError):

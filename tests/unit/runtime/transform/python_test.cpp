@@ -172,16 +172,25 @@ TEST_F(Python, AStoredTypeFunctionCouldTestAnUnchangedToastColumn) {
   const std::string function = "\ndef transform(r):\n  return r\n";
   int modules = 0;
   for (const std::string stored : {"kind = type", "tests = [type]", "def kind(v, of=type): return of(v)", "class Tests:\n  of = type",
-                                   "tests = []\ndef add(): tests.append(type)\nadd()"}) {
+                                   "tests = [type, len('a')]", "tests = []\ndef add(): tests.append(type)\nadd()"}) {
     check(script(stored + function), {{"{`n`:1}", "{`n`:1}"}, {event, "!step.py may store the function type"}});
     const std::string module = fmt::format("helper{}", ++modules);
     write(module + ".py", stored);
     check(script(fmt::format("import {}{}", module, function)), {{event, fmt::format("!{}.py may store the function type", module)}});
   }
   check(script("import dataclasses\n@dataclasses.dataclass(frozen=True)\nclass Row:\n  n: int\n"
-               "NONE = type(None)\ndef is_class(v): return isinstance(v, type)" +
+               "NONE = type(None)\ndef is_class(v): return isinstance(v, (int, type))" +
                function),
         {{event, event}});
+}
+
+TEST_F(Python, AnInstalledPackageThatStoresTypeCountsWhileItRuns) {
+  const std::string event = "{`op`:`u`,`after`:{`t`:`__debezium_unavailable_value`}}";
+  std::filesystem::create_directory(folder_ / "site-packages");
+  write("site-packages/library.py", "TESTS = [type]\ndef is_text(v): return TESTS[0](v) is str\n");
+  const std::string start = "import os, sys; sys.path.append(os.path.abspath('site-packages')); import library";
+  check(body(start), {{"{`n`:1}", "{`n`:1}"}, {event, event}});
+  check(body(start + "; library.is_text(v['after']['t'])"), {{event, "!may store the function type"}});
 }
 
 TEST_F(Python, ACompiledModuleCouldTestAnUnchangedToastColumn) {
