@@ -220,7 +220,7 @@ TEST_F(FieldReports, TokensFormACycle) {
 // github.com/dlt-hub/verified-sources/issues/337
 TEST_F(FieldReports, TheCursorDoesNotReachTheServer) {
   serve("", page({"~z", "~B", "~a"}));
-  serve("after=~a", page({"~z", "~B", "~a"}));
+  for (const char* const query : {"after=~B", "after=~a"}) serve(query, page({"~z", "~B", "~a"}));
   EXPECT_EQ(read(), (Keys{"~z", "~B", "~a"}));
   EXPECT_THAT(conditions(), ElementsAre("paging.stuck"));
 }
@@ -229,7 +229,7 @@ TEST_F(FieldReports, TheCursorDoesNotReachTheServer) {
 TEST_F(FieldReports, ATokenExpiresAndTheItemsHaveCursors) {
   serve("", page({"#1", "#2"}, "A"));
   serve("token=A", {.status = 400, .body = "page token has expired"});
-  serve("after=2", page({"#3"}));
+  serve("after=1", page({"#2", "#3"}));
   EXPECT_EQ(read(), (Keys{"#1", "#2", "#3"}));
 }
 
