@@ -54,6 +54,23 @@ OBSERVERS = """
     CREATE RULE deletions AS ON DELETE TO ruled DO ALSO INSERT INTO deletions VALUES ((SELECT count(*) FROM deletions), OLD.id, OLD.v);
     CREATE TABLE children (id int REFERENCES referenced ON DELETE SET NULL ON UPDATE CASCADE, was int)"""
 
+# Patterns that have broken the batching or COPY of other products. Name: the columns, the first rows for each `n`, and a transaction.
+LARGE = "id int PRIMARY KEY, v int, large text"
+REPORTED = {
+    "revived": (KEYED, "n, 0", "UPDATE @ SET v = 1 WHERE id = n; DELETE FROM @ WHERE id = n; INSERT INTO @ VALUES (n, 2)"),
+    "repeated": (KEYED, "n, 0", "INSERT INTO @ VALUES (-n, 1); UPDATE @ SET v = 2 WHERE id = -n; UPDATE @ SET v = n WHERE id = -n"),
+    "by_bytes": ("id bytea PRIMARY KEY, v int", "int4send(n), 0", "DELETE FROM @ WHERE id = int4send(n); INSERT INTO @ VALUES (int4send(n), 1)"),
+    "short_lived": (KEYED, "n, 0", "INSERT INTO @ VALUES (-n, 1); DELETE FROM @ WHERE id = -n"),
+    "reused_email": ("id int PRIMARY KEY, v int UNIQUE", "n, n", "DELETE FROM @ WHERE id = n; INSERT INTO @ VALUES (-n, n)"),
+    "exchanged": ("id int PRIMARY KEY, v int UNIQUE", "n, n", "INSERT INTO @ VALUES (-n, -n); UPDATE @ SET v = 0 WHERE id = n;"
+                  "UPDATE @ SET v = n WHERE id = -n; UPDATE @ SET v = -n WHERE id = n"),
+    "new_and_partial": (LARGE, "n, 0, ''", f"INSERT INTO @ VALUES (-n, 1, {TOASTED}); UPDATE @ SET v = 2 WHERE id = -n"),
+    "partial": (LARGE, f"n, 0, {TOASTED}", "UPDATE @ SET v = 1 WHERE id = n"),
+    "mixed": (LARGE, f"n, 0, {TOASTED}", "UPDATE @ SET large = nullif(n % 4, 0) WHERE id = n AND n % 2 = 0; UPDATE @ SET v = 1 WHERE id = n"),
+    "generated": (f"{KEYED}, twice int GENERATED ALWAYS AS (v * 2) STORED", "n, n", "INSERT INTO @ VALUES (-n, 1); UPDATE @ SET v = 0 WHERE id = n"),
+    "only_identity": ("id int GENERATED ALWAYS AS IDENTITY (START 1000 INCREMENT 7) PRIMARY KEY", "", "INSERT INTO @ DEFAULT VALUES"),
+    "reordered": ("id int PRIMARY KEY, v int, w int", "n, 1, 2", "INSERT INTO @ VALUES (-n, 3, 4); UPDATE @ SET v = 5 WHERE id = n")}
+
 
 class TwoSinks(MirrorJob):
     """`reference` is the database of the sink that applies changes one by one."""
@@ -169,6 +186,15 @@ class SameResult(MirrorCase):
         # A transaction that is rolled back uses up values of the sequence in `numbered`.
         self.assertEqual(job.disagreements(*TABLES.keys() - {"numbered"}, "audit", "deletions", "children"), "")
         job.converges(*(name for name, (_, own) in TABLES.items() if not own))
+
+    def test_reported_patterns(self):
+        tables = "".join(f"CREATE TABLE {name} ({columns});" for name, (columns, _, _) in REPORTED.items())
+        rows = "".join(f"INSERT INTO {name} SELECT {row} FROM generate_series(1, 100) n;" for name, (_, row, _) in REPORTED.items())
+        target = tables.replace("id int PRIMARY KEY, v int, w int", "w int, v int, id int PRIMARY KEY")
+        job = self.mirror(tables + rows, REPORTED, target=target)
+        with job.down():
+            job.source(*(f"DO $$ BEGIN FOR n IN 1..100 LOOP {changes.replace('@', name)}; END LOOP; END $$" for name, (_, _, changes) in REPORTED.items()))
+        job.converges(*REPORTED)
 
     def test_hot_rows_are_written_less_often(self):
         table = f"CREATE TABLE items ({KEYED}); CREATE INDEX ON items (v);"
