@@ -186,6 +186,15 @@ class Debezium(SinkCase):
         self.send(("u", 3, {"id": 3, "body": unavailable, "n": 1}))
         self.assertIn("TOAST", self.conditions()["mirror.incomplete"]["text"])
 
+    def test_a_protobuf_integer_that_may_be_a_time_is_shown(self):
+        self.start(mode="cdc")
+        record = {"key": '{"id": 1}', "payload": json.dumps({"op": "c", "after": {"id": 1, "at": 5}, "source": {"table": "events"}}),
+                  "headers": [{"name": "sluice.untyped_integer", "value": "at"}]}
+        self.daemon.command("produce", "db/events", stdin=json.dumps(record) + "\n")
+        self.settle()
+        self.assertEqual(self.table.rows(), [{"id": 1, "at": 5}])
+        self.assertIn("time.precision.mode", self.conditions()["mirror.encoded_values"]["hint"])
+
     def test_foreign_snapshots_that_expired_unchecked_are_shown_until_acknowledged(self):
         self.start(mode="cdc")
         self.send(("c", 1, {"id": 1}))
