@@ -25,7 +25,9 @@ Result<void> append_message(ByteVector& out, const RecordView& record, FrameDelt
   const Bytes headers = record.headers.encoded();
 
   const std::size_t begin = out.size();
-  out.resize(begin + kMessageHeaderBytes + size);
+  // Grows once, so that the parts of a large record do not double the capacity.
+  if (const std::size_t end = begin + kMessageHeaderBytes + size; end > out.capacity()) out.reserve(std::max(end, 2 * begin));
+  out.resize(begin + kMessageHeaderBytes);
   std::byte* const at = out.data() + begin;
   store_le(at + frame::kOffsetDelta, deltas.offset);
   store_le(at + frame::kSchemaId, record.schema_id);
@@ -40,8 +42,7 @@ Result<void> append_message(ByteVector& out, const RecordView& record, FrameDelt
   store_le(at + frame::kFlags, static_cast<std::uint8_t>(flags));
   store_le(at + frame::kReserved, std::uint8_t{0});
 
-  std::byte* body = at + kMessageHeaderBytes;
-  for (const Bytes part : {key, payload, headers}) body = std::copy(part.begin(), part.end(), body);
+  for (const Bytes part : {key, payload, headers}) out.insert(out.end(), part.begin(), part.end());
   return {};
 }
 
