@@ -45,6 +45,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const cdc::Event event = encoder.event({.op = 'c', .rows = {.after = &row}, .source = ""});
   if (!sluice::is_utf8(text)) return 0;
   sluice::JsonDocument document;
-  for (const auto& json : {event.key, event.payload}) static_cast<void>(document.parse(json.value_or("")));
+  static_cast<void>(document.parse(event.key.value_or("")));
+  static_cast<void>(document.parse((event.prefix ? *event.prefix : "") + event.payload.value_or("")));
   return 0;
 }

@@ -28,13 +28,14 @@ std::string row_name(const Event& event) {
 
 std::optional<Refusal> fit_event(Event&& event, std::uint64_t record_bytes_max, const CaptureSettings& settings,
                                  const std::function<void(Event&&)>& push) {
-  const std::string& payload = *event.payload;
   const std::uint64_t limit = record_bytes_max == 0 ? kDefaultRecordBytesMax : record_bytes_max;
   const std::size_t overhead = (event.key ? event.key->size() : 0) + header_bytes(event.destination->headers) + header_bytes(event.headers);
-  if (overhead + payload.size() <= limit) {
+  if (overhead + event.payload_bytes() <= limit) {
     push(std::move(event));
     return std::nullopt;
   }
+  std::string& payload = *event.payload;
+  if (event.prefix) payload.insert(0, *event.prefix);
   const bool splittable = overhead < limit && payload.size() <= kSplitEventBytesMax;
   if (settings.large_events != LargeEvents::kSplit || !splittable) {
     const std::string_view remedy = settings.is_debezium() ? "Raise `max_record_bytes`" : R"(Set `large_events = "split"`)";

@@ -28,10 +28,13 @@ struct Destination {
 struct Event {
   std::shared_ptr<const Destination> destination = {};  // null: a checkpoint without a record
   std::optional<std::string> key = {};
-  std::optional<std::string> payload = {};
+  std::shared_ptr<const std::string> prefix = {};  // the start of the payload, if many events share it
+  std::optional<std::string> payload = {};         // follows `prefix`
   std::int64_t timestamp_us = 0;
   Headers headers = {};  // in addition to the destination's
   Format format = Format::kJson;
+
+  [[nodiscard]] std::size_t payload_bytes() const { return (prefix ? prefix->size() : 0) + (payload ? payload->size() : 0); }
 };
 
 // Holds events from the time they are read until the log acknowledges them. A nack or a lost connection therefore never makes the reader
@@ -106,8 +109,19 @@ class Outbox {
   struct Entry {
     Event event;
     State state;
-    [[nodiscard]] std::size_t bytes() const { return event.payload ? event.payload->size() : 0; }
+    [[nodiscard]] std::size_t bytes() const { return event.payload_bytes(); }
   };
+
+  // The result is valid until the next call.
+  std::optional<std::string_view> whole_payload(const Event& event) {
+    if (!event.prefix || !event.payload) return event.payload;
+    if (joined_prefix_ != event.prefix) {
+      joined_ = *event.prefix;
+      joined_prefix_ = event.prefix;
+    }
+    joined_.resize(event.prefix->size());
+    return joined_.append(*event.payload);
+  }
 
   bool append(const Event& event, SourceWriter& writer) {
     if (!event.destination) return true;
@@ -116,7 +130,7 @@ class Outbox {
     for (const auto& [name, value] : event.destination->headers) headers_.emplace_back(name, value);
     for (const auto& [name, value] : event.headers) headers_.emplace_back(name, value);
     const SourceRecord record{.key = event.key,
-                              .payload = event.payload,
+                              .payload = whole_payload(event),
                               .headers = headers_,
                               .origin_timestamp_us = event.timestamp_us,
                               .format = event.format,
@@ -129,6 +143,8 @@ class Outbox {
   std::size_t sent_ = 0;
   std::size_t unsent_bytes_ = 0;
   std::vector<Header> headers_;
+  std::string joined_;  // starts with `joined_prefix_`
+  std::shared_ptr<const std::string> joined_prefix_;
   std::optional<State> resting_;  // the stored state, while states are marked
   bool waking_ = false;           // the first entry removes the mark, and is sent alone
   bool sent_event_ = true;        // since the last call of rest()

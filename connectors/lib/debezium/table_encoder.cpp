@@ -13,7 +13,7 @@ namespace {
 
 // Starts with the release of Debezium that tests/servers/debezium compares with.
 constexpr std::string_view kFormatVersion = "3.7.1.Sluice";
-constexpr std::size_t kTypicalPayloadBytes = 1024;
+constexpr std::size_t kTypicalPayloadBytes = 960;
 constexpr std::size_t kTypicalKeyBytes = 64;
 
 bool starts_surrogate_pair(char c) {
@@ -121,9 +121,10 @@ void TableEncoder::write_schemas() {
   list.clear();
   for (const Field& field : fields_) sql::append_item(list, field.schema, ",");
   const std::string row = fmt::format(R"("type":"struct","fields":[{}],"optional":true,"name":"{}.Value")", list, schema_name_);
-  value_start_ = fmt::format(R"({{"schema":{{"type":"struct","fields":[{{{0},"field":"before"}},{{{0},"field":"after"}},{1}],)"
-                             R"("optional":false,"name":"{2}.Envelope","version":2}},"payload":)",
-                             row, metadata_fields(table_), schema_name_);
+  value_start_ = std::make_shared<const std::string>(
+      fmt::format(R"({{"schema":{{"type":"struct","fields":[{{{0},"field":"before"}},{{{0},"field":"after"}},{1}],)"
+                  R"("optional":false,"name":"{2}.Envelope","version":2}},"payload":)",
+                  row, metadata_fields(table_), schema_name_));
 }
 
 // The catalog can be ahead of the stream, and show a NOT NULL constraint that the row precedes.
@@ -196,8 +197,8 @@ cdc::Event TableEncoder::event(const Change& change) {
   if (rows.before != nullptr && !rows.before_is_key) allow_nulls(*rows.before);
   if (rows.after != nullptr) allow_nulls(*rows.after);
   std::string out;
-  out.reserve(value_start_.size() + kTypicalPayloadBytes);
-  append_row(rows.before, /*is_new=*/false, out.append(value_start_).append(R"({"before":)"));
+  out.reserve(kTypicalPayloadBytes);
+  append_row(rows.before, /*is_new=*/false, out += R"({"before":)");
   append_row(rows.after, /*is_new=*/true, out += R"(,"after":)");
   cdc::append_number(out, source_start_, change.time_us / 1000);
   out.append(change.is_snapshot ? R"(,"snapshot":"true")" : R"(,"snapshot":"false")").append(source_database_).append(change.sequence);
@@ -207,7 +208,7 @@ cdc::Event TableEncoder::event(const Change& change) {
   append_fine_times(change.now_us, out);
   out += settings_.schemas ? "}}" : "}";
 
-  cdc::Event record{.payload = std::move(out), .timestamp_us = change.time_us};
+  cdc::Event record{.prefix = value_start_, .payload = std::move(out), .timestamp_us = change.time_us};
   if (const cdc::Tuple* row = rows.after != nullptr ? rows.after : rows.before; row != nullptr && !key_.empty()) record.key = key(*row);
   record.headers.emplace_back(cdc::kPositionHeader, fmt::format("{} {} {}", table_.generation, change.commit, change.index));
   return record;

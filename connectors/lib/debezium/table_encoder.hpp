@@ -55,8 +55,6 @@ class TableEncoder {
   [[nodiscard]] cdc::Event event(const Change& change);
   // The value of cdc::kOldKeyHeader or cdc::kNewKeyHeader.
   [[nodiscard]] std::string key_header(const cdc::Tuple& row) const;
-  // The length of the schema with which the last event's payload starts.
-  [[nodiscard]] std::size_t schema_bytes() const { return value_start_.size(); }
 
  private:
   void write_schemas();
@@ -72,9 +70,9 @@ class TableEncoder {
   const std::string source_start_;
   const std::string source_database_;
   std::vector<Field> fields_;
-  std::vector<std::size_t> key_;  // positions in `fields_`
-  std::string key_start_;         // empty without schemas
-  std::string value_start_;
+  std::vector<std::size_t> key_;                    // positions in `fields_`
+  std::string key_start_;                           // empty without schemas
+  std::shared_ptr<const std::string> value_start_;  // null without schemas
 };
 
 }  // namespace sluice::debezium

@@ -179,7 +179,7 @@ void EventWriter::push_delete(const Layout& table, cdc::Event event) {
 
 void EventWriter::push(const Layout& table, cdc::Event event) {
   // The server accepts surrogates in UTF-8.
-  if (!is_utf8(std::string_view(*event.payload).substr(table.debezium ? table.debezium->encoder().schema_bytes() : 0)))
+  if (!is_utf8(*event.payload))
     return report(table.name, "mysql.invalid_text", cdc::row_name(event) + " has text that is not UTF-8",
                   "Correct the value or exclude its column.");
   const auto refusal =

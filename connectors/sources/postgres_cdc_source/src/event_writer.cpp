@@ -184,7 +184,7 @@ void EventWriter::push_delete(const TableLayout& table, cdc::Event event) {
 }
 
 void EventWriter::push(const TableLayout& table, cdc::Event event) {
-  if (checks_text_ && !is_utf8(*event.payload)) {
+  if (checks_text_ && (!is_utf8(*event.payload) || (event.prefix && !is_utf8(*event.prefix)))) {
     return report(table.name, "postgres.invalid_text", cdc::row_name(event) + " has text that is not UTF-8",
                   "Correct the value or exclude its column.");
   }
