@@ -117,6 +117,14 @@ class Cases:
         self.capture.restart(exclude_tables=["a_b"], truncate_events=False)
         self.capture.wait_for_warnings()
 
+    def test_interleaved_tables_keep_their_own_schemas(self):
+        self.start("CREATE TABLE a (id int PRIMARY KEY, v int); CREATE TABLE b (id int PRIMARY KEY, v text)")
+        inserts = (f"INSERT INTO {table} VALUES ({n}, '{10 ** (3 - n)}');" for n, table in enumerate("aaba"))
+        self.database.sql(f"BEGIN; {''.join(inserts)} COMMIT")
+        for table, kind, values in ("a", "int32", [1000, 100, 1]), ("b", "string", ["10"]):
+            found = [(schema_of(record, "v")["type"], record.event["after"]["v"]) for record in self.capture.records(table, len(values))]
+            self.assertEqual(found, [(kind, value) for value in values])
+
     def test_the_hint_for_a_large_event_names_an_allowed_setting(self):
         self.start(f"CREATE TABLE t (id int PRIMARY KEY, v {self.long_text})")
         self.database.sql("INSERT INTO t VALUES (1, repeat('x', 9000000))")
