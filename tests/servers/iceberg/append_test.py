@@ -167,6 +167,7 @@ class Commits(SinkCase):
     def test_a_stale_writer_is_fenced(self):
         self.start(SLOW)
         self.daemon.post("connectors/lake/pause")
+        self.wait(lambda: self.status()["state"] == "paused", "the pause")
         self.produce({"n": 0}, {"n": 1})
         self.daemon.post("connectors/lake/resume")
         self.wait(self.table.snapshot, "the first instance to claim the table")
