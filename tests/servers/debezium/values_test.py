@@ -119,8 +119,7 @@ class Cases:
 
     def test_interleaved_tables_keep_their_own_schemas(self):
         self.start("CREATE TABLE a (id int PRIMARY KEY, v int); CREATE TABLE b (id int PRIMARY KEY, v text)")
-        inserts = (f"INSERT INTO {table} VALUES ({n}, '{10 ** (3 - n)}');" for n, table in enumerate("aaba"))
-        self.database.sql(f"BEGIN; {''.join(inserts)} COMMIT")
+        self.database.sql("BEGIN; INSERT INTO a VALUES (0, 1000), (1, 100); INSERT INTO b VALUES (2, '10'); INSERT INTO a VALUES (3, 1); COMMIT")
         for table, kind, values in ("a", "int32", [1000, 100, 1]), ("b", "string", ["10"]):
             found = [(schema_of(record, "v")["type"], record.event["after"]["v"]) for record in self.capture.records(table, len(values))]
             self.assertEqual(found, [(kind, value) for value in values])

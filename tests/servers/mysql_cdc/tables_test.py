@@ -4,7 +4,6 @@ from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase, into_mysql_too
 from tests.support.command_line import main
 from tests.support.daemon import ApiError
 from tests.support.mysql_server import FLAVOR
-from tests.support.waiting import wait_for
 
 FAMILY = """CREATE TABLE parents (id INT PRIMARY KEY, v INT); INSERT INTO parents VALUES (1, 0), (2, 0);
     CREATE TABLE middle (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES parents (id) ON DELETE CASCADE ON UPDATE CASCADE);
@@ -98,7 +97,7 @@ class Tables(CaptureCase):
                 job.act("compare_scan", schema="", name=table, output="rows", columns=[{"name": "w", "form": "text", "key": False}])
 
         job.daemon.command("connector", "pause", job.source_key)
-        wait_for(lambda: job.daemon.status(job.source_key)["state"] == "paused", "the pause")
+        job.wait(lambda: job.daemon.status(job.source_key)["state"] == "paused", "the pause")
         job.source("ALTER TABLE items RENAME COLUMN v TO w, ADD v INT")
         refuses("items", "may include an excluded one")
         job.daemon.command("connector", "resume", job.source_key)
