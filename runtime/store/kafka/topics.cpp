@@ -28,10 +28,19 @@ std::string new_registration(const std::string& topic) {
   return registration_prefix(topic) + to_hex(system_random().next_u128());
 }
 
-// The number of partitions that the topic had when it was registered; 0 if the row does not say.
-std::uint64_t registered_partitions(const Numbers& identity) {
+// The number of partitions that the topic had when the row was written; 0 if the row does not say.
+std::uint64_t partitions_in(const Numbers& identity) {
   if (identity.size() == 2) return identity[1];
   return identity.size() > 3 ? identity[identity.size() - 3] + 1 : 0;  // a migrated topic has a range for each partition
+}
+
+// The lowest number of partitions that `known` or a registration of the topic gives; 0 if there is none.
+std::uint64_t original_partitions(const Table& meta, const std::string& topic, std::uint64_t known = 0) {
+  for (const auto& [key, row] : meta.with_prefix(registration_prefix(topic))) {
+    const std::uint64_t count = partitions_in(decode_numbers(row.value, 1).value_or(Numbers()));
+    if (count != 0 && (known == 0 || count < known)) known = count;
+  }
+  return known;
 }
 
 Result<Properties> retention_settings(const client::RetentionOptions& retention) {
@@ -299,7 +308,9 @@ Properties Topics::tombstones(const std::string& topic) {
 Result<void> Topics::register_missing(std::span<const TopicLayout> layouts) {
   Properties rows;
   for (const TopicLayout& layout : layouts) {
-    if (internal_.meta().oldest(registration_prefix(layout.name)).revision == 0)
+    // A registration by version 0.1 has no partition count, so it gets a second row.
+    const bool lacks_count = !layout.has_leader.empty() && original_partitions(internal_.meta(), layout.name) == 0;
+    if (lacks_count || internal_.meta().oldest(registration_prefix(layout.name)).revision == 0)
       rows[new_registration(layout.name)] = encode_numbers({0, layout.has_leader.size()});
   }
   return internal_.meta().put(rows);
@@ -326,7 +337,7 @@ Result<std::vector<client::TopicInfo>> Topics::inspect(std::span<const TopicLayo
     const Extras extras = extras_of(layout.name);
     topic.options.partitioner = extras.partitioner;
     // Kafka's own tools add partitions without telling Sluice.
-    const std::uint64_t first_added = registered_partitions(identity) != 0 ? registered_partitions(identity) : extras.first_added;
+    const std::uint64_t first_added = original_partitions(internal_.meta(), layout.name, extras.first_added);
     for (std::uint32_t i = 0; i < topic.options.partitions; ++i) {
       SLUICE_TRY(const Route to, route(TopicPartition{layout.name, narrow<std::int32_t>(i)}));
       auto& partition = topic.partitions.emplace_back(client::PartitionInfo{PartitionIndex(i), to.ref});

@@ -132,6 +132,14 @@ class Backend(unittest.TestCase):
         worker.cli("topic", "configure", "db/lines", "--cleanup", "delete", "--yes")
         wait(lambda: not codes(), "the end of the warning")
 
+    def test_a_topic_of_version_0_1_that_grows_is_reported(self):
+        worker = self.worker({})
+        wait(lambda: "topics" in worker.api("topics"), "the internal topics")
+        worker.kill()
+        self.broker.tool("org.apache.kafka.tools.TopicCommand", "--create", "--topic", self.topic, "--partitions", "1")
+        self.broker.kcat("-P", "-t", f"_{self.name}.meta", "-K=", stdin=f"topic/{self.topic}/0=v1 0\n".encode())
+        self.test_a_grown_topic_that_kafka_compacts_is_reported()
+
     def test_kafka_tools_see_records_and_lag(self):
         self.write(3000)
         worker = self.worker(self.files)
