@@ -11,7 +11,7 @@ from .retries import RetryPolicy, check_connectivity, retry
 from .settings import Secret, Settings, Size, setting
 from .results import SourceWriter, WriteResult
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 
 __all__ = [
     "AmbiguousError", "Assignment", "Batch", "CancelledError", "ChunkedSink", "ConfigError", "ConnectorError", "Context", "Counter", "FatalError", "Format",
