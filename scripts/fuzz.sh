@@ -13,7 +13,7 @@ fuzz() {  # program seconds
   log=build/fuzz/artifacts/$name.log
   mkdir -p "build/fuzz/corpus/$name" build/fuzz/artifacts
   [ -d "tests/fuzz/corpus/$name" ] && seeds=("tests/fuzz/corpus/$name")
-  if ! "$1" -max_total_time="$2" -timeout=10 -rss_limit_mb=2048 -verbosity=0 -print_final_stats=1 \
+  if ! "$1" -max_total_time="$2" -seed="${SLUICE_TEST_SEED:-0}" -timeout=10 -rss_limit_mb=2048 -verbosity=0 -print_final_stats=1 \
       -artifact_prefix=build/fuzz/artifacts/ "build/fuzz/corpus/$name" "${seeds[@]}" >"$log" 2>&1; then
     tail -n 40 "$log" >&2
     echo "fuzz: $name found a fault, see build/fuzz/artifacts" >&2

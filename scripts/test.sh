@@ -24,6 +24,7 @@ run_tests() {
   return "$status"
 }
 
+seed_from_commit
 stage setup scripts/setup.sh
 for installer in "${installers[@]}"; do stage "$installer" bash "$installer"; done
 stage "dev build" build_preset dev all

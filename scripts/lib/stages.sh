@@ -29,3 +29,11 @@ build_preset() {
 slow_tests() {
   echo "^($(grep -v '^#' tests/slow_tests | paste -sd '|'))\$"
 }
+# seed_from_commit: gives the random tests a seed that changes with each commit, unless SLUICE_TEST_SEED is set.
+seed_from_commit() {
+  local commit
+  commit=$(git rev-parse HEAD 2>/dev/null) || commit=1
+  export SLUICE_TEST_SEED=${SLUICE_TEST_SEED:-$((16#${commit:0:7}))}
+  export GTEST_RANDOM_SEED=$((SLUICE_TEST_SEED % 99999 + 1))
+  echo "SLUICE_TEST_SEED=$SLUICE_TEST_SEED"
+}

@@ -22,6 +22,7 @@ import tempfile
 import time
 
 from tests.crash.world import CrashDaemon, LineWriter, Receiver
+from tests.support.seed import default_seed
 from tests.support.waiting import happens_within, wait_for
 
 CONNECTORS = ("lines_in", "file_out", "http_out")
@@ -279,7 +280,7 @@ def run_loop(name, loop, add_arguments):
     parser.add_argument("--build", default="build/release")
     add_arguments(parser)
     parser.add_argument("--rate", type=int, default=3000, help="lines per second")
-    parser.add_argument("--seed", type=int, default=int(time.time()))
+    parser.add_argument("--seed", type=int, default=default_seed())
     parser.add_argument("--keep", action="store_true", help="keep the directory")
     arguments = parser.parse_args()
     print(f"{name} loop: seed {arguments.seed}", flush=True)

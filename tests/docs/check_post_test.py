@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks that sdk/blog/check_post.py accepts correct posts and rejects wrong ones. Usage: python3 -m tests.docs.check_post_test"""
 import contextlib
-import os
 import random
 import subprocess
 import tempfile
@@ -9,6 +8,7 @@ import unittest
 from pathlib import Path
 
 from sdk.blog import check_post
+from tests.support.seed import choose_seed
 
 
 def console(*lines):
@@ -41,8 +41,7 @@ class Comparison(unittest.TestCase):
                 self.assertEqual(check_post.matches(shown, printed, marks), expected)
 
     def test_random_markup_is_parsed_or_rejected(self):
-        seed = int(os.environ.get("SEED", random.randrange(2**32)))
-        print(f"SEED={seed}")
+        seed = choose_seed()
         choose = random.Random(seed)
         pieces = ["```", "```console", "```diff", "<!--", "-->", "<!-- exit", "<!-- file: a -->", "<!-- run:", "$ a", "> b", "\\", "@@", "+", "-", "é", ""]
         for _ in range(5000):

@@ -14,6 +14,7 @@ from pathlib import Path
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
 from tests.support.postgres_server import Postgres, program
+from tests.support.seed import default_seed
 from tests.support.waiting import wait_for
 
 TABLES = ["pgbench_accounts", "pgbench_branches", "pgbench_history", "pgbench_tellers"]
@@ -105,7 +106,7 @@ def demonstrate(build: Path, seed: int, accounts: int, rate: int) -> None:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path, help="build directory with bin/ and plugins/")
-    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="seed of the delays before the kills")
+    parser.add_argument("--seed", type=int, default=default_seed(), help="seed of the delays before the kills")
     parser.add_argument("--accounts", type=int, default=100_000, help="rows in pgbench_accounts, at most 100000")
     parser.add_argument("--rate", type=int, default=500, help="pgbench transactions per second")
     demonstrate(**vars(parser.parse_args()))

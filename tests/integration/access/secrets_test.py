@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Plants a marker in every secret setting of every plugin, lets the connectors fail, and searches all that the daemon shows or stores.
 
-Run it in a private network: unshare --map-root-user --net. SEED selects the markers, and which of them are literals or references.
+Run it in a private network: unshare --map-root-user --net. SLUICE_TEST_SEED selects the markers, and which of them are literals or references.
 """
 import base64
 import concurrent.futures
 import json
-import os
 import random
 import re
 import unittest
@@ -19,9 +18,10 @@ from tests.support.command_line import BUILD, main
 from tests.support.connector_files import toml
 from tests.support.daemon import ApiError, Daemon
 from tests.support.quiet_server import QuietHandler, QuietServer
+from tests.support.seed import choose_seed
 from tests.support.waiting import wait_for
 
-SEED = int(os.environ.get("SEED", random.randrange(1 << 32)))
+SEED = choose_seed()
 CLOSED_PORT = 1
 # Templates: ROOT is the daemon's directory, PORT is the server's, LISTEN is a free port, SECRET is the marker,
 # and ENCODED is the marker with percent escapes.
@@ -231,6 +231,5 @@ class Secrets(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    print("SEED", SEED)
     set_up_private_network()
     main()

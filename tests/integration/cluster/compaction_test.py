@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compacted topics on real daemons. tests/simulation/node/compaction_test.cpp covers the rules in detail."""
 import json
-import os
 import random
 import shutil
 import subprocess
@@ -12,6 +11,7 @@ from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector
 from tests.support.daemon import Daemon
 from tests.support.metrics import parse_metrics
+from tests.support.seed import choose_seed
 
 MIB = 1 << 20
 
@@ -52,8 +52,7 @@ def await_records(node, count):
 
 class CompactedCluster(ClusterTest):
     def test_default_settings_bound_the_disk_through_kills_and_a_replacement(self):
-        seed = int(os.environ.get("SLUICE_SEED", random.randrange(1 << 32)))
-        print("SLUICE_SEED", seed)
+        seed = choose_seed()
         rng, expected = random.Random(seed), {}
         self.cluster.form()
         n1, n2, n3 = self.nodes

@@ -13,6 +13,7 @@ from tests.integration.cluster.kafka_workload import KafkaWorkload
 from tests.integration.cluster.machines import isolate
 from tests.integration.cluster.workloads import HttpWorkload
 from tests.support.cluster import Cluster
+from tests.support.seed import default_seed
 
 WORKLOADS = {"http": HttpWorkload, "kafka": KafkaWorkload}
 
@@ -89,7 +90,7 @@ def main():
     parser.add_argument("--faults", type=int, default=20, help="in total")
     parser.add_argument("--jobs", type=int, default=1, help="clusters that run side by side")
     parser.add_argument("--nodes", type=int, choices=(3, 5), default=3)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
+    parser.add_argument("--seed", type=int, default=default_seed())
     parser.add_argument("--kinds", nargs="+", choices=KINDS, default=KINDS)
     parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=["http"])
     options = parser.parse_args()

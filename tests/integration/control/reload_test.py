@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Live reload on a real daemon. SLUICE_SEED repeats the random test."""
+"""Live reload on a real daemon. SLUICE_TEST_SEED repeats the random test."""
 import json
-import os
 import random
 import signal
 import threading
@@ -10,6 +9,7 @@ from pathlib import Path
 
 from tests.support.command_line import main
 from tests.support.demo import DemoDaemon
+from tests.support.seed import choose_seed
 from tests.support.waiting import wait_for
 
 CONFIG_INVALID = 5
@@ -94,8 +94,7 @@ class Reload(unittest.TestCase):
         return {key: edit}
 
     def test_fifty_reloads_under_load_lose_and_repeat_nothing(self):
-        seed = int(os.environ.get("SLUICE_SEED", random.randrange(2**32)))
-        print(f"SLUICE_SEED={seed}")
+        seed = choose_seed()
         rng = random.Random(seed)
         running = {"reader", "first", "untouched"}
         self.start(*running)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares Avro round trips with the official library over random schemas.
 
-Usage: avro_property_test.py FORMAT_CONVERT. SEED repeats a run, and SCHEMAS sets the number of schemas.
+Usage: avro_property_test.py FORMAT_CONVERT. SLUICE_TEST_SEED repeats a run, and SCHEMAS sets the number of schemas.
 """
 
 import base64
@@ -232,6 +232,6 @@ class AvroProperties(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    print(f"SEED={SEED} SCHEMAS={SCHEMAS}", flush=True)
+    print(f"SCHEMAS={SCHEMAS}", flush=True)
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
         unittest.main()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks the codecs against the official Python libraries. Usage: interop_test.py FORMAT_CONVERT. SEED repeats a run."""
+"""Checks the codecs against the official Python libraries. Usage: interop_test.py FORMAT_CONVERT. SLUICE_TEST_SEED repeats a run."""
 
 import base64
 import csv
@@ -28,9 +28,10 @@ import avro.schema
 import flatbuffers
 
 from tests.support.certificates import make_certificate
+from tests.support.seed import choose_seed
 
 CONVERT = os.path.abspath(sys.argv.pop(1))
-SEED = int(os.environ.get("SEED", random.randrange(2**32)))
+SEED = choose_seed()
 JSON = {"type": "json"}
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 BIG = 2**53 + 1
@@ -366,7 +367,6 @@ def load_generated(name, folder):
 
 
 if __name__ == "__main__":
-    print(f"SEED={SEED}", flush=True)
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         Path("order.proto").write_text(ORDER_PROTO)

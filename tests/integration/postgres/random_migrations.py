@@ -14,6 +14,7 @@ from pathlib import Path
 from tests.integration.postgres.mirror_job import MirrorJob
 from tests.integration.postgres.random_workload import SHAPES, Workload
 from tests.support.postgres_server import VERSION, Postgres
+from tests.support.seed import default_seed
 
 
 class Run:
@@ -121,7 +122,7 @@ def run_seed(seed):
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=Path, help="build directory with bin/ and plugins/")
-    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="the first seed")
+    parser.add_argument("--seed", type=int, default=default_seed(), help="the first seed")
     parser.add_argument("--seeds", type=int, default=1, help="number of consecutive seeds")
     parser.add_argument("--jobs", type=int, default=1, help="number of seeds that run at a time")
     parser.add_argument("--steps", type=int, default=40, help="transactions, kills and requests per seed")

@@ -3,7 +3,6 @@
 
 A second sink reads the same events into a second database, in batches that are too small for sets. SLUICE_TEST_SEED selects the changes.
 """
-import os
 import random
 import re
 import uuid
@@ -13,8 +12,9 @@ from tests.integration.postgres.mirror_case import OTHER, MirrorCase, both_ways
 from tests.integration.postgres.mirror_job import MirrorJob
 from tests.support.command_line import main
 from tests.support.connector_files import connector_file
+from tests.support.seed import choose_seed
 
-SEED = int(os.environ.get("SLUICE_TEST_SEED", 1))
+SEED = choose_seed()
 TYPES = "CREATE TYPE mood AS ENUM ('sad', 'ok'); CREATE TYPE pair AS (a int, b text); CREATE DOMAIN word AS varchar(8);"
 VALUES = {
     "text": ["''", "'NULL'", r"E'a\tb\n\\N\"{,}''é'"], "varchar(3)": ["'a'", "'ab '"], "char(4)": ["'a'", "'abcd'"],
@@ -156,7 +156,6 @@ class SameResult(MirrorCase):
         return job
 
     def test_random_changes(self):
-        print(f"SLUICE_TEST_SEED={SEED}")
         source = "".join(f"CREATE TABLE {name} ({columns});" for name, (columns, _) in TABLES.items())
         target = "".join(f"CREATE TABLE {name} ({own or columns});" for name, (columns, own) in TABLES.items())
         # Only whole transactions order the changes of different tables.

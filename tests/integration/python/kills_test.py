@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A Python source and sink deliver each record once, in order, through kill -9 of the daemon and of the interpreters. SLUICE_SEED repeats a run."""
+"""A Python source and sink deliver each record once, in order, through kill -9 of the daemon and of the interpreters. SLUICE_TEST_SEED repeats a run."""
 import contextlib
 import os
 import random
@@ -9,6 +9,7 @@ import unittest
 
 from tests.integration.python.job import has_ended, python_connector, python_daemon
 from tests.support.command_line import main
+from tests.support.seed import choose_seed
 from tests.support.waiting import wait_for
 
 RESTART = '[restart]\nbase_delay = "10ms"\nmax_delay = "50ms"'
@@ -24,8 +25,7 @@ class Kills(unittest.TestCase):
         wait_for(lambda: self.query("select count(*) from rows")[0] >= count, f"{count} rows", interval=0.005, tolerate=(sqlite3.OperationalError,))
 
     def test_every_record_arrives_once(self):
-        seed = int(os.environ.get("SLUICE_SEED", random.randrange(2**32)))
-        print(f"SLUICE_SEED={seed}")
+        seed = choose_seed()
         rng = random.Random(seed)
         self.daemon = daemon = self.enterContext(python_daemon({
             "count": python_connector("count", "source", "ledger", RESTART, limit_file="../limit"),

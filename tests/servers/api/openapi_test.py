@@ -1,11 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs Schemathesis against a daemon, in a private network namespace so that generated connectors can reach nothing else.
 
-SLUICE_SEED repeats a run. SLUICE_EXAMPLES sets the number of random requests per operation.
+SLUICE_TEST_SEED repeats a run. SLUICE_EXAMPLES sets the number of random requests per operation.
 """
 import json
 import os
-import random
 import subprocess
 import sys
 from pathlib import Path
@@ -16,6 +15,7 @@ from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import main
 from tests.support.connector_files import connector
 from tests.support.kafka_listener import LISTENER
+from tests.support.seed import choose_seed
 
 HERE = Path(__file__).resolve().parent
 VENV = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sluice/schemathesis")
@@ -26,7 +26,7 @@ if Path(sys.prefix) != VENV:  # only that environment has jsonschema_rs
     os.execv(VENV / "bin/python", [VENV / "bin/python", *sys.orig_argv[1:]])
 import jsonschema_rs  # noqa: E402
 
-SEED = os.environ.get("SLUICE_SEED") or str(random.getrandbits(31))
+SEED = str(choose_seed())
 
 SINK = {"key": "made", "type": "sink", "plugin": "null_sink", "streams": [{"stream": "s", "topic": "t"}]}
 PATH_VALUES = {"key": "picky", "stream": "s", "topic": "t", "offset": 0, "version": 1, "folder": "ui", "file": "main.js", "group": "readers"}
@@ -126,13 +126,12 @@ class OpenApi(ClusterTest):
 
     def test_generated_requests(self):
         node = self.start_daemon()
-        print(f"SLUICE_SEED={SEED}", flush=True)
         (node.root / "openapi.json").write_text(json.dumps(strict_document(node)))
         done = subprocess.run([PROGRAM, "--config-file", HERE / "schemathesis.toml", "run", "openapi.json", "--url", f"http://127.0.0.1:{node.port()}",
                                "--seed", SEED, "--max-examples", os.environ.get("SLUICE_EXAMPLES", "5"), "--no-shrink",
                                "--exclude-operation-id", "addPartitions",  # it would add thousands; SCRIPT covers it
                                "--phases", "coverage,fuzzing"], cwd=node.root, env={"API_KEY": ADMIN}, check=False)
-        self.assertEqual(done.returncode, 0, f"repeat with SLUICE_SEED={SEED}")
+        self.assertEqual(done.returncode, 0, f"repeat with SLUICE_TEST_SEED={SEED}")
 
 
 if __name__ == "__main__":

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """clickhouse_sink against a current ClickHouse engine. engine.py stands in for the server's HTTP interface, TLS and login."""
 import json
-import os
 import random
 from pathlib import Path
 
@@ -11,6 +10,7 @@ from tests.support.catalogue import PASSWORD, ndjson, run, timed
 from tests.support.catalogue_http import installed, login
 from tests.support.ports import reserve_port
 from tests.support.postgres_server import Postgres
+from tests.support.seed import choose_seed
 
 MIRROR = "_version UInt64, _deleted UInt8) ENGINE = ReplacingMergeTree(_version, _deleted) ORDER BY"
 GIVE_UP = 'failure.transient = { policy = 3, then = "dead_letter" }'
@@ -210,8 +210,7 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.assertEqual(self.conditions(), {})
 
     def test_mirror_follows_random_changes_of_postgres(self):
-        seed = int(os.environ.get("SLUICE_TEST_SEED", random.randrange(2**32)))
-        print(f"SLUICE_TEST_SEED={seed}")
+        seed = choose_seed()
         choose = random.Random(seed)
         postgres = self.enterContext(Postgres())
         # The key has several types, so that the lookup of an old row must parse each as an INSERT does.

@@ -3,7 +3,6 @@
 import base64
 import datetime
 import json
-import os
 import random
 import re
 import unittest
@@ -12,6 +11,7 @@ from tests.servers.debezium.capture import Capture
 from tests.servers.debezium.databases import MysqlDatabase, PostgresDatabase
 from tests.support.command_line import main
 from tests.support.connector_files import connector, toml
+from tests.support.seed import choose_seed
 from tests.support.waiting import wait_for
 
 UNAVAILABLE = "__debezium_unavailable_value"
@@ -66,8 +66,7 @@ class Cases:
         self.assertEqual([record.event["op"] for record in self.capture.records("t", 3)], ["r", "d", "c"])
 
     def test_decimals_are_shortest_twos_complement(self):
-        seed = int(os.environ.get("SEED") or random.getrandbits(32))
-        print(f"SEED={seed}")
+        seed = choose_seed()
         bits = random.Random(seed).getrandbits
         numbers = [sign * n for sign in (1, -1) for size in range(200) for n in (2**size - 1, 2**size, 2**size + 1, bits(size))]
         self.assertEqual(self.encoded("decimal(65)", *numbers), [unscaled(n) for n in numbers])

@@ -1,8 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """iceberg_sink in append mode: values, commits, and what other writers do to its tables."""
 import json
-import os
-import random
 import re
 import shutil
 import ssl
@@ -16,6 +14,7 @@ from tests.support.command_line import BUILD, SOURCE, main
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
 from tests.support.ports import reserve_port
+from tests.support.seed import choose_seed
 
 SLOW = 'batching.flush_interval = "1h"'
 
@@ -54,7 +53,7 @@ class Values(SinkCase):
         self.assertEqual(self.dead_letters(), len(bad) + 2)
 
     def test_mutated_records_are_converted_or_rejected(self):
-        seed = os.environ.get("SLUICE_TEST_SEED", str(random.randrange(10**6)))
+        seed = str(choose_seed())
         done = subprocess.run([PYTHON, "-m", "tests.servers.iceberg.random_inputs", seed], capture_output=True, text=True, cwd=SOURCE,
                               env={"PYTHONPATH": f"{SOURCE}/sdk/python:{SOURCE}/connectors/sinks/iceberg_sink"})
         self.assertEqual(done.returncode, 0, f"seed {seed}\n{done.stderr}")

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Mirrors a busy PostgreSQL database into Iceberg through 20 kills and through migrations. SLUICE_TEST_SEED repeats the random choices."""
-import os
 import random
 import time
 import unittest
@@ -10,8 +9,9 @@ from tests.integration.postgres.mirror_case import shared_server
 from tests.integration.postgres.random_migrations import Run
 from tests.servers.iceberg.job import QUICK, LakeJob
 from tests.support.command_line import main
+from tests.support.seed import choose_seed
 
-SEED = int(os.environ.get("SLUICE_TEST_SEED", random.randrange(10**6)))
+SEED = choose_seed()
 SCHEMA = """CREATE TABLE accounts (id int PRIMARY KEY, balance numeric(12, 2), note text);
             ALTER TABLE accounts ALTER note SET STORAGE EXTERNAL;
             INSERT INTO accounts SELECT i, 0, repeat(md5(i::text), CASE WHEN i % 10 = 0 THEN 80 ELSE 1 END) FROM generate_series(1, 3000) i;
@@ -69,5 +69,4 @@ class Kills(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    print(f"seed {SEED}", flush=True)
     main()

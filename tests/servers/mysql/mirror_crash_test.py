@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """mysql_sink as a mirror through kill -9: around DDL, which commits by itself, during reloads, and under pgbench."""
 import contextlib
-import os
 import random
 import subprocess
 import time
@@ -13,8 +12,9 @@ from tests.servers.mysql.mirror_test import PAIRS, SWAP
 from tests.support.command_line import main
 from tests.support.postgres_mirror import TABLES
 from tests.support.postgres_server import program
+from tests.support.seed import choose_seed
 
-SEED = int(os.environ.get("SLUICE_TEST_SEED", random.randrange(10**6)))
+SEED = choose_seed()
 # Without a key, an event that is applied twice leaves a second row.
 NOTES = "CREATE TABLE notes (a text, b text); ALTER TABLE notes REPLICA IDENTITY FULL; INSERT INTO notes VALUES ('a', 'b');"
 
@@ -64,7 +64,6 @@ class Crashes(MysqlCase):
         job.wait(lambda: not job.target("SHOW TABLES LIKE 'sluice_reload%'; SELECT queue FROM sluice_held"), "the staging table to go")
 
     def test_at_random_moments(self):
-        print(f"SLUICE_TEST_SEED={SEED}")
         chance = random.Random(SEED)
         job = self.mirror(PAIRS + NOTES, ("items", "notes"))
         for number in range(3, 33):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The random changes, migrations and kills of the PostgreSQL mirror, with mysql_sink. SLUICE_TEST_SEEDS lists the seeds."""
+"""The random changes, migrations and kills of the PostgreSQL mirror, with mysql_sink. SLUICE_TEST_SEEDS is the number of seeds."""
 import os
 import random
 import unittest
@@ -8,11 +8,13 @@ from tests.integration.postgres.mirror_case import shared_server
 from tests.integration.postgres.random_migrations import Run
 from tests.servers.mysql.mirror_case import MysqlJob
 from tests.support.command_line import BUILD, main
+from tests.support.seed import choose_seed
 
 
 class RandomMigrations(unittest.TestCase):
     def test_each_table_is_equal_or_held_with_a_cure(self):
-        for seed in map(int, os.environ.get("SLUICE_TEST_SEEDS", "1 2").split()):
+        first = choose_seed()
+        for seed in range(first, first + int(os.environ.get("SLUICE_TEST_SEEDS", 2))):
             chance = random.Random(seed)
             with self.subTest(seed=seed), MysqlJob(BUILD, shared_server(), chance.random() < 0.5) as job:
                 run = Run(job, chance)

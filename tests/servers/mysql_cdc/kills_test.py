@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Mirrors into PostgreSQL and into a MySQL server under load, through kills and a crash of the source. SLUICE_TEST_SEED repeats the statements."""
 import contextlib
-import os
 import random
 import threading
 
@@ -9,6 +8,7 @@ import pymysql
 
 from tests.servers.mysql_cdc.job import CaptureCase, into_mysql_too, separate_mysql
 from tests.support.command_line import main
+from tests.support.seed import choose_seed
 
 ACCOUNTS = 2000
 TABLES = ("accounts", "transfers", "notes")
@@ -63,8 +63,7 @@ class Kills(CaptureCase):
     mysql_target = staticmethod(separate_mysql)
 
     def test_twenty_kills_and_a_server_restart(self):
-        seed = int(os.environ.get("SLUICE_TEST_SEED", random.randrange(2**32)))
-        print(f"seed {seed}", flush=True)
+        seed = choose_seed()
         chance = random.Random(seed)
         job = self.job(SCHEMA, snapshot_chunk_rows=20)
 

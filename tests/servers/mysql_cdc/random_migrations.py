@@ -11,8 +11,9 @@ from tests.integration.postgres.random_migrations import Run
 from tests.servers.mysql_cdc.job import CaptureCase, into_mysql_too
 from tests.servers.mysql_cdc.random_workload import SHAPES, Workload
 from tests.support.command_line import main
+from tests.support.seed import choose_seed
 
-FIRST_SEED = int(os.environ.get("SLUICE_TEST_SEED", random.randrange(10**6)))
+FIRST_SEED = choose_seed()
 SEEDS = int(os.environ.get("SLUICE_TEST_SEEDS", 2))
 STEPS = 80
 

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Parquet through kills and through MinIO. Usage: delivery_test.py BUILD_DIR [unittest arguments]"""
 import json
-import os
 import random
 import tempfile
 
@@ -12,6 +11,7 @@ from tests.servers.parquet.lake import LakeTest, settings
 from tests.support.command_line import main
 from tests.support.connector_files import connector
 from tests.support.minio_server import SECRET, USER, Minio, isolate_from_aws
+from tests.support.seed import choose_seed
 from tests.support.waiting import wait_for
 
 KILLS = 8
@@ -37,8 +37,7 @@ class Delivery(LakeTest):
 
     def write_through_kills(self, count_files, **config):
         """Each kill follows a new file, when the others of its upload are usually still missing."""
-        seed = int(os.environ.get("SEED", random.randrange(2**32)))
-        print(f"SEED={seed}")
+        seed = choose_seed()
         rng = random.Random(seed)
         self.source()
         self.sink(flush="0s", path_template="t/g={field.g}", parquet={"row_group_size": "1KiB"}, **config)

@@ -12,6 +12,7 @@ import pyarrow.parquet as pq
 from tests.servers.parquet.lake import LakeTest, exact_json
 from tests.support.command_line import main
 from tests.support.connector_files import connector
+from tests.support.seed import choose_seed
 
 
 def numbered(first, end):
@@ -99,8 +100,7 @@ class Read(LakeTest):
         self.wait(lambda: sorted(self.problems()) == ["b-begun.parquet", "c-corrupt.parquet"], "the cleared condition")
 
     def test_damaged_files_do_not_end_the_daemon(self):
-        seed = int(os.environ.get("SEED", 1))
-        print(f"SEED={seed}")
+        seed = choose_seed()
         rng = random.Random(seed)
         table = pa.table({"l": [[{"a": n, "b": str(n)}] * (n % 3) for n in range(50)], "d": pa.array(["x", "y"] * 25).dictionary_encode()})
         pq.write_table(table, self.root / "whole", compression="none", row_group_size=20)

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """s3_sink writes Parquet, and DuckDB and pyarrow read it. Usage: write_test.py BUILD_DIR [unittest arguments]"""
 import json
-import os
 import random
 from datetime import UTC, date, datetime, time
 from decimal import Decimal
@@ -12,6 +11,7 @@ from tests.servers.parquet.lake import LakeTest, settings
 from tests.support.command_line import main
 from tests.support.connector_files import connector, connector_file
 from tests.support.postgres_server import Postgres
+from tests.support.seed import choose_seed
 
 
 def without_nulls(value):
@@ -190,8 +190,7 @@ class Types(LakeTest):
         self.wait(lambda: self.query("SELECT v::text FROM lake ORDER BY 1") == [("1",), ("n/a",)], "the retried record")
 
     def test_random_documents_read_back_equal(self):
-        seed = int(os.environ.get("SEED", random.randrange(2**32)))
-        print(f"SEED={seed}")
+        seed = choose_seed()
         rng = random.Random(seed)
         scalars = [lambda: rng.randrange(-2**63, 2**63), rng.random, lambda: rng.random() < 0.5, lambda: "é\"\n" * rng.randrange(4),
                    lambda: rng.choice([1, 2, 3, 2.5])]

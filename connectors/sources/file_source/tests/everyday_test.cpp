@@ -208,9 +208,9 @@ TEST_F(FileSourceEveryday, LimitsAndTimesOutMultilineRecords) {
 }
 
 TEST_F(FileSourceEveryday, KeepsMultilineRecordsWholeThroughRejectionsAndRestarts) {
-  const char* given = std::getenv("SLUICE_SEED");
+  const char* given = std::getenv("SLUICE_TEST_SEED");
   const std::uint64_t seed = given != nullptr ? std::stoull(given) : 1;
-  SCOPED_TRACE("SLUICE_SEED=" + std::to_string(seed));
+  SCOPED_TRACE("SLUICE_TEST_SEED=" + std::to_string(seed));
   std::mt19937_64 random(seed);
   Lines wanted;
   std::string text;

@@ -86,8 +86,9 @@ TEST(PartitionProgress, CommitMayStopInsideARun) {
 
 // Against a model with one entry per offset: after every step the identity holds and the same prefix is committable.
 TEST(PartitionProgress, AgreesWithAModelUnderRandomSteps) {
-  const std::uint64_t seed = std::random_device{}();
-  std::cout << "seed " << seed << "\n";
+  const char* const given = std::getenv("SLUICE_TEST_SEED");
+  const std::uint64_t seed = given != nullptr ? std::stoull(given) : std::random_device{}();
+  std::cout << "SLUICE_TEST_SEED=" << seed << "\n";
   std::mt19937_64 random(seed);
   for (int round = 0; round < 50; ++round) {
     const std::uint64_t start = random() % 1000;

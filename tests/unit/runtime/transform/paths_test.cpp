@@ -78,9 +78,9 @@ TEST(Paths, ContinueIntoJsonText) {
 }
 
 TEST(Paths, NoSpellingOfAFieldEscapesAStepThatHidesIt) {
-  const char* const given = std::getenv("SLUICE_SEED");
+  const char* const given = std::getenv("SLUICE_TEST_SEED");
   const std::uint64_t seed = given != nullptr ? std::stoull(given) : system_random().next();
-  SCOPED_TRACE("SLUICE_SEED=" + std::to_string(seed));
+  SCOPED_TRACE("SLUICE_TEST_SEED=" + std::to_string(seed));
   SeededRandom random(seed);
   std::vector<std::string> payloads;
   for (int i = 0; i < 300; ++i) {

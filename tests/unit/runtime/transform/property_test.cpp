@@ -44,9 +44,9 @@ class Documents {
 };
 
 TEST(Property, UntouchedFieldsKeepTheirTextAndOrder) {
-  const char* const given = std::getenv("SLUICE_SEED");
+  const char* const given = std::getenv("SLUICE_TEST_SEED");
   const std::uint64_t seed = given != nullptr ? std::stoull(given) : system_random().next();
-  SCOPED_TRACE("SLUICE_SEED=" + std::to_string(seed));
+  SCOPED_TRACE("SLUICE_TEST_SEED=" + std::to_string(seed));
   SeededRandom random(seed);
   Documents documents(random);
   // Each step changes only fields inside `w`, after `w.keep`.

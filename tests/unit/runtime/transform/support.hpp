@@ -14,11 +14,11 @@
 
 namespace sluice::transform::test {
 
-// From SLUICE_SEED, or else random.
+// From SLUICE_TEST_SEED, or else random.
 inline std::uint64_t test_seed() {
-  const char* const given = std::getenv("SLUICE_SEED");
+  const char* const given = std::getenv("SLUICE_TEST_SEED");
   const std::uint64_t seed = given != nullptr ? std::stoull(given) : std::random_device()();
-  std::cout << "SLUICE_SEED=" << seed << '\n';
+  std::cout << "SLUICE_TEST_SEED=" << seed << '\n';
   return seed;
 }
 
