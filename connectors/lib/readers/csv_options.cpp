@@ -24,7 +24,7 @@ void CsvOptions::bind(Binding<CsvOptions>& b) {
 }
 
 void CsvOptions::check(bool used) const {
-  if (!used && *this != CsvOptions{}) throw ConfigError("/csv", "the csv settings need format = \"csv\"");
+  if (!used && *this != CsvOptions{}) throw ConfigError("/csv", "the csv settings need format = \"csv\" or \"auto\"");
   if (delimiter != "auto" && !is_csv_delimiter(delimiter)) {
     throw ConfigError("/csv/delimiter", "the delimiter must be \"auto\", \"\\t\" or one punctuation character other than a quote");
   }

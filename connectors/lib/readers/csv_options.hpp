@@ -27,7 +27,7 @@ struct CsvOptions {
   bool keep_bad_rows = false;
 
   static void bind(Binding<CsvOptions>& b);
-  // Throws ConfigError. `used` tells whether the connector's format is CSV.
+  // Throws ConfigError. `used` tells whether the connector can read CSV.
   void check(bool used) const;
   bool operator==(const CsvOptions&) const = default;
 };

@@ -113,6 +113,16 @@ Kind detect_text_kind(std::string_view text, bool complete) {
   return continues_json(open.back(), line[line.find_last_not_of(kJsonBlanks)], text[next]) ? Kind::kJson : Kind::kLines;
 }
 
+// Content cannot tell a table from a log with commas, or a JSON array on one line from a line of JSON Lines. The name can.
+Kind kind_by_extension(std::string_view extension, std::string_view text) {
+  const auto skip_blanks = [](std::string_view rest) { return rest.substr(std::min(rest.find_first_not_of(kJsonBlanks), rest.size())); };
+  text = skip_blanks(text);
+  if ((extension == ".csv" || extension == ".tsv" || extension == ".psv") && !text.starts_with("{\"")) return Kind::kCsv;
+  if (extension != ".json" || !text.starts_with('[')) return Kind::kLines;
+  text = skip_blanks(text.substr(1));
+  return text.starts_with('{') || text.starts_with(']') ? Kind::kJson : Kind::kLines;
+}
+
 }  // namespace
 
 Kind detect_kind(const Sample& sample, Kind configured) {
@@ -126,7 +136,9 @@ Kind detect_kind(const Sample& sample, Kind configured) {
   if (complete || has_line || head.size() > 10) require_text(head, text);
   if (configured == Kind::kJson && head.size() > 10) return configured;
   if (!complete && !has_line && !sample.overlong) return Kind::kUnknown;
-  return configured != Kind::kUnknown ? configured : detect_text_kind(text, complete);
+  if (configured != Kind::kUnknown) return configured;
+  const Kind kind = detect_text_kind(text, complete);
+  return kind == Kind::kLines ? kind_by_extension(sample.extension, text) : kind;
 }
 
 }  // namespace sluice::readers

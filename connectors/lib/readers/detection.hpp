@@ -15,9 +15,10 @@ inline constexpr std::string_view kAvroMagic = "Obj\x01";
 struct Sample {
   std::string_view head;
   std::string_view encoding;
-  bool idle = false;      // no more bytes are available now
-  bool complete = false;  // none will follow
-  bool overlong = false;  // the head is longer than a line may be
+  bool idle = false;                // no more bytes are available now
+  bool complete = false;            // none will follow
+  bool overlong = false;            // the head is longer than a line may be
+  std::string_view extension = {};  // in lower case, if the name of the input may decide
 };
 
 // Returns kUnknown if more bytes are needed. Otherwise returns `configured`, unless that is kUnknown.

@@ -25,8 +25,7 @@ auto with_parquet_errors(std::uint64_t rows, Work work) {
 
 bool is_parquet(const Options& options, std::string_view name, std::string_view head, const Position& position) {
   if (options.format == FileFormat::kParquet || kind_of(position) == Kind::kParquet) return true;
-  if (options.format != FileFormat::kAuto || options.allows_binary || options.lines.encoding == "binary" || position.offset > 0)
-    return false;
+  if (!options.detects() || options.allows_binary || options.lines.encoding == "binary" || position.offset > 0) return false;
   // A writer may have written only the first four bytes so far.
   return head.starts_with("PAR1\x15") || (head.starts_with("PAR1") && name.ends_with(".parquet"));
 }

@@ -15,12 +15,14 @@ namespace {
 // Enough for the encoding and the kind of line end.
 constexpr std::size_t kKnownHeadBytes = 1024;
 
-bool has_csv_name(std::string_view name) {
+// Returns ".csv" for "Orders.CSV.gz".
+std::string format_extension(std::string_view name) {
   for (const std::string_view suffix : {".gz", ".zst"}) {
     if (name.ends_with(suffix)) name.remove_suffix(suffix.size());
   }
-  const auto same = [](unsigned char given, char wanted) { return std::tolower(given) == wanted; };
-  return name.size() >= 4 && std::ranges::equal(name.substr(name.size() - 4), std::string_view(".csv"), same);
+  std::string extension(name.substr(std::min(name.rfind('.'), name.size())));
+  std::ranges::transform(extension, extension.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  return extension;
 }
 
 bool reads_raw_bytes(const Options& options) {
@@ -29,6 +31,7 @@ bool reads_raw_bytes(const Options& options) {
 
 Kind configured_kind(const Options& options) {
   switch (options.format) {
+    case FileFormat::kDetected:
     case FileFormat::kAuto:
       return reads_raw_bytes(options) ? Kind::kLines : Kind::kUnknown;
     case FileFormat::kLines:
@@ -54,6 +57,7 @@ Kind known_kind(const Options& options, const Position& position) {
   if (configured != Kind::kUnknown) {
     return configured == stored || configured == Kind::kAvro || reads_raw_bytes(options) ? configured : Kind::kUnknown;
   }
+  if (stored == Kind::kCsv && options.format == FileFormat::kAuto) return stored;
   const bool needs_plain_lines = options.multiline.enabled() && (stored == Kind::kJson || stored == Kind::kContainer);
   return stored == Kind::kCsv || stored > Kind::kContainer || needs_plain_lines ? Kind::kUnknown : stored;
 }
@@ -81,8 +85,8 @@ void Options::check() const {
   } catch (const TextError& error) {
     throw ConfigError("/encoding", error.what());
   }
-  csv.check(format == FileFormat::kCsv);
-  if (multiline.enabled() && format != FileFormat::kAuto && format != FileFormat::kLines && format != FileFormat::kContainer) {
+  csv.check(format == FileFormat::kCsv || format == FileFormat::kAuto);
+  if (multiline.enabled() && !detects() && format != FileFormat::kLines && format != FileFormat::kContainer) {
     throw ConfigError("/multiline", "multiline needs format = \"lines\" or \"container\"");
   }
   if (!array_field.empty() && format != FileFormat::kJsonValues)
@@ -91,7 +95,7 @@ void Options::check() const {
 }
 
 Reader::Reader(const Options& options, std::string_view name, Position start)
-    : options_(options), start_(start), csv_name_(has_csv_name(name)), needs_review_(resume_offset(start) > 0) {}
+    : options_(options), start_(start), extension_(format_extension(name)), needs_review_(resume_offset(start) > 0) {}
 
 Reader::~Reader() = default;
 
@@ -99,11 +103,17 @@ void Reader::choose(bool idle, bool complete) {
   const Kind configured = configured_kind(options_);
   Kind kind = known_kind(options_, start_);
   if (kind == Kind::kUnknown) {
+    const std::string_view extension = options_.format == FileFormat::kAuto ? extension_ : std::string_view();
     const bool overlong = head_.size() > options_.lines.max_line_bytes;
-    kind = detect_kind({.head = head_, .encoding = options_.lines.encoding, .idle = idle, .complete = complete, .overlong = overlong},
+    kind = detect_kind({.head = head_,
+                        .encoding = options_.lines.encoding,
+                        .idle = idle,
+                        .complete = complete,
+                        .overlong = overlong,
+                        .extension = extension},
                        configured);
     if (kind == Kind::kUnknown) return;
-    if (configured == Kind::kUnknown && kind != Kind::kAvro && options_.multiline.enabled()) {
+    if (configured == Kind::kUnknown && kind != Kind::kAvro && kind != Kind::kCsv && options_.multiline.enabled()) {
       if (kind == Kind::kContainer) {
         warning_ = "multiline is applied to whole lines of this container log; set format = \"container\" to apply it to the messages";
       }
@@ -113,15 +123,16 @@ void Reader::choose(bool idle, bool complete) {
     return;
   }
   line_based_ = kind != Kind::kJson && kind != Kind::kAvro;
-  const bool detected = options_.format == FileFormat::kAuto;
+  const bool detected = options_.detects();
   // A resumed reader sees the NUL bytes too, and must find the same encoding and line end.
   const std::string after_hole = hole_ > 0 && line_based_ ? std::string(4, '\0') + head_ : std::string();
   const std::string_view head = after_hole.empty() ? head_ : after_hole;
-  decoder_ = make_decoder(kind, {.options = options_,
-                                 .head = head,
-                                 .position = hole_ > 0 ? Position{hole_, 0} : start_,
-                                 .detected = detected,
-                                 .joins_quotes = detected && csv_name_ && !options_.multiline.enabled() && !reads_raw_bytes(options_)});
+  decoder_ =
+      make_decoder(kind, {.options = options_,
+                          .head = head,
+                          .position = hole_ > 0 ? Position{hole_, 0} : start_,
+                          .detected = detected,
+                          .joins_quotes = detected && extension_ == ".csv" && !options_.multiline.enabled() && !reads_raw_bytes(options_)});
 }
 
 void Reader::review(std::string_view chunk) {

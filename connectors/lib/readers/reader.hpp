@@ -15,8 +15,8 @@
 
 namespace sluice::readers {
 
-// kAuto is the setting `lines` with detect_format.
-enum class FileFormat : std::uint8_t { kAuto, kLines, kCsv, kJsonValues, kAvro, kContainer, kParquet };
+// kDetected is the setting `lines` with detect_format, which examines only the content. kAuto also goes by the input's name.
+enum class FileFormat : std::uint8_t { kDetected, kLines, kCsv, kJsonValues, kAvro, kContainer, kParquet, kAuto };
 
 constexpr auto enum_names(FileFormat) {
   return std::to_array<EnumName<FileFormat>>({{"lines", FileFormat::kLines},
@@ -24,7 +24,8 @@ constexpr auto enum_names(FileFormat) {
                                               {"json_values", FileFormat::kJsonValues},
                                               {"avro", FileFormat::kAvro},
                                               {"container", FileFormat::kContainer},
-                                              {"parquet", FileFormat::kParquet}});
+                                              {"parquet", FileFormat::kParquet},
+                                              {"auto", FileFormat::kAuto}});
 }
 
 // What happens to a line longer than max_line_bytes.
@@ -35,7 +36,7 @@ constexpr auto enum_names(LongLine) {
 }
 
 struct Options {
-  FileFormat format = FileFormat::kAuto;
+  FileFormat format = FileFormat::kDetected;
   LineOptions lines = {.cut_long_lines = true};
   LongLine long_line = LongLine::kCut;
   MultilineRule multiline = {};
@@ -43,6 +44,7 @@ struct Options {
   std::string array_field = {};  // for kJsonValues: the member of each top-level object that holds the records
   bool allows_binary = false;    // binary content is split at LF bytes like text
 
+  [[nodiscard]] bool detects() const { return format == FileFormat::kDetected || format == FileFormat::kAuto; }
   // Throws ConfigError, with pointers to the keys that both connectors use.
   void check() const;
 };
@@ -165,7 +167,7 @@ class Reader {
 
   const Options& options_;
   Position start_;
-  bool csv_name_;
+  std::string extension_;
   bool needs_review_;
   bool line_based_ = true;
   std::uint64_t reviewed_ = 0;

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`sluice init` writes a valid job for every plugin."""
+import gzip
 import itertools
 import json
 import os
@@ -43,6 +44,22 @@ class Init(unittest.TestCase):
         self.assertIn("shutting down: draining", self.sluice("run", "--until-drained", "--idle-seconds", "2", log=True))
         lines = (self.root / "output/records.ndjson").read_text().splitlines()
         self.assertEqual([json.loads(line)["payload"] for line in lines], ["one", "two"])
+
+    def test_a_file_job_reads_tables_as_rows_and_logs_as_lines(self):
+        self.init("file", "file")
+        files = {"a.csv": b'id,name\n1,"tea, green"', "b.CSV": "\ufeffid;name\r\n2;caf\u00e9\r\n".encode(), "c.tsv": b"id\tname\n3\tcup\n",
+                 "d.csv.gz": gzip.compress(b"id,name\n4,pot\n"), "e.json": b'[{"id":5}]', "f.jsonl": b'{"id":6}\n', "g.log": b"up,fine\n"}
+        for name, content in files.items():
+            (self.root / "input" / name).write_bytes(content)
+        self.sluice("run", "--until-drained", "--strict")
+        with (self.root / "input/c.tsv").open("a") as file:
+            file.write("7\tlid\n")
+        (self.root / "input/c.tsv").rename(self.root / "input/c.tsv.1")
+        self.sluice("run", "--until-drained", "--strict")
+        lines = (self.root / "output/records.ndjson").read_text().splitlines()
+        rows = [{"id": key, "name": name} for key, name in zip("12347", ("tea, green", "caf\u00e9", "cup", "pot", "lid"), strict=True)]
+        payloads = [json.loads(line)["payload"] for line in lines]
+        self.assertCountEqual([json.loads(text) if text.startswith("{") else text for text in payloads], [*rows, {"id": 5}, {"id": 6}, "up,fine"])
 
     def test_a_sink_follows_the_tables_of_change_capture(self):
         for name, topics in (("postgres", {"topic": "capture"}), ("elasticsearch", {"topic_pattern": "public.*"})):

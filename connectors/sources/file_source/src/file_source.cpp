@@ -53,7 +53,7 @@ void validate_patterns(const std::string& pointer, const std::vector<std::string
 // Throws ConfigError.
 TailOptions tail_options(const FileSourceConfig& config) {
   const bool detects = config.detect_format && config.format == readers::FileFormat::kLines;
-  const readers::Options scan{.format = detects ? readers::FileFormat::kAuto : config.format,
+  const readers::Options scan{.format = detects ? readers::FileFormat::kDetected : config.format,
                               .lines = {.max_line_bytes = config.max_line_bytes.bytes, .cut_long_lines = true, .encoding = config.encoding},
                               .long_line = config.long_line,
                               .multiline = readers::MultilineRule(config.multiline),
@@ -112,7 +112,8 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.optional("split_by_folder", &FileSourceConfig::split_by_folder, false,
              "Read each directory independently, so that several `workers` can share the work.");
   b.section("multiline", &FileSourceConfig::multiline, "Joins related lines, such as a stack trace, into one record.");
-  b.optional("format", &FileSourceConfig::format, readers::FileFormat::kLines, "How files are divided into records.");
+  b.optional("format", &FileSourceConfig::format, readers::FileFormat::kLines,
+             "How files are divided into records. `auto` chooses by each file's content and name, and reads `*.csv` and `*.tsv` as CSV.");
   b.optional("detect_format", &FileSourceConfig::detect_format, true,
              "With lines as the format, recognise Parquet, Avro containers, indented JSON and container logs, and read them as such.");
   b.optional("array_field", &FileSourceConfig::array_field, "", {.min = 0, .max = 1024},

@@ -140,7 +140,7 @@ TEST(Readers, BinaryContentIsNamed) {
                                        {noise, "binary"},
                                        {std::string(9000, '\0') + noise, "binary"},
                                        {"id" + table, "binary"}}) {
-    for (const FileFormat format : {FileFormat::kAuto, FileFormat::kLines, FileFormat::kCsv})
+    for (const FileFormat format : {FileFormat::kDetected, FileFormat::kAuto, FileFormat::kLines, FileFormat::kCsv})
       expect_read(content, {.format = format}, {}, words);
   }
   expect_read("PAR1\x15\nx", {.lines = {.encoding = "binary"}}, {"PAR1\x15", "x"});
@@ -158,6 +158,33 @@ TEST(Readers, UntidyTextIsNotBinary) {
 
 TEST(Readers, LinesOfACsvFileKeepTheirQuotedLineBreaks) {
   expect_read("id,note\n1,\"a\n\"\"b\"\n2,5\" disk\n3,\"x\n", {}, {"id,note", "1,\"a\n\"\"b\"", "2,5\" disk", "3,\"x"}, "", "a.CSV.gz");
+}
+
+TEST(Readers, AutoReadsTablesByTheirName) {
+  const readers::Options options{.format = FileFormat::kAuto};
+  const Texts rows{R"({"id":"1","name":"tea"})", R"({"id":"2","name":"a\nb"})"};
+  expect_read("id,name\n1,tea\n2,\"a\nb\"", options, rows, "", "in/orders.csv");
+  expect_read("\uFEFFid;name\r\n1;tea\r\n2;\"a\r\nb\"\r\n", options, rows, "", "Orders.CSV.gz");
+  expect_read(as_utf16("id\tname\r\n1\ttea\r\n2\t\"a\nb\"\r\n", false), options, rows, "", "orders.tsv");
+  expect_read("id\n1\n", options, {}, "csv.header_line", "ids.csv");
+  expect_read("id\n1\n", {.format = FileFormat::kAuto, .csv = {.header_line = 1}}, {R"({"id":"1"})"}, "", "ids.csv");
+}
+
+TEST(Readers, AutoReadsAJsonArrayOnOneLineByItsName) {
+  const readers::Options options{.format = FileFormat::kAuto};
+  const std::string array = R"([{"id":1},{"id":2}])";
+  expect_read(array, options, {R"({"id":1})", R"({"id":2})"}, "", "orders.json");
+  expect_read("[]\n", options, {}, "", "orders.json");
+  expect_read(array, options, {array}, "", "orders.jsonl");
+  expect_read(array, {}, {array}, "", "orders.json");
+}
+
+TEST(Readers, AutoLeavesLogsAndJsonLinesAsLines) {
+  const readers::Options options{.format = FileFormat::kAuto};
+  for (const char* name : {"app.log", "csv", "a.csv/notes"}) expect_read("a,b\nc,d\n", options, {"a,b", "c,d"}, "", name);
+  const Texts objects{R"({"a":1,"b":2})", R"({"a":3,"b":4})"};
+  for (const char* name : {"a.json", "a.ndjson", "a.csv"}) expect_read(text_of(objects), options, objects, "", name);
+  expect_read("[1,2]\n[3]\n", options, {"[1,2]", "[3]"}, "", "a.json");
 }
 
 TEST(Readers, CsvKeepsNullApartFromEmptyText) {

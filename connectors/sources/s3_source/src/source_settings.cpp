@@ -27,7 +27,8 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("max_objects", &SourceSettings::max_objects, 100'000, {1, 100'000},
              "Maximum number of objects that `rescan` tracks, or that `modified` reads between two listings.");
   b.optional("format", &SourceSettings::format, ObjectFormat::kText,
-             "How objects are divided into records. `raw`, `json` and `text` are lines with that label, which is not validated.");
+             "How objects are divided into records. `raw`, `json` and `text` are lines with that label, which is not validated. "
+             "`auto` chooses by each object's content and key.");
   b.optional("detect_format", &SourceSettings::detect_format, true,
              "With `text` or `json`, recognise Parquet, Avro containers, indented JSON and container logs, and read them as such.");
   b.optional("array_field", &SourceSettings::array_field, "", {.min = 0, .max = 1024},
@@ -52,12 +53,13 @@ readers::Options SourceSettings::reader_options() const {
   using readers::FileFormat;
   // A line cut here exceeds the largest max_record_bytes (8 MiB) even in UTF-32, so the daemon never takes it for a whole record.
   constexpr std::size_t kLineBytesMax = 33 << 20;
-  FileFormat file_format = detect_format && format != ObjectFormat::kRaw ? FileFormat::kAuto : FileFormat::kLines;
+  FileFormat file_format = detect_format && format != ObjectFormat::kRaw ? FileFormat::kDetected : FileFormat::kLines;
   if (format == ObjectFormat::kCsv) file_format = FileFormat::kCsv;
   if (format == ObjectFormat::kJsonValues) file_format = FileFormat::kJsonValues;
   if (format == ObjectFormat::kAvro) file_format = FileFormat::kAvro;
   if (format == ObjectFormat::kContainer) file_format = FileFormat::kContainer;
   if (format == ObjectFormat::kParquet) file_format = FileFormat::kParquet;
+  if (format == ObjectFormat::kAuto) file_format = FileFormat::kAuto;
   return {.format = file_format,
           .lines = {.max_line_bytes = kLineBytesMax, .cut_long_lines = true, .encoding = encoding},
           .csv = csv,

@@ -21,7 +21,7 @@ constexpr auto enum_names(Discovery) {
 }
 
 // The first three are lines, and differ in the label of the records.
-enum class ObjectFormat : std::uint8_t { kRaw, kJson, kText, kCsv, kJsonValues, kAvro, kContainer, kParquet };
+enum class ObjectFormat : std::uint8_t { kRaw, kJson, kText, kCsv, kJsonValues, kAvro, kContainer, kParquet, kAuto };
 
 constexpr auto enum_names(ObjectFormat) {
   using enum ObjectFormat;
@@ -32,7 +32,8 @@ constexpr auto enum_names(ObjectFormat) {
                                                 {"json_values", kJsonValues},
                                                 {"avro", kAvro},
                                                 {"container", kContainer},
-                                                {"parquet", kParquet}});
+                                                {"parquet", kParquet},
+                                                {"auto", kAuto}});
 }
 
 struct SourceSettings : ClientSettings, GapSettings {
