@@ -105,7 +105,10 @@ std::optional<Ending> SourceWorker::restore_and_open() {
     SourceSplit& whole = splits_.at(std::string(plugin::kWholeOrigin));
     if (auto failure = restore(whole)) return failure;
     const auto opened = call([&] { return instance_->open(config().plugin_config_json, whole.saved(), call_options(attempt)); });
-    return opened ? std::nullopt : std::optional(opened.error());
+    if (opened) return std::nullopt;
+    plugin::Outcome failure = opened.error();
+    limit_refusals(failure);
+    return failure;
   });
   if (ended) return ended;
   return persist([&](std::uint32_t) { return update_splits(); });

@@ -2,6 +2,7 @@
 #include "runtime/pipeline/source/source_worker.hpp"
 
 #include <algorithm>
+#include <array>
 #include <tuple>
 #include <utility>
 
@@ -147,6 +148,7 @@ void SourceWorker::take(Polled polled) {
   }
   if (report.failure || polled.records.incomplete) forget(polled);
   if (report.failure) return poll_failed(*report.failure);
+  has_read_records_ = has_read_records_ || report.records > 0;
   if (polled.records.incomplete) {
     report_result(polled, /*stored=*/false);
     context_.board->update([](ConnectorStatus& status, StateTracker&, Instant) { ++status.nacks; });
@@ -192,11 +194,22 @@ void SourceWorker::idle(Instant until) {
   while (!stopping() && !woken() && !paused() && actions_.empty() && now() < until) wait(until);
 }
 
-void SourceWorker::poll_failed(const plugin::Outcome& outcome) {
+// After the first record, a refusal is more often an expired token or a rate limit than a wrong setting.
+void SourceWorker::limit_refusals(plugin::Outcome& outcome) {
+  constexpr std::uint32_t kRefusalsMax = 3;
+  constexpr std::array kRefusalStatuses{400, 401, 403, 404, 405, 406, 410, 415, 422};
+  if (!context_.is_one_off || has_read_records_ || stops_connector(outcome)) return;
+  const bool is_refusal = std::ranges::count(kRefusalStatuses, outcome.http_status) > 0 && !outcome.retry_after;
+  refusals_ = is_refusal ? std::min(refusals_, retry_.attempts()) + 1 : 0;
+  if (refusals_ >= kRefusalsMax) outcome.outcome_class = plugin::OutcomeClass::kFatal;
+}
+
+void SourceWorker::poll_failed(plugin::Outcome outcome) {
   if (stopping()) {
     ++failures_while_stopping_;
     return;
   }
+  limit_refusals(outcome);
   if (stops_connector(outcome)) return fail_session(outcome, /*restartable=*/false);
   if (ends_session(outcome)) return fail_session(outcome, /*restartable=*/true);
   retry_.failed(now(), random_.next(), outcome.retry_after);

@@ -133,7 +133,9 @@ class SourceWorker final : public Worker {
   void forget(const Polled& polled);
   void wind_down();
   void show_retry();
-  void poll_failed(const plugin::Outcome& outcome);
+  void poll_failed(plugin::Outcome outcome);
+  // Makes the outcome fatal once the server of a one-off job has refused several attempts in a row before the first record.
+  void limit_refusals(plugin::Outcome& outcome);
   void fail_session(plugin::Outcome outcome, bool restartable);
 
   // source_actions.cpp
@@ -183,6 +185,8 @@ class SourceWorker final : public Worker {
   Input shown_input_ = Input::kUnknown;
   bool instance_paused_ = false;
   std::uint32_t failures_while_stopping_ = 0;
+  std::uint32_t refusals_ = 0;
+  bool has_read_records_ = false;
   RejectionRatio rejections_;
   std::optional<Ending> ending_;
 };

@@ -55,6 +55,26 @@ class End(JobCase):
         self.addCleanup(server.stop)
         self.daemon.deploy("in", connector("in", "http_source", "s/t", config=f'url = "{server.url}"\nrecords_field = "items"\n{config}'))
 
+    def statuses(self, statuses):
+        """Serves the statuses to an http_source, and then 204."""
+        class Handler(QuietHandler):
+            def do_GET(self):
+                self.answer(*next(statuses, (204,)))
+
+        server = QuietServer(Handler)
+        self.addCleanup(server.stop)
+        self.daemon.deploy("in", connector("in", "http_source", "s/t", config=f'url = "{server.url}"\nconnect.max_attempts = 1'))
+
+    def test_a_server_that_refuses_every_request_fails_the_job(self):
+        for status in (401, 404):
+            self.statuses(itertools.repeat((status,)))
+            self.assertIn(f"cannot drain: in: the server answered {status}", self.job(code=1))
+
+    def test_an_outage_a_brief_refusal_and_a_rate_limit_are_awaited(self):
+        for replies in ([(404,), (503,), (404,), (404,)], [(403, {"Retry-After": "1"})] * 3):
+            self.statuses(iter(replies))
+            self.job()
+
     def test_reads_past_empty_pages(self):
         pages = [[1], *[[]] * 150, [2]]
         self.api(lambda page: {"items": pages[page], "next": str(page + 1) if page + 1 < len(pages) else None}, f'{TOKENS}\npoll_interval = "1h"')

@@ -6,6 +6,7 @@ from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
 from tests.support.postgres_server import Postgres
+from tests.support.waiting import wait_for
 
 
 class OneOff(unittest.TestCase):
@@ -55,6 +56,25 @@ class OneOff(unittest.TestCase):
         self.deploy("table", "postgres_sink", connection=self.database("polled_b"), create_tables=True)
         self.job("--strict")
         self.assertEqual(self.count("polled_b"), 100)
+
+    def test_a_faulty_query_fails_the_job(self):
+        connection = self.database("faulty", "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+        for settings, cause in (({"query": "SELECT id, nmae FROM t"}, 'column "nmae" does not exist'),
+                                ({"query": "SELECT id FROM missing"}, 'relation "missing" does not exist'),
+                                ({"table": "missing"}, 'relation "missing" does not exist'),
+                                ({"query": "SELECT id FORM t"}, "syntax error"),
+                                ({"query": "SELECT id, 1 / (id - 1) AS ratio FROM t"}, "division by zero")):
+            with self.subTest(settings):
+                self.deploy("rows", "postgres_source", cursor_columns=["id"], connection=connection, **settings)
+                self.assertRegex(self.job(code=1), f"cannot drain: rows: .*{cause}")
+
+    def test_a_daemon_waits_for_a_missing_table(self):
+        self.deploy("rows", "postgres_source", table="t", cursor_columns=["id"], connection=self.database("migrated"))
+        self.deploy("drain", "null_sink")
+        self.daemon.start()
+        wait_for(lambda: "does not exist" in self.daemon.log(), "the error")
+        self.server.sql("migrated", "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+        wait_for(lambda: self.daemon.delivered("drain") == 1, "the row")
 
 
 if __name__ == "__main__":

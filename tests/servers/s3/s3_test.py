@@ -297,6 +297,18 @@ aws = {{ {credentials} }}
         self.daemon.command("run", "--until-drained")
         self.assertCountEqual(self.lines("out", 5), [b"a", b"b", b"c", b"d", b"e"])
 
+    def test_a_one_off_job_fails_without_its_bucket(self):
+        self.source(bucket="no-such-bucket")
+        self.assertRegex(self.daemon.cli("run", "--until-drained", code=1), "cannot drain: in: .*NoSuchBucket")
+
+    def test_auto_reads_tables_as_rows_and_logs_as_lines(self):
+        self.put("a.csv.zst", zstd(b"id;name\r\n1;tea"))
+        self.put("b.log", b"up,fine\n")
+        self.source('format = "auto"')
+        self.sink("out")
+        self.daemon.command("run", "--until-drained")
+        self.assertCountEqual(self.lines("out", 2), [b'{"id":"1","name":"tea"}', b"up,fine"])
+
     def test_kills_of_the_daemon_and_the_server_lose_and_repeat_nothing(self):
         self.source(options="rate_limit.records_per_second = 3000\nbatching.max_records = 70")
         self.sink("out", 'format = "raw"\nobject_size = "1KiB"')
