@@ -4,6 +4,7 @@
 #   sluice::sdk_pure   durations, sizes, text, retry arithmetic: no I/O, also for the runtime
 #   sluice::sdk_http   the HTTP client and its URL parser, also for the runtime; the only user of libcurl
 #   sluice::sdk        what connectors link: the C++ side with configuration and HTTP
+#   sluice::sdk_mirror   the change protocol and the mirror engine
 #   sluice::sdk_testing  drivers for tests of connectors and hosts
 add_library(sluice_sdk_abi INTERFACE)
 add_library(sluice::sdk_abi ALIAS sluice_sdk_abi)
@@ -51,6 +52,11 @@ target_link_libraries(sluice_sdk PUBLIC sluice::sdk_abi sluice::sdk_pure sluice:
 set_source_files_properties(src/entry.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_compile_definitions(sluice_sdk PUBLIC SLUICE_SDK_VERSION="${SLUICE_VERSION}" PRIVATE BOOST_JSON_NO_LIB BOOST_JSON_STATIC_LINK)
 
+# It contains the part of fmt that it uses, so that authors need not install that.
+file(GLOB_RECURSE sdk_mirror_sources CONFIGURE_DEPENDS src/change/*.cpp src/mirror/*.cpp)
+sluice_sdk_library(sdk_mirror ${sdk_mirror_sources})
+target_link_libraries(sluice_sdk_mirror PUBLIC sluice::sdk Threads::Threads PRIVATE $<BUILD_INTERFACE:fmt::fmt-header-only>)
+
 file(GLOB sdk_testing_sources CONFIGURE_DEPENDS testing/*.cpp)
 sluice_sdk_library(sdk_testing ${sdk_testing_sources})
 target_include_directories(sluice_sdk_testing PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/testing/include>)
@@ -58,7 +64,7 @@ target_link_libraries(sluice_sdk_testing PUBLIC sluice::sdk Threads::Threads)
 
 # `cmake --install BUILD --component sdk`: headers, libraries and find_package(sluice-sdk).
 include(CMakePackageConfigHelpers)
-foreach(name abi pure http testing)
+foreach(name abi pure http mirror testing)
   set_target_properties(sluice_sdk_${name} PROPERTIES EXPORT_NAME sdk_${name})
 endforeach()
 set_target_properties(sluice_sdk PROPERTIES EXPORT_NAME sdk)
@@ -68,7 +74,7 @@ if(SLUICE_SANITIZE)
   target_link_options(sluice_sdk_abi INTERFACE $<INSTALL_INTERFACE:-fsanitize=${SLUICE_SANITIZE}>)
 endif()
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/sluice-sdk)
-install(TARGETS sluice_sdk_abi sluice_sdk_pure sluice_sdk_http sluice_sdk sluice_sdk_testing EXPORT sluice-sdk-targets
+install(TARGETS sluice_sdk_abi sluice_sdk_pure sluice_sdk_http sluice_sdk sluice_sdk_mirror sluice_sdk_testing EXPORT sluice-sdk-targets
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
 install(DIRECTORY include/sluice testing/include/sluice DESTINATION include COMPONENT sdk)
 install(EXPORT sluice-sdk-targets NAMESPACE sluice:: DESTINATION ${package_dir} COMPONENT sdk)

@@ -184,7 +184,7 @@ const ChangeEvent* ChangeEventReader::read(const Record& record, AppliedChanges*
   const bool merge = key_changes_ == KeyChanges::kUpdate && has_whole_key_changes(record, event_);
   if (merge && op == "d" && !header_or_empty(record, cdc::kNewKeyHeader).empty()) return nullptr;
   // A sink that has itself paired the halves of a key change sets sluice.moved_from.
-  const std::string_view old_key = header_or_empty(record, merge ? cdc::kOldKeyHeader : "sluice.moved_from");
+  const std::string_view old_key = header_or_empty(record, merge ? cdc::kOldKeyHeader : cdc::kMovedFromHeader);
   event_.schema = source.schema.text();
   event_.table = source.table.text();
   event_.values.clear();

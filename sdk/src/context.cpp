@@ -141,7 +141,7 @@ void Context::set_table(const TableStatus& table) const {
   const auto* const tables = detail::host_extension<sluice_host_tables>(*host_, SLUICE_EXTENSION_TABLES);
   if (tables == nullptr) return;
   const sluice_table_status abi{.struct_size = sizeof(sluice_table_status),
-                                .reserved = 0,
+                                .reserved = table.needs_snapshot ? SLUICE_TABLE_NEEDS_SNAPSHOT : 0,
                                 .name = abi_text(table.name),
                                 .state = abi_text(table.state),
                                 .rows_done = table.rows_done,

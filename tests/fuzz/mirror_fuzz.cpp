@@ -6,10 +6,10 @@
 
 #include <sluice/outcome.hpp>
 
+#include <sluice/change/table_info.hpp>
+#include <sluice/mirror/tracked_table.hpp>
 #include "connectors/lib/cdc/name_pattern.hpp"
-#include "connectors/lib/cdc/table_info.hpp"
-#include "connectors/lib/sql/mirror/record_pack.hpp"
-#include "connectors/lib/sql/mirror/tracked_table.hpp"
+#include "sdk/src/mirror/engine/record_pack.hpp"
 
 namespace {
 
@@ -31,15 +31,15 @@ void check_pattern(std::string_view input) {
 }
 
 void check_packed(std::string_view input) {
-  sluice::sql::UnpackedRecord first;
+  sluice::mirror::UnpackedRecord first;
   if (!first.read(input)) return;
   static_cast<void>(sluice::cdc::Marker::of(first.record()).kind);
   static_cast<void>(sluice::cdc::Part::of(first.record()).count);
   std::string packed;
-  sluice::sql::pack_record(first.record(), packed);
+  sluice::mirror::pack_record(first.record(), packed);
   std::string_view cut = std::string_view(packed).substr(0, packed.size() - 1);
   std::string_view whole = packed;
-  sluice::sql::UnpackedRecord second;
+  sluice::mirror::UnpackedRecord second;
   if (second.read(cut) || !second.read(whole) || !whole.empty()) std::abort();
   if (second.record().key() != first.record().key() || second.record().payload() != first.record().payload()) std::abort();
 }
@@ -50,7 +50,7 @@ void check_packed(std::string_view input) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   check_json<sluice::cdc::TableInfo>(input);
-  check_json<sluice::sql::TrackedTable>(input);
+  check_json<sluice::mirror::TrackedTable>(input);
   check_pattern(input);
   check_packed(input);
   return 0;

@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 #include <sluice/utf8.hpp>
 
-#include "connectors/lib/cdc/table_info.hpp"
+#include <sluice/change/table_info.hpp>
 
 namespace sluice::cdc {
 namespace {

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include <sluice/time/rfc3339.hpp>
 
-#include "connectors/lib/cdc/table_info.hpp"
+#include <sluice/change/table_info.hpp>
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::cdc {

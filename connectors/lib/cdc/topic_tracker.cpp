@@ -9,8 +9,8 @@
 
 #include <sluice/name_template.hpp>
 
-#include "connectors/lib/cdc/failover.hpp"
-#include "connectors/lib/cdc/fingerprint.hpp"
+#include <sluice/change/failover.hpp>
+#include <sluice/change/fingerprint.hpp>
 
 namespace sluice::cdc {
 namespace {

@@ -17,7 +17,7 @@
 #include <sluice/context.hpp>
 #include <sluice/json_document.hpp>
 
-#include "connectors/lib/cdc/table_info.hpp"
+#include <sluice/change/table_info.hpp>
 
 namespace sluice::cdc {
 

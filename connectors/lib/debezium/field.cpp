@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/cdc/table_info.hpp"
+#include <sluice/change/table_info.hpp>
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::debezium {

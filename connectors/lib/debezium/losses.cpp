@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/change/table_info.hpp>
 #include "connectors/lib/cdc/name_pattern.hpp"
-#include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::debezium {

@@ -4,8 +4,8 @@
 #include <functional>
 #include <span>
 
+#include <sluice/change/table_info.hpp>
 #include "connectors/lib/cdc/envelope.hpp"
-#include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/debezium/field.hpp"
 #include "connectors/lib/debezium/losses.hpp"
 

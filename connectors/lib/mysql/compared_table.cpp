@@ -12,7 +12,7 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/cdc/table_info.hpp"
+#include <sluice/change/table_info.hpp>
 #include "connectors/lib/compare/arguments.hpp"
 
 namespace sluice::mysql {

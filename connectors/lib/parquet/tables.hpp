@@ -10,7 +10,7 @@
 namespace sluice::parquet {
 
 // The header in which an input format describes the payload, in the form of Schema::declare.
-inline constexpr std::string_view kTypesHeader = "sluice.types";
+using cdc::kTypesHeader;
 
 // The records that can share a file: those of one topic with the same description of their columns.
 struct Table {

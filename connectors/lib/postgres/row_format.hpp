@@ -9,16 +9,15 @@
 
 #include <sluice/change_event.hpp>
 
+#include <sluice/change/table_info.hpp>
 #include "connectors/lib/cdc/row_json.hpp"
-#include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/postgres/connection.hpp"
 
 namespace sluice::postgres {
 
 using cdc::Cell, cdc::Tuple;
 
-// README.md describes this header and those of <sluice/change_event.hpp>.
-inline constexpr std::string_view kSlotHeader = "postgres.slot";
+using cdc::kSlotHeader;
 
 inline constexpr Oid kTimestamp = 1114;
 inline constexpr Oid kTimestampTz = 1184;

@@ -5,8 +5,8 @@
 
 #include <sluice/outcome.hpp>
 
-#include "connectors/lib/cdc/failover.hpp"
-#include "connectors/lib/cdc/fingerprint.hpp"
+#include <sluice/change/failover.hpp>
+#include <sluice/change/fingerprint.hpp>
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 
 namespace sluice::sql {
@@ -100,7 +100,7 @@ bool DebeziumTables::read_columns(const Record& record, const RowChange& change)
   std::string_view basis = "schema";
   if (!change.is_debezium) {
     const JsonValue event = change.undescribed_event;
-    if (const std::string_view checksum = header_or_empty(record, "sluice.row_schema"); !checksum.empty()) {
+    if (const std::string_view checksum = header_or_empty(record, cdc::kRowSchemaHeader); !checksum.empty()) {
       columns = checksum;
       basis = "checksum";
     } else {
@@ -201,7 +201,7 @@ void DebeziumTables::show(const Session& sql, const std::string& name, const Tab
         {.code = "mirror.incomplete",
          .subject = name,
          .severity = Severity::kError,
-         .text = fmt::format("table {} needs a snapshot: {}", name, kLostInFailover),
+         .text = fmt::format("table {} needs a snapshot: {}", name, mirror::kLostInFailover),
          .hint = fmt::format(R"(Set `debezium.skipped_operations = "none"` on the source and run `sluice connector snapshot` )"
                              "for the table. To accept the difference, {}.",
                              forget_hint(sql, name))});

@@ -34,7 +34,7 @@ Record MovedRow::next(const Batch& batch, std::uint32_t& index, std::uint32_t en
   index = second;
   abi_ = batch[second].abi();
   headers_.assign(abi_.headers, abi_.headers + abi_.header_count);
-  headers_.push_back({.name = abi_text("sluice.moved_from"), .value = first.abi().key});
+  headers_.push_back({.name = abi_text(cdc::kMovedFromHeader), .value = first.abi().key});
   abi_.headers = headers_.data();
   ++abi_.header_count;
   return Record(abi_);

@@ -4,20 +4,13 @@
 #include <cstdint>
 #include <string>
 
+#include <sluice/mirror/store.hpp>
+
 #include "connectors/lib/sql/session.hpp"
 
 namespace sluice::sql {
 
-// How much of one partition the database contains.
-struct Progress {
-  std::uint64_t next_offset = 0;
-  AppliedChanges applied = {};
-};
-
-// Identifies a daemon or cluster at the target, where connector keys and topic names can repeat. `sluice restore` keeps it.
-[[nodiscard]] inline std::string job_of(std::string_view cluster_id) {
-  return std::string(cluster_id.substr(0, 16));
-}
+using mirror::job_of, mirror::partition_name, mirror::Progress;
 
 // What the offsets table knows about a partition before this assignment.
 struct OffsetHistory {

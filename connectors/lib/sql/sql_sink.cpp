@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include <sluice/mirror/maintenance.hpp>
+
 #include "connectors/lib/sql/moved_row.hpp"
 
 namespace sluice::sql {
@@ -39,7 +41,9 @@ void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t>
   }
   if (mirror_.is_tracking()) debezium_tables_.use_stored(*session);
   session_ = std::move(session);
-  if (settings_.mode == Mode::kCdc && !retrier_.joinable()) retrier_ = std::jthread(std::bind_front(&SqlSink::retry_held_tables, this));
+  if (settings_.mode == Mode::kCdc && !retrier_.joinable()) {
+    retrier_ = mirror::start_maintenance(context_, mutex_, [this] { return maintain(); });
+  }
 }
 
 void SqlSink::close() {
@@ -47,27 +51,24 @@ void SqlSink::close() {
   session_.reset();
 }
 
-void SqlSink::retry_held_tables(const std::stop_token& stop) {
-  using namespace std::chrono_literals;
-  constexpr int kIdleShare = 5;  // failing retries take at most a sixth of the connection's time
-  std::condition_variable_any timer;
-  std::unique_lock lock(mutex_);
-  for (std::chrono::nanoseconds pause{0}; !timer.wait_for(lock, stop, pause, [&] { return stop.stop_requested(); });) {
-    const std::uint64_t start = context_.monotonic_ns();
-    bool more = false;
-    try {
-      mirror_.refresh_status();
-      for (const std::string& key : mirror_.held_keys()) {
-        auto session = take_session("BEGIN");
-        more = mirror_.retry(*session, key) || more;
-        session_ = std::move(session);
-      }
-    } catch (const std::exception& error) {
-      if (!context_.cancelled()) context_.log(LogLevel::kWarn, std::string("cannot retry the held tables: ") + error.what());
-    }
-    const std::chrono::nanoseconds spent(context_.monotonic_ns() - start);
-    pause = more ? 5ms : std::max<std::chrono::nanoseconds>(1s, spent * kIdleShare);
+bool SqlSink::maintain() {
+  mirror::Engine& engine = mirror_.engine();
+  engine.refresh_status();
+  bool more = false;
+  for (const std::string& key : engine.held_keys()) {
+    auto session = take_session("BEGIN");
+    more = mirror_.retry(*session, key) || more;
+    session_ = std::move(session);
   }
+  if (!engine.has_targets_to_check()) return more;
+  try {
+    auto session = take_session("BEGIN");
+    mirror_.check_targets(*session);
+    session_ = std::move(session);
+  } catch (const OutcomeError& error) {
+    engine.postpone_target_checks(error);
+  }
+  return more;
 }
 
 void SqlSink::revoke(std::span<const Assignment> parts) {

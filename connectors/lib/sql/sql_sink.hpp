@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <map>
 #include <memory>
@@ -49,8 +48,8 @@ class SqlSink : public Sink {
   [[nodiscard]] std::unique_ptr<Session> take_session(std::string_view statement);
   // Writes the records [begin, end) in one transaction. Returns the error if one of them is at fault.
   [[nodiscard]] std::optional<Outcome> transact(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt);
-  // The body of `retrier_`. A held table gets no write call when its cause is fixed.
-  void retry_held_tables(const std::stop_token& stop);
+  // The work of `retrier_`.
+  [[nodiscard]] bool maintain();
 
   const Dialect dialect_;
   const SinkSettings settings_;

@@ -11,18 +11,13 @@
 #include <utility>
 #include <vector>
 
+#include <sluice/change/headers.hpp>
 #include <sluice/json_document.hpp>
 #include <sluice/record.hpp>
 
 namespace sluice {
 
 namespace cdc {
-inline constexpr std::string_view kColumnsHeader = "postgres.columns";
-inline constexpr std::string_view kGenerationHeader = "postgres.generation";
-inline constexpr std::string_view kPositionHeader = "sluice.position";       // in Debezium's envelope: GENERATION COMMIT INDEX
-inline constexpr std::string_view kConnectColumnsHeader = "sluice.columns";  // from the format connect_json; like kColumnsHeader
-inline constexpr std::string_view kOldKeyHeader = "__debezium.oldkey";
-inline constexpr std::string_view kNewKeyHeader = "__debezium.newkey";
 inline constexpr std::string_view kUnavailableValue = "__debezium_unavailable_value";
 }  // namespace cdc
 

@@ -64,6 +64,7 @@ struct TableStatus {
   std::int64_t lag_ms = -1;      // from the commit at the source to this connector's handling of the last change; 0 = idle; -1 = unknown
   std::string text = {};         // why the table is held
   std::string hint = {};         // what to do
+  bool needs_snapshot = false;   // a sink's copy differs from its source, and a snapshot would repair it
 };
 
 // A number that only grows. Copyable; valid as long as its Context. [any thread]

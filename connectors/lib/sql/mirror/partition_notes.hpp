@@ -7,16 +7,11 @@
 #include <fmt/format.h>
 
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
+#include "connectors/lib/sql/offset_row.hpp"
 
 namespace sluice::sql {
 
-// Names the partition of an Assignment or a Batch.
-template <typename Partition>
-[[nodiscard]] std::string partition_name(const Partition& part) {
-  return fmt::format("{}/{}/{}/{}", part.stream(), part.topic(), part.partition(), part.incarnation());
-}
-
-// A connector's named JSON values in kTablesTable. No connector key has a slash, so TableStore does not list these rows.
+// A connector's named JSON values in kTablesTable. No connector key has a slash, so the engine does not list these rows.
 class PartitionNotes {
  public:
   PartitionNotes(Session& sql, const Dialect& dialect, std::string_view connector)

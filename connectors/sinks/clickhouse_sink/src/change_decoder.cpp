@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <span>
 
-#include "connectors/lib/cdc/table_info.hpp"
+#include <sluice/change/table_info.hpp>
 
 namespace sluice::clickhouse_sink {
 namespace {

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include <sluice/change/encoding_check.hpp>
 #include "catalog.hpp"
 #include "change.hpp"
 #include "checkpoints.hpp"
-#include "connectors/lib/cdc/encoding_check.hpp"
 #include "queued_batch.hpp"
 
 namespace sluice::clickhouse_sink {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "clickhouse_sink.hpp"
 
-#include "connectors/lib/cdc/codes.hpp"
+#include <sluice/mirror/codes.hpp>
 
 constexpr sluice::Code kClickhouseSinkCodes[] = {
     {"clickhouse.missing_column", sluice::CodeKind::kRetry, "The table lacks a column that a setting or a change event names."},
@@ -16,4 +16,4 @@ constexpr sluice::Code kClickhouseSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("clickhouse_sink", SLUICE_SDK_VERSION, sluice::clickhouse_sink::ClickhouseSink);
-SLUICE_CODES(kClickhouseSinkCodes, sluice::kCdcCodes);
+SLUICE_CODES(kClickhouseSinkCodes, sluice::kMirrorCodes);

@@ -11,9 +11,9 @@
 #include <sluice/name_template.hpp>
 #include <sluice/plugin.hpp>
 
+#include <sluice/change/encoding_check.hpp>
 #include "bulk_api.hpp"
 #include "checkpoints.hpp"
-#include "connectors/lib/cdc/encoding_check.hpp"
 
 namespace sluice::elasticsearch_sink {
 

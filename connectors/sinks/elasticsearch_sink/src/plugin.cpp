@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "elasticsearch_sink.hpp"
 
-#include "connectors/lib/cdc/codes.hpp"
+#include <sluice/mirror/codes.hpp>
 
 constexpr sluice::Code kElasticsearchSinkCodes[] = {
     {"elasticsearch.incomplete_document", sluice::CodeKind::kInvalidInput,
@@ -14,4 +14,4 @@ constexpr sluice::Code kElasticsearchSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("elasticsearch_sink", SLUICE_SDK_VERSION, sluice::elasticsearch_sink::ElasticsearchSink);
-SLUICE_CODES(kElasticsearchSinkCodes, sluice::kCdcCodes);
+SLUICE_CODES(kElasticsearchSinkCodes, sluice::kMirrorCodes);

@@ -5,7 +5,7 @@
 
 #include <set>
 
-#include "connectors/lib/cdc/table_info.hpp"
+#include <sluice/change/table_info.hpp>
 
 namespace sluice::mongodb_sink {
 namespace {

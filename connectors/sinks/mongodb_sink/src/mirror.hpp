@@ -6,8 +6,8 @@
 
 #include <sluice/change_event.hpp>
 
+#include <sluice/change/encoding_check.hpp>
 #include "bulk_writer.hpp"
-#include "connectors/lib/cdc/encoding_check.hpp"
 #include "trackers.hpp"
 
 namespace sluice::mongodb_sink {

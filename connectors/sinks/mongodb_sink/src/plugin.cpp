@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "mongodb_sink.hpp"
 
-#include "connectors/lib/cdc/codes.hpp"
+#include <sluice/mirror/codes.hpp>
 
 constexpr sluice::Code kMongodbSinkCodes[] = {
     {"mongodb.connection", sluice::CodeKind::kRetry, "MongoDB is unreachable, or the TLS handshake or the login failed. No offset moves."},
@@ -14,4 +14,4 @@ constexpr sluice::Code kMongodbSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("mongodb_sink", SLUICE_SDK_VERSION, sluice::mongodb_sink::MongodbSink);
-SLUICE_CODES(kMongodbSinkCodes, sluice::kCdcCodes);
+SLUICE_CODES(kMongodbSinkCodes, sluice::kMirrorCodes);

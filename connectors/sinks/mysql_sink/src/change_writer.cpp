@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/cdc/fingerprint.hpp"
+#include <sluice/change/fingerprint.hpp>
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 
 namespace sluice::mysql_sink {

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "schema_follower.hpp"
+#include "sink_session.hpp"
 
 namespace sluice::mysql_sink {
 namespace {
@@ -18,8 +19,8 @@ constexpr int kRetryLockWaitSeconds = 1;
 
 }  // namespace
 
-MirrorTables::MirrorTables(Connection& sql, const Settings& settings, const Context& context, ChangeWriter& writer)
-    : sql_(sql), settings_(settings), context_(context), writer_(writer) {
+MirrorTables::MirrorTables(sql::Session& session, Connection& sql, const Settings& settings, const Context& context, ChangeWriter& writer)
+    : MirrorTarget(session, kDialect, settings), sql_(sql), settings_(settings), context_(context), writer_(writer) {
   if (settings.mode != Mode::kCdc) return;
   database_ = fmt::format("[{}/{}]", sql.server_identity(), sql.query("SELECT DATABASE()").at(0).at(0));
   // The tables of a mirror advance independently, and the source has its own events for cascaded changes.

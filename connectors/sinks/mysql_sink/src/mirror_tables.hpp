@@ -16,7 +16,7 @@ using sql::TargetName;
 // MySQL's side of mirroring. In `cdc` mode the constructor also prepares the session for it.
 class MirrorTables final : public sql::MirrorTarget {
  public:
-  MirrorTables(Connection& sql, const Settings& settings, const Context& context, ChangeWriter& writer);
+  MirrorTables(sql::Session& session, Connection& sql, const Settings& settings, const Context& context, ChangeWriter& writer);
 
   void start_transaction();
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "mysql_sink.hpp"
 
-#include "connectors/lib/cdc/codes.hpp"
+#include <sluice/mirror/codes.hpp>
 #include "connectors/lib/compare/codes.hpp"
 #include "connectors/lib/mysql/codes.hpp"
-#include "connectors/lib/sql/codes.hpp"
 
 constexpr sluice::Code kMysqlSinkCodes[] = {
     {"mysql.base64", sluice::CodeKind::kInvalidInput,
@@ -19,4 +18,4 @@ constexpr sluice::Code kMysqlSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("mysql_sink", SLUICE_SDK_VERSION, sluice::mysql_sink::MysqlSink);
-SLUICE_CODES(kMysqlSinkCodes, sluice::kMysqlCodes, sluice::kSqlCodes, sluice::kCdcCodes, sluice::kCompareCodes);
+SLUICE_CODES(kMysqlSinkCodes, sluice::kMysqlCodes, sluice::kMirrorCodes, sluice::kCompareCodes);

@@ -49,7 +49,7 @@ class SinkSession final : public sql::Session {
   Connection sql_;
   sql::RecordDecoder decoder_{kDialect, settings_, context_};
   ChangeWriter writer_{sql_, settings_, context_};
-  MirrorTables mirror_{sql_, settings_, context_, writer_};
+  MirrorTables mirror_{*this, sql_, settings_, context_, writer_};
   DebeziumDdl debezium_{sql_, settings_, writer_};
   std::uint64_t tables_expire_ns_ = 0;  // definitions are read again from time to time, to see added columns
 };

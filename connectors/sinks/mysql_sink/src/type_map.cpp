@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/cdc/table_info.hpp"
+#include <sluice/change/table_info.hpp>
 #include "connectors/lib/mysql/column_type.hpp"
 
 namespace sluice::mysql_sink {

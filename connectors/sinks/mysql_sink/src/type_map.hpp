@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "array_json.hpp"
-#include "connectors/lib/sql/mirror/tracked_table.hpp"
+#include "connectors/lib/sql/mirror/mirror_target.hpp"
 
 namespace sluice::mysql_sink {
 

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "schema_follower.hpp"
+#include "sink_session.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -17,8 +18,8 @@ std::string qualified(const TargetName& name) {
 
 }  // namespace
 
-MirrorTables::MirrorTables(Connection& sql, const SinkConfig& config, const Context& context, ChangeWriter& writer)
-    : sql_(sql), config_(config), context_(context), writer_(writer) {
+MirrorTables::MirrorTables(sql::Session& session, Connection& sql, const SinkConfig& config, const Context& context, ChangeWriter& writer)
+    : MirrorTarget(session, kDialect, config), sql_(sql), config_(config), context_(context), writer_(writer) {
   if (config.mode != Mode::kCdc) return;
   // With row_security off, a policy causes an error instead of hiding rows. A table that stays locked is held.
   const Rows facts = query(

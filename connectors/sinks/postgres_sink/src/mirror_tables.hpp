@@ -15,7 +15,7 @@ using sql::TargetName;
 // PostgreSQL's side of mirroring. In `cdc` mode the constructor also prepares the session for it.
 class MirrorTables final : public sql::MirrorTarget {
  public:
-  MirrorTables(Connection& sql, const SinkConfig& config, const Context& context, ChangeWriter& writer);
+  MirrorTables(sql::Session& session, Connection& sql, const SinkConfig& config, const Context& context, ChangeWriter& writer);
 
   void start_transaction();
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "postgres_sink.hpp"
 
-#include "connectors/lib/cdc/codes.hpp"
+#include <sluice/mirror/codes.hpp>
 #include "connectors/lib/compare/codes.hpp"
 #include "connectors/lib/postgres/codes.hpp"
-#include "connectors/lib/sql/codes.hpp"
 
 constexpr sluice::Code kPostgresSinkCodes[] = {
     {"postgres.base64", sluice::CodeKind::kInvalidInput,
@@ -19,4 +18,4 @@ constexpr sluice::Code kPostgresSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("postgres_sink", SLUICE_SDK_VERSION, sluice::postgres::PostgresSink);
-SLUICE_CODES(kPostgresSinkCodes, sluice::kPostgresCodes, sluice::kSqlCodes, sluice::kCdcCodes, sluice::kCompareCodes);
+SLUICE_CODES(kPostgresSinkCodes, sluice::kPostgresCodes, sluice::kMirrorCodes, sluice::kCompareCodes);

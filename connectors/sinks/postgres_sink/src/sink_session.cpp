@@ -13,7 +13,7 @@ SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::
       sql_(config, context),
       decoder_(kDialect, config, context),
       writer_(sql_, config, context),
-      mirror_(sql_, config, context, writer_) {
+      mirror_(*this, sql_, config, context, writer_) {
   // The timeout frees the locks of a frozen instance. A commit must be durable before its records are reported as delivered.
   sql_.query(
       "SET idle_in_transaction_session_timeout = '30s'; SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5;"

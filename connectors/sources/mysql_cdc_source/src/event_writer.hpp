@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <sluice/change/table_info.hpp>
 #include "capture_parts.hpp"
 #include "connectors/lib/cdc/envelope.hpp"
-#include "connectors/lib/cdc/table_info.hpp"
 #include "tables/layout.hpp"
 
 namespace sluice::mysql_cdc {

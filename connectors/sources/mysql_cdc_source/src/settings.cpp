@@ -3,8 +3,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/change/fingerprint.hpp>
 #include "binlog/gtid.hpp"
-#include "connectors/lib/cdc/fingerprint.hpp"
 #include "connectors/lib/cdc/name_pattern.hpp"
 
 namespace sluice::mysql_cdc {

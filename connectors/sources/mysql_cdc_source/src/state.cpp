@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/change/table_info.hpp>
 #include "connectors/lib/cdc/stored_key.hpp"
-#include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::mysql_cdc {

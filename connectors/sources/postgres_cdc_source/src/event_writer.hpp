@@ -6,9 +6,9 @@
 #include <set>
 #include <string>
 
+#include <sluice/change/table_info.hpp>
 #include "cdc_state.hpp"
 #include "connectors/lib/cdc/envelope.hpp"
-#include "connectors/lib/cdc/table_info.hpp"
 #include "connectors/lib/debezium/table_encoder.hpp"
 #include "pgoutput.hpp"
 

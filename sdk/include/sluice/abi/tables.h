@@ -15,10 +15,12 @@ extern "C" {
 #define SLUICE_EXTENSION_TABLES "sluice.tables/1"
 // Per instance. At the limit a table that is not streaming replaces one that is, and any other new table is dropped.
 #define SLUICE_TABLES_MAX 10000u
+// A sink's copy differs from its source, and a snapshot would repair it.
+#define SLUICE_TABLE_NEEDS_SNAPSHOT 1u
 
 typedef struct sluice_table_status {
   uint32_t struct_size;
-  uint32_t reserved;
+  uint32_t reserved;    // SLUICE_TABLE_* flags
   sluice_text name;     // identifies the table; not empty
   sluice_text state;    // "waiting", "snapshot", "streaming" or "held"; the host shows any other state as it is
   uint64_t rows_done;   // of a running snapshot

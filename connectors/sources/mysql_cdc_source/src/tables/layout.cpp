@@ -3,8 +3,8 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/cdc/fingerprint.hpp"
-#include "connectors/lib/cdc/table_info.hpp"
+#include <sluice/change/fingerprint.hpp>
+#include <sluice/change/table_info.hpp>
 
 namespace sluice::mysql_cdc {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/cdc/fingerprint.hpp"
+#include <sluice/change/fingerprint.hpp>
 #include "debezium_format.hpp"
 
 namespace sluice::mysql_cdc {

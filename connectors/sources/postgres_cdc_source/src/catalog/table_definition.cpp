@@ -9,7 +9,7 @@
 
 #include <sluice/topic_name.hpp>
 
-#include "connectors/lib/cdc/fingerprint.hpp"
+#include <sluice/change/fingerprint.hpp>
 #include "connectors/lib/debezium/table_encoder.hpp"
 
 namespace sluice::postgres {

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/cdc/fingerprint.hpp"
+#include <sluice/change/fingerprint.hpp>
 
 namespace sluice::postgres {
 namespace {

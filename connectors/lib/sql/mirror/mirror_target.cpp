@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/mirror/mirror_target.hpp"
+
+#include <fmt/format.h>
+
+namespace sluice::sql {
+
+// Only the name of the database is known for the tables that arrive in Debezium's envelope.
+std::string MirrorTarget::untracked_owner(const TargetName& target, const cdc::TableInfo& info, std::optional<std::string_view> database,
+                                          bool is_new) {
+  if (!debezium_writers_) debezium_writers_ = DebeziumTables::writers(session_);
+  const std::string label = target.label();
+  for (const DebeziumTables::Writer& writer : *debezium_writers_) {
+    if (writer.database.empty() || writer.database == database) continue;
+    const bool may_share = writer.target.empty() && is_new && writer.source == info.label();
+    if (writer.target == label || (may_share && !inspect(target).identity.empty() && !is_empty(target))) {
+      return fmt::format("{} from database {}", writer.source, writer.database);
+    }
+  }
+  return "";
+}
+
+}  // namespace sluice::sql

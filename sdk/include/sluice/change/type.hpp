@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+// The type of a column, independent of any database or file format. Each system maps its own types to and from this one.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace sluice {
+
+enum class TypeKind : std::uint8_t {
+  kUnknown,  // nothing is known about the values
+  kOther,    // a database type that is known only by its text, such as an interval, a range or an enum
+  kBool,
+  kInt16,
+  kInt32,
+  kInt64,
+  kFloat,
+  kDouble,
+  kDecimal,
+  kString,
+  kBinary,
+  kJson,
+  kUuid,
+  kDate,
+  kTime,
+  kTimestamp,
+  kTimestampTz,
+  kList,
+  kMap,
+  kStruct,
+};
+
+struct Type {
+  TypeKind kind = TypeKind::kUnknown;
+  int precision = 0;                    // the digits of a decimal or the characters of a string; 0 means no limit
+  int scale = 0;                        // the fraction digits of a decimal with a precision, or of a time's seconds
+  std::vector<Type> children = {};      // a list's element, a map's key and value, or a struct's members
+  std::vector<std::string> names = {};  // of a struct's members
+
+  bool operator==(const Type&) const = default;
+};
+
+// The type of a PostgreSQL column with a built-in OID and this atttypmod. An OID without a counterpart gives kOther.
+[[nodiscard]] Type type_of_postgres(std::uint32_t oid, std::int64_t modifier);
+
+}  // namespace sluice

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the mirror engine needs from a database. <sluice/mirror/table_target.hpp> is a smaller interface, from which the SDK derives this
+// one.
+#pragma once
+
+#include <exception>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/change/table_info.hpp>
+#include <sluice/mirror/row_change.hpp>
+#include <sluice/mirror/tracked_table.hpp>
+#include <sluice/outcome.hpp>
+
+namespace sluice::mirror {
+
+// The code of an error that holds a table whose existing rows have lost values. The table then needs a snapshot.
+inline constexpr std::string_view kValuesLost = "mirror.values_lost";
+
+// Thrown by a target without transactional DDL, if it must alter a table that earlier records of the transaction have used. The caller
+// rolls back, commits those records alone, and goes on.
+struct CommitFirst : std::exception {};
+
+// What the name of a target table may depend on.
+struct SourceName {
+  std::string_view stream = {};
+  std::string_view topic = {};
+  std::string_view database = {};
+  std::string_view schema = {};  // empty for MySQL's configured database
+  std::string_view table = {};
+};
+
+struct TargetState {
+  std::string identity;  // changes when the table is dropped and created again; empty if it does not exist
+  std::string revision;  // changes with the table's columns and keys
+};
+
+// A change of the source table's definition, or a target table that must be compared with it again.
+struct SchemaChange {
+  const TargetName& target;
+  const std::vector<TrackedColumn>& before;  // empty if unknown; `number` is 0 where it is no longer valid
+  std::vector<TrackedColumn>& after;         // follow() sets `number`
+  bool refills = false;                      // a snapshot follows, so values and rows may be discarded
+  bool shared = false;                       // other source tables write the same target, so nothing may be dropped
+  // For a target without transactional DDL, which sees a change again if the transaction is repeated.
+  std::string_view revision = {};  // the target's, as of `before`
+  bool had_snapshot = false;       // a table that is created now lacks rows
+  const TrackedTable* table = nullptr;
+  bool merges = false;         // the target does have other source tables
+  bool has_column_ids = true;  // otherwise the ids of `after` are positions
+};
+
+// Every function runs in the Store's transaction, after the buffered rows have been written.
+class Target {
+ public:
+  virtual ~Target() = default;
+
+  // Runs after the Store has begun a transaction.
+  virtual void start_attempt() {}
+  // Runs before each record.
+  virtual void next_record() {}
+  // Runs after each commit, outside a transaction.
+  virtual void committed() {}
+  // Makes the current transaction give up quickly on a locked table.
+  virtual void shorten_lock_waits() {}
+  // Raises the errors that would otherwise wait for the commit.
+  virtual void check_deferred_constraints() {}
+  // Whether the error concerns only the table that was being written, so that the other tables can go on.
+  [[nodiscard]] virtual bool is_table_fault(const OutcomeError& error) const = 0;
+
+  // A cure for such an error. Unless it is empty, it replaces the hint.
+  [[nodiscard]] virtual std::string cure(const OutcomeError& /*error*/) const { return ""; }
+
+  // Accepts any name; inspect rejects the bad ones.
+  [[nodiscard]] virtual TargetName name_of(const SourceName& source) = 0;
+  // Also discards cached definitions that are out of date.
+  [[nodiscard]] virtual TargetState inspect(const TargetName& target) = 0;
+  [[nodiscard]] virtual bool is_empty(const TargetName& target) = 0;
+  // Throws ConfigError if writing the target would change the source database.
+  virtual void check_is_not_source(const TargetName& /*target*/, const cdc::TableInfo& /*info*/) {}
+  // Whether the table was complete before the engine began to track it.
+  [[nodiscard]] virtual bool was_loaded(const TrackedTable& /*table*/) { return false; }
+  // Runs for each `schema` and `gone` marker, also of a table that the engine does not know.
+  virtual void note_marker(const cdc::TableInfo& /*info*/, cdc::Marker::Kind /*kind*/, const std::vector<TrackedColumn>& /*columns*/) {}
+  // The table keeps its rows through a truncate event or the start of a snapshot.
+  virtual void note_ignored_truncate(const TrackedTable& /*table*/, std::uint64_t /*offset*/) {}
+  // The source has dropped or renamed the table, and its target is no longer written.
+  virtual void note_abandoned(const TrackedTable& /*table*/) {}
+
+  // Creates or alters the target so that it stores every value of `after` exactly, or throws an error that names the needed migration.
+  // Returns why existing rows now lack values, or an empty text.
+  [[nodiscard]] virtual std::string follow(const SchemaChange& change) = 0;
+  // `from` exists and `to` does not.
+  virtual void rename(const TargetName& from, const TargetName& to) = 0;
+
+  // Creates an empty staging table for the target, in place of any earlier one.
+  virtual void begin_staging(const TrackedTable& table) = 0;
+  // Makes the target's rows equal to the staged ones, and drops the staging table.
+  virtual void finish_staging(const TrackedTable& table) = 0;
+  virtual void drop_staging(const TargetName& target) = 0;
+
+  struct WriteOptions {
+    bool staging = false;  // write the target's staging table
+    // A failure repeats the transaction without this option. A row that should be new may be inserted without a conflict clause, and
+    // changes may be combined.
+    bool optimistic = false;
+    bool atomic = false;  // readers must not see the change before the commit
+  };
+  // Writes or buffers one change. `change.schema` and `change.table` are those of `target`.
+  virtual void write(const TargetName& target, RowChange& change, WriteOptions options) = 0;
+  // Writes the buffered changes and waits for the results.
+  virtual void flush() = 0;
+
+  // Records without a table header, such as Debezium's, are not held. One that the target rejects is dead-lettered.
+  // Writes or buffers such a record, and advances `applied`. `topic` is stream/topic.
+  virtual void apply_untracked(const Record& record, std::string_view topic, AppliedChanges& applied, bool optimistic) = 0;
+  // Whether a record of the transaction caused this error. A RecordError is always a record's fault.
+  [[nodiscard]] virtual bool is_record_fault(const ConnectorError& /*error*/) const { return false; }
+  // The reason for the dead letter.
+  [[nodiscard]] virtual Outcome rejection(const OutcomeError& error) const { return error.outcome(); }
+  // Names another source table whose untracked records go to the target. Empty if there is none. `is_new`: the target has no owner yet.
+  [[nodiscard]] virtual std::string untracked_owner(const TargetName& /*target*/, const cdc::TableInfo& /*info*/,
+                                                    std::optional<std::string_view> /*database*/, bool /*is_new*/) {
+    return "";
+  }
+};
+
+// The name of a target's staging table, in the target's schema.
+[[nodiscard]] std::string staging_table(const TargetName& target);
+
+}  // namespace sluice::mirror

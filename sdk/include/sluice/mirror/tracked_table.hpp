@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/change/type.hpp>
+#include <sluice/json_document.hpp>
+
+namespace sluice::mirror {
+
+// A TrackedTable::incomplete that a reload under way does not cure.
+inline constexpr const char* kLostInFailover = "it has changes that the source lost in a failover";
+
+struct TargetName {
+  std::string schema = {};  // empty if the database has none
+  std::string table = {};
+
+  [[nodiscard]] std::string label() const { return schema.empty() ? table : schema + '.' + table; }
+  friend auto operator<=>(const TargetName&, const TargetName&) = default;
+};
+
+// A source column, and the target column that holds its values.
+struct TrackedColumn {
+  std::int64_t id = 0;  // stays the same when the source renames the column
+  std::string name = {};
+  std::string type = {};  // ColumnDescription::native_type
+  std::string modifier = {};
+  bool key = false;
+  std::int64_t number = 0;     // identifies the target column; 0 if there is none
+  std::string alias = {};      // the target column's name, if the target's owner has renamed it
+  std::string base_type = {};  // of a domain
+  std::string base_modifier = {};
+
+  [[nodiscard]] const std::string& target_name() const { return alias.empty() ? name : alias; }
+
+  [[nodiscard]] Type exact_type() const;
+  [[nodiscard]] bool same_source(const TrackedColumn& other) const {
+    return id == other.id && name == other.name && type == other.type && modifier == other.modifier && key == other.key;
+  }
+};
+
+// Decodes the header with a table's columns. Their ids are their positions, from 1. Throws RecordError.
+[[nodiscard]] std::vector<TrackedColumn> track_columns(std::string_view source_columns);
+// A JSON array.
+[[nodiscard]] std::string encode_columns(const std::vector<TrackedColumn>& columns);
+[[nodiscard]] std::vector<TrackedColumn> decode_columns(JsonValue array);
+
+// What the sink knows about one mirrored table. It is stored in the target, and changes in the same transaction as the rows.
+struct TrackedTable {
+  TargetName target = {};
+  std::string job = {};  // see job_of; empty in a row that release 0.2.0 wrote
+
+  // The source table. `id` is empty until the first event.
+  std::string connector = {};
+  std::string origin = {};
+  std::string id = {};
+  std::string source = {};  // schema.table
+  std::string topic = {};   // stream/topic
+  std::string generation = {};
+  std::string publication = {};
+  std::int64_t version = 0;
+  std::vector<TrackedColumn> columns = {};
+
+  // The target table, as of the last comparison with `columns`. See TargetState.
+  std::string identity = {};
+  std::string revision = {};
+  std::vector<std::int64_t> orphans = {};  // the numbers of target columns whose source column was dropped
+
+  bool retired = false;           // the source table has another name now, or is no longer captured
+  bool refused = false;           // another source table owns the target
+  bool merges = false;            // the sink has turned `apply_truncates` off since it wrote this row
+  bool reloading = false;         // snapshot rows go to a staging table
+  bool loading = false;           // snapshot rows go to the target table, and an end marker follows them
+  bool frozen = false;            // the target table takes no changes until the reload ends
+  std::string incomplete = {};    // why the table differs from its source until a new snapshot
+  std::string held = {};          // the error for which its events wait in the queue
+  std::string hint = {};          // the cure for `held`
+  std::int64_t queued_bytes = 0;  // since it was held; -1 once its queue has been discarded
+
+  [[nodiscard]] bool is_foreign_to(std::string_view own_job) const { return !job.empty() && job != own_job; }
+  [[nodiscard]] std::string encode() const;
+  // Throws RecordError.
+  [[nodiscard]] static TrackedTable decode(std::string_view text);
+};
+
+}  // namespace sluice::mirror

@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <map>
+
+#include <fmt/format.h>
+
+#include <sluice/mirror/engine.hpp>
+
+#include "mirror_status.hpp"
+#include "mirror_transaction.hpp"
+
+namespace sluice::mirror {
+namespace {
+
+constexpr std::uint64_t kOpenTransactionWarningNs = 30'000'000'000;
+
+}  // namespace
+
+class Engine::Impl {
+ public:
+  Impl(EngineOptions engine_options, const Context& host) : options(std::move(engine_options)), context(host) {}
+
+  // Leaves out the tables of other jobs.
+  void show(const std::string& key, const TrackedTable& table, const TableActivity& activity = {}) {
+    status.show(key, table.is_foreign_to(job) ? TrackedTable() : table, activity);
+  }
+  // Runs `work`, which commits, until it succeeds or no table is to blame.
+  [[nodiscard]] std::optional<Outcome> attempt(Backend backend, Remedies& remedies,
+                                               const std::function<MirrorTransaction::Result(MirrorTransaction&)>& work);
+  // Like Engine::write, but stops at Remedies::cut.
+  [[nodiscard]] std::optional<Outcome> write_until_cut(Backend backend, const Batch& batch, std::uint32_t begin, std::uint32_t end,
+                                                       const std::string& open, Remedies& remedies);
+
+  const EngineOptions options;
+  const Context& context;
+  ChangeDecoder decoder{options.record_error, context};
+  MirrorStatus status{context, options};
+  std::string job;
+  std::map<std::string, std::uint64_t> open_since_ns;  // by topic: when it last grew an unfinished source transaction
+  std::function<void(const TrackedTable&)> observer;
+};
+
+std::optional<Outcome> Engine::Impl::attempt(Backend backend, Remedies& remedies,
+                                             const std::function<MirrorTransaction::Result(MirrorTransaction&)>& work) {
+  MirrorTransaction::Result result;
+  while (true) {
+    backend.store.begin();
+    backend.target.start_attempt();
+    MirrorTransaction transaction({.target = backend.target, .store = backend.store, .options = options, .decoder = decoder, .job = job},
+                                  remedies);
+    try {
+      result = work(transaction);
+      for (const auto& [key, table] : result.tables) show(key, table, result.activity[key]);
+      break;
+    } catch (const CommitFirst&) {
+      transaction.cut();
+      backend.store.rollback();
+    } catch (const OutcomeError& error) {
+      const bool again = transaction.remedy(error);
+      const auto* const failure = dynamic_cast<const ConnectorError*>(&error);
+      const bool rejected =
+          dynamic_cast<const RecordError*>(&error) != nullptr || (failure != nullptr && backend.target.is_record_fault(*failure));
+      if (!again && (!rejected || transaction.blames_no_record())) {
+        if (failure == nullptr && rejected) throw ConnectorError(error.outcome().code, error.what());
+        throw;
+      }
+      backend.store.rollback();
+      if (!again) return backend.target.rejection(error);
+    }
+  }
+  backend.target.committed();
+  for (const auto& [key, table] : result.tables) {
+    if (observer) observer(table);
+  }
+  return std::nullopt;
+}
+
+std::optional<Outcome> Engine::Impl::write_until_cut(Backend backend, const Batch& batch, std::uint32_t begin, std::uint32_t end,
+                                                     const std::string& open, Remedies& remedies) {
+  const std::string topic = fmt::format("{}/{}", batch.stream(), batch.topic());
+  // Records after the last commit marker wait in the queue `open`, so that a source transaction can span batches and restarts.
+  return attempt(backend, remedies, [&](MirrorTransaction& transaction) {
+    Progress progress = backend.store.lock_progress(batch);
+    std::uint32_t first = begin;
+    while (first < end && batch[first].offset() < progress.next_offset) ++first;
+    std::uint32_t complete = end;
+    while (complete > first && !transaction.ends_transaction(batch[complete - 1])) --complete;
+    const auto apply = [&](const Record& record) { return transaction.apply(record, topic, progress.applied); };
+    // After a seek, the log delivers the queued records again.
+    const auto apply_queued = [&](const Record& record) { return record.offset() >= progress.next_offset || apply(record); };
+    if (complete > first) transaction.queues().take(open, SIZE_MAX, apply_queued);
+    std::uint32_t next = first;
+    while (next < complete && apply(batch[next])) ++next;
+    const bool is_cut = next < complete;
+    for (; !is_cut && next < end; ++next) transaction.queues().push(open, batch[next]);
+    MirrorTransaction::Result result = transaction.finish();
+    progress.next_offset = std::max(progress.next_offset, is_cut ? batch[next].offset() : batch[end - 1].offset() + 1);
+    backend.store.commit(progress);
+    if (complete < end) {
+      open_since_ns[topic] = context.monotonic_ns();
+    } else if (open_since_ns.erase(topic) > 0) {
+      context.clear_condition("mirror.open_transaction", topic);
+    }
+    return result;
+  });
+}
+
+Engine::Engine(EngineOptions options, const Context& context) : impl_(std::make_unique<Impl>(std::move(options), context)) {}
+
+Engine::~Engine() = default;
+
+void Engine::assign(Store& store, std::string job, const std::vector<std::string>& topics) {
+  impl_->job = std::move(job);
+  impl_->status.set_release_hint(store.release_hint());
+  const std::set<std::string> assigned(topics.begin(), topics.end());
+  for (const auto& [key, table] : TableStore(store).list()) {
+    if (assigned.contains(table.topic)) impl_->show(key, table);
+  }
+}
+
+std::optional<Outcome> Engine::write(Backend backend, const Batch& batch, std::uint32_t begin, std::uint32_t end,
+                                     const std::string& queue) {
+  while (true) {
+    Remedies remedies;
+    auto fault = impl_->write_until_cut(backend, batch, begin, end, queue, remedies);
+    if (fault || remedies.cut == SIZE_MAX) return fault;
+  }
+}
+
+std::vector<std::string> Engine::held_keys() const {
+  return impl_->status.held_keys();
+}
+
+// The events before a failing one are committed, because a cure for that one may not suit them, and another table may wait for them.
+bool Engine::retry(Backend backend, const std::string& key) {
+  Remedies remedies{.care = Remedies::Care::kFlushRuns};
+  bool held = true;
+  std::size_t tried = 0;
+  const auto fault = impl_->attempt(backend, remedies, [&](MirrorTransaction& transaction) {
+    if (!remedies.holds.empty() && tried > 1) remedies = {.care = remedies.care, .cut = (tried / 2) + 1};
+    tried = 0;
+    transaction.retry(key, tried);
+    MirrorTransaction::Result result = transaction.finish();
+    backend.store.commit(std::nullopt);
+    held = !result.tables.at(key).held.empty();
+    return result;
+  });
+  if (!held) impl_->context.log(LogLevel::kInfo, fmt::format("table {} is no longer held", key));
+  return held && !fault && remedies.holds.empty() && tried > 0;
+}
+
+bool Engine::has_targets_to_check() const {
+  return impl_->status.has_targets_to_check();
+}
+
+void Engine::check_targets(Backend backend) {
+  const std::vector<std::string> keys = impl_->status.take_targets_to_check();
+  backend.store.begin();
+  for (const std::string& key : keys) {
+    const TrackedTable& shown = impl_->status.table(key);
+    const auto is_absent = [&](const TrackedTable& table) {
+      const TargetState state = backend.target.inspect(table.target);
+      return state.identity.empty() || (state.identity != table.identity && backend.target.is_empty(table.target));
+    };
+    if (!is_absent(shown)) {
+      impl_->status.set_absent(key, false);
+      continue;
+    }
+    // Another worker may have moved the table.
+    const TrackedTables stored = TableStore(backend.store).list(shown.id);
+    const auto found = stored.find(key);
+    impl_->show(key, found == stored.end() ? TrackedTable() : found->second);
+    if (found != stored.end() && !found->second.retired) impl_->status.set_absent(key, is_absent(found->second));
+  }
+  backend.store.rollback();
+}
+
+void Engine::postpone_target_checks(const OutcomeError& error) {
+  impl_->context.log(LogLevel::kDebug, fmt::format("cannot check the target tables: {}", error.what()));
+  impl_->status.postpone_target_checks();
+}
+
+void Engine::refresh_status() {
+  impl_->status.show_idle();
+  for (const auto& [topic, since] : impl_->open_since_ns) {
+    if (impl_->context.monotonic_ns() < since + kOpenTransactionWarningNs) continue;
+    impl_->context.set_condition(
+        {.code = "mirror.open_transaction",
+         .subject = topic,
+         .text = fmt::format("the last transaction in {} is incomplete, so its changes are not applied yet", topic),
+         .hint = "Check that the source is running."});
+  }
+}
+
+void Engine::show_conditions() {
+  impl_->status.publish_all();
+}
+
+void Engine::on_commit(std::function<void(const TrackedTable&)> observer) {
+  impl_->observer = std::move(observer);
+}
+
+void Engine::edit_tables(Store& store, const TableFilter& matches, const std::function<void(TrackedTable&)>& edit) {
+  for (const auto& [key, listed] : TableStore(store).list()) {
+    if (!matches(key, listed)) continue;
+    store.begin();
+    TableStore tables(store);
+    if (TrackedTable& table = tables.lock(key); matches(key, table)) edit(table);
+    tables.save();
+    store.commit(std::nullopt);
+  }
+}
+
+}  // namespace sluice::mirror

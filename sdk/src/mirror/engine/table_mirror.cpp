@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "table_mirror.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace sluice::mirror {
+
+using cdc::Phase;
+
+namespace {
+
+// A target column that outlives its source column keeps its values, which are wrong for a new column of the same name.
+void track_orphans(TrackedTable& table, const std::vector<TrackedColumn>& before, const std::vector<TrackedColumn>& after, bool refills) {
+  for (const TrackedColumn& column : before) {
+    if (column.number != 0 && std::ranges::count(after, column.id, &TrackedColumn::id) == 0) table.orphans.push_back(column.number);
+  }
+  for (const TrackedColumn& column : after) {
+    if (std::erase(table.orphans, column.number) == 0 || refills) continue;
+    table.incomplete = fmt::format("the new column {} has the old values of a dropped column", column.name);
+  }
+}
+
+}  // namespace
+
+// Finds the target tables that the same source table had under earlier names.
+void TableMirror::take_over_old_name(TrackedTable& table) {
+  for (const auto& [key, listed] : tables_.current(table.id)) {
+    if (listed.id != table.id || listed.origin != table.origin || listed.connector != table.connector || listed.retired) continue;
+    TrackedTable& old = tables_.lock(key);
+    if (&old == &table || old.id != table.id || (old.version >= table.version && !old.refused)) continue;
+    bool movable = !old.refused && target_.inspect(table.target).identity.empty() && !target_.inspect(old.target).identity.empty();
+    if (movable && !options_.rename_tables && options_.holds_renamed_tables) {
+      throw ConnectorError("mirror.renamed", fmt::format("the source renamed {} to {}", old.source, table.source),
+                           {.hint = fmt::format("Rename table {} to {}.", old.target.label(), table.target.label())});
+    }
+    movable = movable && options_.rename_tables;
+    stop_staging(old);
+    if (movable) {
+      target_.rename(old.target, table.target);
+    } else if (!old.refused) {
+      target_.note_abandoned(old);
+    }
+    // An operator, or an attempt that did not commit, may have renamed the table already.
+    if (movable ||
+        (!old.refused && target_.inspect(old.target).identity.empty() && target_.inspect(table.target).identity == old.identity)) {
+      table.revision = old.revision;
+      table.columns = old.columns;
+      table.identity = old.identity;
+    }
+    if (!old.held.empty()) queues_.discard(key);
+    if (movable) old.columns.clear();
+    // Events of the old topic can still arrive. The retired row makes the sink skip them.
+    release(old);
+    old.topic = table.topic;
+    old.generation = table.generation;
+    old.version = table.version;
+  }
+}
+
+void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const EventSource& source, std::uint64_t offset) {
+  table.loading = source.info.marks_ends || source.info.phase == Phase::kReload;
+  if (!replaces(source.info)) {
+    follow(table, source, /*refills=*/false);
+    if (!options_.apply_truncates) target_.note_ignored_truncate(table, offset);
+    const bool repeats =
+        previous.version != 0 && std::ranges::none_of(source.columns, &TrackedColumn::key) && !target_.is_empty(table.target);
+    table.incomplete =
+        repeats ? "it has no key and `apply_truncates` is off, so the last snapshot repeated its rows; empty the target first" : "";
+    return;
+  }
+  take_over_old_name(table);
+  stop_staging(table);
+  follow(table, source, /*refills=*/true);
+  table.incomplete.clear();
+  table.reloading = source.info.phase == Phase::kReload && !target_.is_empty(table.target);
+  // Changes are applied only to rows that were right before.
+  table.frozen = table.reloading && (previous.frozen || previous.retired || previous.id != table.id || !previous.held.empty());
+  if (table.reloading) {
+    table.loading = false;
+    target_.begin_staging(table);
+  } else if (source.info.phase != Phase::kReload) {
+    RowChange truncate{.operation = ChangeOperation::kTruncate, .offset = offset};
+    write(table, source.info, truncate, /*staging=*/false);
+  }
+}
+
+void TableMirror::end(TrackedTable& table, const EventSource& source) {
+  table.loading = false;
+  if (!table.reloading) return;
+  follow(table, source, /*refills=*/false);
+  target_.finish_staging(table);
+  table.identity = target_.inspect(table.target).identity;  // the staging table may have taken its place
+  table.reloading = false;
+  table.frozen = false;
+  if (table.incomplete != kLostInFailover) table.incomplete.clear();
+}
+
+void TableMirror::release(TrackedTable& table) {
+  stop_staging(table);
+  followed_.erase(&table);
+  if (table.refused) table.id.clear();
+  // The columns stay known, for a table that takes over the target.
+  table.retired = true;
+  table.frozen = table.loading = false;
+  table.incomplete = table.held = table.hint = {};
+}
+
+void TableMirror::stop_staging(TrackedTable& table) {
+  if (std::exchange(table.reloading, false)) target_.drop_staging(table.target);
+}
+
+void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChange* change) {
+  const cdc::TableInfo& info = source.info;
+  if (info.phase == Phase::kPending && replaces(info) && !info.has_column_ids) table.frozen = true;
+  if (info.phase == Phase::kStreaming) table.loading = false;
+  if (info.phase == Phase::kStreaming && (table.frozen || table.reloading)) {
+    stop_staging(table);
+    table.frozen = false;
+    table.incomplete = "the sink did not receive the end of its last snapshot";
+  }
+  const bool staged = table.reloading && info.phase == Phase::kReload;
+  // Rows without a key cannot be matched with the old ones, so those tables change only when the reload ends.
+  const bool only_staged =
+      staged && change != nullptr && (change->is_snapshot_row || std::ranges::none_of(source.columns, &TrackedColumn::key));
+  const bool live = !table.frozen && !only_staged;
+  // A MySQL source may not know the columns of a table at its TRUNCATE.
+  if (source.columns.empty() && !info.has_column_ids) {
+    if (target_.inspect(table.target).identity.empty()) return;
+    target_.check_is_not_source(table.target, info);
+  } else if (live || staged) {
+    follow(table, source, /*refills=*/false);
+  }
+  if (change == nullptr) return;
+  if (change->operation == ChangeOperation::kTruncate && !options_.apply_truncates)
+    return target_.note_ignored_truncate(table, change->offset);
+  change->row_may_be_missing = info.phase != Phase::kStreaming || !table.incomplete.empty();
+  if (live && staged) {
+    RowChange copy = *change;
+    write(table, info, copy, /*staging=*/false);
+  }
+  if (live || staged) write(table, info, *change, staged);
+}
+
+void TableMirror::write(const TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging) {
+  change.schema = table.target.schema;
+  change.table = table.target.table;
+  if (std::ranges::any_of(table.columns, [](const TrackedColumn& column) { return !column.alias.empty(); })) {
+    for (auto* fields : {&change.values, &change.match}) {
+      for (Field& field : *fields) {
+        const auto column = std::ranges::find(table.columns, field.name, &TrackedColumn::name);
+        if (column != table.columns.end()) field.name = column->target_name();
+      }
+    }
+  }
+  const Target::WriteOptions options{.staging = staging, .optimistic = optimistic_, .atomic = info.atomic};
+  const bool filling = staging || (!table.reloading && (info.phase == Phase::kSnapshot || info.phase == Phase::kReload));
+  if (auto removal = filling ? split_key_change(change) : std::nullopt) {
+    target_.write(table.target, *removal, options);
+  } else if (filling && change.operation == ChangeOperation::kUpsert && !change.expect_new) {
+    // The snapshot brings a missing row. Inserting it now would make the bulk load of its chunk fail.
+    change.operation = ChangeOperation::kUpdate;
+  }
+  target_.write(table.target, change, options);
+}
+
+bool TableMirror::merges(const TrackedTable& table) {
+  const auto is_other = [&](const TableStore::Writer& writer) {
+    return writer.table->id != table.id || writer.table->origin != table.origin;
+  };
+  return std::ranges::any_of(tables_.writers_of(table.target), is_other);
+}
+
+void TableMirror::follow(TrackedTable& table, const EventSource& source, bool refills) {
+  const EventSource*& followed = followed_[&table];
+  if (followed == &source && !refills) return;
+  followed = &source;
+  const TargetState state = target_.inspect(table.target);
+  const bool replaced = state.identity != table.identity;
+  const bool same_columns = std::ranges::equal(table.columns, source.columns, &TrackedColumn::same_source);
+  if (!state.identity.empty()) target_.check_is_not_source(table.target, source.info);
+  if (!replaced && same_columns && state.revision == table.revision && !refills) return;
+
+  std::vector<TrackedColumn> before = table.columns;
+  std::vector<TrackedColumn> after = source.columns;
+  if (replaced) {
+    for (TrackedColumn& column : before) column.number = 0;
+  }
+  if (!source.info.has_column_ids) before.clear();
+  const std::string lost = target_.follow({.target = table.target,
+                                           .before = before,
+                                           .after = after,
+                                           .refills = refills,
+                                           .shared = !replaces(source.info),
+                                           .revision = table.revision,
+                                           .had_snapshot = source.info.version != 0 && replaces(source.info),
+                                           .table = &table,
+                                           .merges = !replaces(source.info) && merges(table),
+                                           .has_column_ids = source.info.has_column_ids});
+  target_.check_is_not_source(table.target, source.info);
+  if (!lost.empty() && !refills) table.incomplete = lost;
+  if (replaced && !refills && !table.identity.empty() && target_.is_empty(table.target)) {
+    table.incomplete = "the target table was dropped";
+  } else if ((replaced || state.identity.empty()) && !refills && source.info.version != 0 && replaces(source.info) &&
+             !(target_.was_loaded(table) && !state.identity.empty()) && target_.is_empty(table.target)) {
+    table.incomplete = "the sink did not receive its snapshot";
+  }
+  if (replaced) table.orphans.clear();
+  if (options_.keeps_dropped_columns || !replaces(source.info)) track_orphans(table, before, after, refills);
+  const TargetState now = target_.inspect(table.target);
+  if (source.info.has_column_ids) table.columns = std::move(after);
+  table.identity = now.identity;
+  table.revision = now.revision;
+}
+
+}  // namespace sluice::mirror

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+
+#include <sluice/mirror/engine.hpp>
+
+#include "record_queues.hpp"
+#include "table_store.hpp"
+
+namespace sluice::mirror {
+
+// The headers of an event, decoded.
+struct EventSource {
+  cdc::TableInfo info;
+  std::vector<TrackedColumn> columns;  // with ids by position unless info.has_column_ids
+};
+
+// Applies events to target tables within one transaction, and keeps their TrackedTable in step.
+class TableMirror {
+ public:
+  TableMirror(Target& target, const EngineOptions& options, TableStore& tables, RecordQueues& queues, bool optimistic)
+      : target_(target), options_(options), tables_(tables), queues_(queues), optimistic_(optimistic) {}
+
+  // Whether a snapshot replaces the target's rows. If not, no event may be skipped in favour of one.
+  [[nodiscard]] bool replaces(const cdc::TableInfo& info) const { return options_.apply_truncates && info.markers; }
+  // Handles the truncate event that begins a snapshot. `previous` is the table before this event took it over.
+  void begin(TrackedTable& table, const TrackedTable& previous, const EventSource& source, std::uint64_t offset);
+  void end(TrackedTable& table, const EventSource& source);
+  // The source no longer captures the table.
+  void release(TrackedTable& table);
+  // `change` is null for a schema marker.
+  void apply(TrackedTable& table, const EventSource& source, RowChange* change);
+
+ private:
+  void take_over_old_name(TrackedTable& table);
+  // Whether another source table has the same target.
+  [[nodiscard]] bool merges(const TrackedTable& table);
+  void follow(TrackedTable& table, const EventSource& source, bool refills);
+  void stop_staging(TrackedTable& table);
+  void write(const TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging);
+
+  Target& target_;
+  const EngineOptions& options_;
+  TableStore& tables_;
+  RecordQueues& queues_;
+  const bool optimistic_;
+  std::map<const TrackedTable*, const EventSource*> followed_;
+};
+
+}  // namespace sluice::mirror

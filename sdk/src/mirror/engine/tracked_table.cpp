@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <sluice/mirror/tracked_table.hpp>
+
+#include <array>
+
+#include <fmt/format.h>
+
+#include <sluice/change/table_info.hpp>
+#include <sluice/change/table_schema.hpp>
+
+namespace sluice::mirror {
+namespace {
+
+using cdc::json_quote;
+
+constexpr auto kTrackedTexts = std::to_array<std::pair<std::string_view, std::string TrackedTable::*>>({
+    {"job", &TrackedTable::job},
+    {"connector", &TrackedTable::connector},
+    {"origin", &TrackedTable::origin},
+    {"id", &TrackedTable::id},
+    {"source", &TrackedTable::source},
+    {"topic", &TrackedTable::topic},
+    {"generation", &TrackedTable::generation},
+    {"publication", &TrackedTable::publication},
+    {"identity", &TrackedTable::identity},
+    {"revision", &TrackedTable::revision},
+    {"incomplete", &TrackedTable::incomplete},
+    {"held", &TrackedTable::held},
+    {"hint", &TrackedTable::hint},
+});
+constexpr auto kTrackedFlags = std::to_array<std::pair<std::string_view, bool TrackedTable::*>>({
+    {"retired", &TrackedTable::retired},
+    {"refused", &TrackedTable::refused},
+    {"merges", &TrackedTable::merges},
+    {"reloading", &TrackedTable::reloading},
+    {"loading", &TrackedTable::loading},
+    {"frozen", &TrackedTable::frozen},
+});
+
+}  // namespace
+
+Type TrackedColumn::exact_type() const {
+  return type_of({.name = name, .native_type = type, .native_modifier = modifier, .base_type = base_type, .base_modifier = base_modifier});
+}
+
+std::vector<TrackedColumn> track_columns(std::string_view source_columns) {
+  std::vector<TrackedColumn> columns;
+  for (ColumnDescription& column : describe_columns(source_columns)) {
+    columns.push_back({.id = std::ssize(columns) + 1,
+                       .name = std::move(column.name),
+                       .type = std::move(column.native_type),
+                       .modifier = std::move(column.native_modifier),
+                       .key = column.key,
+                       .base_type = std::move(column.base_type),
+                       .base_modifier = std::move(column.base_modifier)});
+  }
+  return columns;
+}
+
+std::string encode_columns(const std::vector<TrackedColumn>& columns) {
+  std::string list;
+  for (const TrackedColumn& c : columns) {
+    const std::string base =
+        c.base_type.empty() ? ""
+                            : fmt::format(R"(,"base_type":{},"base_modifier":{})", json_quote(c.base_type), json_quote(c.base_modifier));
+    if (!list.empty()) list += ',';
+    list += fmt::format(R"({{"id":{},"name":{},"type":{},"modifier":{},"key":{},"number":{},"alias":{}{}}})", c.id, json_quote(c.name),
+                        json_quote(c.type), json_quote(c.modifier), c.key, c.number, json_quote(c.alias), base);
+  }
+  return '[' + list + ']';
+}
+
+std::vector<TrackedColumn> decode_columns(JsonValue array) {
+  std::vector<TrackedColumn> columns;
+  for (const JsonValue column : array) {
+    columns.push_back({.id = column["id"].as_int64().value_or(0),
+                       .name = std::string(column["name"].text()),
+                       .type = std::string(column["type"].text()),
+                       .modifier = std::string(column["modifier"].text()),
+                       .key = column["key"].as_bool().value_or(false),
+                       .number = column["number"].as_int64().value_or(0),
+                       .alias = std::string(column["alias"].text()),
+                       .base_type = std::string(column["base_type"].text()),
+                       .base_modifier = std::string(column["base_modifier"].text())});
+  }
+  return columns;
+}
+
+std::string TrackedTable::encode() const {
+  std::string out = fmt::format(R"({{"schema":{},"table":{},"version":{},"columns":{})", json_quote(target.schema),
+                                json_quote(target.table), version, encode_columns(columns));
+  for (const auto& [name, member] : kTrackedTexts) {
+    if (!(this->*member).empty()) out += fmt::format(R"(,"{}":{})", name, json_quote(this->*member));
+  }
+  for (const auto& [name, member] : kTrackedFlags) {
+    if (this->*member) out += fmt::format(R"(,"{}":true)", name);
+  }
+  if (!orphans.empty()) out += fmt::format(R"(,"orphans":[{}])", fmt::join(orphans, ","));
+  if (queued_bytes != 0) out += fmt::format(R"(,"queued_bytes":{})", queued_bytes);
+  return out + '}';
+}
+
+TrackedTable TrackedTable::decode(std::string_view text) {
+  JsonDocument document;
+  const JsonValue root = document.parse(text);
+  TrackedTable table{.target = {.schema = std::string(root["schema"].text()), .table = std::string(root["table"].text())},
+                     .version = root["version"].as_int64().value_or(0)};
+  for (const auto& [name, member] : kTrackedTexts) table.*member = root[name].text();
+  for (const auto& [name, member] : kTrackedFlags) table.*member = root[name].as_bool().value_or(false);
+  table.queued_bytes = root["queued_bytes"].as_int64().value_or(0);
+  for (const JsonValue number : root["orphans"]) table.orphans.push_back(number.as_int64().value_or(0));
+  table.columns = decode_columns(root["columns"]);
+  return table;
+}
+
+}  // namespace sluice::mirror

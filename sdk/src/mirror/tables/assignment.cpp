@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "assignment.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace sluice::mirror {
+namespace {
+
+AppliedChanges adopt_predecessor(Workspace& work, const Assignment& part, const std::string& topic) {
+  const auto earlier = work.target.predecessor(part);
+  if (!earlier) return {};
+  for (const std::string& table : earlier->tables) {
+    if (!work.state.get(kAdoptedEntries + table)) work.state.set(kAdoptedEntries + table, topic + ' ');
+  }
+  for (const Predecessor::Problem& problem : earlier->problems) {
+    work.marks.add({.copy = {.source = problem.table},
+                    .code = problem.code,
+                    .text = problem.text,
+                    .found_us = std::max<std::int64_t>(problem.found_us, 1)});
+  }
+  return earlier->applied;
+}
+
+// The daemon's offset is behind the target's after a crash, and after a seek. Only a seek that rebuilds emptied tables needs the records.
+bool is_rebuilt(Workspace& work, EntryStore& store, const std::string& topic) {
+  if (work.atomicity == Atomicity::kPerTable) return false;
+  std::vector<std::string> targets;
+  for (const Store::TableRow& row : store.list_tables("")) {
+    const TrackedTable table = TrackedTable::decode(row.state);
+    if (table.topic != topic || table.retired || table.refused) continue;
+    if (!table.held.empty() || table.reloading) return false;
+    targets.push_back(table.target.table);
+  }
+  const std::string prefix = fmt::format("{}{} ", kUntrackedEntries, topic);
+  for (const auto& [key, source] : work.state.list(prefix)) targets.push_back(key.substr(prefix.size()));
+  const auto has_rows = [&](const std::string& table) { return work.inspect(table) && !work.is_empty(work.layouts.live(table)); };
+  return !targets.empty() && std::ranges::none_of(targets, has_rows);
+}
+
+}  // namespace
+
+void prepare_partition(Workspace& work, EntryStore& store, const Assignment& part) {
+  const std::string name = partition_name(part);
+  const std::string topic = fmt::format("{}/{}", part.stream(), part.topic());
+  const auto stored = store.find_progress(name);
+  EntryStore::StoredProgress next{.cluster_id = part.cluster_id(), .progress = {.next_offset = part.committed_next()}};
+  if (!stored) {
+    next.progress.applied = adopt_predecessor(work, part, topic);
+  } else if (stored->cluster_id != next.cluster_id) {
+    next.progress.applied = stored->progress.applied;
+  } else if (part.committed_next() >= stored->progress.next_offset || !is_rebuilt(work, store, topic)) {
+    return;
+  }
+  work.state.set("attempted/" + name, std::nullopt);
+  store.set_progress(name, next);
+}
+
+void show_adopted_tables(Workspace& work) {
+  for (const auto& [key, value] : work.state.list(kAdoptedEntries)) {
+    if (!value.ends_with(' ')) continue;
+    const std::string source = key.substr(std::string_view(kAdoptedEntries).size());
+    const auto problem = work.marks.find_incomplete({.source = source});
+    work.context.set_table({.name = source,
+                            .state = problem ? "held" : "streaming",
+                            .lag_ms = 0,
+                            .text = problem ? problem->text : "",
+                            .hint = problem ? problem->hint : "",
+                            .needs_snapshot = problem && work.options.apply_truncates});
+  }
+}
+
+}  // namespace sluice::mirror

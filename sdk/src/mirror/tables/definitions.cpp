@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "definitions.hpp"
+
+#include <fmt/format.h>
+
+#include "migration.hpp"
+
+namespace sluice::mirror {
+namespace {
+
+Layout with_definition(Layout layout, const Wanted& wanted) {
+  layout.columns = wanted.columns;
+  if (wanted.source_id.empty()) {
+    for (TrackedColumn& column : layout.columns) column.id = 0;
+  }
+  layout.is_known = true;
+  layout.source_id = wanted.source_id;
+  layout.source = wanted.copy.source;
+  layout.topic = wanted.topic;
+  return layout;
+}
+
+}  // namespace
+
+std::optional<TableFacts> Definitions::inspect(const std::string& table) {
+  work_.note_use(table);
+  if (!work_.layouts.get(table).moves_from.empty()) finish_rename(table);
+  return work_.inspect(table);
+}
+
+void Definitions::create(const Wanted& wanted) {
+  const std::string& name = wanted.copy.target;
+  work_.barrier(name);
+  if (!work_.options.create_tables) {
+    throw TransientError("mirror.held", fmt::format("table {} does not exist", name), {.hint = "Create it, or set `create_tables`."});
+  }
+  // The claims end with the table.
+  work_.layouts.save(name, with_definition({.has_staging = work_.layouts.get(name).has_staging}, wanted));
+  work_.target.create(work_.layouts.live(name));
+}
+
+void Definitions::follow(const Wanted& wanted) {
+  const std::string& name = wanted.copy.target;
+  auto facts = inspect(name);
+  if (!facts) return create(wanted);
+  const Layout& layout = work_.layouts.get(name);
+  const auto replace_later = [&] {
+    work_.barrier(name);
+    Layout next = with_definition(layout, wanted);
+    next.is_outdated = true;
+    work_.layouts.save(name, next);
+  };
+  if (layout.is_outdated && wanted.refills) return replace_later();
+  if (layout.is_outdated) {
+    if (!layout.has_staging) redefine(name);
+    facts = work_.inspect(layout.is_outdated ? work_.layouts.staging(name).name : name);
+  }
+  try {
+    Migration(work_, wanted, facts.value_or(TableFacts())).run();
+  } catch (const OutcomeError& error) {
+    if (error.outcome().scope != OutcomeScope::kRecord) throw;
+    // The earlier events must not be held with this one, because they would not fit the table after its migration.
+    work_.barrier(name);
+    const bool may_replace = work_.options.create_tables && (work_.options.follow_migrations || !facts || !facts->columns);
+    if (error.outcome().code != kValuesLost) throw;
+    if (!may_replace) {
+      throw TransientError("mirror.held", error.what(),
+                           {.hint = "Drop the table and create it with the source's definition, or set `follow_migrations`."});
+    }
+    if (!wanted.refills) throw;
+    replace_later();
+  }
+}
+
+void Definitions::rename(const std::string& from, const std::string& to) {
+  work_.barrier(from);
+  work_.barrier(to);
+  Layout moved = work_.layouts.get(from);
+  moved.moves_from = from;
+  moved.claims.clear();
+  work_.layouts.save(to, moved);
+  finish_rename(to);
+}
+
+void Definitions::finish_rename(const std::string& to) {
+  Layout layout = work_.layouts.get(to);
+  const std::string from = std::exchange(layout.moves_from, "");
+  try {
+    if (work_.inspect(from)) work_.target.rename({.name = from, .columns = work_.layouts.live(to).columns}, to);
+  } catch (const OutcomeError& error) {
+    // A rename that was refused must not happen later, when the old name may belong to another table.
+    if (error.outcome().scope == OutcomeScope::kRecord && work_.atomicity != Atomicity::kTransaction && !work_.inspect(to)) {
+      work_.layouts.save(to, {});
+    }
+    throw;
+  }
+  work_.layouts.save(from, {});
+  work_.layouts.save(to, layout);
+}
+
+void Definitions::begin_staging(const std::string& table) {
+  drop_staging(table);
+  work_.target.create(work_.layouts.staging(table));
+  Layout layout = work_.layouts.get(table);
+  layout.has_staging = true;
+  work_.layouts.save(table, layout);
+}
+
+void Definitions::publish(const std::string& table) {
+  work_.barrier(table);
+  Layout layout = work_.layouts.get(table);
+  const Table& staging = work_.layouts.staging(table);
+  if (layout.has_staging && work_.inspect(staging.name)) work_.target.publish(staging, layout.is_outdated);
+  layout.has_staging = layout.is_outdated = false;
+  work_.layouts.save(table, layout);
+  work_.target.drop(staging);
+}
+
+void Definitions::drop_staging(const std::string& table) {
+  work_.barrier(table);
+  Layout layout = work_.layouts.get(table);
+  layout.has_staging = false;
+  work_.layouts.save(table, layout);
+  work_.target.drop(work_.layouts.staging(table));
+}
+
+void Definitions::redefine(const std::string& table) {
+  work_.barrier(table);
+  const Table& staging = work_.layouts.staging(table);
+  work_.target.drop(staging);
+  work_.target.create(staging);
+  work_.target.publish(staging, /*redefines=*/true);
+  Layout layout = work_.layouts.get(table);
+  layout.is_outdated = false;
+  work_.layouts.save(table, layout);
+  work_.target.drop(staging);
+}
+
+}  // namespace sluice::mirror

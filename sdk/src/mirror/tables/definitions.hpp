@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "workspace.hpp"
+
+namespace sluice::mirror {
+
+// The definition that a target table must have.
+struct Wanted {
+  Copy copy = {};
+  std::string topic = {};
+  std::string source_id = {};  // origin/id; empty if the columns can only be matched by name, so that none is dropped or renamed
+  std::vector<TrackedColumn> columns = {};
+  bool refills = false;     // a snapshot follows
+  bool was_loaded = false;  // by an earlier version of the sink
+};
+
+// Creates, migrates, renames and replaces target tables. Every function can be repeated after a crash at any point.
+class Definitions {
+ public:
+  explicit Definitions(Workspace& work) : work_(work) {}
+
+  // Completes an interrupted rename first.
+  [[nodiscard]] std::optional<TableFacts> inspect(const std::string& table);
+  // Throws an error of the scope record if the table cannot have the definition.
+  void follow(const Wanted& wanted);
+  void rename(const std::string& from, const std::string& to);
+
+  void begin_staging(const std::string& table);
+  void publish(const std::string& table);
+  void drop_staging(const std::string& table);
+  // Gives an outdated table its new definition, without its rows.
+  void redefine(const std::string& table);
+
+ private:
+  void create(const Wanted& wanted);
+  void finish_rename(const std::string& to);
+
+  Workspace& work_;
+};
+
+}  // namespace sluice::mirror

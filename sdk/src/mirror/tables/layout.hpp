@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include <sluice/mirror/table_target.hpp>
+
+namespace sluice::mirror {
+
+// What the engine has done to one target table. It is stored after each change of the definition, which outlasts a rollback too.
+// All connectors that write the table share it.
+struct Layout {
+  std::vector<TrackedColumn> columns = {};  // by their names at the target; an id is 0 if it is unknown
+  bool is_known = false;                    // `columns` has been compared with the table
+  std::string source_id = {};               // origin/id of the source table to which the ids belong
+  std::string source = {};                  // schema.table of the last writer
+  std::string topic = {};
+  bool has_staging = false;
+  bool is_outdated = false;                        // `columns` describes only the staging table, which must replace the table
+  std::string moves_from = {};                     // the old name, during a rename
+  std::map<std::string, std::string> claims = {};  // the TrackedTable of each writer, without columns
+
+  [[nodiscard]] std::string encode() const;
+};
+
+[[nodiscard]] TableColumn table_column(const TrackedColumn& column);
+
+// Caches the layouts, and the definitions that follow from them.
+class Layouts {
+ public:
+  explicit Layouts(TableTarget& target) : target_(target) {}
+
+  // References stay valid until forget.
+  [[nodiscard]] const Layout& get(const std::string& table) { return load(table).layout; }
+  [[nodiscard]] const Table& live(const std::string& table) { return load(table).live; }
+  [[nodiscard]] const Table& staging(const std::string& table) { return load(table).staging; }
+  // Reads the stored one, which another connector may have changed.
+  [[nodiscard]] const Layout& reload(const std::string& table);
+  // An empty layout deletes the stored one.
+  void save(const std::string& table, const Layout& layout);
+  void forget() { cached_.clear(); }
+
+ private:
+  struct Cached {
+    Layout layout = {};
+    Table live = {};
+    Table staging = {};
+  };
+
+  Cached& load(const std::string& table);
+  Cached& remember(const std::string& table, Layout layout);
+
+  TableTarget& target_;
+  std::map<std::string, Cached> cached_;
+};
+
+}  // namespace sluice::mirror

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "row_writer.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace sluice::mirror {
+namespace {
+
+using OperationKind = RowOperation::Kind;
+
+OperationKind kind_of(ChangeOperation operation) {
+  switch (operation) {
+    case ChangeOperation::kUpdate:
+      return OperationKind::kUpdate;
+    case ChangeOperation::kDelete:
+      return OperationKind::kDelete;
+    case ChangeOperation::kTruncate:
+      return OperationKind::kClear;
+    default:
+      return OperationKind::kPut;
+  }
+}
+
+const std::string& live_name(const Table& table) {
+  return table.staging_for.empty() ? table.name : table.staging_for;
+}
+
+}  // namespace
+
+const std::string& RowWriter::event_id(const RowChange& change) {
+  if (!event_id_.empty()) return event_id_;
+  if (change.position) {
+    return event_id_ = fmt::format("{}:{}.{}:{}:{}", change.position->generation, change.source_schema, change.source_table,
+                                   change.position->commit, change.position->index);
+  }
+  part_ = std::exchange(last_offset_, change.offset) == change.offset ? part_ + 1 : 0;
+  const Origin& origin = work_.origin;
+  const std::string partition = origin.name.empty() ? origin.full_topic() : origin.name;
+  return event_id_ = fmt::format("{}{}:{}:{}", work_.state.prefix(), partition, change.offset, part_);
+}
+
+void RowWriter::write(const Table& table, const RowChange& change) {
+  const Origin& origin = work_.origin;
+  RowOperation operation{.kind = kind_of(change.operation),
+                         .key = change.match,
+                         .values = change.values,
+                         .location = {.stream = origin.stream, .topic = origin.topic, .partition = origin.partition},
+                         .offset = change.offset,
+                         .change = &change};
+  if (operation.kind == OperationKind::kClear) return work_.write(table, operation);
+  if (operation.kind == OperationKind::kUpdate && !change.changes_key && !change.match_whole_row) {
+    // The second half of a key change, whose old row is gone.
+    if (change.is_partial && change.expect_new) {
+      work_.target.report_incomplete(live_name(table),
+                                     "a row lacks TOAST columns after a change of its primary key. REPLICA IDENTITY FULL prevents that");
+    }
+    if (!change.is_partial || change.expect_new) operation.kind = OperationKind::kPut;
+  }
+  if (work_.atomicity == Atomicity::kPerTable) {
+    operation.key_is_whole_row = change.match_whole_row;
+    operation.must_exist =
+        !change.row_may_be_missing && operation.kind != OperationKind::kPut && (change.is_partial || change.match_whole_row);
+    return work_.write(table, operation);
+  }
+  if (change.match_whole_row) return write_keyless(table, change, operation);
+  if (change.changes_key) return move(table, change, operation);
+  // Each update announces the attempt, because a later one in the same transaction may need its row.
+  if (operation.kind == OperationKind::kUpdate) operation.must_exist = work_.is_first_attempt(change.offset) && !change.row_may_be_missing;
+  work_.write(table, operation);
+}
+
+void RowWriter::write_keyless(const Table& table, const RowChange& change, RowOperation operation) {
+  operation.key = {};
+  if (operation.kind == OperationKind::kPut) {
+    operation.row_id = event_id(change);
+    return work_.write(table, operation);
+  }
+  const auto old = find_old_row(table, change);
+  if (!old) return;
+  operation.row_id = old->id;
+  work_.write(table, operation);
+}
+
+void RowWriter::move(const Table& table, const RowChange& change, RowOperation operation) {
+  std::vector<Field> values = change.values;
+  const auto has = [&](std::string_view name) { return std::ranges::count(values, name, &Field::name) > 0; };
+  std::vector<Field> key = change.match;
+  for (Field& field : key) {
+    if (!has(field.name)) values.push_back(field);
+    field = *std::ranges::find(values, field.name, &Field::name);
+  }
+  JsonDocument document;
+  const auto old = change.is_partial ? find_old_row(table, change) : std::nullopt;
+  for (const JsonValue value : old ? document.parse(old->values) : JsonValue()) {
+    const bool is_column = table.columns.empty() || std::ranges::count(table.columns, value.key(), &TableColumn::name) > 0;
+    if (is_column && !has(value.key())) values.push_back({.name = value.key(), .value = value});
+  }
+  operation.kind = OperationKind::kDelete;
+  operation.values = {};
+  work_.write(table, operation);
+  // During a snapshot, the source reads a moved row again.
+  if (change.is_partial && !old && change.row_may_be_missing) return;
+  operation.kind = OperationKind::kPut;
+  operation.key = key;
+  operation.values = values;
+  work_.write(table, operation);
+}
+
+std::optional<StoredRow> RowWriter::find_old_row(const Table& table, const RowChange& change) {
+  const std::string name = (table.staging_for.empty() ? "live:" : "staged:") + event_id(change);
+  // A plus sign and the row's id or values, or a minus sign.
+  const std::string pin = work_.pinned(live_name(table), name, [&] {
+    const RowPage page = work_.target.read(table, {.matches = {&change.match, 1}, .matches_key = !change.match_whole_row});
+    return page.rows.empty() ? "-" : '+' + (change.match_whole_row ? page.rows[0].id : page.rows[0].values);
+  });
+  if (pin.starts_with('+')) return change.match_whole_row ? StoredRow{.id = pin.substr(1)} : StoredRow{.values = pin.substr(1)};
+  if (!change.row_may_be_missing) work_.target.report_incomplete(live_name(table), "the old row of a change is missing");
+  return std::nullopt;
+}
+
+}  // namespace sluice::mirror

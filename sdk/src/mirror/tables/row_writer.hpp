@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "workspace.hpp"
+
+namespace sluice::mirror {
+
+// Turns changes into the operations of a TableTarget. Unless the target finds old rows itself, each operation is idempotent.
+class RowWriter {
+ public:
+  explicit RowWriter(Workspace& work) : work_(work) {}
+
+  void start_transaction() { last_offset_.reset(); }
+  // Call before each record's changes.
+  void next_record() { event_id_.clear(); }
+  void write(const Table& table, const RowChange& change);
+
+ private:
+  void write_keyless(const Table& table, const RowChange& change, RowOperation operation);
+  void move(const Table& table, const RowChange& change, RowOperation operation);
+  // The row that the change refers to. Reports one that must not be missing.
+  [[nodiscard]] std::optional<StoredRow> find_old_row(const Table& table, const RowChange& change);
+  // The same for every repeat of the event, also at another offset.
+  [[nodiscard]] const std::string& event_id(const RowChange& change);
+
+  Workspace& work_;
+  std::string event_id_;
+  std::optional<std::uint64_t> last_offset_;
+  std::uint64_t part_ = 0;  // a transform can make several records of one
+};
+
+}  // namespace sluice::mirror

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "table_adapter.hpp"
+
+#include <fmt/format.h>
+
+#include <sluice/change/fingerprint.hpp>
+
+namespace sluice::mirror {
+namespace {
+
+std::string columns_checksum(const std::vector<TrackedColumn>& columns) {
+  return fmt::format("{:x}", cdc::Fingerprint().add(encode_columns(columns)).value());
+}
+
+Mark dropped_mark(Copy copy) {
+  std::string text = copy.source + " was dropped or renamed, or is no longer captured. Its copy keeps the old rows";
+  return {.copy = std::move(copy), .code = kDroppedCode, .text = std::move(text)};
+}
+
+}  // namespace
+
+void TableAdapter::start_attempt() {
+  followed_.clear();
+  rows_.start_transaction();
+}
+
+void TableAdapter::next_record() {
+  work_.next_record();
+  rows_.next_record();
+}
+
+TargetState TableAdapter::inspect(const TargetName& target) {
+  const auto facts = definitions_.inspect(target.table);
+  if (!facts) return {};
+  cdc::Fingerprint revision;
+  for (const auto& names : {facts->columns, facts->key}) {
+    for (const std::string& name : names.value_or(std::vector<std::string>())) revision.add(name);
+  }
+  return {.identity = facts->identity, .revision = fmt::format("{:x}", revision.value())};
+}
+
+bool TableAdapter::was_loaded(const TrackedTable& table) {
+  return table.identity.empty() && work_.state.get(kAdoptedEntries + table.source).has_value();
+}
+
+// The earlier version of the sink did not store the columns, so the first migration cannot be traced unless an event has preceded it.
+void TableAdapter::note_marker(const cdc::TableInfo& info, cdc::Marker::Kind kind, const std::vector<TrackedColumn>& columns) {
+  const std::string key = kAdoptedEntries + info.label();
+  const auto adopted = work_.state.get(key);
+  if (!adopted) return;
+  const std::string seen = adopted->substr(adopted->find(' ') + 1);
+  const Copy copy{.source = info.label(), .connector = info.connector};
+  if (kind == cdc::Marker::Kind::kGone) {
+    work_.state.set(key, std::nullopt);
+    if (!seen.empty()) return;
+    work_.marks.add(dropped_mark(copy));
+    work_.context.remove_table(copy.source);
+  } else if (info.fork == 0 && (seen.empty() || seen == columns_checksum(columns))) {
+    work_.marks.add({.copy = copy,
+                     .code = kColumnsChangedCode,
+                     .text = fmt::format("the columns of table {} have changed, and the sink has not seen the earlier ones", copy.source)});
+  }
+}
+
+void TableAdapter::ignore_truncate(const Copy& copy, std::uint64_t offset) {
+  const std::string rows = work_.pinned(copy.target, fmt::format("truncate:{}:{}", work_.origin.full_topic(), offset),
+                                        [&] { return work_.is_empty(work_.layouts.live(copy.target)) ? "none" : "some"; });
+  if (rows == "none") return work_.marks.clear(copy);
+  const std::string reason = fmt::format("it was truncated or read again, but apply_truncates is off and {} has rows", copy.target);
+  work_.marks.add(Marks::incomplete(copy, reason));
+}
+
+void TableAdapter::note_abandoned(const TrackedTable& table) {
+  work_.state.set(kAdoptedEntries + table.source, std::nullopt);
+  if (!definitions_.inspect(table.target.table)) return;
+  work_.marks.clear(copy_of(table));
+  work_.marks.add(dropped_mark(copy_of(table)));
+  Layout layout = work_.layouts.get(table.target.table);
+  if (layout.source == table.source) layout.source.clear();
+  work_.layouts.save(table.target.table, layout);
+}
+
+// The engine does this for tables whose snapshots replace the rows.
+void TableAdapter::check_single_writer(const Wanted& wanted) {
+  const Layout& layout = work_.layouts.get(wanted.copy.target);
+  const bool is_other = layout.source != wanted.copy.source || layout.topic != wanted.topic;
+  if (layout.source.empty() || !is_other || !topics_.contains(layout.topic) || !work_.inspect(wanted.copy.target)) return;
+  throw TransientError("mirror.same_target",
+                       fmt::format("{} from {} cannot use {}, which mirrors {} from {}", wanted.copy.source, wanted.topic,
+                                   wanted.copy.target, layout.source, layout.topic),
+                       {.hint = "Give each table its own target, for example with {topic}. If the other table is gone, drop the target."});
+}
+
+std::string TableAdapter::follow(const SchemaChange& change) {
+  const TrackedTable& table = *change.table;
+  const std::string& name = change.target.table;
+  const Wanted wanted{.copy = copy_of(table),
+                      .topic = table.topic,
+                      .source_id = change.has_column_ids && !change.merges ? table.origin + '/' + table.id : "",
+                      .columns = change.after,
+                      .refills = change.refills,
+                      .was_loaded = was_loaded(table)};
+  const bool is_same_table = !wanted.source_id.empty() && work_.layouts.get(name).source_id == wanted.source_id;
+  if (change.shared && work_.options.exclusive_targets && !is_same_table) check_single_writer(wanted);
+  if (change.refills) {
+    work_.marks.clear(wanted.copy);
+    work_.forget_pins(name);
+    work_.state.set(kAdoptedEntries + table.source, std::nullopt);
+  } else if (change.had_snapshot || !table.identity.empty()) {
+    // The engine finds this too, but not when the transaction is repeated and the table has rows.
+    const auto facts = definitions_.inspect(name);
+    if (!facts || (facts->identity != table.identity && !wanted.was_loaded && is_empty(change.target))) {
+      const bool was_there = !table.identity.empty() || wanted.was_loaded;
+      work_.mark_at_once(
+          Marks::incomplete(wanted.copy, was_there ? "the target table was dropped" : "the sink did not receive its snapshot"));
+    }
+  }
+  if (wanted.was_loaded && !change.refills)
+    work_.state.set(kAdoptedEntries + table.source, table.topic + ' ' + columns_checksum(change.after));
+  definitions_.follow(wanted);
+  return "";
+}
+
+void TableAdapter::finish_staging(const TrackedTable& table) {
+  definitions_.publish(table.target.table);
+  if (table.incomplete != kLostInFailover) work_.marks.clear(copy_of(table));
+}
+
+void TableAdapter::write(const TargetName& target, RowChange& change, WriteOptions options) {
+  const std::string& name = target.table;
+  work_.note_use(name);
+  if (options.staging) return rows_.write(work_.layouts.staging(name), change);
+  const Layout& layout = work_.layouts.get(name);
+  // An outdated table keeps its old rows until the reload ends.
+  if (layout.is_outdated && layout.has_staging) return;
+  if (layout.is_outdated) definitions_.redefine(name);
+  if (change.operation == ChangeOperation::kTruncate && layout.claims.size() <= 1)
+    work_.marks.clear({.source = layout.source, .target = name});
+  rows_.write(work_.layouts.live(name), change);
+}
+
+}  // namespace sluice::mirror

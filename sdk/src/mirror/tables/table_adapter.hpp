@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "definitions.hpp"
+#include "row_writer.hpp"
+
+namespace sluice::mirror {
+
+// The engine's Target, on top of a TableTarget.
+class TableAdapter final : public Target {
+ public:
+  explicit TableAdapter(Workspace& work) : work_(work), decoder_(work.options.record_error, work.context) {}
+
+  // The topics that the sink reads, as stream/topic.
+  void set_topics(std::set<std::string> topics) { topics_ = std::move(topics); }
+  void start_attempt() override;
+  void next_record() override;
+  [[nodiscard]] bool is_table_fault(const OutcomeError& error) const override { return error.outcome().scope == OutcomeScope::kRecord; }
+
+  [[nodiscard]] TargetName name_of(const SourceName& source) override { return {.table = work_.target.name_of(source)}; }
+  [[nodiscard]] TargetState inspect(const TargetName& target) override;
+  [[nodiscard]] bool is_empty(const TargetName& target) override { return work_.is_empty(work_.layouts.live(target.table)); }
+  [[nodiscard]] bool was_loaded(const TrackedTable& table) override;
+  void note_marker(const cdc::TableInfo& info, cdc::Marker::Kind kind, const std::vector<TrackedColumn>& columns) override;
+  void note_ignored_truncate(const TrackedTable& table, std::uint64_t offset) override { ignore_truncate(copy_of(table), offset); }
+  void note_abandoned(const TrackedTable& table) override;
+
+  [[nodiscard]] std::string follow(const SchemaChange& change) override;
+  void rename(const TargetName& from, const TargetName& to) override { definitions_.rename(from.table, to.table); }
+  void begin_staging(const TrackedTable& table) override { definitions_.begin_staging(table.target.table); }
+  void finish_staging(const TrackedTable& table) override;
+  void drop_staging(const TargetName& target) override { definitions_.drop_staging(target.table); }
+
+  void write(const TargetName& target, RowChange& change, WriteOptions options) override;
+  void flush() override { work_.flush(); }
+  void apply_untracked(const Record& record, std::string_view topic, AppliedChanges& applied, bool optimistic) override;
+
+  // Call in a transaction of its own for a record that will be dead-lettered.
+  void note_rejection(const Record& record, const Outcome& rejection);
+  // Applies a retried dead letter. Throws RecordError if it could replace a later change.
+  void apply_retried(const Record& record);
+
+ private:
+  struct Followed {
+    std::string columns;  // the header
+    Copy copy;
+  };
+
+  void check_single_writer(const Wanted& wanted);
+  void ignore_truncate(const Copy& copy, std::uint64_t offset);
+  [[nodiscard]] Copy untracked_copy(const RowChange& change, const cdc::TableInfo* info);
+  // Brings the target of an event without a table header up to date.
+  [[nodiscard]] const Copy& follow_untracked(const Record& record, const RowChange& change, const cdc::TableInfo* info);
+  void write_untracked(const Copy& copy, RowChange& change);
+
+  Workspace& work_;
+  Definitions definitions_{work_};
+  RowWriter rows_{work_};
+  ChangeDecoder decoder_;
+  cdc::TableInfoReader infos_;
+  std::set<std::string> topics_;
+  std::map<std::string, Followed> followed_;  // in this transaction, by database, schema and table
+};
+
+}  // namespace sluice::mirror
