@@ -252,6 +252,7 @@ ConnectorConfig bind_connector(const Tree& tree) {
   out.node = reader.text({"node"});
   out.start_from = start_from(reader.text({"start_from"}));
   out.out_of_range_to_earliest = reader.text({"on_out_of_range"}) == "earliest";
+  out.request_snapshots = reader.flag({"request_snapshots"});
   out.ordering = ordering(reader.text({"ordering"}));
   if (reader.find({"rate_limit", "records_per_second"}) != nullptr) {
     out.records_per_second_max = reader.count<std::uint64_t>({"rate_limit", "records_per_second"});

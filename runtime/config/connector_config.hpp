@@ -132,6 +132,7 @@ struct ConnectorConfig {
   std::string node{};                      // a cluster member's name, kEveryNode, or empty for any one node
   StartFrom start_from = StartEarliest{};  // sinks, for partitions without a committed offset
   bool out_of_range_to_earliest = false;   // on_out_of_range = "earliest"; default: error
+  bool request_snapshots = false;          // sinks
   Ordering ordering = Ordering::kPartition;
   std::optional<std::uint64_t> records_per_second_max;  // rate_limit
   std::chrono::milliseconds stall_after{30'000};

@@ -54,7 +54,8 @@ void TableSet::on_set(void* self, const sluice_table_status* abi) noexcept {
                     .rows_total = abi->rows_total,
                     .lag_ms = std::max<std::int64_t>(abi->lag_ms, -1),
                     .text = clean(abi->text),
-                    .hint = clean(abi->hint)};
+                    .hint = clean(abi->hint),
+                    .needs_snapshot = (abi->reserved & SLUICE_TABLE_NEEDS_SNAPSHOT) != 0};
   const std::lock_guard lock(set.mutex_);
   if (key.empty() || (!set.tables_.contains(key) && !set.make_room_for(table))) return;
   TableStatus& stored = set.tables_[key];

@@ -22,6 +22,7 @@ struct TableStatus {
   std::int64_t lag_ms = -1;      // -1 = unknown
   std::string text{};
   std::string hint{};
+  bool needs_snapshot = false;  // SLUICE_TABLE_NEEDS_SNAPSHOT
 
   [[nodiscard]] bool is_streaming() const { return state == "streaming"; }
   [[nodiscard]] bool is_held() const { return state == "held"; }

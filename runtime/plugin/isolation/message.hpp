@@ -81,6 +81,10 @@ enum class ChildEvent : std::uint8_t {
 };
 enum class HostEvent : std::uint8_t { kCancel = 1, kResponse = 2 };
 
+// Bits of the first field of kTable. A removal has none.
+inline constexpr std::uint8_t kTableIsSet = 1;
+inline constexpr std::uint8_t kTableNeedsSnapshot = 2;
+
 // Bits of the last argument of kCreate: the extensions that the daemon offers to this instance.
 inline constexpr std::uint8_t kOffersLasting = 1;
 inline constexpr std::uint8_t kOffersOneOff = 2;

@@ -82,12 +82,13 @@ void forward_condition(ByteReader& in, const sluice_host& host) {
 
 void forward_table(ByteReader& in, const sluice_host& host) {
   const auto* to = static_cast<const sluice_host_tables*>(host.get_extension(host.host_data, SLUICE_EXTENSION_TABLES));
-  std::uint8_t is_set = 0;
+  std::uint8_t flags = 0;
   sluice_table_status table{};
   table.struct_size = sizeof table;
-  if (to == nullptr || !get(in, is_set) || !get(in, table.rows_done) || !get(in, table.rows_total) || !get(in, table.lag_ms)) return;
+  if (to == nullptr || !get(in, flags) || !get(in, table.rows_done) || !get(in, table.rows_total) || !get(in, table.lag_ms)) return;
   if (!get(in, table.name) || !get(in, table.state) || !get(in, table.text) || !get(in, table.hint)) return;
-  if (is_set != 0) {
+  if ((flags & kTableNeedsSnapshot) != 0) table.reserved = SLUICE_TABLE_NEEDS_SNAPSHOT;
+  if (flags != 0) {
     to->set(to->host_data, &table);
   } else {
     to->remove(to->host_data, table.name);

@@ -89,7 +89,7 @@ void send_table(const plugin::TableStatus& table, bool is_set) {
   ByteVector event;
   ByteWriter out(event);
   out.put(static_cast<std::uint8_t>(ChildEvent::kTable));
-  out.put(static_cast<std::uint8_t>(is_set ? 1 : 0));
+  out.put(static_cast<std::uint8_t>(is_set ? kTableIsSet | (table.needs_snapshot ? kTableNeedsSnapshot : 0) : 0));
   out.put(table.rows_done);
   out.put(table.rows_total);
   out.put(table.lag_ms);
