@@ -46,10 +46,6 @@ void HttpApiSettings::validate() const {
 }
 
 JsonResponse::JsonResponse(HttpResult result, std::string url) : result_(std::move(result)), url_(std::move(url)) {
-  if (result_.body_cut && result_.status / 100 == 2) {
-    throw ConnectorError("http.invalid_response", "the response is longer than " + std::to_string(result_.body.size()) + " bytes",
-                         {.hint = "request smaller pages, or raise max_response_size"});
-  }
   json_ = parse_json_response(result_, *document_);
 }
 

@@ -14,6 +14,7 @@
 
 #include <sluice/abi/secret_state.h>
 
+#include "../pure/fnv1a.hpp"
 #include "token_request.hpp"
 
 namespace sluice::detail {
@@ -28,11 +29,9 @@ constexpr int kLeaseChecksMax = 100;
 constexpr int kStoreAttemptsMax = 10;
 constexpr std::size_t kFingerprintsMax = 32;
 
-// FNV-1a. It is stored only beside the tokens, so it need not be one-way.
+// It is stored only beside the tokens, so it need not be one-way.
 std::uint64_t token_fingerprint(std::string_view text) {
-  std::uint64_t hash = 0xcbf29ce484222325;
-  for (const char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3;
-  return hash;
+  return Fnv1a().add(text).value();
 }
 
 struct StoredTokens {

@@ -33,7 +33,7 @@ JsonValue parse_json_response(const HttpResult& response, JsonDocument& document
   if (http_outcome(response, /*idempotent=*/true)) throw_http_error(response);
   if (response.body_cut) {
     throw ConnectorError("http.invalid_response", "the response is longer than " + std::to_string(response.body.size()) + " bytes",
-                         {.hint = "lower page_size, or raise HttpOptions::max_body in the connector"});
+                         {.hint = "request smaller pages, or raise max_response_size (HttpOptions::max_body in the connector)"});
   }
   try {
     return document.parse(response.body);

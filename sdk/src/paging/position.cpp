@@ -7,6 +7,8 @@
 #include <unordered_set>
 #include <utility>
 
+#include "../pure/fnv1a.hpp"
+
 namespace sluice::detail {
 namespace {
 
@@ -38,18 +40,13 @@ bool decode_seen(std::string_view text, std::deque<std::uint64_t>& seen) {
 }  // namespace
 
 std::uint64_t fingerprint(const Item& item) {
-  // FNV-1a, with each field's length mixed in as its delimiter.
-  std::uint64_t hash = 0xcbf29ce484222325;
-  const auto mix = [&](std::uint64_t value) { hash = (hash ^ value) * 0x100000001b3; };
-  const auto add = [&](std::string_view field) {
-    for (const char c : field) mix(static_cast<unsigned char>(c));
-    mix(field.size());
-  };
+  Fnv1a hash;
+  // Each field's length is its delimiter.
+  const auto add = [&](std::string_view field) { hash.add(field).mix(field.size()); };
   add(item.cursor ? std::string_view(item.cursor->id()) : "");
   add(item.key ? std::string_view(*item.key) : "");
   add(item.payload);
-  mix(item.tombstone ? 1 : 0);
-  return hash;
+  return hash.mix(item.tombstone ? 1 : 0).value();
 }
 
 std::uint64_t listed_identity(const Item& item) {
