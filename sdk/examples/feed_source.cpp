@@ -13,7 +13,8 @@ class FeedSource final : public sluice::PagedSource {
   static constexpr sluice::Descriptor kDescriptor{.id = "feed_source", .summary = "Reads items and their comments"};
 
   FeedSource(Config config, sluice::Context& context)
-      : PagedSource(context, {.page_size = 100, .newest_first = true}), api_(std::move(config), context) {}
+      : PagedSource(context, {.page_size = 100, .newest_first = true, .cursor_lookback = std::chrono::minutes(5)}),
+        api_(std::move(config), context) {}
 
  protected:
   void connect() override {
@@ -21,21 +22,21 @@ class FeedSource final : public sluice::PagedSource {
   }
 
   sluice::Page fetch(const sluice::PageRequest& request) override {
-    return get_page("items", request.page_token, [](sluice::JsonValue row, sluice::Item& item) {
+    return get_page("items", request, [](sluice::JsonValue row, sluice::Item& item) {
       item.cursor = sluice::Cursor::timestamp(sluice::require_int64(row, "updated"), *item.key);
       item.children = {{"comments", *item.key}};
     });
   }
 
   sluice::Page fetch_children(const sluice::ChildRequest& request) override {
-    return get_page("items/" + sluice::url_encode(request.parent) + "/comments", request.page_token,
+    return get_page("items/" + sluice::url_encode(request.parent) + "/comments", request,
                     [](sluice::JsonValue /*row*/, sluice::Item& item) { item.topic = "comments"; });
   }
 
  private:
-  sluice::Page get_page(const std::string& path, const std::string& token, void (*complete)(sluice::JsonValue, sluice::Item&)) {
-    sluice::HttpQuery query{{"limit", "100"}};
-    if (!token.empty()) query.emplace_back("page_token", token);
+  sluice::Page get_page(const std::string& path, const auto& request, void (*complete)(sluice::JsonValue, sluice::Item&)) {
+    sluice::HttpQuery query{{"limit", std::to_string(request.limit)}};
+    if (!request.page_token.empty()) query.emplace_back("page_token", request.page_token);
     const sluice::JsonResponse response = api_.get_json(path, query);
     sluice::Page page{.next_token = std::string(response.json()["next"].text())};
     for (const sluice::JsonValue row : sluice::require_array(response.json(), "items")) {

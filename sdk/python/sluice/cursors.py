@@ -188,7 +188,7 @@ class Mark(NamedTuple):
         at = next((index for index, record in enumerate(later) if as_stored(record.cursor) == self.cursor), None)
         if at is None:
             # The item is gone, or the back end gives it another token in each response. Only numbers can then be compared.
-            return self.new_records(later, may_precede) if isinstance(self.cursor, int | Decimal) else None
+            return self.new_records(later, may_precede=True) if isinstance(self.cursor, int | Decimal) else None
         if not self.overlap.ends_with(later[at]):
             raise ConnectorError("paging.order", f"the record with the cursor {self.cursor} differs from the one that was emitted, so it may be another item",
                                  hint=f"give each record a key that does not change; {UNIQUE_HINT}")

@@ -10,6 +10,8 @@ from .records import Record
 
 _ANCHORS_MAX = 16
 _UNSORTED = 2
+_SHIFTS_MAX = 8  # of one page during one call
+_VOLATILE_HINT = "give the records a cursor, or leave out the fields that change"
 
 
 def _identities(records: Iterable[Record]) -> set[str]:
@@ -71,7 +73,7 @@ def fetch_numbered(page_token: Any, read: Callable[[int], Iterable[Record]], fir
     """Implements `fetch` or `fetch_children` for a back end with numbered pages, the first of which has the number `first`.
 
     `read(number)` returns the records of a page, and none after the last page. An error with the HTTP status 404 also means that.
-    A deletion moves later items to an earlier page. To find them, each call reads the previous page again, so a page costs two requests.
+    A deletion moves later items to an earlier page. To find them, each call reads its page, the previous page, and its page again.
     Records are recognised by their cursor or, without one, by their key and payload.
     """
     def read_page(number: int) -> list[Record]:
@@ -90,10 +92,22 @@ def fetch_numbered(page_token: Any, read: Callable[[int], Iterable[Record]], fir
         token = _Token(first) if page_token is None else _Token(**page_token)
     except TypeError:
         raise PageTokenExpired from None
-    number = token.number
-    listed = read_page(number)
+    listed = read_page(token.number)
     if not token.anchors:
-        return token.continue_at(number + 1, listed) if listed else Page([])
+        return token.continue_at(token.number + 1, listed) if listed else Page([])
+    for _ in range(_SHIFTS_MAX):
+        if (page := _find_place(token, listed, read_page, first)) is not None:
+            return page
+        # An insertion between the two requests may have undone a deletion, and moved an item back to this page.
+        earlier, listed = listed, read_page(token.number)
+        if _identities(earlier[:1]) == _identities(listed[:1]):
+            return token.continue_at(token.number + 1, listed) if listed else Page([])
+    raise ConnectorError("paging.stuck", f"page {token.number} begins with another record in every response", hint=_VOLATILE_HINT)
+
+
+def _find_place(token: _Token, listed: list[Record], read_page: Callable[[int], list[Record]], first: int) -> Page | None:
+    """Returns the records after the anchors, or None if those are at the end of the previous page."""
+    number = token.number
     if passed := token.count_passed(listed):
         is_certain = listed[passed - 1].cursor is not None and listed_identity(listed[passed - 1]) in token.anchors
         later = listed if not is_certain and number > first and token.is_in_place(read_page(number - 1), listed) else listed[passed:]
@@ -103,12 +117,11 @@ def fetch_numbered(page_token: Any, read: Callable[[int], Iterable[Record]], fir
         return token.continue_at(number + 1, later)
     if number <= first:  # no page has a record that was passed, so the listing is read from its start
         if listed and _identities(read_page(first)).isdisjoint(_identities(listed)):
-            raise ConnectorError("paging.stuck", "the records of the first page differ in every response, so the next page cannot be found",
-                                 hint="give the records a cursor, or leave out the fields that change")
+            raise ConnectorError("paging.stuck", "the records of the first page differ in every response, so the next page cannot be found", hint=_VOLATILE_HINT)
         return _Token(first, token.rewinds + 1).continue_at(first + 1, listed) if listed else Page([])
     previous = read_page(number - 1)
     if not (passed := token.count_passed(previous)):
         return token.continue_at(max(number - 2, first), [])
     if moved := previous[passed:]:  # the listing has changed, and may have done so between the two requests
         return token.continue_at(number, moved)
-    return token.continue_at(number + 1, listed) if listed else Page([])
+    return None

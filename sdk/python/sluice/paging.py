@@ -6,9 +6,11 @@ from datetime import timedelta
 from typing import Any
 
 from ._paging.children import Children, Pending
+from ._paging.lookback import Lookback, Tracked
 from ._paging.newest_first import NewestFirst
 from ._paging.oldest_first import OldestFirst
 from ._paging.reader import Level, Reader
+from ._paging.replay import Replay
 from ._paging.watermark import Feed
 from .connector import S, Source
 from .cursors import Mark
@@ -30,6 +32,8 @@ class PagedSource(Source[S]):
     bulk = True
     unique_cursors = False  # True: no two items can share a cursor, so requests need not overlap
     newest_first = False  # True: the back end lists the newest item first, and each pass reads from the top down to the stored watermark
+    # How long after the cursor has passed it an item may still appear. None: one minute with `newest_first`, and otherwise no look-back.
+    cursor_lookback: timedelta | None = None
     page_request = PageRequest()  # during `fetch`: the page token, and with `newest_first` the cursor `before`
 
     @property
@@ -55,12 +59,17 @@ class PagedSource(Source[S]):
     def open(self, state: Any) -> None:
         size = getattr(self.settings, "page_size", None)
         limit = size if isinstance(size, int) and size > 0 else PageRequest.limit
+        replay = Replay()
+        fetch = replay.wrap(self.__fetch)
         if self.newest_first:
-            items = Level(NewestFirst(self.context, limit, self.__fetch), Feed.from_state(state))
+            items = Level(NewestFirst(self.context, limit, fetch), Feed.from_state(state))
         else:
-            items = Level(OldestFirst(self.context, limit, self.__fetch, lambda: self.unique_cursors), Mark.from_state(state))
-        children = Level(Children(self.context, limit, self.fetch_children, self.__fetch), Pending.from_state(state))
-        self.__reader = Reader(self.context, lambda: self.poll_interval, items, children)
+            items = Level(OldestFirst(self.context, limit, fetch, lambda: self.unique_cursors), Mark.from_state(state))
+        lookback = timedelta(minutes=1 if self.newest_first else 0) if self.cursor_lookback is None else self.cursor_lookback
+        if lookback > timedelta(0):
+            items = Level(Lookback(items.listing, self.__fetch, lookback), Tracked.from_state(items.position, state))
+        children = Level(Children(self.context, limit, replay.wrap(self.fetch_children), fetch), Pending.from_state(state))
+        self.__reader = Reader(self.context, lambda: self.poll_interval, items, children, replay)
         self.context.set_finished(False)
         self.connect()
 

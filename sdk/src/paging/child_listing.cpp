@@ -67,7 +67,7 @@ class ChildListing final : public Listing {
     try {
       if (std::optional<Page> page = fetch_unless_gone(listing, token)) {
         missing_in_a_row_.erase(listing.kind);
-        trail_.check_unbroken(token, *page);
+        trail_.check_unbroken(token, *page, [&](const std::string& probe) { return fetch_unless_gone(listing, probe).value_or(Page{}); });
         return *std::move(page);
       }
       // The status may also refer to the token.

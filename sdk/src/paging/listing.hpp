@@ -11,6 +11,7 @@
 
 #include <sluice/context.hpp>
 #include <sluice/paging/page.hpp>
+#include <sluice/paging/source.hpp>
 
 #include "source_position.hpp"
 
@@ -31,6 +32,7 @@ class PageSizes {
     if (size >= kSmallestPageCap) cap_ = size;
   }
   [[nodiscard]] bool is_full(std::size_t size) const { return size >= std::min(limit_, cap_); }
+  [[nodiscard]] bool is_short(std::size_t size) const { return size < std::max(kSmallestPageCap, largest_ / 2); }
   [[nodiscard]] bool may_be_full(std::size_t size) const { return is_full(size) || (size >= kSmallestPageCap && size == largest_); }
 
  private:
@@ -65,6 +67,9 @@ using FetchChildren = std::function<Page(const ChildRequest&)>;
 
 [[nodiscard]] std::unique_ptr<Listing> make_oldest_first_listing(Context& context, std::uint32_t page_size, FetchPage fetch);
 [[nodiscard]] std::unique_ptr<Listing> make_newest_first_listing(Context& context, std::uint32_t page_size, FetchPage fetch);
+// Makes `inner` find items that appear up to `lookback` after its cursor has passed them.
+[[nodiscard]] std::unique_ptr<Listing> with_lookback(std::unique_ptr<Listing> inner, Context& context, const PagingOptions& options,
+                                                     Duration lookback, FetchPage fetch);
 // Reads SourcePosition::children, which must not be empty. `fetch_parents` shows whether the back end answers at all.
 [[nodiscard]] std::unique_ptr<Listing> make_child_listing(Context& context, std::uint32_t page_size, FetchChildren fetch,
                                                           FetchPage fetch_parents);
@@ -76,9 +81,20 @@ void check_cursor_order(const std::vector<Item>& items, const std::optional<Curs
 // How back ends refuse a stale token, or a cursor that they do not know.
 [[nodiscard]] bool rejects_position(const OutcomeError& error);
 
-// Whether the back end has items beyond the timestamp `tie`: later ones if `sign` is 1, earlier ones if it is -1. A page that held only
-// that timestamp was then full. Returns nothing if the back end ignores the cursor that `fetch_from` sends.
-[[nodiscard]] std::optional<bool> has_items_beyond(const Cursor& tie, int sign, const std::function<Page(const Cursor&)>& fetch_from);
+// Decides whether a page was full if no response can show it: back ends cap their pages at round numbers.
+[[nodiscard]] inline bool is_usual_cap(std::size_t size) {
+  return size % 10 == 0 || size % 25 == 0;
+}
+
+// Whether a listing of `size` items gets a token if the page is smaller. A page without a token is then the last one.
+[[nodiscard]] bool has_page_tokens(std::size_t size, const FetchPage& fetch);
+
+// kPossiblyFull: the back end lists nothing but this page.
+enum class Fullness : std::uint8_t { kFull, kPossiblyFull, kNotFull };
+using FetchFrom = std::function<Page(const std::optional<Cursor>&)>;
+
+// Whether a page of `size` items that all have the time of `tie` was full. `sign` is 1 if the times ascend, and -1 if they descend.
+[[nodiscard]] Fullness fullness_of_ties(PageSizes& sizes, std::size_t size, const Cursor& tie, int sign, const FetchFrom& fetch_from);
 
 // The author has promised that no other item has this item's cursor.
 [[nodiscard]] bool claims_unique_cursor(const Item& item);

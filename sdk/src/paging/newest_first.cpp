@@ -2,6 +2,7 @@
 // A listing that is read in passes, each from the newest item down to the watermark.
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "listing.hpp"
@@ -10,6 +11,8 @@
 
 namespace sluice::detail {
 namespace {
+
+constexpr std::string_view kTiedPageHint = "raise page_size, set Page::next_token, or ask for (time, id) < before";
 
 // What a response held before its known items were removed.
 struct ListedRange {
@@ -51,14 +54,10 @@ class NewestFirstListing final : public Listing {
     check_cursor_order(page.items, pass.top.cursor ? pass.top.cursor : position.mark.cursor, /*newest_first=*/true);
     check_top(position.mark, pass, listed);
     sizes_.observe(listed.size);
-    const Turn turn = trail_.turn(pass.page_token, page);
-    if (turn == Turn::kStuck) {
-      is_reversed_ = false;
-      end_ = position;
-      return {.is_idle = true};
-    }
+    Turn turn = trail_.turn(pass.page_token, page);
+    if (turn == Turn::kStuck) return stay_at(position);
     uses_tokens_ = uses_tokens_ || !page.next_token.empty();
-    if (uses_tokens_ || !lacks_paging_) trail_.clear_stuck();
+    if (uses_tokens_ || listed.size > unpaged_size_) unpaged_size_ = 0;
 
     bool is_last = cut_at_watermark(page.items, position.mark) || page.caught_up;
     if (!pass.oldest.cursor) pass.top = top_of(page.items);
@@ -78,7 +77,10 @@ class NewestFirstListing final : public Listing {
       is_last = is_last || are_ties_checked_ || (page.next_token.empty() && !sizes_.may_be_full(listed.size));
     }
     if (turn == Turn::kNext) pass.page_token = page.next_token;
-    is_last = is_last || (turn == Turn::kEnd && !turn_by_cursor(pass, position.mark, listed, !page.items.empty()));
+    if (!is_last && turn == Turn::kEnd) turn = turn_by_cursor(pass, position.mark, listed, !page.items.empty());
+    if (turn == Turn::kStuck) return stay_at(position);
+    if (unpaged_size_ == 0) trail_.clear_stuck();
+    is_last = is_last || turn == Turn::kEnd;
     if (is_last && pass.skips) {
       // The oldest emitted items are gone, so the skipped ones may include new ones. The pass starts again.
       is_reversed_ = false;
@@ -114,10 +116,20 @@ class NewestFirstListing final : public Listing {
   }
 
  private:
+  // The same page is requested again after the poll interval.
+  LoadedPage stay_at(const SourcePosition& position) {
+    is_reversed_ = false;
+    end_ = position;
+    return {.is_idle = true};
+  }
+
   Page fetch_at(SourcePosition& position, const FeedPass& pass) {
+    const auto fetch_token = [&](const std::string& token) {
+      return fetch_({.after = position.mark.cursor, .page_token = token, .limit = page_size_, .before = pass.before});
+    };
     try {
-      Page page = fetch_({.after = position.mark.cursor, .page_token = pass.page_token, .limit = page_size_, .before = pass.before});
-      trail_.check_unbroken(pass.page_token, page);
+      Page page = fetch_token(pass.page_token);
+      trail_.check_unbroken(pass.page_token, page, fetch_token);
       return page;
     } catch (const OutcomeError& error) {
       trail_.note_failure(error);
@@ -140,26 +152,44 @@ class NewestFirstListing final : public Listing {
                          {.hint = "PagingOptions::newest_first is set, so make fetch ask for descending order of the cursor"});
   }
 
-  // Points the pass at the page before this one's last item. Returns false at the end of the listing.
-  bool turn_by_cursor(FeedPass& pass, const PagePosition& mark, const ListedRange& listed, bool has_new_items) {
-    if (!pass.page_token.empty() || !listed.last) return false;
+  // Points the pass at the page before this one's last item, and returns whether it continues there.
+  Turn turn_by_cursor(FeedPass& pass, const PagePosition& mark, const ListedRange& listed, bool has_new_items) {
+    if (!pass.page_token.empty() || !listed.last) return Turn::kEnd;
     const std::size_t previous_size = std::exchange(previous_size_, listed.size);
     const std::optional<Cursor> before = std::exchange(pass.before, listed.last);
-    if (!before) return true;
+    if (!before) return Turn::kNext;
     if (has_new_items) sizes_.observe_cap(previous_size);
-    if (has_new_items || (listed.last != before && listed.last->value() <= before->value())) return true;
-    if (!sizes_.may_be_full(listed.size) || uses_tokens_ || listed.size == 1) return false;
-    const bool is_tied = before->kind() == Cursor::Kind::kTimestamp && listed.first->value() == before->value();
-    const auto fetch_before = [&](const Cursor& cursor) { return fetch_({.after = mark.cursor, .limit = page_size_, .before = cursor}); };
-    if (!sizes_.is_full(listed.size) && !(is_tied && has_items_beyond(*before, -1, fetch_before).value_or(false))) return false;
-    if (is_tied) {
-      throw ConnectorError(kStuckCode, "a full page shares the timestamp of " + before->to_string() + ", so older items cannot be reached",
-                           {.hint = "raise page_size, set Page::next_token, or ask for (time, id) < before"});
+    if (has_new_items || (listed.last != before && listed.last->value() <= before->value())) return Turn::kNext;
+    if (!sizes_.may_be_full(listed.size) || uses_tokens_ || listed.size == 1) return Turn::kEnd;
+    uses_tokens_ = has_page_tokens(listed.size, fetch_);
+    if (uses_tokens_) return Turn::kEnd;
+    if (before->kind() == Cursor::Kind::kTimestamp && listed.first->value() == before->value())
+      return turn_at_ties(mark, *before, listed.size);
+    const bool misses_watermark = mark.cursor && (before->kind() == Cursor::Kind::kOpaque || listed.last->value() > mark.cursor->value());
+    if (sizes_.is_full(listed.size) || is_usual_cap(listed.size) || misses_watermark) {
+      unpaged_size_ = listed.size;
+      trail_.set_stuck(Severity::kWarning, "a full page came again without a token, so older items may have been missed",
+                       "make fetch send PageRequest::before or set Page::next_token; on the last page, it can set Page::caught_up");
     }
-    lacks_paging_ = true;
-    trail_.set_stuck(Severity::kWarning, "a full page came again without a token, so older items may have been missed",
-                     "make fetch send PageRequest::before or set Page::next_token; on the last page, it can set Page::caught_up");
-    return false;
+    return Turn::kEnd;
+  }
+
+  Turn turn_at_ties(const PagePosition& mark, const Cursor& before, std::size_t size) {
+    const auto fetch_before = [&](const std::optional<Cursor>& cursor) {
+      return fetch_({.after = mark.cursor, .limit = page_size_, .before = cursor});
+    };
+    const Fullness fullness = fullness_of_ties(sizes_, size, before, -1, fetch_before);
+    if (fullness == Fullness::kFull) {
+      throw ConnectorError(kStuckCode, "a full page shares the timestamp of " + before.to_string() + ", so older items cannot be reached",
+                           {.hint = std::string(kTiedPageHint)});
+    }
+    if (fullness == Fullness::kNotFull) return Turn::kEnd;
+    // The pass stays open. The first newer item shows whether a page can be larger.
+    trail_.set_stuck(Severity::kWarning,
+                     "all " + std::to_string(size) +
+                         " listed items share one time, so further ones are unreachable if that is the back end's page limit",
+                     std::string(kTiedPageHint) + "; if the page was not full, set Page::caught_up");
+    return Turn::kStuck;
   }
 
   std::uint32_t page_size_;
@@ -170,7 +200,7 @@ class NewestFirstListing final : public Listing {
   bool has_found_items_ = true;  // in this pass, which may have begun before a restart
   bool are_ties_checked_ = false;
   bool uses_tokens_ = false;
-  bool lacks_paging_ = false;
+  std::size_t unpaged_size_ = 0;  // of a page that seemed full, and beyond which the back end cannot be asked
   std::size_t previous_size_ = 0;
   PageSizes sizes_;
 };

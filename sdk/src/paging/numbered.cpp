@@ -16,6 +16,8 @@ namespace {
 
 constexpr std::size_t kAnchorsMax = 16;
 constexpr int kUnsorted = 2;
+constexpr int kShiftsMax = 8;  // of one page during one call
+constexpr const char* kVolatileHint = "give the items a cursor, or leave out the fields that change";
 
 using detail::listed_identity;
 
@@ -23,6 +25,10 @@ std::unordered_set<std::uint64_t> numbered_identities(const std::vector<Item>& i
   std::unordered_set<std::uint64_t> identities;
   for (const Item& item : items) identities.insert(listed_identity(item));
   return identities;
+}
+
+std::optional<std::uint64_t> first_identity(const std::vector<Item>& items) {
+  return items.empty() ? std::nullopt : std::optional(listed_identity(items.front()));
 }
 
 // The direction once `items` have followed the value `last`, which becomes their last one.
@@ -114,10 +120,27 @@ class NumberedPages {
   NumberedPages(const NumberedPageReader& read, std::int64_t first) : read_(read), first_(first) {}
 
   [[nodiscard]] Page fetch(NumberedToken token) const {
+    std::vector<Item> items = read(token.number);
+    bool is_placed = token.anchors.empty();
+    for (int shifts = 0; !is_placed; ++shifts) {
+      if (shifts == kShiftsMax) {
+        throw ConnectorError(detail::kStuckCode, "page " + std::to_string(token.number) + " begins with another item in every response",
+                             {.hint = kVolatileHint});
+      }
+      const std::optional<std::uint64_t> first = first_identity(items);
+      if (std::optional<Page> page = find_place(token, std::move(items))) return *std::move(page);
+      // An insertion between the two requests may have undone a deletion, and moved an item back to this page.
+      items = read(token.number);
+      is_placed = first_identity(items) == first;
+    }
+    return items.empty() ? Page{} : token.continue_at(token.number + 1, std::move(items));
+  }
+
+ private:
+  // Returns the items after the anchors, or nothing if those are at the end of the previous page. `items` are the token's page.
+  [[nodiscard]] std::optional<Page> find_place(NumberedToken token, std::vector<Item> items) const {
     const std::int64_t number = token.number;
-    std::vector<Item> items = read(number);
     const auto listed = numbered_identities(items);
-    if (token.anchors.empty()) return items.empty() ? Page{} : token.continue_at(number + 1, std::move(items));
     if (std::size_t passed = token.count_passed(items); passed > 0) {
       const bool is_certain = items[passed - 1].cursor && token.is_anchor(items[passed - 1]);
       if (!is_certain && is_in_place(token, listed)) passed = 0;
@@ -130,10 +153,9 @@ class NumberedPages {
     if (passed == 0) return token.continue_at(std::max(number - 2, first_), {});
     // The listing has changed, and may have done so between the two requests. This page is requested again.
     if (passed < previous.size()) return token.continue_at(number, std::move(previous), passed);
-    return items.empty() ? Page{} : token.continue_at(number + 1, std::move(items));
+    return std::nullopt;
   }
 
- private:
   // A proxy may answer every request with 404 for a while, so the status counts only if it repeats after the first page has answered.
   [[nodiscard]] std::vector<Item> read(std::int64_t number) const {
     for (const bool is_repeat : {false, true}) {
@@ -166,7 +188,7 @@ class NumberedPages {
     const auto again = numbered_identities(read(first_));
     if (std::ranges::none_of(items, [&](const Item& item) { return again.contains(listed_identity(item)); })) {
       throw ConnectorError(detail::kStuckCode, "the items of the first page differ in every response, so the next page cannot be found",
-                           {.hint = "give the items a cursor, or leave out the fields that change"});
+                           {.hint = kVolatileHint});
     }
     return NumberedToken{.rewinds = token.rewinds + 1}.continue_at(first_ + 1, std::move(items));
   }

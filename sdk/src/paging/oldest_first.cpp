@@ -85,7 +85,7 @@ class OldestFirstListing final : public Listing {
       throw;
     } catch (const OutcomeError& error) {
       // Back ends report a stale token in many ways, and a stored cursor makes the token dispensable.
-      if (error.outcome().http_status != kTooManyRequests) request_.page_token.clear();
+      if (!is_throttled(error)) request_.page_token.clear();
       throw;
     }
   }
@@ -94,13 +94,24 @@ class OldestFirstListing final : public Listing {
   void check_page_order(const std::vector<Item>& items) {
     if (items.empty()) return;
     const std::optional<Cursor>& last = items.back().cursor;
-    if (previous_first_ && last && last->value() < previous_first_->value()) {
+    if (previous_first_ && last && last->value() < previous_first_->value() && pages_descend(*last)) {
       throw FatalError(kOrderCode,
                        "the page that ends at " + last->to_string() + " follows the page that begins at " + previous_first_->to_string() +
                            ", so older items were skipped",
                        {.hint = "make fetch ask for ascending order, then give the connector a new key to read everything again"});
     }
     previous_first_ = items.front().cursor;
+  }
+
+  // Numbered pages may have started again instead, at an item that has appeared late. `last` ends the current page.
+  bool pages_descend(const Cursor& last) {
+    const std::vector<Item> top = fetch_({.after = request_.after, .limit = request_.limit}).items;
+    if (top.empty()) return false;
+    const std::int64_t start = top.front().cursor ? top.front().cursor->value() : INT64_MAX;
+    if (start <= last.value()) return false;
+    // The late item may be gone by now.
+    const std::vector<Item> again = fetch_(request_).items;
+    return again.empty() || again.back().cursor.value_or(last).value() < start;
   }
 
   // `page` holds the new items among the `listed` ones. `is_tied`: these all have the cursor's time.
@@ -110,8 +121,9 @@ class OldestFirstListing final : public Listing {
     const bool may_hide = page.items.empty() && sizes_.may_be_full(listed) && !page.caught_up;
     if (!may_hide || !(repeats_token || (cursor && has_no_token))) return trail_.clear_stuck();
     if (cursor && is_tied && has_no_token && !sizes_.is_full(listed)) {
-      const auto fetch_after = [&](const Cursor& after) { return fetch_({.after = after, .limit = request_.limit}); };
-      if (!has_items_beyond(*cursor, 1, fetch_after).value_or(true)) return trail_.clear_stuck();
+      const auto fetch_after = [&](const std::optional<Cursor>& after) { return fetch_({.after = after, .limit = request_.limit}); };
+      const Fullness fullness = fullness_of_ties(sizes_, listed, *cursor, 1, fetch_after);
+      if (fullness == Fullness::kNotFull || has_page_tokens(listed, fetch_)) return trail_.clear_stuck();
     }
     trail_.set_stuck(Severity::kWarning,
                      "all " + std::to_string(listed) + " items of a full page were already read, so later items may be unreachable",

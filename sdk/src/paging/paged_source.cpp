@@ -2,16 +2,22 @@
 #include <sluice/paging/source.hpp>
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "listing.hpp"
+#include "replay.hpp"
 
 namespace sluice {
 namespace {
 
 constexpr const char* kTiesCode = "paging.ties";
+
+Duration lookback_of(const PagingOptions& options) {
+  return options.cursor_lookback.value_or(std::chrono::minutes(options.newest_first ? 1 : 0));
+}
 
 }  // namespace
 
@@ -23,9 +29,15 @@ class PagedSource::Reader {
         options_(options),
         unreadable_(context_.counter("unreadable_items_total", "Items skipped because they cannot be converted to records")) {
     const auto make_listing = options.newest_first ? detail::make_newest_first_listing : detail::make_oldest_first_listing;
-    const auto fetch = [&source](const PageRequest& request) { return source.fetch(request); };
-    const auto fetch_children = [&source](const ChildRequest& request) { return source.fetch_children(request); };
+    const auto fetch_now = [&source](const PageRequest& request) { return source.fetch(request); };
+    const auto fetch = [this, fetch_now](const PageRequest& request) { return replay_.respond(request, fetch_now); };
+    const auto fetch_children = [this, &source](const ChildRequest& request) {
+      return replay_.respond(request, [&](const ChildRequest& asked) { return source.fetch_children(asked); });
+    };
     items_.listing = make_listing(context_, options.page_size, fetch);
+    if (lookback_of(options) > Duration(0)) {
+      items_.listing = detail::with_lookback(std::move(items_.listing), context_, options, lookback_of(options), fetch_now);
+    }
     children_.listing = detail::make_child_listing(context_, options.page_size, fetch_children, fetch);
   }
 
@@ -37,6 +49,8 @@ class PagedSource::Reader {
                                 : "the stored state is neither a cursor nor a page token",
                        {.hint = "import a valid state, or change the connector's key to read everything again"});
     }
+    // A window that lacks some emitted items would repeat them once the look-back is turned on again.
+    if (lookback_of(options_) <= Duration(0)) position->window = {};
     acknowledged_.position = *std::move(position);
   }
 
@@ -93,7 +107,15 @@ class PagedSource::Reader {
   };
 
   void load_page(Level& level) {
-    detail::LoadedPage loaded = level.listing->load(acknowledged_.position);
+    detail::LoadedPage loaded;
+    try {
+      loaded = level.listing->load(acknowledged_.position);
+    } catch (const std::exception& error) {
+      const auto* const outcome = dynamic_cast<const OutcomeError*>(&error);
+      replay_.end_attempt(outcome != nullptr && detail::is_throttled(*outcome));
+      throw;
+    }
+    replay_.end_attempt(/*was_throttled=*/false);
     level.page = std::move(loaded.items);
     level.reported = 0;
     level.due_ns = loaded.is_idle ? time_after_ns(context_.monotonic_ns(), options_.poll_interval) : 0;
@@ -140,6 +162,7 @@ class PagedSource::Reader {
   Context& context_;
   PagingOptions options_;
   Counter unreadable_;
+  detail::Replay replay_;
   Level items_;
   Level children_;
   Progress acknowledged_;  // everything before it is in the log

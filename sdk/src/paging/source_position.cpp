@@ -36,7 +36,7 @@ bool take_position_part(std::string_view& rest, std::string_view name, PagePosit
 }  // namespace
 
 std::string SourcePosition::encode() const {
-  if (!pass && children.empty()) return mark.encode();
+  if (!pass && children.empty() && window.entries.empty()) return mark.encode();
   std::string out(kPartsPrefix);
   append_state_part(out, "mark", mark.encode());
   if (pass) {
@@ -51,6 +51,7 @@ std::string SourcePosition::encode() const {
     append_state_part(out, "parent", listing.parent);
   }
   if (!children.empty()) append_state_part(out, "page", child_page.encode());
+  if (!window.entries.empty()) append_state_part(out, "lookback", window.encode());
   return out;
 }
 
@@ -79,6 +80,11 @@ std::optional<SourcePosition> SourcePosition::decode(std::string_view state) {
     position.children.push_back({.kind = std::string(*kind), .parent = std::string(*parent)});
   }
   if (!position.children.empty() && !take_position_part(state, "page", position.child_page)) return std::nullopt;
+  if (const auto text = take_state_part(state, "lookback")) {
+    auto window = LookbackWindow::decode(*text);
+    if (!window) return std::nullopt;
+    position.window = *std::move(window);
+  }
   if (!state.empty()) return std::nullopt;
   return position;
 }

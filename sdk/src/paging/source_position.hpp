@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lookback_window.hpp"
 #include "position.hpp"
 
 namespace sluice::detail {
@@ -28,6 +29,7 @@ struct SourcePosition {
   std::optional<FeedPass> pass = {};
   std::vector<Children> children = {};  // the unfinished listings of the last emitted item
   PagePosition child_page = {};         // within the first of them
+  LookbackWindow window = {};
 
   // The text of `mark` if there is nothing else, which earlier releases read too. Otherwise "parts:" and "<name>=<length>:<text>;" for
   // each part.

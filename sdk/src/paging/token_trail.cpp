@@ -2,18 +2,31 @@
 #include "token_trail.hpp"
 
 #include <algorithm>
+#include <unordered_set>
 
 #include "position.hpp"
 
 namespace sluice::detail {
 namespace {
 
-// After this many pages without a new item, further tokens are followed at the poll interval.
-constexpr std::uint32_t kEmptyPagesMax = 100;
-// A one-off job follows this many, and then fails.
+// A one-off job follows this many pages without a new item, and then fails.
 constexpr std::uint32_t kOneOffEmptyPagesMax = 1000;
 constexpr std::size_t kTokensRemembered = 1024;
 constexpr const char* kTokenHint = "check how fetch reads and sends the page token; on the last page, it can set Page::caught_up";
+
+bool answers_with_other_items(const std::string& token, const Page& page, const FetchToken& fetch) {
+  if (page.items.empty()) return false;
+  std::unordered_set<std::uint64_t> listed;
+  for (const Item& item : page.items) listed.insert(listed_identity(item));
+  return std::ranges::none_of(fetch(token).items, [&](const Item& item) { return listed.contains(listed_identity(item)); });
+}
+
+// Whether the back end answers a repeated token with the next page. An empty page cannot show that, so the second page is used then.
+bool is_scroll(const std::string& token, const Page& last_page, const FetchToken& fetch) {
+  if (!last_page.items.empty()) return answers_with_other_items(token, last_page, fetch);
+  const Page first = fetch({});
+  return !first.next_token.empty() && !first.caught_up && answers_with_other_items(first.next_token, fetch(first.next_token), fetch);
+}
 
 }  // namespace
 
@@ -33,12 +46,13 @@ bool TokenTrail::leads_back(const std::string& token, const Page& page) {
   return false;
 }
 
-void TokenTrail::check_unbroken(const std::string& token, const Page& page) {
-  if (!std::exchange(is_unbroken_, false) && !token.empty() && page.next_token == token) throw PageTokenExpired();
+void TokenTrail::check_unbroken(const std::string& token, const Page& page, const FetchToken& fetch) {
+  if (std::exchange(is_unbroken_, false) || token.empty()) return;
+  if (page.next_token == token || ((page.next_token.empty() || page.caught_up) && is_scroll(token, page, fetch))) throw PageTokenExpired();
 }
 
 void TokenTrail::note_failure(const OutcomeError& error) {
-  if (error.outcome().http_status != kTooManyRequests) is_unbroken_ = false;
+  if (!is_throttled(error)) is_unbroken_ = false;
 }
 
 Turn TokenTrail::turn(const std::string& token, const Page& page) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,7 +14,15 @@
 namespace sluice::detail {
 
 inline constexpr const char* kStuckCode = "paging.stuck";
-inline constexpr int kTooManyRequests = 429;
+// After this many pages without a new item, further tokens are followed at the poll interval.
+inline constexpr std::uint32_t kEmptyPagesMax = 100;
+
+// The back end or the client's own limit has refused the request, so it had no effect.
+[[nodiscard]] inline bool is_throttled(const OutcomeError& error) {
+  return error.outcome().http_status == 429 || error.outcome().code == "http.rate_limited";
+}
+
+using FetchToken = std::function<Page(const std::string& token)>;
 
 enum class Turn : std::uint8_t { kNext, kEnd, kStuck };
 
@@ -29,8 +38,8 @@ class TokenTrail {
   // Where the response to `token` leads in a listing that must reach its end. Sets an error condition if that is kStuck.
   // A back end may keep one token for all pages, so a page that repeats its token is the last only if it is empty.
   [[nodiscard]] Turn turn(const std::string& token, const Page& page);
-  // Throws PageTokenExpired if the page repeats `token` after a restart or a failed request: the back end may have passed a page since.
-  void check_unbroken(const std::string& token, const Page& page);
+  // Throws PageTokenExpired if `token` belongs to a scroll, after a restart or a failed request: the back end may have passed a page since.
+  void check_unbroken(const std::string& token, const Page& page, const FetchToken& fetch);
   void note_failure(const OutcomeError& error);
   // Counts a page. Returns true if so many in a row were empty that the next request must wait. That fails a one-off job.
   [[nodiscard]] bool must_wait(bool is_empty_with_token);

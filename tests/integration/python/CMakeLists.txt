@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_python_test(Python.sdk sdk_test.py WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 sluice_python_test(Python.paging paging_test.py WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
+sluice_python_test(Python.lookback lookback_test.py WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 set_tests_properties(Python.paging PROPERTIES LABELS "integration" TIMEOUT 400)
 sluice_python_test(Python.daemon daemon_test.py)
 sluice_python_test(Python.kills kills_test.py)

@@ -25,9 +25,11 @@ class Api:
     paging: str = "token"  # or cursor, numbered
     newest_first: bool = True
     size: int = 3
+    lookback: timedelta | None = None
 
     def __post_init__(self):
         self.rows, self.clock, self.last_id = {}, 1, 0
+        self.uncommitted = {}
         self.generation = 0  # older tokens have expired
         self.requests = 0
         self.on_request = self.on_fetch = lambda: None
@@ -37,6 +39,14 @@ class Api:
             self.clock += tick
             self.last_id += 1
             self.rows[self.last_id] = Row(self.last_id, self.clock, children)
+
+    def begin(self, children=0, tick=1):
+        """Inserts a row that is not listed before `commit`."""
+        self.insert(1, children, tick)
+        self.uncommitted[self.last_id] = self.rows.pop(self.last_id)
+
+    def commit(self):
+        self.rows, self.uncommitted = self.rows | self.uncommitted, {}
 
     def update(self, row_id, tick=1):
         self.clock += tick
@@ -51,7 +61,7 @@ class Api:
         api = self
 
         class Model(sluice.PagedSource):
-            newest_first = api.newest_first
+            newest_first, cursor_lookback = api.newest_first, api.lookback
 
             def fetch(self, cursor):
                 return api.fetch(self.page_request)

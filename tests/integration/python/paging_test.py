@@ -15,6 +15,7 @@ from tests.support.command_line import main
 from tests.support.seed import choose_seed
 
 NEWEST_FIRST = list(itertools.product(("number", "time", "opaque"), ("token", "cursor", "numbered")))
+HOUR = timedelta(hours=1)
 
 
 def source_of(fetch, children=None, **members):
@@ -153,6 +154,26 @@ class Numbered(unittest.TestCase):
             driver.drain()
             self.assertEqual((len(driver.records), api.expected() - set(values(driver.records))), (30, set()), (cursor, deleted))
 
+    def test_an_insertion_that_cancels_a_deletion_loses_nothing(self):
+        for cursor, count, request in itertools.product(("number", "time", "opaque"), (7, 12), range(2, 10)):
+            api = Api(cursor, "numbered", lookback=timedelta(0))
+            api.insert(count)
+
+            def change(api=api, count=count, request=request):
+                if api.requests == request:
+                    del api.rows[count]
+                elif api.requests == request + 1:
+                    api.insert()
+
+            api.on_request, driver = change, api.driver()
+            driver.drain()
+            self.assertEqual((api.expected() - set(values(driver.records)), severities(driver)), (set(), {}), (cursor, count, request))
+
+    def test_a_page_that_always_begins_with_another_item_is_an_error(self):
+        responses = itertools.count()
+        driver = source_of(lambda request: sluice.fetch_numbered(request.page_token, lambda n: plain("ab" if n == 1 else [str(next(responses))])))
+        self.assertRaisesRegex(sluice.ConnectorError, "begins with another record", driver.drain)
+
     def test_a_page_number_that_is_ignored_is_an_error(self):
         driver = source_of(lambda request: sluice.fetch_numbered(request.page_token, lambda _: plain("ab")))
         self.assertRaisesRegex(sluice.ConnectorError, "pages 2 and 3 are the same", driver.drain)
@@ -170,7 +191,7 @@ class NewestFirst(unittest.TestCase):
     def test_a_restart_resumes_the_pass_and_an_idle_poll_makes_one_request(self):
         for cursor, paging in NEWEST_FIRST:
             with self.subTest(cursor=cursor, paging=paging):
-                api = Api(cursor, paging)
+                api = Api(cursor, paging, lookback=timedelta(0))
                 api.insert(10)
                 driver = api.driver()
                 for _ in range(20):
@@ -195,7 +216,7 @@ class NewestFirst(unittest.TestCase):
 
     def test_ties_that_fill_many_pages_are_emitted_once(self):
         for count, size, conditions in ((10, 3, {}), (12_000, 4000, {"paging.ties": "warning"})):
-            api = Api("time", size=size)
+            api = Api("time", size=size, lookback=timedelta(0))
             api.insert(count, tick=0)
             driver = api.driver()
             self.assertEqual(len(driver.drain(max_records=5000)), count)
@@ -219,7 +240,7 @@ class NewestFirst(unittest.TestCase):
 
     def test_a_damaged_state_stops_the_source(self):
         driver = Api().driver()
-        for state in (b"[]", b'{"cursor":1,"pass":{"top":3}}', b'{"cursor":1,"children":{"listings":[1]}}'):
+        for state in (b"[]", b'{"cursor":1,"pass":{"top":3}}', b'{"cursor":1,"children":{"listings":[1]}}', b'{"cursor":1,"lookback":[0,[1]]}'):
             driver.state = state
             self.assertRaisesRegex(sluice.FatalError, "not a cursor", driver.restart)
 
@@ -292,6 +313,36 @@ class UnusualBackEnds(unittest.TestCase):
             drain_despite_errors(driver)
             self.assertIn("3", values(driver.records))
 
+    def test_a_crash_loses_no_page_of_a_scroll(self):
+        # The last page with items has the token and an empty page follows, or it has no token.
+        for as_children, ends_empty, count, lost in itertools.product((False, True), (False, True), (4, 6), (2, 4)):
+            rest, crashes = [], [lost]
+
+            def scroll(request, rest=rest, crashes=crashes, ends_empty=ends_empty, count=count):
+                if request.page_token is None:
+                    rest[:] = range(count, 0, -1)
+                listed, rest[:] = rest[:2], rest[2:]
+                if request.page_token and listed and listed[0] in crashes:
+                    crashes.clear()
+                    raise http_error(503)
+                return sluice.Page(at(*listed), next_token="A" if (listed if ends_empty else rest) else None)
+
+            parent = sluice.Page([sluice.Record("p", children={"a": 1})])
+            driver = source_of(lambda _, parent=parent: parent, scroll) if as_children else source_of(scroll, newest_first=True, cursor_lookback=timedelta(0))
+            with contextlib.suppress(sluice.ConnectorError):
+                driver.drain()
+            driver.restart()
+            drain_despite_errors(driver)
+            self.assertEqual(set(values(driver.records)) - {"p"}, {str(n + 1) for n in range(count)}, (as_children, ends_empty, lost))
+
+    def test_a_restart_before_an_empty_last_page_repeats_nothing(self):
+        pages = {None: sluice.Page(plain("ab"), next_token="A"), "A": sluice.Page(plain("cd"), next_token="B"), "B": sluice.Page([])}
+        driver = source_of(lambda _: sluice.Page([sluice.Record("p", children={"a": 1})]), lambda request: pages[request.page_token])
+        for _ in range(8):
+            driver.poll(max_records=1)
+            driver.restart()
+        self.assertEqual((values(driver.records), severities(driver)), (list("pabcd"), {}))
+
     def test_an_ignored_token_keeps_the_pass_open(self):
         pages = {None: sluice.Page(at(4, 3), next_token="A")}
         driver = source_of(lambda request: pages.get(request.page_token, pages[None]), newest_first=True)
@@ -321,6 +372,65 @@ class UnusualBackEnds(unittest.TestCase):
                     driver.drain()
                     self.assertEqual(severities(driver), {"paging.stuck": "warning"} if count == 30 else {})
                 driver.restart()
+
+    def test_a_capped_page_is_reported_even_if_nothing_lies_beyond_it(self):
+        # The times in the order of the listing, the cap, and whether it hides some.
+        cases = [([5] * 25, 20, True), ([4] + [5] * 25, 13, True), ([5] * 12, 20, False), ([4] * 3 + [5] * 10, 20, False)]
+        for (times, cap, hides), sign, ignores in itertools.product(cases, (1, -1), (False, True)):
+            if ignores and (sign > 0 or cap == 13):
+                continue
+
+            def fetch(request, times=times, cap=cap, sign=sign, ignores=ignores):
+                bound = None if ignores else request.after if sign > 0 else request.before
+                return at(*([sign * time, n] for n, time in enumerate(times) if not bound or time >= sign * bound[0]))[:cap]
+
+            driver = source_of(fetch, newest_first=sign < 0)
+            for _ in range(2):
+                try:
+                    driver.drain()
+                    codes = list(severities(driver))
+                except sluice.ConnectorError as error:
+                    codes = [error.code]
+                self.assertEqual(codes, ["paging.stuck"] * hides, (times, sign, ignores))
+                driver.restart()
+
+    def test_an_ignored_before_is_reported_until_a_page_is_larger(self):
+        for cap in (20, 100):
+            rows = list(range(20, 0, -1))
+            driver = source_of(lambda _, rows=rows, cap=cap: at(*rows[:cap]), newest_first=True)
+            driver.drain()
+            self.assertEqual(severities(driver), {"paging.stuck": "warning"})
+            rows.insert(0, 21)
+            self.assertEqual((values(driver.drain()), len(severities(driver))), (["21"], int(cap == 20)))
+
+    def test_a_single_page_of_a_back_end_with_tokens_is_not_reported(self):
+        for newest_first, step in ((True, 0), (True, -1), (False, 0)):
+            def fetch(request, step=step):
+                return sluice.Page(at(*([step * n, n] for n in range(20)))[:request.limit], next_token="A" if request.limit < 20 else None)
+
+            driver = source_of(fetch, newest_first=newest_first)
+            self.assertEqual((len(driver.drain()), severities(driver)), (20, {}))
+
+    def test_a_limit_of_one_request_per_poll_loses_nothing(self):
+        for size in (3, 12):
+            api = Api("time", size=size)
+            api.begin()
+            api.insert(12, children=4)
+
+            def throttle(api=api):
+                if api.requests > 1:
+                    raise sluice.ConnectorError("http.rate_limited", "wait")
+
+            api.on_request, driver = throttle, api.driver()
+            for poll in range(1, 800):
+                api.requests = 0
+                with contextlib.suppress(sluice.ConnectorError):
+                    driver.poll()
+                if poll % 17 == 0:
+                    driver.restart()
+                if poll == 700:
+                    api.commit()
+            self.assertEqual(sorted(values(driver.records)), sorted(api.expected()))
 
     def test_equal_rows_and_unsorted_cursors_on_numbered_pages_lose_nothing(self):
         for has_cursors, tens, ones in itertools.product((False, True), range(10), range(10)):
@@ -371,18 +481,33 @@ class RandomRun:
         self.api, self.rng, self.driver = api, rng, api.driver()
         self.in_flight, self.batch_id = [], 1_000_000
         api.insert(rng.randrange(30))
-        # An insertion between the two requests for one numbered page could hide a deletion.
-        api.on_fetch, api.on_request = lambda: rng.random() < 0.1 and self.write(), self.disturb_request
+        self.has_written = False  # before the previous request of this fetch
+        api.on_fetch, api.on_request = self.begin_fetch, self.disturb_request
+
+    def begin_fetch(self):
+        self.has_written = False
+        if self.rng.random() < 0.05:
+            self.write()
 
     def write(self):
         api, tick = self.api, int(self.rng.random() < 0.4 or not self.api.newest_first)
-        if api.cursor == "time" and api.rows and self.rng.random() < 0.4:
+        if api.lookback and self.rng.random() < 0.4:
+            if api.uncommitted:
+                api.commit()
+            else:
+                api.begin(self.rng.choice((0, 1)), tick)
+        elif api.cursor == "time" and api.rows and self.rng.random() < 0.4:
             api.update(self.rng.choice(list(api.rows)), tick)
         else:
             api.insert(self.rng.choice((1, 1, 7)), self.rng.choice((0, 0, 0, 1, 5)), tick)
 
     def disturb_request(self):
-        if self.api.rows and self.rng.random() < 0.08:
+        # If numbered pages shift forth, back and forth again with three successive requests, no response shows the item between them.
+        may_change = not self.has_written or self.api.paging != "numbered"
+        self.has_written = may_change and self.rng.random() < 0.06
+        if self.has_written:
+            self.write()
+        if may_change and self.api.rows and self.rng.random() < 0.08:
             del self.api.rows[self.rng.choice(list(self.api.rows)[-self.rng.choice((2, 1000)):])]
         if self.rng.random() < 0.05:
             raise http_error(self.rng.choice((429, 503)))
@@ -416,6 +541,7 @@ class RandomRun:
     def finish(self):
         self.settle(4, stored=True)
         self.api.on_fetch = self.api.on_request = lambda: None
+        self.api.commit()
         self.api.insert()
         for _ in range(2):
             drain_despite_errors(self.driver)
@@ -429,7 +555,8 @@ class Random(unittest.TestCase):
         for kind, round_number in itertools.product(kinds, range(8)):
             with self.subTest(seed=seed, kind=kind, round=round_number):
                 rng = random.Random(f"{seed} {kind} {round_number}")
-                api, expires = Api(*kind, size=rng.randrange(3, 8)), round_number % 2
+                looks_back = round_number % 4 > 1 and kind[0] in ("number", "time")
+                api, expires = Api(*kind, size=rng.randrange(3, 8), lookback=HOUR * looks_back), round_number % 2
                 run = RandomRun(api, rng)
                 for _ in range(200):
                     run.step(expires)

@@ -95,6 +95,8 @@ class Feed(unittest.TestCase):
         daemon.start()
         for key, api in apis.items():
             wait_for(lambda key=key, api=api: not self.missing(key, api), f"all records of {key}", 300, interval=0.5)
+            api.add(name="committed late", updated=api.items[0]["updated"] - 2)
+            wait_for(lambda key=key, api=api: not self.missing(key, api), f"the late item of {key}", 300, interval=0.5)
             wait_for(lambda key=key: daemon.status(key)["health"] == "healthy", f"{key} to be healthy")
             self.assertGreater(api.oauth.grants, 2)
             self.assertFalse(api.oauth.revoked)

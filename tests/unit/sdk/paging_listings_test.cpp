@@ -12,10 +12,8 @@
 #include <vector>
 
 #include <sluice/paging/link.hpp>
-#include <sluice/paging/source.hpp>
-#include <sluice/testing/source_driver.hpp>
 
-#include "paging_model.hpp"
+#include "paging_reading.hpp"
 #include "sdk/src/paging/source_position.hpp"
 
 namespace sluice::paging_model {
@@ -23,95 +21,8 @@ namespace {
 
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
-using Texts = std::vector<std::string>;
 
 constexpr std::array kCursorKinds{CursorKind::kNumber, CursorKind::kTime, CursorKind::kOpaque};
-constexpr std::array kPagings{Paging::kToken, Paging::kCursor, Paging::kNumbered};
-
-struct Script {
-  std::function<Page(const PageRequest&)> fetch = {};
-  std::function<Page(const ChildRequest&)> fetch_children = {};
-  bool newest_first = false;
-  std::uint32_t page_size = 500;
-};
-
-struct ScriptedSource final : PagedSource {
-  struct Config {
-    static void bind(Binding<Config>& /*b*/) {}
-  };
-  static constexpr Descriptor kDescriptor{.id = "scripted", .summary = "Calls the functions of a test"};
-  static inline const Script* script = nullptr;
-
-  ScriptedSource(Config /*config*/, Context& context)
-      : PagedSource(context, {.page_size = script->page_size, .poll_interval = Duration(0), .newest_first = script->newest_first}) {}
-  void connect() override {}
-  Page fetch(const PageRequest& request) override { return script->fetch(request); }
-  Page fetch_children(const ChildRequest& request) override { return script->fetch_children(request); }
-};
-
-// A source and its log. One exists at a time.
-class Reading {
- public:
-  explicit Reading(Script script) : script_(std::move(script)) { restart(); }
-  explicit Reading(Api& api)
-      : Reading({.fetch = [&api](const PageRequest& request) { return api.fetch(request); },
-                 .fetch_children = [&api](const ChildRequest& request) { return api.fetch_children(request); },
-                 .newest_first = api.newest_first}) {}
-
-  // As after kill -9: only the stored state survives.
-  void restart() {
-    const std::optional<std::string> state = source_ ? (*source_)->stored_state() : std::nullopt;
-    ScriptedSource::script = &script_;
-    source_.emplace().host().run_once();  // so that the source says when it is idle
-    EXPECT_FALSE((*source_)->open("{}", state));
-  }
-
-  // Returns the number of records.
-  std::size_t poll(std::uint32_t max_records = 5000, bool stores = true) {
-    const auto report = (*source_)->poll({.max_records = max_records});
-    if (report.failure) errors.push_back(report.failure->code);
-    if (report.failure || report.records.empty()) return 0;
-    EXPECT_FALSE(stores ? (*source_)->ack() : (*source_)->nack());
-    if (!stores) return report.records.size();
-    for (const auto& record : report.records) {
-      log.push_back(record.payload.value_or(""));
-      topics.push_back(record.topic);
-    }
-    return report.records.size();
-  }
-
-  // Polls until the source is idle or keeps failing. Returns the new records.
-  Texts drain(std::uint32_t max_records = 5000) {
-    const auto first = std::ssize(log);
-    errors.clear();
-    for (int polls = 0; polls < 2000 && errors.size() < 20; ++polls) {
-      if (poll(max_records) == 0 && has_finished()) break;
-    }
-    return {log.begin() + first, log.end()};
-  }
-
-  [[nodiscard]] bool has_finished() { return source_->host().finished() == true; }
-
-  [[nodiscard]] Texts conditions() {
-    Texts codes;
-    for (const Condition& each : source_->host().conditions()) codes.push_back(each.code + (each.severity == Severity::kError ? "!" : ""));
-    return codes;
-  }
-
-  Texts log;
-  Texts topics;
-  Texts errors;
-
- private:
-  Script script_;
-  std::optional<testing::SourceOf<ScriptedSource>> source_;
-};
-
-Page numbers(std::initializer_list<std::int64_t> values, std::string next_token = {}) {
-  Page page{.next_token = std::move(next_token)};
-  for (const std::int64_t value : values) page.items.push_back({.cursor = Cursor::number(value), .payload = std::to_string(value)});
-  return page;
-}
 
 TEST(PagingLinks, StayAtTheirOrigin) {
   const std::string url = "http://localhost/v1/items";
@@ -154,7 +65,7 @@ TEST(NumberedPages, AnIgnoredNumberIsAnErrorAndAMissingPageIsTheEnd) {
 TEST(NewestFirst, ARestartResumesThePassAndAnIdlePollMakesOneRequest) {
   for (const CursorKind cursor : kCursorKinds) {
     for (const Paging paging : kPagings) {
-      Api api{.cursor = cursor, .paging = paging};
+      Api api{.cursor = cursor, .paging = paging, .lookback = Duration(0)};
       api.insert(7);
       Reading reading(api);
       for (int i = 0; i < 20; ++i) {
@@ -175,7 +86,7 @@ TEST(NewestFirst, ARestartResumesThePassAndAnIdlePollMakesOneRequest) {
 
 TEST(NewestFirst, TiesThatFillManyPagesAreEmittedOnce) {
   for (const int count : {10, 12'000}) {
-    Api api{.cursor = CursorKind::kTime, .size = count / 3};
+    Api api{.cursor = CursorKind::kTime, .size = count / 3, .lookback = Duration(0)};
     api.insert(count, 0, 0);
     Reading reading(api);
     EXPECT_EQ(std::ssize(reading.drain()), count);
@@ -382,7 +293,8 @@ TEST(SourcePosition, SurvivesEncoding) {
       .pass =
           detail::FeedPass{.top = {.cursor = Cursor::number(2)}, .before = Cursor::timestamp(1, text), .page_token = text, .skips = true},
       .children = {{text, ""}, {"", text}},
-      .child_page = {.page_token = text, .seen = {3}}};
+      .child_page = {.page_token = text, .seen = {3}},
+      .window = {.floor = -2, .entries = {{-1, 0}, {4, 255}}}};
   const std::string state = position.encode();
   EXPECT_EQ(SourcePosition::decode(state), position);
   EXPECT_FALSE(SourcePosition::decode(state.substr(0, state.size() - 1)));
@@ -396,10 +308,9 @@ void run_random_history(Api api, std::mt19937_64& random, bool expires) {
   const auto pick = [&](std::size_t newest) { return std::prev(api.rows.end(), 1 + below(std::min(newest, api.rows.size()))); };
   api.size = 3 + below(5);
   api.insert(below(30));
-  // An insertion between the two requests for one numbered page could hide a deletion.
-  api.on_fetch = [&] {
-    if (below(10) > 0) return;
+  const auto write = [&] {
     const int tick = below(10) < 4 || !api.newest_first ? 1 : 0;
+    if (api.lookback > Duration(0) && below(10) < 4) return api.uncommitted.empty() ? api.begin(below(2), tick) : api.commit();
     if (api.cursor != CursorKind::kTime || api.rows.empty() || below(10) >= 4) {
       const int count = below(3) == 0 ? 7 : 1;
       return api.insert(count, below(3) == 0 ? 1 + below(5) : 0, tick);
@@ -408,8 +319,17 @@ void run_random_history(Api api, std::mt19937_64& random, bool expires) {
     row.time = api.clock += tick;
     ++row.version;
   };
+  bool has_written = false;  // before the previous request of this fetch
+  api.on_fetch = [&] {
+    has_written = false;
+    if (below(20) == 0) write();
+  };
   api.on_request = [&] {
-    if (!api.rows.empty() && below(12) == 0) api.rows.erase(pick(below(2) == 0 ? 2 : 1000));
+    // If numbered pages shift forth, back and forth again with three successive requests, no response shows the item between them.
+    const bool may_change = !has_written || api.paging != Paging::kNumbered;
+    has_written = may_change && below(16) == 0;
+    if (has_written) write();
+    if (may_change && !api.rows.empty() && below(12) == 0) api.rows.erase(pick(below(2) == 0 ? 2 : 1000));
     if (below(20) == 0) throw http_error(below(2) == 0 ? 429 : 503);
   };
   Reading reading(api);
@@ -420,6 +340,7 @@ void run_random_history(Api api, std::mt19937_64& random, bool expires) {
     if (choice >= 82 && choice < 92) reading.restart();
   }
   api.on_fetch = api.on_request = [] {};
+  api.commit();
   api.insert(1);
   for (int i = 0; i < 2; ++i) reading.drain();
   EXPECT_THAT(api.missing(reading.log), IsEmpty());
@@ -441,9 +362,11 @@ TEST(PagingAtRandom, LosesNothing) {
   std::cout << "SLUICE_TEST_SEED=" << seed << "\n";
   std::mt19937_64 random(seed);
   for (int variant = 0; variant < 24 * 8; ++variant) {
+    const bool looks_back = variant / 48 % 2 == 1 && variant % 4 < 2;
     const Api api{.cursor = static_cast<CursorKind>(variant % 4),
                   .paging = static_cast<Paging>(variant / 4 % 3),
-                  .newest_first = variant / 12 % 2 == 0};
+                  .newest_first = variant / 12 % 2 == 0,
+                  .lookback = std::chrono::hours(looks_back ? 1 : 0)};
     if (api.cursor == CursorKind::kNone && (api.newest_first || api.paging == Paging::kCursor)) continue;
     SCOPED_TRACE("variant " + std::to_string(variant));
     run_random_history(api, random, /*expires=*/variant / 24 % 2 == 1);

@@ -6,12 +6,14 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include <sluice/duration.hpp>
 #include <sluice/paging/numbered.hpp>
 
 namespace sluice::paging_model {
@@ -39,7 +41,9 @@ struct Api {
   Paging paging = Paging::kToken;
   bool newest_first = true;
   std::int64_t size = 3;
+  std::optional<Duration> lookback = {};
   std::map<std::int64_t, Row> rows = {};
+  std::map<std::int64_t, Row> uncommitted = {};
   std::int64_t clock = 1;
   std::int64_t last_id = 0;
   int generation = 0;  // older tokens have expired
@@ -54,6 +58,14 @@ struct Api {
       rows[last_id] = {.id = last_id, .time = clock, .children = children};
     }
   }
+
+  // Inserts a row that is not listed before commit.
+  void begin(std::int64_t children = 0, int tick = 1) {
+    insert(1, children, tick);
+    uncommitted.insert(rows.extract(last_id));
+  }
+
+  void commit() { rows.merge(uncommitted); }
 
   // The payloads that `log` lacks.
   [[nodiscard]] std::set<std::string> missing(const std::vector<std::string>& log) const {

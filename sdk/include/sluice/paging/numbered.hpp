@@ -15,7 +15,7 @@ using NumberedPageReader = std::function<std::vector<Item>(std::int64_t number)>
 
 // Implements fetch or fetch_children for a back end with numbered pages, the first of which has the number `first`.
 //
-// A deletion moves later items to an earlier page. To find them, each call reads the previous page again, so a page costs two requests.
+// A deletion moves later items to an earlier page. To find them, each call reads its page, the previous page, and its page again.
 // Items are recognised by their cursor or, without one, by their key and payload.
 [[nodiscard]] Page fetch_numbered(std::string_view page_token, const NumberedPageReader& read, std::int64_t first = 1);
 

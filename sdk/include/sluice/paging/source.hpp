@@ -16,6 +16,8 @@ struct PagingOptions {
   Duration poll_interval{5'000};  // the wait after a request that found nothing new
   // The back end lists the newest item first, and every item has a cursor. Each pass reads from the top down to the stored watermark.
   bool newest_first = false;
+  // How long after the cursor has passed it an item may still appear. Unset: one minute with newest_first, and otherwise no look-back.
+  std::optional<Duration> cursor_lookback = {};
 };
 
 // Base of a source that reads a table or an API page by page. It stores the position together with the records, emits a page again if the

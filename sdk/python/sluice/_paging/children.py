@@ -67,6 +67,7 @@ class Children(Listing):
         kind, parent = position.listings[0]
         if (page := self._request_unless_gone(kind, parent, position.token)) is not None:
             del self._missing_in_a_row[kind]
+            self.trail.check_unbroken(position.token, page, lambda token: self._request_unless_gone(kind, parent, token) or _NO_CHILDREN)
             return page
         if position.token is not None and self._request_unless_gone(kind, parent, None) is not None:
             raise PageTokenExpired  # the status referred to the token
@@ -85,6 +86,7 @@ class Children(Listing):
             try:
                 return Response.of(self._fetch(ChildRequest(kind, as_stored(parent), as_stored(token), self.limit)), "fetch_children")
             except Exception as error:
-                if classify(error, "fetch_children").http_status not in _GONE_STATUSES:
+                if (failure := classify(error, "fetch_children")).http_status not in _GONE_STATUSES:
                     raise
+                self.trail.note_failure(failure)
         return None

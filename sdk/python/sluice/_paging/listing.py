@@ -12,11 +12,11 @@ from typing import Any, NamedTuple
 from ..context import Context, Severity
 from ..cursors import as_stored, fingerprint, listed_identity, value_of
 from ..errors import FatalError, SluiceError, classify
-from ..pages import Page, PageTokenExpired
+from ..pages import Page, PageRequest, PageTokenExpired
 from ..records import Record
 
 _SMALLEST_PAGE_CAP = 10  # a shorter page is probably not full
-_EMPTY_PAGES_MAX = 100  # after this many pages without a new record, further tokens are followed at the poll interval
+EMPTY_PAGES_MAX = 100  # after this many pages without a new record, further tokens are followed at the poll interval
 _ONE_OFF_EMPTY_PAGES_MAX = 1000  # a one-off job follows this many, and then fails
 _TOKENS_REMEMBERED = 1024
 _TOKEN_HINT = "check how fetch reads and sends the page token; on the last page, it can set caught_up"
@@ -73,13 +73,36 @@ class PageSizes:
     def is_full(self, size: int) -> bool:
         return size >= min(self._limit, self._cap)
 
+    def is_short(self, size: int) -> bool:
+        return size < max(_SMALLEST_PAGE_CAP, self._largest // 2)
+
     def may_be_full(self, size: int) -> bool:
         return self.is_full(size) or _SMALLEST_PAGE_CAP <= size == self._largest
+
+
+def is_usual_cap(size: int) -> bool:
+    """Decides whether a page was full if no response can show it: back ends cap their pages at round numbers."""
+    return size % 10 == 0 or size % 25 == 0
+
+
+def is_throttled(error: SluiceError) -> bool:
+    """The back end or the client's own limit has refused the request, so it had no effect."""
+    return error.http_status == 429 or error.code == "http.rate_limited"
 
 
 def rejects_position(error: SluiceError) -> bool:
     """How back ends refuse a stale token, or a cursor that they do not know."""
     return isinstance(error, PageTokenExpired) or error.http_status in (400, 404, 410, 422)
+
+
+def has_page_tokens(size: int, fetch: Callable[[PageRequest], Any]) -> bool:
+    """Whether a listing of `size` records gets a token if the page is smaller. A page without a token is then the last one."""
+    try:
+        return Response.of(fetch(PageRequest(limit=size - 1)), "fetch", allows_cursor=True).next_token is not None
+    except Exception as error:
+        if not rejects_position(classify(error, "fetch")):
+            raise
+        return False
 
 
 def _times_beyond(time: Any, sign: int) -> list[Any]:
@@ -92,7 +115,7 @@ def _times_beyond(time: Any, sign: int) -> list[Any]:
     return []
 
 
-def has_records_beyond(tie: list[Any], sign: int, request_from: Callable[[Any], Response]) -> bool | None:
+def _has_records_beyond(tie: list[Any], sign: int, request_from: Callable[[Any], Response]) -> bool | None:
     """Whether the back end may have records beyond the time of `tie`: later ones if `sign` is 1, earlier ones if it is -1.
 
     A page that held only that time was then full. Returns None if the back end ignores the cursor that `request_from` sends.
@@ -111,6 +134,39 @@ def has_records_beyond(tie: list[Any], sign: int, request_from: Callable[[Any], 
         if any(value > tie[0] if sign > 0 else value < tie[0] for value in values):
             return True
     return None if times else True
+
+
+class Fullness(enum.Enum):
+    FULL = enum.auto()
+    POSSIBLY_FULL = enum.auto()  # the back end lists nothing but this page
+    NOT_FULL = enum.auto()
+
+
+def fullness_of_ties(sizes: PageSizes, size: int, tie: list[Any], sign: int, request_from: Callable[[Any], Response]) -> Fullness:
+    """Whether a page of `size` records that all have the time of `tie` was full. `sign` is 1 if the times ascend, and -1 if they descend."""
+    if sizes.is_full(size):
+        return Fullness.FULL
+    beyond = _has_records_beyond(tie, sign, request_from)
+    if beyond or (beyond is None and sign > 0):
+        return Fullness.FULL
+    first_page = request_from(None)  # if it has other times too, its size is the cap or lies below it
+    sizes.observe(len(first_page.records))
+    if len(first_page.records) > size or first_page.next_token is not None:
+        return Fullness.NOT_FULL
+    if len(first_page.records) == size and any(value_of(as_stored(record.cursor)) != tie[0] for record in first_page.records):
+        return Fullness.FULL
+    return Fullness.POSSIBLY_FULL if is_usual_cap(size) else Fullness.NOT_FULL
+
+
+def _is_scroll(token: Any, last_page: Response, request: Callable[[Any], Response]) -> bool:
+    """Whether the back end answers a repeated token with the next page. An empty page cannot show that, so the second page is used then."""
+    page = last_page
+    if not page.records:
+        first_page = request(None)
+        if (token := first_page.next_token) is None or first_page.caught_up:
+            return False
+        page = request(token)
+    return bool(page.records) and set(map(listed_identity, page.records)).isdisjoint(map(listed_identity, request(token).records))
 
 
 class Listing(abc.ABC):
@@ -156,7 +212,7 @@ class TokenTrail:
         self._is_unbroken = False  # the previous response has reached `turn`
 
     def note_failure(self, error: SluiceError) -> None:
-        self._is_unbroken &= error.http_status == 429
+        self._is_unbroken &= is_throttled(error)
 
     def restart(self) -> None:
         self._is_unbroken = False
@@ -182,14 +238,19 @@ class TokenTrail:
             return False
         return token is not None and first is not None and first == self._previous_first
 
+    def check_unbroken(self, token: Any, page: Response, request: Callable[[Any], Response]) -> None:
+        """Raises PageTokenExpired if `token` belongs to a scroll, after a restart or a failed request: the back end may have passed a page since."""
+        was_unbroken, self._is_unbroken = self._is_unbroken, False
+        if was_unbroken or token is None:
+            return
+        if page.next_token == token or ((page.next_token is None or page.caught_up) and _is_scroll(token, page, request)):
+            raise PageTokenExpired
+
     def turn(self, token: Any, page: Response) -> Turn:
         """Where the response to `token` leads in a listing that must reach its end. Sets an error condition if it is stuck.
 
         A back end may keep one token for all pages, so a page that repeats its token is the last only if it is empty.
-        After a restart or a failed request, such a token counts as expired: the back end may have passed a page since.
         """
-        if token is not None and page.next_token == token and not self._is_unbroken:
-            raise PageTokenExpired
         self._is_unbroken = True
         if page.caught_up or page.next_token is None or (page.next_token == token and not page.records):
             return Turn.END
@@ -203,7 +264,7 @@ class TokenTrail:
         """Counts a page. Returns True if so many in a row were empty that the next request must wait. That fails a one-off job."""
         self._empty_pages = self._empty_pages + 1 if is_empty_with_token else 0
         if not self._context.is_one_off:
-            return self._empty_pages > _EMPTY_PAGES_MAX
+            return self._empty_pages > EMPTY_PAGES_MAX
         if self._empty_pages < _ONE_OFF_EMPTY_PAGES_MAX:
             return False
         self.set_stuck("error", f"reading stopped after {_ONE_OFF_EMPTY_PAGES_MAX} empty pages in a row, and later pages may have items",

@@ -10,10 +10,11 @@ from ..cursors import as_stored, checked_cursors, is_opaque, value_of
 from ..errors import ConnectorError, FatalError, SluiceError
 from ..pages import PageRequest
 from ..records import Record
-from .listing import Listing, Loaded, Response, Turn, has_records_beyond, rejects_position
+from .listing import Fullness, Listing, Loaded, Response, Turn, fullness_of_ties, has_page_tokens, is_usual_cap, rejects_position
 from .watermark import TIES_MAX, Bound, Feed, Pass
 
 _ORDER_HINT = "`newest_first` is set, so ask for descending order of the cursor; if items can share a value such as a time, use the cursor [value, id]"
+_TIES_HINT = "raise the page size, return a next_token, or ask for (time, id) < before"
 
 
 def _check_descending(records: Sequence[Record], stored: Any) -> None:
@@ -54,7 +55,8 @@ class NewestFirst(Listing):
         super().__init__(context, limit)
         self._fetch = fetch
         self._has_found_records = True  # in this pass, which may have begun before a restart
-        self._are_ties_checked = self._uses_tokens = self._lacks_paging = self._forgets = False
+        self._are_ties_checked = self._uses_tokens = self._forgets = False
+        self._unpaged_size = 0  # of a page that seemed full, and beyond which the back end cannot be asked
         self._previous_size = 0
 
     def load(self, position: Feed) -> Loaded:
@@ -64,6 +66,7 @@ class NewestFirst(Listing):
         if start.token is None:
             self.trail.restart()
         page = self._request(mark, start)
+        self.trail.check_unbroken(start.token, page, lambda token: self._request(mark, start._replace(token=token)))
         listed = page.records
         self._check_top(mark, start, listed)
         self.sizes.observe(len(listed))
@@ -71,8 +74,8 @@ class NewestFirst(Listing):
         if turn is Turn.STUCK:
             return Loaded(position, (), position, _descend, is_idle=True)
         self._uses_tokens |= page.next_token is not None
-        if self._uses_tokens or not self._lacks_paging:
-            self.trail.clear_stuck()
+        if self._uses_tokens or len(listed) > self._unpaged_size:
+            self._unpaged_size = 0
 
         reached = mark.reached_at(listed)
         is_last = reached is not None or page.caught_up
@@ -87,8 +90,15 @@ class NewestFirst(Listing):
         if is_first_page and listed and not records:
             is_last = is_last or self._are_ties_checked or (page.next_token is None and not self.sizes.may_be_full(len(listed)))
         following: Pass | None = None
-        if not is_last:
-            following = passed._replace(token=page.next_token) if turn is Turn.NEXT else self._turn_by_cursor(mark, passed, listed, bool(records))
+        if not is_last and turn is Turn.NEXT:
+            following = passed._replace(token=page.next_token)
+        elif not is_last:
+            turn = self._turn_by_cursor(mark, passed, listed, bool(records))
+            if turn is Turn.STUCK:
+                return Loaded(position, (), position, _descend, is_idle=True)
+            following = passed._replace(before=listed[-1].cursor) if turn is Turn.NEXT else None
+        if not self._unpaged_size:
+            self.trail.clear_stuck()
         if following is None and start.skips:  # the oldest emitted records are gone, so the skipped ones may include new ones
             return Loaded(position, (), Feed(mark), _descend)
         must_wait = self.trail.must_wait(following is not None and not listed)
@@ -129,30 +139,41 @@ class NewestFirst(Listing):
         if top and value_of(top[0].cursor) < value_of(listed[0].cursor):
             raise ConnectorError("paging.order", f"the first page begins at {top[0].cursor}, but a later page has {listed[0].cursor}", hint=_ORDER_HINT)
 
-    def _turn_by_cursor(self, mark: Bound, current: Pass, listed: Sequence[Record], has_new_records: bool) -> Pass | None:
-        """Returns the pass at the page before the last listed record, or None at the end of the listing."""
-        before = current.before
+    def _turn_by_cursor(self, mark: Bound, current: Pass, listed: Sequence[Record], has_new_records: bool) -> Turn:
+        """Whether the pass continues with the page before the last listed record."""
+        before, size = current.before, len(listed)
         if current.token is not None or not listed:
-            return None
-        previous_size, self._previous_size = self._previous_size, len(listed)
+            return Turn.END
+        previous_size, self._previous_size = self._previous_size, size
         last = listed[-1].cursor
         if before is not None and has_new_records:
             self.sizes.observe_cap(previous_size)
         if before is None or has_new_records or (last != before and value_of(last) <= value_of(before)):
-            return current._replace(before=last)
-        if not self.sizes.may_be_full(len(listed)) or self._uses_tokens or len(listed) == 1:
-            return None
-        is_tied = isinstance(before, list) and value_of(listed[0].cursor) == value_of(before)
-        if not self.sizes.is_full(len(listed)) and not (
-                is_tied and has_records_beyond(before, -1, lambda cursor: self._request(mark, current._replace(before=cursor)))):
-            return None
-        if is_tied:
-            raise ConnectorError("paging.stuck", f"a full page shares the time of {before}, so older items cannot be reached",
-                                 hint="raise the page size, return a next_token, or ask for (time, id) < before")
-        self._lacks_paging = True
-        self.trail.set_stuck("warning", "a full page came again without a token, so older items may have been missed",
-                             "make fetch send page_request.before or return a next_token; on the last page, it can set caught_up")
-        return None
+            return Turn.NEXT
+        if not self.sizes.may_be_full(size) or self._uses_tokens or size == 1:
+            return Turn.END
+        if has_page_tokens(size, self._fetch):
+            self._uses_tokens = True
+            return Turn.END
+        if isinstance(before, list) and value_of(listed[0].cursor) == value_of(before):
+            return self._turn_at_ties(mark, before, size)
+        misses_watermark = mark.cursor is not None and (is_opaque(last) or value_of(last) > value_of(mark.cursor))
+        if self.sizes.is_full(size) or is_usual_cap(size) or misses_watermark:
+            self._unpaged_size = size
+            self.trail.set_stuck("warning", "a full page came again without a token, so older items may have been missed",
+                                 "make fetch send page_request.before or return a next_token; on the last page, it can set caught_up")
+        return Turn.END
+
+    def _turn_at_ties(self, mark: Bound, before: list[Any], size: int) -> Turn:
+        fullness = fullness_of_ties(self.sizes, size, before, -1, lambda cursor: self._request(mark, Pass(before=cursor)))
+        if fullness is Fullness.FULL:
+            raise ConnectorError("paging.stuck", f"a full page shares the time of {before}, so older items cannot be reached", hint=_TIES_HINT)
+        if fullness is Fullness.NOT_FULL:
+            return Turn.END
+        # The pass stays open. The first newer item shows whether a page can be larger.
+        self.trail.set_stuck("warning", f"all {size} listed items share one time, so further ones are unreachable if that is the back end's page limit",
+                             f"{_TIES_HINT}; if the page was not full, set caught_up")
+        return Turn.STUCK
 
     def _report_ties(self, mark: Bound) -> None:
         forgets = len(mark.known) >= TIES_MAX

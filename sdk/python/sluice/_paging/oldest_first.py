@@ -1,15 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A listing that is read forwards: after a cursor, by tokens, or both."""
 from collections.abc import Callable
-from decimal import Decimal
 from typing import Any
 
 from ..context import Context
-from ..cursors import UNIQUE_HINT, Mark, as_stored, fingerprint, unseen, value_of, with_seen
+from ..cursors import UNIQUE_HINT, Mark, as_stored, fingerprint, is_opaque, unseen, value_of, with_seen
 from ..errors import ConnectorError, FatalError, SluiceError
 from ..pages import PageRequest, PageTokenExpired
 from ..records import Record
-from .listing import Listing, Loaded, Response, has_records_beyond
+from .listing import Fullness, Listing, Loaded, Response, fullness_of_ties, has_page_tokens, is_throttled
 
 _STUCK_HINT = ("check that fetch sends the cursor and asks for ascending order; if a whole page shares one time, raise the page size; "
                "if the page was not full, return Page(records, caught_up=True)")
@@ -47,7 +46,7 @@ class OldestFirst(Listing):
 
     def recover(self, position: Mark, error: SluiceError) -> Mark:
         if position.following:  # back ends report a stale token in many ways, and a stored cursor makes the token dispensable
-            return position if error.http_status == 429 else position._replace(following=None)
+            return position if is_throttled(error) else position._replace(following=None)
         if not isinstance(error, PageTokenExpired) or position.overlap or position.ties or (position.cursor is None and position.token is None):
             return position
         self.trail.restart()
@@ -60,6 +59,9 @@ class OldestFirst(Listing):
 
     def _request(self, after: Any, token: Any = None) -> Response:
         self._sent = PageRequest(after, token, self.limit)
+        return self._probe(after, token)
+
+    def _probe(self, after: Any, token: Any = None) -> Response:
         return Response.of(self._fetch(PageRequest(as_stored(after), as_stored(token), self.limit)), "fetch", allows_cursor=True)
 
     def _request_overlapping(self, mark: Mark) -> Response:
@@ -111,7 +113,8 @@ class OldestFirst(Listing):
             return False
         if self.sizes.is_full(size) or page.next_token is not None or not mark.ties or as_stored(page.records[0].cursor)[:1] != mark.cursor[:1]:
             return True
-        return has_records_beyond(mark.cursor, 1, self._request) is not False
+        fullness = fullness_of_ties(self.sizes, size, mark.cursor, 1, self._probe)
+        return fullness is not Fullness.NOT_FULL and not has_page_tokens(size, self._fetch)
 
     def _report_full_page(self, page: Response) -> None:
         self.trail.set_stuck("warning", f"all {len(page.records)} records of a full page were already read, so later ones may be unreachable", _STUCK_HINT)
@@ -120,13 +123,21 @@ class OldestFirst(Listing):
         if not listed:
             return
         first, last = as_stored(listed[0].cursor), as_stored(listed[-1].cursor)
-        if self._previous_first is not None and isinstance(last, int | Decimal | list) and value_of(last) < value_of(self._previous_first):
+        if self._previous_first is not None and value_of(last) < value_of(self._previous_first) and not is_opaque(last) and self._pages_descend(last):
             # A retry would hide that the cursor has passed the older pages.
             raise FatalError("paging.order", f"the page that ends at {last} follows the page that begins at {self._previous_first}, so older items were skipped",
                              hint="ask for ascending order or set `newest_first = True`, then give the connector a new key to read everything again")
         if mark.following and mark.overlap and first == mark.cursor and not self._unique_cursors() and not mark.overlap.ends_with(listed[0]):
             raise ConnectorError("paging.order", f"several records have the cursor {first}, so resuming there could skip some", hint=UNIQUE_HINT)
         self._previous_first = first
+
+    def _pages_descend(self, last: Any) -> bool:
+        """Numbered pages may have started again instead, at a record that has appeared late. `last` ends the current page."""
+        top = self._probe(self._sent.after).records
+        if not top or (start := value_of(as_stored(top[0].cursor))) <= value_of(last):
+            return False
+        again = self._probe(self._sent.after, self._sent.page_token).records  # the late record may be gone by now
+        return not again or bool(value_of(as_stored(again[-1].cursor)) < start)
 
     def _by_token(self, mark: Mark, page: Response) -> Loaded:
         """The token of the page is stored, with the fingerprints of its emitted records. The last page is polled for new ones."""

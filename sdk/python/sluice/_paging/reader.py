@@ -10,7 +10,8 @@ from ..cursors import as_stored
 from ..errors import classify
 from ..results import SourceWriter
 from .children import Pending
-from .listing import Listing, Loaded
+from .listing import Listing, Loaded, is_throttled
+from .replay import Replay
 
 _POLL_SECONDS = 0.05  # a poll fetches further pages until it is this old
 
@@ -38,8 +39,8 @@ class Level(NamedTuple):
 
 
 class Reader:
-    def __init__(self, context: Context, poll_interval: Callable[[], timedelta], items: Level, children: Level) -> None:
-        self._context, self._poll_interval = context, poll_interval
+    def __init__(self, context: Context, poll_interval: Callable[[], timedelta], items: Level, children: Level, replay: Replay) -> None:
+        self._context, self._poll_interval, self._replay = context, poll_interval, replay
         self._items, self._children = items, children
         self._in_flight: dict[int, tuple[Level, Level]] = {}  # the progress before each batch that has no result yet
         self._failure: Exception | None = None
@@ -97,10 +98,13 @@ class Reader:
             page = listing.load(position)
         except Exception as error:
             self._failure = error if has_progress() else None
-            self._level = Level(listing, listing.recover(position, classify(error, "poll")))
+            failure = classify(error, "poll")
+            self._replay.end_attempt(is_throttled(failure))
+            self._level = Level(listing, listing.recover(position, failure))
             if self._failure is None:
                 raise
             return False
+        self._replay.end_attempt(was_throttled=False)
         self._level = Level(listing, page.start, page, due=time.monotonic() + self._poll_interval().total_seconds() if page.is_idle else 0.0)
         return True
 

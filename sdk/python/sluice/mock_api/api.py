@@ -51,7 +51,7 @@ class MockApi:
         self._server.server_close()
 
     def add(self, **fields: object) -> Item:
-        """Adds an item with the next id."""
+        """Adds an item with the next id. With an earlier `updated`, it appears late in a newest-first listing."""
         with self._lock:
             self._last_item += 1
             self.comments[self._last_item] = []
@@ -60,7 +60,7 @@ class MockApi:
     def update(self, item_id: int, **fields: object) -> Item:
         """Changes an item, which moves it to the top of a newest-first listing."""
         with self._lock:
-            return self._insert(self._take(item_id) | fields)
+            return self._insert(self._take(item_id) | fields, is_update=True)
 
     def delete(self, item_id: int) -> None:
         with self._lock:
@@ -92,8 +92,8 @@ class MockApi:
     def on_event(self, data: Any) -> None:
         """Runs for each newly stored event."""
 
-    def _insert(self, item: Item) -> Item:
-        if self._rank is listing.newest_first:
+    def _insert(self, item: Item, is_update: bool = False) -> Item:
+        if self._rank is listing.newest_first and (is_update or not isinstance(item.get("updated"), int)):
             self._updates += 1
             item["updated"] = self._updates // _UPDATES_PER_TICK + 1
         bisect.insort(self.items, item, key=self._rank)
