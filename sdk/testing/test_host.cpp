@@ -293,7 +293,8 @@ void TestHost::fill_tables_table() {
                             .rows_total = abi->rows_total,
                             .lag_ms = abi->lag_ms,
                             .text = std::string(view(abi->text)),
-                            .hint = std::string(view(abi->hint))};
+                            .hint = std::string(view(abi->hint)),
+                            .needs_snapshot = (abi->reserved & SLUICE_TABLE_NEEDS_SNAPSHOT) != 0};
     if (table.name.empty()) return host.note_violation("a table status has no name");
     if (table.state != "waiting" && table.state != "snapshot" && table.state != "streaming" && table.state != "held") {
       return host.note_violation("table " + table.name + " has the unknown state \"" + table.state + '"');

@@ -39,6 +39,11 @@ TargetState TableAdapter::inspect(const TargetName& target) {
   return {.identity = facts->identity, .revision = fmt::format("{:x}", revision.value())};
 }
 
+// A reload that began with a staging table must use one when it is repeated, even if its changes have emptied the table.
+bool TableAdapter::is_empty(const TargetName& target) {
+  return !work_.layouts.get(target.table).has_staging && work_.is_empty(work_.layouts.live(target.table));
+}
+
 bool TableAdapter::was_loaded(const TrackedTable& table) {
   return table.identity.empty() && work_.state.get(kAdoptedEntries + table.source).has_value();
 }

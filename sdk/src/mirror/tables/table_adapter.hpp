@@ -23,7 +23,7 @@ class TableAdapter final : public Target {
 
   [[nodiscard]] TargetName name_of(const SourceName& source) override { return {.table = work_.target.name_of(source)}; }
   [[nodiscard]] TargetState inspect(const TargetName& target) override;
-  [[nodiscard]] bool is_empty(const TargetName& target) override { return work_.is_empty(work_.layouts.live(target.table)); }
+  [[nodiscard]] bool is_empty(const TargetName& target) override;
   [[nodiscard]] bool was_loaded(const TrackedTable& table) override;
   void note_marker(const cdc::TableInfo& info, cdc::Marker::Kind kind, const std::vector<TrackedColumn>& columns) override;
   void note_ignored_truncate(const TrackedTable& table, std::uint64_t offset) override { ignore_truncate(copy_of(table), offset); }
