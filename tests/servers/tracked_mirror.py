@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of a sink that mirrors tables with the tracker of connectors/lib/cdc."""
+"""Tests of a sink that mirrors tables through a TableTarget, with synthetic events."""
 import json
 import shutil
 import subprocess
@@ -11,10 +11,11 @@ from tests.support.kafka_listener import LISTENER
 
 UNCHANGED = "__debezium_unavailable_value"
 TABLE = {"connector": "capture", "origin": "o", "id": "1", "schema": "public", "name": "items", "phase": "streaming"}
+COLUMNS = {"id": [20, -1, 1], "n": [20, -1, 0], "big": [25, -1, 0]}
 
 
 def headers(table=None, **more):
-    values = {"postgres.generation": "g", "postgres.columns": '{"id": [20, -1, 1]}', "sluice.table": json.dumps(TABLE | (table or {})), **more}
+    values = {"postgres.generation": "g", "postgres.columns": json.dumps(COLUMNS), "sluice.table": json.dumps(TABLE | (table or {})), **more}
     return [{"name": name, "value": value} for name, value in values.items()]
 
 
@@ -29,9 +30,31 @@ def marker(commit, kind, table=None):
     return {"payload": None, "headers": headers(table, **{"sluice.marker": f"{kind} {commit} 0"})}
 
 
+def snapshot(commit, table=None):
+    """The truncate event that begins a snapshot."""
+    table = {"phase": "snapshot", "version": commit} | (table or {})
+    return event(commit, "t", table=table) | {"headers": headers(table, **{"sluice.marker": f"begin {commit} 0"})}
+
+
+def debezium(record):
+    """The same event in Debezium's envelope. A sink dead-letters it instead of holding its table."""
+    source = json.loads(record["payload"])["source"]
+    table = next(header["value"] for header in record["headers"] if header["name"] == "sluice.table")
+    return record | {"headers": [{"name": "sluice.capture", "value": table}, {"name": "sluice.position", "value": f"g {source['commit_lsn']} 0"}]}
+
+
+def parts(record):
+    """The event, split into two records."""
+    halves = record["payload"][:20], record["payload"][20:]
+    return [record | {"payload": half, "headers": [*record["headers"], {"name": "sluice.part", "value": f"{n} 2"}]} for n, half in enumerate(halves)]
+
+
 class Conditions:
     def conditions(self):
         return {condition["code"]: condition for condition in self.status()["conditions"]}
+
+    def wait_for_conditions(self, *codes):
+        self.wait(lambda: self.conditions().keys() == set(codes), f"the conditions {codes}")
 
     def restart_daemon(self):
         self.daemon.kill()
@@ -138,25 +161,38 @@ class TrackedMirrorTests(Conditions):
         self.connect(settings)
         self.wait(lambda: self.mirrored() == {1: (2, "new"), 2: (1, "new")}, "the new topic's events")
 
-    def test_mirror_is_incomplete_from_a_rejected_event_until_a_snapshot(self):
+    def test_mirror_holds_a_table_from_a_rejected_event_until_a_snapshot(self):
         self.connect(self.create_mirror())
         self.deliver([event(1, "c", 1, n="many", big="a"), event(2, "c", 2, n=1, big="b")])
         self.restart_daemon()
-        self.wait(self.conditions, "the condition")
+        self.wait_for_conditions("mirror.held")
+        self.assertIn("sluice connector snapshot capture public.items", self.conditions()["mirror.held"]["hint"])
+        self.deliver([event(3, "c", 3, n="more", big="c"), snapshot(4), event(5, "r", 1, {"phase": "snapshot", "version": 4}, n=5, big="a")])
+        self.assertEqual((self.mirrored(), self.conditions(), self.dead_lettered()), ({1: (5, "a")}, {}, 0))
+        self.restart_daemon()
+        self.deliver([event(6, "d", 1, {"version": 4})])
+        self.assertEqual((self.mirrored(), self.conditions()), ({}, {}))
+
+    def test_mirror_is_incomplete_from_a_rejected_debezium_event_until_a_truncate(self):
+        self.connect(self.create_mirror())
+        self.deliver([debezium(event(1, "c", 1, n="many", big="a")), debezium(event(2, "c", 2, n=1, big="b"))])
+        self.assertEqual((self.mirrored(), self.dead_lettered()), ({2: (1, "b")}, 1))
+        self.restart_daemon()
+        self.wait_for_conditions("mirror.incomplete")
         self.assertIn("sluice connector snapshot capture public.items", self.conditions()["mirror.incomplete"]["hint"])
-        self.deliver([event(3, "c", 3, n="more", big="c"), event(4, "t"), event(5, "r", 1, n=5, big="a")])
+        self.deliver(list(map(debezium, [event(3, "c", 3, n="more", big="c"), event(4, "t"), event(5, "r", 1, n=5, big="a")])))
         self.assertEqual((self.mirrored(), self.conditions()), ({1: (5, "a")}, {}))
         self.restart_daemon()
-        self.deliver([event(6, "d", 1)])
+        self.deliver([debezium(event(6, "d", 1))])
         self.assertEqual((self.mirrored(), self.conditions()), ({}, {}))
 
     def test_mirror_stays_incomplete_after_a_restore_of_an_older_backup(self):
         self.connect(self.create_mirror())
-        self.deliver([event(1, "c", 1, n=1, big="a")])
+        self.deliver([debezium(event(1, "c", 1, n=1, big="a"))])
         self.daemon.stop()
         self.daemon.command("backup", self.daemon.root / "backup")
         self.restart_daemon()
-        self.deliver([event(2, "c", 2, n="many", big="b")])
+        self.deliver([debezium(event(2, "c", 2, n="many", big="b"))])
         self.daemon.stop()
         shutil.rmtree(self.daemon.data)
         self.daemon.command("restore", self.daemon.root / "backup")
@@ -218,11 +254,15 @@ class TrackedMirrorTests(Conditions):
         self.deliver([event(1, "c", 1, {"phase": "pending", "covered": True}, n=1, big="early"), event(2, "t"), event(3, "r", 2, n=2, big="read")])
         self.assertEqual((self.mirrored(), self.conditions()), ({2: (2, "read")}, {}))
 
-    def test_mirror_reports_a_failover_a_split_event_and_a_dropped_table(self):
+    def test_mirror_reports_a_failover_joins_a_split_event_and_reports_a_dropped_table(self):
         self.connect(self.create_mirror())
         self.deliver([event(10, "c", 1, n=1, big="lost"), event(9, "c", 2, {"fork": 8}, n=2, big="new")])
         self.assertIn("failover", str(self.conditions()["mirror.incomplete"]))
         self.assertEqual(self.mirrored()[2], (2, "new"))
-        self.deliver([event(11, "t"), {"key": '{"id": 1}', "payload": '{"op": "c", "af', "headers": headers(**{"sluice.part": "0 2"})},
-                      marker(12, "gone")])
-        self.assertEqual(self.conditions().keys(), {"mirror.incomplete", "mirror.dropped"})
+        first, second = parts(event(12, "c", 1, {"version": 11}, n=3, big="joined"))
+        self.deliver([snapshot(11), first])
+        self.restart_daemon()
+        self.deliver([second])
+        self.assertEqual((self.mirrored(), self.conditions()), ({1: (3, "joined")}, {}))
+        self.deliver([marker(13, "gone", {"version": 11})])
+        self.assertEqual(self.conditions().keys(), {"mirror.dropped"})
