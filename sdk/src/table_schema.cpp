@@ -1,27 +1,51 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <charconv>
+#include <stdexcept>
 
 #include <sluice/change/table_schema.hpp>
+#include <sluice/outcome.hpp>
 
 namespace sluice {
 namespace {
 
-constexpr std::uint32_t kIntervalOid = 1186;
+constexpr std::size_t kKnownSchemaBytesMax = 2 << 20;
 
-template <typename Number>
-Number number_or(const std::string& text, Number fallback) {
-  std::from_chars(text.data(), text.data() + text.size(), fallback);
-  return fallback;
+TableSchema decode_table_schema(std::string_view header, std::string_view text) {
+  if (header == cdc::kTableSchemaHeader || header == cdc::kTypesHeader) {
+    try {
+      return parse_table_schema(text);
+    } catch (const std::invalid_argument& error) {
+      throw RecordError("record.invalid_payload", "the header " + std::string(header) + " is invalid: " + error.what());
+    }
+  }
+  TableSchema table;
+  for (const ColumnDescription& column : describe_columns(text))
+    table.columns.push_back({.name = column.name, .type = type_of(column), .key = column.key});
+  return table;
 }
 
 }  // namespace
 
-Type type_of(const ColumnDescription& column) {
-  const auto native = number_or<std::uint32_t>(column.native_type, 0);
-  // Debezium's events describe MySQL's TIME as an interval with the base type time, although it can exceed a day.
-  if (column.base_type.empty() || native == kIntervalOid)
-    return type_of_postgres(native, number_or<std::int64_t>(column.native_modifier, -1));
-  return type_of_postgres(number_or<std::uint32_t>(column.base_type, 0), number_or<std::int64_t>(column.base_modifier, -1));
+const TableSchema* TableSchemaReader::read(const Record& record) {
+  if (record.headers().empty()) return nullptr;
+  for (const std::string_view header : {cdc::kTableSchemaHeader, cdc::kColumnsHeader, cdc::kConnectColumnsHeader, cdc::kTypesHeader}) {
+    const std::string_view text = header_or_empty(record, header);
+    if (text.empty()) continue;
+    auto found = known_.find(text);
+    if (found == known_.end()) {
+      TableSchema table = decode_table_schema(header, text);
+      if (known_bytes_ > kKnownSchemaBytesMax) {
+        known_.clear();
+        known_bytes_ = 0;
+      }
+      known_bytes_ += text.size();
+      found = known_.emplace(text, std::move(table)).first;
+    }
+    found->second.has_database_text = !header_or_empty(record, cdc::kColumnsHeader).empty() ||
+                                      !header_or_empty(record, cdc::kConnectColumnsHeader).empty() ||
+                                      header_or_empty(record, cdc::kValuesHeader) == "postgres_text";
+    return &found->second;
+  }
+  return nullptr;
 }
 
 }  // namespace sluice

@@ -11,6 +11,7 @@ namespace sluice::cdc {
 inline constexpr std::string_view kColumnsHeader = "postgres.columns";
 inline constexpr std::string_view kConnectColumnsHeader = "sluice.columns";  // like kColumnsHeader, from a Debezium event's schema
 inline constexpr std::string_view kTypesHeader = "sluice.types";             // a struct in the text form of Type
+inline constexpr std::string_view kTableSchemaHeader = "sluice.schema";      // a TableSchema; it overrides the three above
 inline constexpr std::string_view kRowSchemaHeader = "sluice.row_schema";    // a checksum of the columns
 
 // How the values are encoded.

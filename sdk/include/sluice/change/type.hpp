@@ -38,9 +38,18 @@ struct Type {
   int scale = 0;                        // the fraction digits of a decimal with a precision, or of a time's seconds
   std::vector<Type> children = {};      // a list's element, a map's key and value, or a struct's members
   std::vector<std::string> names = {};  // of a struct's members
+  bool accepts_count = false;           // a timestamp may also be a count of its unit since 1970
+  bool is_guess = false;                // an integer that was inferred from values, so a fraction may still follow
 
   bool operator==(const Type&) const = default;
 };
+
+inline constexpr unsigned kTypeNestingMax = 24;
+
+// The text form, such as `list<decimal(10,2)>`. docs/reference/column-types.md has the grammar.
+[[nodiscard]] std::string format_type(const Type& type);
+// Throws std::invalid_argument.
+[[nodiscard]] Type parse_type(std::string_view text);
 
 // The type of a PostgreSQL column with a built-in OID and this atttypmod. An OID without a counterpart gives kOther.
 [[nodiscard]] Type type_of_postgres(std::uint32_t oid, std::int64_t modifier);
