@@ -1,17 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 # mypy: disable-error-code="import-not-found, import-untyped"
 """A table that gets one row per record."""
+import itertools
 from collections.abc import Callable, Iterable
 from typing import Any
 
 import pyarrow as pa
 from pyiceberg.schema import Schema
-from pyiceberg.types import NestedField
+from pyiceberg.types import IcebergType, NestedField
 from sluice import RecordError
+from sluice.table_schema import COLUMNS_HEADER, TableSchema, read_table_schema
 
 from .arrays import to_columns, to_table
 from .checkpoint import Checkpoint
-from .column_types import can_widen, check_new_names, infer_type, parse_type, source_types
+from .column_types import check_new_names, described_types, infer_type, new_field, parse_type, source_types, widened
 from .data_files import FileWriter
 from .message import Log, Message
 from .snapshot import FileChanges
@@ -21,6 +23,16 @@ from .values import Column, Row
 _OPEN_BYTES_MAX = 2 << 20
 _VALUE_OVERHEAD = 100  # of a Python object in a dict
 
+Later = Callable[[], Iterable[dict[str, Any]]]
+
+
+def _fits(name: str, kind: IcebergType, value: Any) -> bool:
+    try:
+        Column(NestedField(1, name, kind)).convert(value)
+    except RecordError:
+        return False
+    return True
+
 
 class Appender(Target):
     def __init__(self, session: Session, name: str) -> None:
@@ -28,7 +40,7 @@ class Appender(Target):
         self._schema = Schema()
         self._columns: dict[str, Column] = {}
         self._required: list[Column] = []
-        self._layout: tuple[int, bytes] | None = None  # the schema id and the header that were compared last
+        self._layout: tuple[int, bytes, TableSchema | None] | None = None  # the schema id and the descriptions that were compared last
         self._checked_logs: set[Log] = set()
         self.clear_buffer()
 
@@ -49,24 +61,37 @@ class Appender(Target):
 
     def prepare(self, message: Message, fields: dict[str, Any], later: Callable[[], Iterable[dict[str, Any]]]) -> Callable[[], None] | None:
         """Returns the function that buffers the row, or None if the table has it. `later` gives the rest of the batch."""
-        header = message.headers.get("postgres.columns", b"")
+        header = message.headers.get(COLUMNS_HEADER, b"")
         is_envelope = fields.keys() >= {"op", "source"} and isinstance(fields["source"], dict) and "table" in fields["source"]
         # unwrap_envelope leaves out an unchanged TOAST value, which must not pass for a null.
         if header and not is_envelope and (absent := [name for name in source_types(header) if name not in fields]):
             fields = fields | {"__absent": absent}
-        self.claim(lambda: self._first_columns(header, fields, later))
+        source = read_table_schema(message.headers)
+        if is_envelope and source and source.has_database_text:
+            header, source = b"", None  # they describe the rows inside the envelope
+        self.claim(lambda: self._first_columns(source, fields, later))
         if self.has(message):
             return None
         if message.log not in self._checked_logs:
             self._check_restore(message)
-        if self._layout != (self.table.metadata.current_schema_id, header) or any(
+        layout = self._layout
+        if not layout or layout[:2] != (self.table.metadata.current_schema_id, header) or layout[2] is not source or any(
                 fields[name] is not None for name in fields.keys() - self._columns.keys()):
-            self._fit(header, fields, later)
-        row = {column.id: column.convert(value) for name, value in fields.items() if (column := self._columns.get(name))}
+            self._fit(header, source, fields, later)
+        try:
+            row = self._convert(fields)
+        except RecordError:
+            if not source or not self.session.settings.create_tables:
+                raise
+            self._fit(header, source, fields, later, has_misfit=True)
+            row = self._convert(fields)
         for column in self._required:
             if column.id not in row:
                 column.convert(None)
         return lambda: self._add(message, row)
+
+    def _convert(self, fields: dict[str, Any]) -> Row:
+        return {column.id: column.convert(value) for name, value in fields.items() if (column := self._columns.get(name))}
 
     def _add(self, message: Message, row: Row) -> None:
         self._rows.append(row)
@@ -93,36 +118,47 @@ class Appender(Target):
             self.report("iceberg.repeated_rows", f"Sluice was restored from a backup, so table {self.label} may get the records of {log.name} "
                         f"from offset {message.offset} on a second time", "Remove the repeated rows.")
 
-    def _new_columns(self, known: Iterable[str], header: bytes, fields: dict[str, Any],
-                     later: Callable[[], Iterable[dict[str, Any]]]) -> dict[str, str]:
-        declared, known = self.session.settings.columns, set(known)
-        described = source_types(header) | dict(declared)
+    def _new_columns(self, known: Iterable[str], source: TableSchema | None, fields: dict[str, Any], later: Later) -> dict[str, str]:
+        # An integer that a double would round is better off with the inferred type.
+        described = {name: kind for name, kind in described_types(source).items() if kind != "double" or _fits(name, parse_type(kind), fields.get(name))}
+        described, known = described | dict(self.session.settings.columns), set(known)
         new = {name: described.get(name) or infer_type(value, (other.get(name) for other in later()))
                for name, value in fields.items() if name not in known and (value is not None or name in described)}
         check_new_names(known, new)
         for name, kind in new.items():  # a record that is rejected for a new field adds no column
-            Column(NestedField(1, name, parse_type(kind))).convert(fields[name])
+            Column(NestedField(1, name, widened(parse_type(kind), None, [fields[name]], itertools.count(2)))).convert(fields[name])
         return new
 
-    def _first_columns(self, header: bytes, fields: dict[str, Any], later: Callable[[], Iterable[dict[str, Any]]]) -> dict[str, str]:
-        columns = self._new_columns((), header, fields, later) | dict(self.session.settings.columns)
+    def _first_columns(self, source: TableSchema | None, fields: dict[str, Any], later: Later) -> dict[str, str]:
+        columns = self._new_columns((), source, fields, later) | dict(self.session.settings.columns)
         if not columns:
             raise RecordError("iceberg.column", f"the record has no value from which to create table {self.label}")
         return columns
 
-    def _fit(self, header: bytes, fields: dict[str, Any], later: Callable[[], Iterable[dict[str, Any]]]) -> None:
+    def _fit(self, header: bytes, source: TableSchema | None, fields: dict[str, Any], later: Later, has_misfit: bool = False) -> None:
+        """Existing columns follow the settings and a database's `header`. They follow `source` only to take a value that does not fit."""
+
         def plan(_: Checkpoint | None = None) -> Schema:
             old = self.table.schema().fields
-            new = self._new_columns((field.name for field in old), header, fields, later)
+            new = self._new_columns((field.name for field in old), source, fields, later)
             if not self.session.settings.create_tables:
                 if unknown := [name for name in new if fields[name] is not None]:
                     raise RecordError("iceberg.column", f"table {self.label} has no column {unknown[0]}", hint="Add it, or set `create_tables`.")
                 return Schema(*old)
-            wanted = {name: parse_type(kind) for name, kind in (source_types(header) | dict(self.session.settings.columns)).items()}
-            kept = [field.model_copy(update={"field_type": wanted[field.name]})
-                    if field.name in wanted and can_widen(field.field_type, wanted[field.name]) else field for field in old]
-            first_id = self.table.metadata.last_column_id + 1
-            return Schema(*kept, *(NestedField(number, name, parse_type(kind)) for number, (name, kind) in enumerate(new.items(), first_id)))
+            ids = itertools.count(self.table.metadata.last_column_id + 1)
+            binding = source_types(header) | dict(self.session.settings.columns)
+            described = described_types(source) if has_misfit else {}
+
+            def follow(field: NestedField) -> NestedField:
+                name, kind, value = field.name, field.field_type, fields.get(field.name)
+                if name in binding:
+                    kind = widened(kind, parse_type(binding[name]), [], ids)
+                elif name in described and not _fits(name, kind, value):
+                    wider = widened(kind, parse_type(described[name]), [value], ids)
+                    kind = wider if _fits(name, wider, value) else kind
+                return field.model_copy(update={"field_type": kind})
+
+            return Schema(*map(follow, old), *(new_field(name, parse_type(kind), ids) for name, kind in new.items()))
 
         # Without create_tables, alter() only looks for a column that somebody has added.
         if not self.session.settings.create_tables or plan().fields != self.table.schema().fields:
@@ -132,4 +168,4 @@ class Appender(Target):
             self._schema = self.table.schema()
             self._columns = {field.name: Column(field) for field in self._schema.fields}
             self._required = [column for column in self._columns.values() if column.field.required]
-        self._layout = (self.table.metadata.current_schema_id, header)
+        self._layout = (self.table.metadata.current_schema_id, header, source)

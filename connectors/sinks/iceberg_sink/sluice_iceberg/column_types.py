@@ -1,43 +1,105 @@
 # SPDX-License-Identifier: Apache-2.0
 # mypy: disable-error-code="import-not-found, import-untyped"
-"""Chooses the Iceberg type of a new column."""
+"""Chooses the Iceberg type of a new column. A `kind` is the name of a primitive type, or Iceberg's JSON for a nested one."""
 import functools
-import json
-from collections.abc import Iterable
+import itertools
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from pyiceberg import types
-from sluice import RecordError
+from sluice import RecordError, table_schema
 
 from .json_value import Number
 
 COLUMNS_MAX = 2000
-# The OIDs are those of PostgreSQL's pg_type.dat. Every other type arrives as text.
-_POSTGRES = {16: "boolean", 17: "binary", 20: "long", 21: "int", 23: "int", 700: "float", 701: "double", 1082: "date", 1114: "timestamp",
-             1184: "timestamptz"}
-_NUMERIC = 1700
+_DECIMAL_DIGITS_MAX = 38
+_SECOND_DIGITS_MAX = 6
+_UNUSED_ID = 1 << 30  # the ids inside a kind start here; new_field and the catalog replace them
+# Every other type is stored as its text.
+_PRIMITIVES = {"boolean": "boolean", "int16": "int", "int32": "int", "int64": "long", "float": "float", "double": "double", "binary": "binary",
+               "date": "date", "time": "time", "timestamp": "timestamp", "timestamptz": "timestamptz"}
 
 
 @functools.lru_cache(maxsize=256)
 def parse_type(name: str) -> types.IcebergType:
+    if name.startswith("{"):
+        return types.NestedField.model_validate_json(f'{{"id": 1, "name": "column", "required": false, "type": {name}}}').field_type
     return types.NestedField(1, "column", name).field_type
 
 
-def _source_type(entry: list[Any]) -> str:
-    oid, modifier = entry[3:5] if len(entry) >= 5 else entry[:2]
-    if oid != _NUMERIC:
-        return _POSTGRES.get(oid, "string")
-    precision, scale = (modifier - 4) >> 16, (modifier - 4) & 0xFFFF
-    return f"decimal({precision}, {scale})" if 0 < precision <= 38 and scale <= precision else "string"
+def _from_source(source: table_schema.Type, has_database_text: bool, ids: Iterator[int]) -> types.IcebergType:
+    children = [_from_source(child, has_database_text, ids) for child in source.children]
+    if source.kind == "list":
+        return types.ListType(next(ids), children[0], element_required=False)
+    if source.kind == "map" and source.children[0].kind == "string":
+        return types.MapType(next(ids), children[0], next(ids), children[1], value_required=False)
+    if source.kind == "struct" and children and all(source.names) and len({name.lower() for name in source.names}) == len(children):
+        return types.StructType(*(types.NestedField(next(ids), name, child) for name, child in zip(source.names, children, strict=True)))
+    if source.kind == "decimal" and 0 < source.precision <= _DECIMAL_DIGITS_MAX:
+        return types.DecimalType(source.precision, source.scale)
+    if source.kind == "decimal" and not source.precision and not has_database_text:
+        return types.DoubleType()  # any JSON number
+    return parse_type(_PRIMITIVES.get(source.kind, "string") if source.scale <= _SECOND_DIGITS_MAX else "string")
+
+
+@functools.lru_cache(maxsize=1024)
+def kind_of(source: table_schema.Type, has_database_text: bool) -> str:
+    chosen = _from_source(source, has_database_text, itertools.count(_UNUSED_ID))
+    return str(chosen if chosen.is_primitive else chosen.model_dump_json())
+
+
+def iceberg_type(text: str) -> str:
+    """The kind for a database column whose type is in Sluice's text form, such as "list<int32>"."""
+    return kind_of(table_schema.parse_type(text), True)
+
+
+def described_types(table: table_schema.TableSchema | None) -> dict[str, str]:
+    return {name: kind_of(source, table.has_database_text) for name, source in table.columns.items() if source.kind != "auto"} if table else {}
 
 
 @functools.lru_cache(maxsize=256)
 def source_types(header: bytes) -> dict[str, str]:
-    """Decodes the header postgres.columns or sluice.columns."""
-    try:
-        return {name: _source_type(entry) for name, entry in json.loads(header or b"{}").items()}
-    except (ValueError, TypeError, AttributeError, KeyError, RecursionError) as error:
-        raise RecordError("mirror.header", f"the header that describes the columns is invalid: {error}") from None
+    """The kinds for a header that lists a database's columns."""
+    return described_types(table_schema.read_table_schema({table_schema.COLUMNS_HEADER: header}))
+
+
+def _renumbered(kind: types.IcebergType, ids: Iterator[int]) -> types.IcebergType:
+    if isinstance(kind, types.ListType):
+        return types.ListType(next(ids), _renumbered(kind.element_type, ids), element_required=False)
+    if isinstance(kind, types.MapType):
+        return types.MapType(next(ids), kind.key_type, next(ids), _renumbered(kind.value_type, ids), value_required=False)
+    if isinstance(kind, types.StructType):
+        return types.StructType(*(new_field(field.name, field.field_type, ids) for field in kind.fields))
+    return kind
+
+
+def new_field(name: str, kind: types.IcebergType, ids: Iterator[int]) -> types.NestedField:
+    """An optional field. It and the fields inside it take their ids from `ids`."""
+    return types.NestedField(next(ids), name, _renumbered(kind, ids))
+
+
+def widened(old: types.IcebergType, wanted: types.IcebergType | None, values: list[Any], ids: Iterator[int]) -> types.IcebergType:
+    """Evolves `old` towards `wanted` as far as Iceberg can without rewriting files. A struct also gains the members that only `values` have."""
+    if isinstance(old, types.ListType):
+        items = [item for value in values if isinstance(value, list) for item in value]
+        element = widened(old.element_type, wanted.element_type if isinstance(wanted, types.ListType) else None, items, ids)
+        return types.ListType(old.element_id, element, old.element_required)
+    objects = [value for value in values if isinstance(value, dict)]
+    if isinstance(old, types.MapType):
+        items = [item for value in objects for item in value.values()]
+        item_type = widened(old.value_type, wanted.value_type if isinstance(wanted, types.MapType) else None, items, ids)
+        return types.MapType(old.key_id, old.key_type, old.value_id, item_type, old.value_required)
+    if not isinstance(old, types.StructType):
+        return wanted if wanted is not None and can_widen(old, wanted) else old
+    members = {field.name: field.field_type for field in wanted.fields} if isinstance(wanted, types.StructType) else {}
+    known = {field.name for field in old.fields}
+    inferred = {name: parse_type(infer_type(item)) for value in objects for name, item in value.items() if item is not None}
+    added = {name: kind for name, kind in (inferred | members).items() if name not in known}
+    check_new_names(known, added)
+    fields = [*old.fields, *(new_field(name, kind, ids) for name, kind in added.items())]
+    return types.StructType(*(
+        field.model_copy(update={"field_type": widened(field.field_type, members.get(field.name), [value.get(field.name) for value in objects], ids)})
+        for field in fields))
 
 
 def infer_type(value: Any, later_values: Iterable[Any] = ()) -> str:

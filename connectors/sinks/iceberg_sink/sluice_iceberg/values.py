@@ -25,6 +25,9 @@ _CLOCK = r"(\d\d:\d\d:\d\d)(?:\.(\d{1,6})0*)?"
 _DATE = re.compile(r"\d{4}-\d\d-\d\d", re.ASCII)
 _TIME = re.compile(_CLOCK, re.ASCII)
 _TIMESTAMP = re.compile(rf"(\d{{4}}-\d\d-\d\d)[Tt ]{_CLOCK}([Zz]|[-+]\d\d(?::?[0-5]\d)?)?", re.ASCII)
+_ARRAY_ITEM = re.compile(r'"((?:[^"\\]|\\.)*)"|([^,{}"]+)', re.DOTALL)
+_ARRAY = re.compile(rf"\{{(?:(?:{_ARRAY_ITEM.pattern})(?:,(?:{_ARRAY_ITEM.pattern}))*)?\}}", re.DOTALL)
+_ESCAPE = re.compile(r"\\(.)", re.DOTALL)
 _NOT_FINITE = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 _MICROSECOND = datetime.timedelta(microseconds=1)
@@ -129,6 +132,15 @@ def _expect(kind: type, value: Any) -> Any:
     return value
 
 
+def _list(convert: Converter, holds_booleans: bool, value: Any) -> list[Any]:
+    """Also reads PostgreSQL's text of an array, such as {1,NULL,"a b"}."""
+    if type(value) is not str:
+        return [convert(item) for item in _expect(list, value)]
+    _match(_ARRAY, value, "an array with one dimension that starts at 1")
+    items = (None if plain == "NULL" else plain or _ESCAPE.sub(r"\1", quoted) for quoted, plain in _ARRAY_ITEM.findall(value))
+    return [convert(item == "t" if holds_booleans and item in ("t", "f") else item) for item in items]
+
+
 def _struct(members: dict[str, Converter], value: Any) -> dict[str, Any]:
     for name, item in _expect(dict, value).items():
         if name not in members and item is not None:
@@ -162,8 +174,7 @@ def _of_type(kind: types.IcebergType) -> Converter:
     if isinstance(kind, types.MapType):
         return functools.partial(_map, _of_field(kind.key_field), _of_field(kind.value_field))
     if isinstance(kind, types.ListType):
-        convert = _of_field(kind.element_field)
-        return lambda value: [convert(item) for item in _expect(list, value)]
+        return functools.partial(_list, _of_field(kind.element_field), isinstance(kind.element_type, types.BooleanType))
     return _SIMPLE.get(str(kind), _unsupported)
 
 
