@@ -91,6 +91,7 @@ struct CaptureSettings {
   bool truncate_events = true;
   bool whole_transactions = false;
   LargeEvents large_events = LargeEvents::kHold;
+  std::int64_t mirror_protocol = 1;
   std::int64_t snapshot_chunk_rows = 0;
   Duration idle_interval{};
   std::string acknowledge_gaps_before;  // the host applies it
@@ -99,6 +100,7 @@ struct CaptureSettings {
 
   [[nodiscard]] bool is_debezium() const { return envelope == Envelope::kDebezium; }
   [[nodiscard]] bool emits_markers() const { return truncate_events && !is_debezium(); }
+  [[nodiscard]] bool marks_ends() const { return mirror_protocol >= 2 && emits_markers(); }
   [[nodiscard]] bool emits_truncates() const { return is_debezium() ? debezium.skipped == SkippedOperations::kNone : truncate_events; }
 
   template <typename C>
@@ -110,7 +112,9 @@ struct CaptureSettings {
         "Write all tables to the connector's own topic, with commit markers, so that a sink can apply whole transactions.");
     b.template optional<LargeEvents>(
         "large_events", &C::large_events, LargeEvents::kHold,
-        "For an event above `max_record_bytes`: report its table as held, or split it into parts that the SQL sinks join.");
+        "For an event above `max_record_bytes`: report its table as held, or split it into parts that a mirror sink joins.");
+    b.template optional<std::int64_t>("mirror_protocol", &C::mirror_protocol, 1, {1, 2},
+                                      "Version of the records for mirror sinks. With 2, every snapshot ends with a marker.");
     b.template optional<bool>("snapshot", &C::snapshot, true,
                               "Read a table's existing rows, and read them again after a change that the server does not log.");
     b.template optional<std::int64_t>("snapshot_chunk_rows", &C::snapshot_chunk_rows, 10'000, {1, 100'000},

@@ -57,7 +57,8 @@ cdc::TableInfo EventWriter::table_info(const Layout& table, const TableState& kn
           .markers = parts_.settings.truncate_events,
           .atomic = atomic,
           .fork = state_.capture->fork,
-          .covered = known.awaits_first_snapshot() && table.key.empty() && parts_.settings.emits_truncates()};
+          .covered = known.awaits_first_snapshot() && table.key.empty() && parts_.settings.emits_truncates(),
+          .marks_ends = known.step == Step::kReading ? known.marks_end : parts_.settings.marks_ends()};
 }
 
 const EventFormat& EventWriter::format(Layout& table, bool atomic) {

@@ -26,6 +26,7 @@ constexpr auto kTableNumbers = std::to_array<std::pair<std::string_view, std::in
 constexpr auto kTableFlags = std::to_array<std::pair<std::string_view, bool TableState::*>>({{"guessed", &TableState::guessed},
                                                                                              {"announces", &TableState::announces},
                                                                                              {"reload", &TableState::reload},
+                                                                                             {"marks_end", &TableState::marks_end},
                                                                                              {"untraced", &TableState::untraced}});
 
 [[noreturn]] void throw_foreign_state() {

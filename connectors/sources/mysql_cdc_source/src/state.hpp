@@ -47,8 +47,9 @@ struct TableState {
   bool announces = false;                        // a schema marker is due
 
   Step step = Step::kStreaming;
-  bool reload = false;    // consumers have rows of the table, so its snapshot ends with a marker
-  bool untraced = false;  // until the snapshot, its changes may not fit the rows that consumers have
+  bool reload = false;     // consumers have rows of the table, so its snapshot ends with a marker
+  bool marks_end = false;  // the begin marker of the running snapshot has promised an end marker
+  bool untraced = false;   // until the snapshot, its changes may not fit the rows that consumers have
   std::string reason = {};
   Key cursor = {};  // the snapshot has sent the rows up to this key
   std::int64_t rows = 0;

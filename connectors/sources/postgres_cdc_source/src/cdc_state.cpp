@@ -106,6 +106,7 @@ std::string encode_table(const TableState& table) {
   if (!table.partitions.empty()) out += fmt::format(R"(,"partitions":[{}])", fmt::join(table.partitions, ","));
   if (!table.labels.empty()) out += R"(,"labels":)" + cdc::encode_key(table.labels);
   if (!table.unmet_exclusions.empty()) out += R"(,"unmet_exclusions":)" + cdc::encode_key(table.unmet_exclusions);
+  if (table.marks_end) out += R"(,"marks_end":true)";
   if (table.sent_early) out += R"(,"sent_early":true)";
   if (table.truncated_by != 0) out += fmt::format(R"(,"truncated_by":{})", table.truncated_by);
   out += table.losses.encode();
@@ -142,6 +143,7 @@ TableState decode_table(JsonValue entry) {
   }
   for (const JsonValue key : entry["keys"]) table.keys.push_back(decode_key(key));
   table.unmet_exclusions = decode_key(entry["unmet_exclusions"]);
+  table.marks_end = entry["marks_end"].as_bool().value_or(false);
   table.sent_early = entry["sent_early"].as_bool().value_or(false);
   table.truncated_by = static_cast<std::uint32_t>(entry["truncated_by"].as_int64().value_or(0));
   table.losses = debezium::Losses::decode(entry);

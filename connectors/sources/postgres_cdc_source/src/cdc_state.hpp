@@ -49,6 +49,7 @@ struct TableState {
   std::shared_ptr<const Shape> shape = {};  // as of the position; null in a state of release 0.1
   Step step = Step::kStreaming;
   bool reload = false;        // consumers have rows of the table, so its snapshot ends with a marker
+  bool marks_end = false;     // the begin marker of the running snapshot has promised an end marker
   bool drops = false;         // while waiting, mirrors must not get its changes
   bool sent_early = false;    // with `drops`: the consumers of Debezium's envelope have had changes
   std::string reason = {};    // for the snapshot
@@ -71,6 +72,7 @@ struct TableState {
   std::string encoded = {};
 
   [[nodiscard]] bool has_work() const { return step != Step::kStreaming || !keys.empty(); }
+  [[nodiscard]] bool is_being_read() const { return step == Step::kReading || step == Step::kEnding; }
 };
 
 // The part of the state that rarely changes.

@@ -59,7 +59,8 @@ const std::shared_ptr<const cdc::Destination>& EventWriter::destination(TableLay
                             .markers = config_.truncate_events,
                             .atomic = atomic,
                             .fork = static_cast<std::int64_t>(capture.fork),
-                            .covered = now && now->step == TableState::Step::kWaiting && now->drops};
+                            .covered = now && now->step == TableState::Step::kWaiting && now->drops,
+                            .marks_ends = now && now->is_being_read() ? now->marks_end : config_.marks_ends()};
   table.destination_state = std::move(now);
   table.destination_atomic = atomic;
   if (config_.is_debezium()) return table.destination = debezium::destination_of(config_, {table.name.schema, table.name.name}, info);

@@ -60,7 +60,8 @@ void TableMirror::take_over_old_name(TrackedTable& table) {
 }
 
 void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const EventSource& source, std::uint64_t offset) {
-  table.loading = source.info.marks_ends || source.info.phase == Phase::kReload;
+  // A table that was created empty begins in the phase kStreaming, and has no end marker.
+  table.loading = source.info.phase == Phase::kReload || (source.info.marks_ends && source.info.phase == Phase::kSnapshot);
   if (!replaces(source.info)) {
     follow(table, source, /*refills=*/false);
     if (!options_.apply_truncates) target_.note_ignored_truncate(table, offset);

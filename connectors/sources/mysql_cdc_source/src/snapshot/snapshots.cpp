@@ -193,6 +193,7 @@ void Snapshots::begin(Read& read) {
     t.losses.begin_snapshot(parts_.settings, t.reload ? !is_exact : read.layout.key.empty() && t.version != 0);
     t.step = Step::kReading;
     t.version = stamp.commit;
+    t.marks_end = parts_.settings.marks_ends();
     t.untraced = false;
     t.trouble = {};
   });
@@ -244,10 +245,11 @@ bool Snapshots::send_block(Read& read) {
 void Snapshots::finish(Read& read) {
   const auto known = state_.table(read.table->name);
   parts_.context.log(LogLevel::kInfo, fmt::format("the snapshot of {} is complete: {} rows", known->name.sql(), known->rows));
-  if (known->reload) events_.marker(read.layout, cdc::Marker::Kind::kEnd, events_.next_stamp());
+  if (known->reload || known->marks_end || parts_.settings.marks_ends())
+    events_.marker(read.layout, cdc::Marker::Kind::kEnd, events_.next_stamp());
   state_.update(known->name, [](TableState& t) {
     t.step = Step::kStreaming;
-    t.reload = false;
+    t.reload = t.marks_end = false;
     t.reason.clear();
     t.rows = 0;
   });

@@ -77,6 +77,7 @@ void TableSnapshot::begin() {
     const bool is_exact = !key_.empty() && !t.trouble && t.reason == "it was requested";
     t.losses.begin_snapshot(parts_.config, t.reload ? !is_exact || t.drops : t.version != 0);
     t.step = SnapshotStep::kReading;
+    t.marks_end = parts_.config.marks_ends();
     t.drops = t.sent_early = false;
     t.version = parts_.state.position.lsn;
     t.trouble = {};
@@ -88,10 +89,11 @@ void TableSnapshot::finish() {
   const TableState& before = stored();
   if (before.step == SnapshotStep::kStreaming) return;
   parts_.context.log(LogLevel::kInfo, fmt::format("the snapshot of {} is complete: {} rows", table_->name.sql(), before.rows));
-  if (before.reload) parts_.events.marker(layout_, cdc::Marker::Kind::kEnd, parts_.events.next_stamp());
+  if (before.reload || before.marks_end || parts_.config.marks_ends())
+    parts_.events.marker(layout_, cdc::Marker::Kind::kEnd, parts_.events.next_stamp());
   parts_.state.update(oid_, [](TableState& t) {
     t.step = SnapshotStep::kStreaming;
-    t.reload = false;
+    t.reload = t.marks_end = false;
     t.unsent = TableState::Unsent::kNothing;
     t.reason.clear();
     t.cursor.clear();
