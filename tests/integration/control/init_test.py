@@ -27,6 +27,11 @@ class Init(unittest.TestCase):
     def init(self, source, sink, *arguments, code=0):
         return self.sluice("init", "--source", source, "--sink", sink, "--plugin-path", f"{BUILD}/plugins", *arguments, code=code)
 
+    def job(self, source, sink):
+        """The connector files of a new job."""
+        result = json.loads(self.init(source, sink, "--topic", "shop/capture", "--dir", f"{source}-{sink}", "--json"))
+        return [tomllib.loads((self.root / name).read_text()) for name in result["files"][1:]]
+
     def test_every_plugin_is_valid_and_its_optional_lines_can_be_uncommented(self):
         sources, sinks = (sorted(path.stem for path in Path(BUILD, "plugins").glob(f"*_{kind}.so")) for kind in ("source", "sink"))
         self.assertTrue(sources and sinks)
@@ -62,12 +67,28 @@ class Init(unittest.TestCase):
         self.assertCountEqual([json.loads(text) if text.startswith("{") else text for text in payloads], [*rows, {"id": 5}, {"id": 6}, "up,fine"])
 
     def test_a_sink_follows_the_tables_of_change_capture(self):
-        for name, topics in (("postgres", {"topic": "capture"}), ("elasticsearch", {"topic_pattern": "public.*"})):
-            self.init("postgres_cdc", name, "--topic", "shop/capture", "--dir", name)
-            sink = tomllib.loads((self.root / name / f"connectors.d/{name}_sink.toml").read_text())
-            self.assertEqual((sink["streams"], sink["plugin_config"]["mode"]), ([{"stream": "shop", **topics}], "cdc"))
-            source = tomllib.loads((self.root / name / "connectors.d/postgres_cdc_source.toml").read_text())
-            self.assertEqual(source["plugin_config"].get("whole_transactions", False), name == "postgres")
+        source, sink = self.job("postgres_cdc", "null")
+        self.assertEqual(sink["streams"], [{"stream": "shop", "topic_pattern": "*.*"}])
+        self.assertNotIn("mirror_protocol", source["plugin_config"])
+        self.assertNotIn("request_snapshots", sink)
+
+    def test_a_mirror_gets_the_settings_that_keep_it_equal(self):
+        sources = {"postgres_cdc": {"failover_slot": True}, "mysql_cdc": {"cascades": "snapshot"}}
+        sinks = {"postgres": ["create_tables"], "mysql": ["create_tables"], "mongodb": ["follow_migrations"],
+                 "clickhouse": ["create_tables", "follow_migrations"], "elasticsearch": ["apply_truncates", "follow_migrations"]}
+        for (source_name, own), (sink_name, flags) in itertools.product(sources.items(), sinks.items()):
+            with self.subTest(source=source_name, sink=sink_name):
+                source, sink = self.job(source_name, sink_name)
+                is_sql = sink_name in ("postgres", "mysql")
+                self.assertLessEqual((own | {"mirror_protocol": 2, "large_events": "split"}).items(), source["plugin_config"].items())
+                self.assertEqual(source["plugin_config"].get("whole_transactions", False), is_sql)
+                self.assertEqual(sink["streams"], [{"stream": "shop", **({"topic": "capture"} if is_sql else {"topic_pattern": "*.*"})}])
+                self.assertTrue(sink["request_snapshots"])
+                self.assertLessEqual((dict.fromkeys(flags, True) | {"mode": "cdc"}).items(), sink["plugin_config"].items())
+
+    def test_each_job_has_its_own_slot(self):
+        first, second = (self.job("postgres_cdc", sink)[0]["plugin_config"]["slot"] for sink in ("postgres", "null"))
+        self.assertNotEqual(first, second)
 
     def test_mistakes_write_nothing(self):
         self.assertRegex(self.init("null_sink", "null", code=1), "not an installed source plugin; choose one of .*file_source")

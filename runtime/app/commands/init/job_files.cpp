@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/init/job_files.hpp"
 
+#include <random>
+
+#include <fmt/format.h>
 #include <boost/json.hpp>
 
 #include "runtime/app/commands/init/commented_toml.hpp"
@@ -34,6 +37,7 @@ std::string text_assignment(std::string_view key, std::string_view text) {
   return toml_assignment(key, json::string(text));
 }
 
+// `streams` may begin with further top-level keys.
 std::string job_connector_text(const JobConnector& connector, const std::string& streams) {
   const plugin::ConnectorDescriptor& descriptor = connector.descriptor;
   std::string out = toml_comment(descriptor.summary) + text_assignment("key", connector.key) +
@@ -50,8 +54,13 @@ std::string job_connector_text(const JobConnector& connector, const std::string&
   return out;
 }
 
+// A third-party sink has no preset. It is a mirror if `sluice mirror verify` can read its tables.
 bool is_mirror_job(const JobConnector& source, const JobConnector& sink) {
-  return sink.preset.mirrors && !source.preset.for_mirror.empty();
+  return !source.preset.for_mirror.empty() && (sink.preset.mirrors || sink.descriptor.action("compare_describe") != nullptr);
+}
+
+bool shares_one_topic(const JobConnector& source, const JobConnector& sink) {
+  return is_mirror_job(source, sink) && sink.preset.whole_transactions;
 }
 
 }  // namespace
@@ -63,9 +72,13 @@ std::string daemon_file_text(const std::vector<std::filesystem::path>& plugin_pa
 }
 
 std::string source_file_text(JobConnector source, const JobConnector& sink, const client::TopicName& topic) {
-  const bool mirrors = is_mirror_job(source, sink);
-  for (const auto& member : mirrors ? source.preset.for_mirror : json::object()) source.preset.plugin_config[member.key()] = member.value();
-  const char* purpose = source.preset.change_topics.empty() || mirrors
+  json::object& settings = source.preset.plugin_config;
+  for (const auto& member : is_mirror_job(source, sink) ? source.preset.for_mirror : json::object())
+    settings[member.key()] = member.value();
+  // Default names come from the connector's key, which is the same in every job.
+  if (!source.preset.unique_name.empty()) settings[source.preset.unique_name] = fmt::format("sluice_{:08x}", std::random_device()());
+  if (shares_one_topic(source, sink)) settings["whole_transactions"] = true;
+  const char* purpose = source.preset.change_topics.empty() || shares_one_topic(source, sink)
                             ? "The topic that this source writes. By default it keeps the newest 10 GiB of each partition."
                             : "This topic holds the source's position. Each table gets its own topic in the same stream.";
   return job_connector_text(source, toml_comment(purpose) + "[[streams]]\n" + text_assignment("stream", topic.stream) +
@@ -73,11 +86,13 @@ std::string source_file_text(JobConnector source, const JobConnector& sink, cons
 }
 
 std::string sink_file_text(JobConnector sink, const JobConnector& source, const client::TopicName& topic) {
-  if (!sink.descriptor.ordered) sink.preset.ordering = "none";
-  const std::string streams = "# The records that this sink reads.\n[[streams]]\n" + text_assignment("stream", topic.stream);
+  if (!sink.descriptor.ordered && !is_mirror_job(source, sink)) sink.preset.ordering = "none";
+  std::string streams = "# The records that this sink reads.\n[[streams]]\n" + text_assignment("stream", topic.stream);
   if (source.preset.change_topics.empty()) return job_connector_text(sink, streams + text_assignment("topic", topic.topic));
   for (const auto& member : sink.preset.for_change_events) sink.preset.plugin_config[member.key()] = member.value();
-  if (is_mirror_job(source, sink)) return job_connector_text(sink, streams + text_assignment("topic", topic.topic));
+  if (is_mirror_job(source, sink))
+    streams.insert(0, "# Ask the source for the snapshots that the target lacks.\n" + toml_assignment("request_snapshots", true) + "\n");
+  if (shares_one_topic(source, sink)) return job_connector_text(sink, streams + text_assignment("topic", topic.topic));
   return job_connector_text(sink, streams + text_assignment("topic_pattern", source.preset.change_topics));
 }
 

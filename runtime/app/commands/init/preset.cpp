@@ -54,7 +54,9 @@ Result<Preset> find_preset(std::string_view connector) {
                 .for_change_events = without_references(value_field(found, "for_change_events")),
                 .for_mirror = without_references(value_field(found, "for_mirror")),
                 .mirrors = value_field(found, "mirrors") == true,
+                .whole_transactions = value_field(found, "whole_transactions") == true,
                 .change_topics = text("change_topics"),
+                .unique_name = text("unique_name"),
                 .directory = text("directory"),
                 .ordering = text("ordering")};
 }
