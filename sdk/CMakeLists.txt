@@ -52,10 +52,13 @@ target_link_libraries(sluice_sdk PUBLIC sluice::sdk_abi sluice::sdk_pure sluice:
 set_source_files_properties(src/entry.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_compile_definitions(sluice_sdk PUBLIC SLUICE_SDK_VERSION="${SLUICE_VERSION}" PRIVATE BOOST_JSON_NO_LIB BOOST_JSON_STATIC_LINK)
 
-# It contains the part of fmt that it uses, so that authors need not install that.
+# It contains the parts of fmt and xxHash that it uses, so that authors need not install them.
 file(GLOB_RECURSE sdk_mirror_sources CONFIGURE_DEPENDS src/change/*.cpp src/mirror/*.cpp)
 sluice_sdk_library(sdk_mirror ${sdk_mirror_sources})
 target_link_libraries(sluice_sdk_mirror PUBLIC sluice::sdk Threads::Threads PRIVATE $<BUILD_INTERFACE:fmt::fmt-header-only>)
+target_include_directories(sluice_sdk_mirror SYSTEM PRIVATE ${xxhash_INCLUDE_DIRS})
+
+add_subdirectory(src/mirror_library)
 
 file(GLOB sdk_testing_sources CONFIGURE_DEPENDS testing/*.cpp)
 sluice_sdk_library(sdk_testing ${sdk_testing_sources})

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "connectors/lib/compare/value_form.hpp"
+#include <sluice/compare/value_form.hpp>
 
 namespace {
 

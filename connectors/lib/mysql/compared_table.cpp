@@ -13,7 +13,7 @@
 #include <fmt/format.h>
 
 #include <sluice/change/table_info.hpp>
-#include "connectors/lib/compare/arguments.hpp"
+#include <sluice/compare/arguments.hpp>
 
 namespace sluice::mysql {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "connectors/lib/compare/table.hpp"
+#include <sluice/compare/table.hpp>
 #include "connectors/lib/mysql/table.hpp"
 
 namespace sluice::mysql {

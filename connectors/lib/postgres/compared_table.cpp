@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/compare/arguments.hpp"
+#include <sluice/compare/arguments.hpp>
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::postgres {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "connectors/lib/compare/table.hpp"
+#include <sluice/compare/table.hpp>
 #include "connectors/lib/postgres/connection.hpp"
 
 namespace sluice::postgres {

@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_require_libraries(libmariadb)
-sluice_connector(mysql_sink DEPS sluice_mysql sluice_sql sluice_compare PACKAGE mysql)
+sluice_connector(mysql_sink DEPS sluice_mysql sluice_sql PACKAGE mysql)

@@ -32,10 +32,10 @@ class Selection(unittest.TestCase):
             self.assertEqual(self.selected(file), set(SUITES), file)
 
     def test_a_connector_library_selects_its_users(self):
-        [tracker] = Path("connectors/lib").rglob("topic_tracker.cpp")
+        [tracker] = Path("connectors/lib").rglob("released_checkpoint.hpp")
         self.assertLessEqual({"mongodb", "opensearch", "clickhouse"}, self.selected(tracker))
         self.assertNotIn("cluster", self.selected(tracker))
-        self.assertLessEqual({"postgres", "mysql", "mysql_sink"}, self.selected("connectors/lib/compare/CMakeLists.txt"))
+        self.assertLessEqual({"postgres", "mysql_sink"}, self.selected("connectors/lib/sql/CMakeLists.txt"))
 
     def test_a_connector_selects_its_suite_and_the_pins(self):
         self.assertEqual(self.selected("connectors/sinks/mongodb_sink/src/plugin.cpp"), {"mongodb", "upgrade"})

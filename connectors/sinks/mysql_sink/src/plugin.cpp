@@ -2,7 +2,6 @@
 #include "mysql_sink.hpp"
 
 #include <sluice/mirror/codes.hpp>
-#include "connectors/lib/compare/codes.hpp"
 #include "connectors/lib/mysql/codes.hpp"
 
 constexpr sluice::Code kMysqlSinkCodes[] = {
@@ -18,4 +17,4 @@ constexpr sluice::Code kMysqlSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("mysql_sink", SLUICE_SDK_VERSION, sluice::mysql_sink::MysqlSink);
-SLUICE_CODES(kMysqlSinkCodes, sluice::kMysqlCodes, sluice::kMirrorCodes, sluice::kCompareCodes);
+SLUICE_CODES(kMysqlSinkCodes, sluice::kMysqlCodes, sluice::kMirrorCodes);

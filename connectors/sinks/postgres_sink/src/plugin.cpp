@@ -2,7 +2,6 @@
 #include "postgres_sink.hpp"
 
 #include <sluice/mirror/codes.hpp>
-#include "connectors/lib/compare/codes.hpp"
 #include "connectors/lib/postgres/codes.hpp"
 
 constexpr sluice::Code kPostgresSinkCodes[] = {
@@ -18,4 +17,4 @@ constexpr sluice::Code kPostgresSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("postgres_sink", SLUICE_SDK_VERSION, sluice::postgres::PostgresSink);
-SLUICE_CODES(kPostgresSinkCodes, sluice::kPostgresCodes, sluice::kMirrorCodes, sluice::kCompareCodes);
+SLUICE_CODES(kPostgresSinkCodes, sluice::kPostgresCodes, sluice::kMirrorCodes);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "connectors/lib/compare/actions.hpp"
+#include <sluice/compare/actions.hpp>
 #include "connectors/lib/sql/sql_sink.hpp"
 #include "sink_session.hpp"
 

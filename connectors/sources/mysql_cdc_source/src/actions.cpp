@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 #include <sluice/base64.hpp>
 
-#include "connectors/lib/compare/actions.hpp"
-#include "connectors/lib/compare/arguments.hpp"
+#include <sluice/compare/actions.hpp>
+#include <sluice/compare/arguments.hpp>
 #include "connectors/lib/mysql/compared_table.hpp"
 #include "snapshot/table_query.hpp"
 

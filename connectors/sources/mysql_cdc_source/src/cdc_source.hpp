@@ -4,7 +4,7 @@
 #include <sluice/plugin.hpp>
 
 #include "actions.hpp"
-#include "connectors/lib/compare/actions.hpp"
+#include <sluice/compare/actions.hpp>
 
 namespace sluice::mysql_cdc {
 

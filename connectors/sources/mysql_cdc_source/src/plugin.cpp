@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cdc_source.hpp"
 
-#include "connectors/lib/compare/codes.hpp"
+#include <sluice/compare/codes.hpp>
 #include "connectors/lib/debezium/codes.hpp"
 #include "connectors/lib/mysql/codes.hpp"
 

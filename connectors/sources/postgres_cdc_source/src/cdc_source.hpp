@@ -7,7 +7,7 @@
 #include <sluice/plugin.hpp>
 
 #include "capture_session.hpp"
-#include "connectors/lib/compare/actions.hpp"
+#include <sluice/compare/actions.hpp>
 
 namespace sluice::postgres {
 

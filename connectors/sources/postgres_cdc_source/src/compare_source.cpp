@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "cdc_source.hpp"
-#include "connectors/lib/compare/arguments.hpp"
+#include <sluice/compare/arguments.hpp>
 #include "connectors/lib/postgres/compared_table.hpp"
 
 namespace sluice::postgres {

@@ -87,18 +87,20 @@ std::string raw_field(const json::value& from, std::string_view name) {
 
 Result<RemoteMirror> RemoteMirror::open(const ServerOptions& server, const MirrorOptions& options) {
   SLUICE_TRY(Remote remote, Remote::find(server));
-  for (const bool is_source : {true, false}) {
-    const std::string& key = is_source ? options.source : options.sink;
-    SLUICE_TRY(const auto listed, remote.get(connector_target(key) + "/actions"));
-    const auto is_needed = [&](const json::value& action) {
-      return raw_field(action, "name") == (is_source ? "position" : "set_sequences");
-    };
-    if (std::ranges::none_of(array_field(listed, "actions"), is_needed)) {
-      return fail(Errc::kInvalidArgument, fmt::format("connector {} is not the {} of a database mirror, such as {}", key,
-                                                      is_source ? "source" : "sink", is_source ? "postgres_cdc_source" : "postgres_sink"));
-    }
+  RemoteMirror mirror(std::move(remote), options);
+  for (const Side side : {Side::kSource, Side::kTarget}) {
+    const bool is_source = side == Side::kSource;
+    SLUICE_TRY(const bool suits, mirror.has_action(side, is_source ? "position" : "compare_scan"));
+    if (suits) continue;
+    return fail(Errc::kInvalidArgument, fmt::format("connector {} is not the {} of a database mirror, such as {}", mirror.key_of(side),
+                                                    is_source ? "source" : "sink", is_source ? "postgres_cdc_source" : "postgres_sink"));
   }
-  return RemoteMirror(std::move(remote), options);
+  return mirror;
+}
+
+Result<bool> RemoteMirror::has_action(Side side, std::string_view action) const {
+  SLUICE_TRY(const auto listed, remote_.get(connector_target(key_of(side)) + "/actions"));
+  return std::ranges::any_of(array_field(listed, "actions"), [&](const json::value& row) { return raw_field(row, "name") == action; });
 }
 
 const std::string& RemoteMirror::key_of(Side side) const {

@@ -46,6 +46,7 @@ class RemoteMirror {
 
   // Fails unless the connectors have the actions of a mirror.
   [[nodiscard]] static Result<RemoteMirror> open(const ServerOptions& server, const MirrorOptions& options);
+  [[nodiscard]] Result<bool> has_action(mirror::Side side, std::string_view action) const;
 
   // The tables that the options select.
   [[nodiscard]] Result<std::vector<MirroredTable>> tables() const;

@@ -46,6 +46,8 @@ std::string sequences_text(const json::array& changes) {
 
 Result<ExitCode> mirror_sequences(const Console& console, const ServerOptions& server, const MirrorOptions& options) {
   SLUICE_TRY(const RemoteMirror mirror, RemoteMirror::open(server, options));
+  SLUICE_TRY(const bool has_sequences, mirror.has_action(mirror::Side::kTarget, "set_sequences"));
+  if (!has_sequences) return fail(Errc::kInvalidArgument, fmt::format("the target of connector {} has no sequences", options.sink));
   SLUICE_TRY(const auto tables, mirror.tables());
   json::array changes;
   for (const MirroredTable& table : tables) {

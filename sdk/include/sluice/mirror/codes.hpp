@@ -2,6 +2,7 @@
 // The codes of the mirror engine, for SLUICE_CODES.
 #pragma once
 
+#include <sluice/compare/codes.hpp>
 #include <sluice/connector/codes.hpp>
 
 namespace sluice {
@@ -9,6 +10,7 @@ namespace sluice {
 inline constexpr Code kMirrorCodes[] = {
     {"mirror.columns_changed", CodeKind::kInvalidInput,
      "A source table's columns changed. Repeat the migration at the target, or take a snapshot."},
+    kCompareCodes[0],
     {"mirror.dropped", CodeKind::kRetry,
      "A table is gone at the source, and its copy keeps the old rows. Run `sluice connector acknowledge`."},
     {"mirror.encoded_values", CodeKind::kInvalidInput, "Debezium's values arrive unconverted. Set `input_format` to connect_json."},

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/compare/value_form.hpp"
+#include <sluice/compare/value_form.hpp>
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/compare/value_form.hpp"
+#include <sluice/compare/value_form.hpp>
 
 #include <algorithm>
 #include <array>
@@ -9,8 +9,6 @@
 
 #include <sluice/json_document.hpp>
 #include <sluice/outcome.hpp>
-
-#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::compare {
 namespace {
@@ -83,7 +81,8 @@ void append_float(std::string_view text, std::string& out) {
 }
 
 void append_time(std::string_view text, std::string& out) {
-  if (sql::is_zero_date(text)) text = "-infinity";
+  // PostgreSQL's -infinity stands for MySQL's zero date.
+  if (text.starts_with("0000-00-00") && text.find_first_of("123456789") == std::string_view::npos) text = "-infinity";
   const std::string_view era = text.ends_with(" BC") ? " BC" : "";
   text.remove_suffix(era.size());
   if (text.ends_with('Z')) text.remove_suffix(1);

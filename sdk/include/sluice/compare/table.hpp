@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// A table as `sluice mirror` reads it. A sink with a TableTarget uses <sluice/mirror/verify.hpp> instead.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "connectors/lib/compare/value_form.hpp"
+#include <sluice/compare/value_form.hpp>
 
 namespace sluice::compare {
 
@@ -20,6 +21,7 @@ struct RowView {
   std::span<const std::optional<std::string_view>> values = {};  // of the selected columns
   std::uint64_t version = 0;                                     // changes with each write; 0 if the database has no row versions
   bool filtered_out = false;                                     // the row only advances the scan
+  bool has_stale_field = false;  // the row has a value that is not a column of the source, and so equals no source row
 };
 using RowVisitor = std::function<void(const RowView&)>;
 
@@ -62,6 +64,8 @@ class Table {
 
   // Precedes the reads. Each column exists, and `index` is that of the key columns, if there are any.
   virtual void select(const std::vector<Column>& columns, const KeyIndex& index) = 0;
+  // If false, a table with a key is scanned with read_unordered too, and KeyIndex::order must be empty.
+  [[nodiscard]] virtual bool sorts_by_key() const { return true; }
   // Visits the first `limit` rows in (after, through]. An empty bound is open.
   virtual void read_in_key_order(const Key& after, const Key& through, std::size_t limit, const RowVisitor& visit) = 0;
   // Visits about `limit` rows in any order, or all if the database cannot resume a scan. Returns the next cursor, which is empty at the

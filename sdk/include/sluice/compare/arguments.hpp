@@ -8,7 +8,7 @@
 
 #include <sluice/json_document.hpp>
 
-#include "connectors/lib/compare/table.hpp"
+#include <sluice/compare/table.hpp>
 
 namespace sluice::compare {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/compare/reads.hpp"
+#include "reads.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -11,9 +11,8 @@
 
 #include <sluice/abi/actions.h>
 
-#include "connectors/lib/compare/arguments.hpp"
-#include "connectors/lib/compare/row_hasher.hpp"
-#include "connectors/lib/sql/text.hpp"
+#include <sluice/compare/arguments.hpp>
+#include "row_hasher.hpp"
 
 namespace sluice::compare {
 namespace {
@@ -68,7 +67,7 @@ std::vector<bool> parse_filter(const std::string& digits) {
 // Builds the response of one scan from the rows that it visits.
 class PageBuilder {
  public:
-  PageBuilder(const std::vector<Column>& columns, JsonValue arguments) : hasher_(columns) {
+  PageBuilder(const std::vector<Column>& columns, bool in_key_order, JsonValue arguments) : hasher_(columns), in_key_order_(in_key_order) {
     const std::string output = text_argument(arguments["output"], "output");
     if (output != "checksum" && output != "cells" && output != "rows") reject_request("`output` must be checksum, cells or rows");
     lists_rows_ = output == "rows";
@@ -84,7 +83,7 @@ class PageBuilder {
   [[nodiscard]] const Key& last_key() const { return hasher_.key(); }
 
   void add(const RowView& row) {
-    if (is_large() && !last_key().empty()) return;  // the next page begins after the last key
+    if (is_large() && in_key_order_) return;  // the next page begins after the last key
     ++scanned_;
     hasher_.read(row);
     if (row.filtered_out) return;
@@ -136,6 +135,7 @@ class PageBuilder {
   }
 
   RowHasher hasher_;
+  bool in_key_order_;
   bool lists_rows_ = false;
   std::vector<std::vector<bool>> filters_;
   std::unordered_set<std::uint64_t> ids_;
@@ -157,8 +157,8 @@ Key key_argument(JsonValue value, std::string_view name, std::size_t size) {
 
 std::string scan_page(Table& table, const Context& context, JsonValue arguments) {
   const std::vector<Column> columns = select_columns(table, arguments);
-  const std::size_t key_size = key_names(columns).size();
-  PageBuilder page(columns, arguments);
+  const std::size_t key_size = table.sorts_by_key() ? key_names(columns).size() : 0;
+  PageBuilder page(columns, key_size > 0, arguments);
   Key cursor = key_size > 0 ? key_argument(arguments["after"], "after", key_size) : texts_argument(arguments["after"], "after");
   const Key through = key_argument(arguments["through"], "through", key_size);
   // A range was a whole chunk on the other side, and may have a few more rows here.
@@ -219,8 +219,8 @@ std::string find_keys(Table& table, const Context& context, JsonValue arguments)
   std::string rows;
   for (const std::set<State>& seen : states) {
     std::string list;
-    for (const State& state : seen) sql::append_item(list, fmt::format("[{},{},{}]", state.count, state.sum, state.version), ",");
-    sql::append_item(rows, '[' + list + ']', ",");
+    for (const State& state : seen) append_json_item(list, fmt::format("[{},{},{}]", state.count, state.sum, state.version));
+    append_json_item(rows, '[' + list + ']');
   }
   return fmt::format(R"({{"states":[{}]}})", rows);
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/compare/row_hasher.hpp"
+#include "row_hasher.hpp"
 
 #include <algorithm>
 
+#define XXH_INLINE_ALL  // authors need not install the library
 #include <xxhash.h>
 
 #include <sluice/json_document.hpp>
@@ -43,6 +44,7 @@ void RowHasher::read(const RowView& row) {
     append_field(value ? &*value : nullptr, encoded_);
     if (columns_[i].key) (key++)->assign(value ? std::string_view(*value) : "");
   }
+  if (row.has_stale_field) encoded_ += '+';
   hash_ = XXH3_64bits(encoded_.data(), encoded_.size());
 }
 

@@ -10,7 +10,7 @@
 #include <sluice/connector/action.hpp>
 #include <sluice/context.hpp>
 
-#include "connectors/lib/compare/table.hpp"
+#include <sluice/compare/table.hpp>
 
 namespace sluice::compare {
 

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/compare/actions.hpp"
+#include <sluice/compare/actions.hpp>
 
 #include <algorithm>
 
 #include <fmt/format.h>
 
-#include "connectors/lib/compare/arguments.hpp"
-#include "connectors/lib/compare/reads.hpp"
-#include "connectors/lib/sql/text.hpp"
+#include <sluice/compare/arguments.hpp>
+#include "reads.hpp"
 
 namespace sluice::compare {
 namespace {
@@ -26,10 +25,8 @@ std::string description(const Table& table, const std::vector<Column>& columns, 
                         std::string_view more_members) {
   std::string list;
   for (const Column& column : columns) {
-    sql::append_item(list,
-                     fmt::format(R"({{"name":{},"form":"{}","type":{},"key":{}}})", json_text(column.name), form_name(column.form),
-                                 json_text(column.type), index && column.key),
-                     ",");
+    append_json_item(list, fmt::format(R"({{"name":{},"form":"{}","type":{},"key":{}}})", json_text(column.name), form_name(column.form),
+                                       json_text(column.type), index && column.key));
   }
   const std::string order = index && !index->order.empty() ? fmt::format("{}: {}", fmt::join(index->columns, ", "), index->order) : "";
   return fmt::format(R"({{"name":{},"rows":{},"order":{},"columns":[{}]{}}})", json_text(table.name()), table.estimated_rows(),
@@ -59,7 +56,7 @@ std::string describe_target(Table& table, JsonValue arguments, bool shared) {
     }
     const std::string problem = target ? fmt::format("{} at the source cannot be compared with {} at the target", source.type, target->type)
                                        : fmt::format("table {} has no such column", table.name());
-    sql::append_item(problems, fmt::format(R"({{"name":{},"problem":{}}})", json_text(source.name), json_text(problem)), ",");
+    append_json_item(problems, fmt::format(R"({{"name":{},"problem":{}}})", json_text(source.name), json_text(problem)));
   }
   const std::vector<std::string> key = key_names(columns);
   return description(table, columns, has_key && !key.empty() ? table.find_index(key) : std::nullopt,
@@ -69,10 +66,8 @@ std::string describe_target(Table& table, JsonValue arguments, bool shared) {
 std::string list_sequences(Table& table) {
   std::string list;
   for (const Sequence& s : table.sequences()) {
-    sql::append_item(list,
-                     fmt::format(R"({{"column":{},"name":{},"last_value":{},"is_called":{},"ascending":{}}})", json_text(s.column),
-                                 json_text(s.name), s.last_value, s.is_called, s.ascending),
-                     ",");
+    append_json_item(list, fmt::format(R"({{"column":{},"name":{},"last_value":{},"is_called":{},"ascending":{}}})", json_text(s.column),
+                                       json_text(s.name), s.last_value, s.is_called, s.ascending));
   }
   return fmt::format(R"({{"sequences":[{}]}})", list);
 }
@@ -90,11 +85,10 @@ std::string set_sequences(Table& table, JsonValue arguments) {
   std::string list;
   for (const Sequence& sequence : sequences) {
     const SequenceChange change = table.advance(sequence);
-    sql::append_item(list,
-                     fmt::format(R"({{"column":{},"name":{},"result":"{}","before":{},"after":{},"problem":{}}})",
-                                 json_text(sequence.column), json_text(change.name), kResults.at(static_cast<std::size_t>(change.result)),
-                                 json_number(change.before), json_number(change.after), json_text(change.problem)),
-                     ",");
+    append_json_item(
+        list, fmt::format(R"({{"column":{},"name":{},"result":"{}","before":{},"after":{},"problem":{}}})", json_text(sequence.column),
+                          json_text(change.name), kResults.at(static_cast<std::size_t>(change.result)), json_number(change.before),
+                          json_number(change.after), json_text(change.problem)));
   }
   return fmt::format(R"({{"sequences":[{}]}})", list);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The codes that this library and its connectors share, for SLUICE_CODES.
+// The code of the comparison actions, for the SLUICE_CODES of a source. A sink has it in kMirrorCodes.
 #pragma once
 
 #include <sluice/connector/codes.hpp>

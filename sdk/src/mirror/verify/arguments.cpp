@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/compare/arguments.hpp"
+#include <sluice/compare/arguments.hpp>
 
 #include <fmt/format.h>
 

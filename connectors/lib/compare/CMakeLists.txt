@@ -1,2 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-sluice_connector_library(sluice_compare PkgConfig::xxhash)

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "event_values.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+#include <sluice/change/table_info.hpp>
+#include <sluice/outcome.hpp>
+
+#include "sha256.hpp"
+
+namespace sluice::compare {
+namespace {
+
+// It keeps common_form from comparing JSON by its text.
+constexpr std::string_view kEventTypePrefix = "event value of ";
+
+// Returns nothing unless `text` is \x and pairs of hexadecimal digits.
+std::optional<std::string> decode_event_bytes(std::string_view text) {
+  if (!text.starts_with("\\x") || text.size() % 2 != 0) return std::nullopt;
+  std::string bytes;
+  for (std::size_t at = 2; at < text.size(); at += 2) {
+    const std::string_view pair = text.substr(at, 2);
+    unsigned char byte = 0;
+    if (std::from_chars(pair.data(), pair.data() + pair.size(), byte, 16).ptr != pair.data() + pair.size()) return std::nullopt;
+    bytes += static_cast<char>(byte);
+  }
+  return bytes;
+}
+
+std::size_t digits_after_point(std::string_view text) {
+  const std::size_t point = text.find('.');
+  if (point == std::string_view::npos) return 0;
+  return std::min(text.find_first_not_of("0123456789", point + 1), text.size()) - point - 1;
+}
+
+void pad_fraction_like(std::string_view sample, std::string& text) {
+  const std::size_t wanted = digits_after_point(sample);
+  const std::size_t present = digits_after_point(text);
+  if (wanted > present) text.append(present == 0 ? "." : "").append(wanted - present, '0');
+}
+
+std::string spell_event_time(const Column& column, std::string text, std::string_view sample) {
+  const std::string_view type = std::string_view(column.type).substr(std::min(kEventTypePrefix.size(), column.type.size()));
+  const bool is_mysql = type.starts_with(cdc::kMysqlTypePrefix);
+  if (text == "-infinity" && is_mysql) text = "0000-00-00";
+  if (text.ends_with("infinity")) return text;
+  if (type.find("timestamp") != std::string_view::npos || type.find("datetime") != std::string_view::npos) {
+    if (text.find(':') == std::string::npos) text += " 00:00:00";
+    std::ranges::replace(text, ' ', 'T');
+  }
+  if (is_mysql) pad_fraction_like(sample, text);
+  return sample.ends_with('Z') ? text + 'Z' : text;
+}
+
+bool is_json_number(std::string_view text) {
+  try {
+    JsonDocument document;
+    return document.parse(text).kind() == JsonKind::kNumber;
+  } catch (const RecordError&) {
+    return false;
+  }
+}
+
+}  // namespace
+
+Column event_column(const Column& source) {
+  Column column{.name = source.name, .form = source.form, .type = std::string(kEventTypePrefix) + source.type};
+  const bool is_bit_string = source.type.starts_with(std::string(cdc::kMysqlTypePrefix) + "bit");
+  if (source.form == Form::kPadded || source.type.ends_with("[]") || source.type == "money" || is_bit_string) column.form = Form::kText;
+  // Each value of such a key has a scale of its own, so its canonical text finds no row. Another numeric form tells common_form that.
+  if (source.key && source.type == "numeric") column.form = Form::kDouble;
+  return column;
+}
+
+std::string_view compared_text(const Column& column, JsonValue value, std::string& buffer) {
+  std::string_view text = value.text();
+  if (value.kind() == JsonKind::kArray || value.kind() == JsonKind::kObject) {
+    buffer.clear();
+    value.append_json(buffer);
+    text = buffer;
+  }
+  if (column.form == Form::kPadded) text = text.substr(0, text.find_last_not_of(' ') + 1);
+  if (column.key || text.size() < kLongValueBytes) return text;
+  if (column.form == Form::kText || column.form == Form::kPadded) return buffer = sha256_hex(text);
+  const auto bytes = column.form == Form::kBytes ? decode_event_bytes(text) : std::nullopt;
+  if (bytes && bytes->size() >= kLongValueBytes) return buffer = sha256_hex(*bytes);
+  return text;
+}
+
+void append_event_value(const Column& column, std::string_view canonical, JsonValue sample, std::string& out) {
+  std::string text(canonical);
+  if (column.form == Form::kBool && (text == "0" || text == "1") && sample.kind() != JsonKind::kNumber) {
+    const bool is_set = text == "1";
+    if (sample.kind() == JsonKind::kString) return append_json_string(is_set ? "t" : "f", out);
+    out += is_set ? "true" : "false";
+    return;
+  }
+  if (column.form == Form::kTime) text = spell_event_time(column, std::move(text), sample.text());
+  if (column.form == Form::kNumber && is_json_number(text)) pad_fraction_like(sample.text(), text);
+  if (sample.kind() == JsonKind::kNumber && is_json_number(text)) {
+    out += text;
+  } else {
+    append_json_string(text, out);
+  }
+}
+
+}  // namespace sluice::compare

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <numeric>
+#include <set>
+#include <unordered_map>
+
+#include <fmt/format.h>
+
+#include <sluice/change/table_info.hpp>
+#include <sluice/compare/arguments.hpp>
+#include <sluice/mirror/mirror.hpp>
+#include <sluice/mirror/verify.hpp>
+
+#include "event_values.hpp"
+
+namespace sluice::mirror {
+namespace {
+
+constexpr std::size_t kVerifiedPageRows = 5000;
+constexpr int kKeyOrdersTriedMax = 24;
+
+// Presents a table of a TableTarget to the comparison.
+class VerifiedTable final : public compare::Table {
+ public:
+  VerifiedTable(TableTarget& target, mirror::Table table, TableFacts facts)
+      : target_(target), table_(std::move(table)), facts_(std::move(facts)) {}
+
+  [[nodiscard]] std::string name() const override { return table_.name; }
+  [[nodiscard]] std::uint64_t estimated_rows() const override { return 0; }
+  [[nodiscard]] std::vector<compare::Column> columns() const override { return columns_; }
+  [[nodiscard]] std::optional<compare::Column> column_for(const compare::Column& source) const override {
+    if (facts_.columns && std::ranges::count(*facts_.columns, source.name) == 0) return std::nullopt;
+    return compare::event_column(source);
+  }
+  [[nodiscard]] std::optional<compare::KeyIndex> find_index(const std::vector<std::string>& key) override;
+  void select(const std::vector<compare::Column>& columns, const compare::KeyIndex& index) override;
+  [[nodiscard]] bool sorts_by_key() const override { return false; }
+  void read_in_key_order(const compare::Key& /*after*/, const compare::Key& /*through*/, std::size_t /*limit*/,
+                         const compare::RowVisitor& /*visit*/) override {
+    compare::reject_request("the target cannot read a range of keys");
+  }
+  [[nodiscard]] compare::Key read_unordered(const compare::Key& cursor, std::size_t limit, const compare::RowVisitor& visit) override;
+  [[nodiscard]] bool find_rows(std::span<const compare::Key> keys, const compare::RowVisitor& visit) override;
+  [[nodiscard]] std::vector<compare::Sequence> sequences() override { return {}; }
+  [[nodiscard]] compare::SequenceChange advance(const compare::Sequence& /*source*/) override {
+    return {.problem = "the target has no sequences"};
+  }
+
+ private:
+  [[nodiscard]] bool is_stale(JsonValue field) const;
+  void visit_rows(const RowPage& page, const compare::RowVisitor& visit);
+  [[nodiscard]] bool load_sample();
+
+  TableTarget& target_;
+  mirror::Table table_;
+  TableFacts facts_;
+  std::vector<compare::Column> columns_;
+  std::unordered_map<std::string_view, std::size_t> positions_;  // in columns_
+  std::vector<compare::Column> key_;
+  JsonDocument row_document_;
+  // A stored row shows how the keys are spelled, and in which order the target expects their fields.
+  JsonDocument sample_document_;
+  JsonValue sample_;
+  std::vector<std::size_t> key_order_;
+};
+
+std::optional<compare::KeyIndex> VerifiedTable::find_index(const std::vector<std::string>& key) {
+  std::vector<std::string> known;
+  for (const TableColumn& column : table_.columns) {
+    if (column.key) known.push_back(column.name);
+  }
+  const bool is_unknown = !facts_.key && table_.columns.empty();
+  if (!is_unknown && !std::ranges::is_permutation(facts_.key.value_or(known), key)) return std::nullopt;
+  return compare::KeyIndex{.columns = key};
+}
+
+void VerifiedTable::select(const std::vector<compare::Column>& columns, const compare::KeyIndex& /*index*/) {
+  columns_ = columns;
+  for (std::size_t i = 0; i < columns_.size(); ++i) {
+    positions_.emplace(columns_[i].name, i);
+    if (columns_[i].key) key_.push_back(columns_[i]);
+  }
+}
+
+// A further column of a table with fixed columns may belong to its owner. A transform adds its columns to the table's description.
+bool VerifiedTable::is_stale(JsonValue field) const {
+  const std::string_view name = field.key();
+  return !facts_.columns && !field.is_null() && !name.starts_with('_') && !name.starts_with('@') &&
+         std::ranges::count(table_.columns, name, &TableColumn::name) == 0;
+}
+
+void VerifiedTable::visit_rows(const RowPage& page, const compare::RowVisitor& visit) {
+  std::vector<std::string> texts(columns_.size());
+  std::vector<std::optional<std::string_view>> values;
+  for (const StoredRow& row : page.rows) {
+    values.assign(columns_.size(), std::nullopt);
+    bool has_stale_field = false;
+    for (const JsonValue field : row_document_.parse(row.values)) {
+      const auto found = positions_.find(field.key());
+      if (found == positions_.end()) {
+        has_stale_field = has_stale_field || is_stale(field);
+      } else if (!field.is_null()) {
+        values[found->second] = compare::compared_text(columns_[found->second], field, texts[found->second]);
+      }
+    }
+    visit({.values = values, .has_stale_field = has_stale_field});
+  }
+}
+
+compare::Key VerifiedTable::read_unordered(const compare::Key& cursor, std::size_t limit, const compare::RowVisitor& visit) {
+  const std::string_view after = cursor.empty() ? std::string_view() : cursor.front();
+  const RowPage page = target_.read(table_, {.cursor = after, .limit = std::min(limit, kVerifiedPageRows)});
+  visit_rows(page, visit);
+  return page.cursor.empty() ? compare::Key() : compare::Key{page.cursor};
+}
+
+// Returns false if the table is empty.
+bool VerifiedTable::load_sample() {
+  if (sample_.exists()) return true;
+  const RowPage page = target_.read(table_, {});
+  if (page.rows.empty()) return false;
+  sample_ = sample_document_.parse(page.rows[0].values);
+  key_order_.resize(key_.size());
+  std::iota(key_order_.begin(), key_order_.end(), 0);
+  // A document's id has the fields in the order of the source's index, which the comparison does not know.
+  std::vector<std::size_t> order = key_order_;
+  for (int tried = 0; key_.size() > 1 && tried < kKeyOrdersTriedMax; ++tried) {
+    std::vector<Field> key;
+    key.reserve(order.size());
+    for (const std::size_t part : order) key.push_back({.name = key_[part].name, .value = sample_[key_[part].name]});
+    if (!target_.read(table_, {.matches = {&key, 1}, .matches_key = true}).rows.empty()) {
+      key_order_ = order;
+      break;
+    }
+    if (!std::ranges::next_permutation(order).found) break;
+  }
+  return true;
+}
+
+bool VerifiedTable::find_rows(std::span<const compare::Key> keys, const compare::RowVisitor& visit) {
+  if (!load_sample()) return true;
+  // Each row must be visited once.
+  std::string list = "[";
+  for (const compare::Key& key : std::set(keys.begin(), keys.end())) {
+    list += list.size() > 1 ? ",[" : "[";
+    for (const std::size_t part : key_order_) {
+      if (list.back() != '[') list += ',';
+      compare::append_event_value(key_[part], key.at(part), sample_[key_[part].name], list);
+    }
+    list += ']';
+  }
+  JsonDocument document;
+  std::vector<std::vector<Field>> matches;
+  for (const JsonValue key : document.parse(list + ']')) {
+    std::vector<Field>& fields = matches.emplace_back();
+    for (const JsonValue value : key) fields.push_back({.name = key_[key_order_[fields.size()]].name, .value = value});
+  }
+  RowPage page;
+  do {
+    const std::string cursor = std::move(page.cursor);
+    try {
+      page = target_.read(table_, {.matches = matches, .matches_key = true, .cursor = cursor, .limit = kVerifiedPageRows});
+    } catch (const RecordError&) {
+      return false;
+    }
+    visit_rows(page, visit);
+  } while (!page.cursor.empty());
+  return true;
+}
+
+}  // namespace
+
+std::string verify_action(TableTarget& target, const Context& context, const ActionRequest& request, bool shared) {
+  const auto open = [&](const std::string& schema, const std::string& name) {
+    std::optional<Table> table = find_mirrored_table(target, context, schema, name);
+    if (!table) {
+      compare::reject_request(fmt::format("the sink has not received table {}", cdc::TableInfo{.schema = schema, .name = name}.label()));
+    }
+    std::optional<TableFacts> facts = target.inspect(table->name);
+    if (!facts) compare::reject_request(fmt::format("the target has no table {}", table->name));
+    return std::make_unique<VerifiedTable>(target, *std::move(table), *std::move(facts));
+  };
+  return compare::act_on_target(context, request, open, shared);
+}
+
+}  // namespace sluice::mirror
