@@ -25,6 +25,10 @@ TableSchema decode_table_schema(std::string_view header, std::string_view text) 
 
 }  // namespace
 
+Type type_of(const ColumnDescription& column) {
+  return type_of_column(column.native_type, column.native_modifier, column.base_type, column.base_modifier);
+}
+
 const TableSchema* TableSchemaReader::read(const Record& record) {
   if (record.headers().empty()) return nullptr;
   for (const std::string_view header : {cdc::kTableSchemaHeader, cdc::kColumnsHeader, cdc::kConnectColumnsHeader, cdc::kTypesHeader}) {

@@ -4,7 +4,7 @@
 #include <charconv>
 
 #include <sluice/change/postgres_oids.hpp>
-#include <sluice/change/table_schema.hpp>
+#include <sluice/change/table.hpp>
 
 namespace sluice {
 namespace {
@@ -65,7 +65,7 @@ Type with_modifier(TypeKind kind, std::int64_t modifier) {
 }
 
 template <typename Number>
-Number column_number(const std::string& text, Number fallback) {
+Number column_number(std::string_view text, Number fallback) {
   std::from_chars(text.data(), text.data() + text.size(), fallback);
   return fallback;
 }
@@ -81,12 +81,11 @@ Type type_of_postgres(std::uint32_t oid, std::int64_t modifier) {
   return {.kind = TypeKind::kOther};
 }
 
-Type type_of(const ColumnDescription& column) {
-  const auto native = column_number<std::uint32_t>(column.native_type, 0);
+Type type_of_column(std::string_view type, std::string_view modifier, std::string_view base_type, std::string_view base_modifier) {
+  const auto native = column_number<std::uint32_t>(type, 0);
   // Debezium's events describe MySQL's TIME as an interval with the base type time, although it can exceed a day.
-  if (column.base_type.empty() || native == oid::kInterval)
-    return type_of_postgres(native, column_number<std::int64_t>(column.native_modifier, -1));
-  return type_of_postgres(column_number<std::uint32_t>(column.base_type, 0), column_number<std::int64_t>(column.base_modifier, -1));
+  if (base_type.empty() || native == oid::kInterval) return type_of_postgres(native, column_number<std::int64_t>(modifier, -1));
+  return type_of_postgres(column_number<std::uint32_t>(base_type, 0), column_number<std::int64_t>(base_modifier, -1));
 }
 
 std::uint32_t oid::array_of(std::uint32_t element) {

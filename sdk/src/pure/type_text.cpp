@@ -6,7 +6,7 @@
 #include <set>
 #include <stdexcept>
 
-#include <sluice/change/table_schema.hpp>
+#include <sluice/change/table.hpp>
 #include <sluice/utf8.hpp>
 
 namespace sluice {
