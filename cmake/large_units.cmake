@@ -43,7 +43,7 @@ function(sluice_large_unit name)
   endforeach()
 endfunction()
 
-sluice_large_unit(transform PATHS runtime/transform/ EXCEPT runtime/transform/format/)
+sluice_large_unit(transform PATHS runtime/transform/ runtime/changes/ EXCEPT runtime/transform/format/)
 sluice_large_unit(core PATHS "core/(backup|bus|client|log|node|storage)/")
 sluice_large_unit(plugin PATHS runtime/plugin/)
 sluice_large_unit(pipeline PATHS runtime/pipeline/ runtime/store/)

@@ -9,11 +9,11 @@
 #include "core/entry/limits.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/changes/outbox_update.hpp"
+#include "runtime/changes/records.hpp"
 #include "runtime/config/transforms/transform_config.hpp"
 #include "runtime/pipeline/sink/lane.hpp"
 #include "runtime/pipeline/transforms/transform_status.hpp"
-#include "runtime/transform/changes/change_records.hpp"
-#include "runtime/transform/changes/outbox_update.hpp"
 #include "runtime/transform/parallel/helper_pool.hpp"
 #include "runtime/transform/parallel/parallel_chain.hpp"
 
@@ -48,17 +48,9 @@ Result<void> add_part(const transform::Output& output, std::string_view topic, s
   return metadata::validate(client::TopicName{"stream", std::string(output.topic)});
 }
 
-// postgres_sink drops a change event whose source position it has seen, so it would drop all but one copy.
-bool has_cdc_position(const transform::Output& output) {
-  const std::string_view payload = as_text(output.record.payload.value_or(Bytes{}));
-  if (output.record.headers.find(transform::kPositionHeader))
-    return payload.contains("\"op\"") && (payload.contains("\"after\"") || payload.contains("\"before\""));
-  return output.record.headers.find("postgres.generation") && payload.contains("\"commit_lsn\"");
-}
-
 bool is_outbox_update(const transform::Transformed& result) {
-  if (result.failure) return result.failure->error.message() == transform::kOutboxUpdate;
-  return !result.tolerated.empty() && result.tolerated.back().error.message() == transform::kOutboxUpdate;
+  if (result.failure) return result.failure->error.message() == changes::kOutboxUpdate;
+  return !result.tolerated.empty() && result.tolerated.back().error.message() == changes::kOutboxUpdate;
 }
 
 void log_raised(const config::ConnectorConfig& config, const std::vector<plugin::Condition>& raised) {
@@ -68,7 +60,7 @@ void log_raised(const config::ConnectorConfig& config, const std::vector<plugin:
 
 OutputViews check_views(const transform::Transformed& result, std::string_view topic, const config::ConnectorConfig& config) {
   if (result.failure) return failed_outputs(result.failure->step, result.failure->error, config);
-  if (result.outputs.size() > 1 && std::ranges::count_if(result.outputs, has_cdc_position) > 1) {
+  if (result.outputs.size() > 1 && std::ranges::count_if(result.outputs, changes::has_position, &transform::Output::record) > 1) {
     const Error error(sluice::Errc::kInvalidArgument,
                       "several change events have the same source position and would be dropped as duplicates; use unwrap_envelope first, "
                       "or delete the field source.commit_lsn or $headers.sluice.position");

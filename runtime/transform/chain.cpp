@@ -8,14 +8,16 @@
 #include <array>
 #include <sluice/utf8.hpp>
 
+#include <sluice/change/headers.hpp>
 #include "core/base/checksum.hpp"
 #include "core/base/clock.hpp"
 #include "core/entry/limits.hpp"
-#include "runtime/transform/changes/change_records.hpp"
-#include "runtime/transform/changes/row_schema.hpp"
-#include "runtime/transform/changes/unchanged.hpp"
+
+#include "runtime/changes/records.hpp"
 #include "runtime/transform/json.hpp"
 #include "runtime/transform/plan.hpp"
+#include "runtime/transform/row_schema.hpp"
+#include "runtime/transform/unchanged.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -42,11 +44,10 @@ bool may_be_due_to_payload(const Failure& failure) {
 
 // The SQL sinks read this header. Without it, they could not tell converted bytes and JSON columns from ordinary strings.
 Result<void> mark_database_text(RecordView& record, Arena& arena) {
-  constexpr std::string_view kName = "sluice.values";
-  if (record.headers.find(kName) || is_change_marker(record)) return {};
+  if (record.headers.find(cdc::kValuesHeader) || changes::is_marker(record)) return {};
   Headers all;
   for (const HeaderView header : record.headers) SLUICE_CHECK(all.add(header));
-  SLUICE_CHECK(all.add(kName, as_bytes(std::string_view("postgres_text"))));
+  SLUICE_CHECK(all.add(cdc::kValuesHeader, as_bytes(std::string_view("postgres_text"))));
   record.headers = HeadersView::from_checked(as_bytes(arena.copy(as_text(all.view().encoded()))));
   return {};
 }
@@ -120,6 +121,7 @@ class PlannedChain final : public Chain {
     results_.clear();
     results_.resize(chunk_.size());
     unchanged_.assign(chunk_.size(), {});
+    described_.assign(chunk_.size(), {});
     events_.clear();
     emptied_.clear();
     for (const RecordView& record : chunk_) {
@@ -140,12 +142,12 @@ class PlannedChain final : public Chain {
   void decode(const RecordView& record) {
     Event event{.source = &record, .source_topic = options_.topic, .tombstone = !record.payload, .builtin_input = plan_.builtin_input};
     event.read_at = options_.stored_at.empty() ? now_ : options_.stored_at[chunk_start_ + index_of(event)];
-    if (!plan_.is_identity && is_last_change_part(record)) {
+    if (!plan_.is_identity && changes::is_last_part(record)) {
       // It goes on without its content, so that a mirror holds the table instead of missing the row.
       emptied_.push_back(&record);
       return;
     }
-    if (!plan_.is_identity && is_change_part(record)) {
+    if (!plan_.is_identity && changes::is_part(record)) {
       const Error error(Errc::kDecode, R"(a part of a split change event cannot be transformed; set large_events = "hold" on the source)");
       result_of(event).failure = Failure{"input_format", error};
       return;
@@ -158,10 +160,10 @@ class PlannedChain final : public Chain {
       event.value = **value;
       event.tombstone = event.value.is(Kind::kNull) && plan_.decoder->null_is_tombstone();
       // s3_sink reads this header to choose the column types of a Parquet file.
-      describe_columns(event, "sluice.types", plan_.decoder->column_types(), arena_);
+      describe_columns(event, cdc::kTypesHeader, plan_.decoder->column_types(), arena_);
       if (const RowSchema* const row = row_schemas_ != nullptr ? row_schemas_->row_schema() : nullptr) {
-        describe_columns(event, kRowSchemaHeader, row->checksum, arena_);
-        describe_columns(event, kUntypedIntegerHeader, row->untyped_integer, arena_);
+        describe_columns(event, cdc::kRowSchemaHeader, row->checksum, arena_);
+        describe_columns(event, cdc::kUntypedIntegerHeader, row->untyped_integer, arena_);
       }
     }
     const bool detects_key = plan_.connect != nullptr && !plan_.keys.decoder;
@@ -170,6 +172,8 @@ class PlannedChain final : public Chain {
       return;
     }
     if (plan_.connect != nullptr && plan_.marks_database_text) plan_.connect->describe_change(event, arena_);
+    if (record.payload && !plan_.is_identity)
+      described_[index_of(event)] = plan_.schemas.read(event, plan_.decoder->default_column_types(), arena_);
     events_.push_back(event);
   }
 
@@ -261,6 +265,7 @@ class PlannedChain final : public Chain {
     SLUICE_CHECK(drop_schema_header(plan_.decoder.get(), record, output_arena_));
     SLUICE_CHECK(drop_schema_header(plan_.encoder.get(), record, output_arena_));
     if (plan_.marks_database_text && !event.outbox_message) SLUICE_CHECK(mark_database_text(record, output_arena_));
+    SLUICE_CHECK(plan_.schemas.describe(described_[index_of(event)], event, record, output_arena_));
     if (event.tombstone) {
       record.payload.reset();
     } else if (event.modified || !plan_.keeps_unmodified) {
@@ -298,7 +303,8 @@ class PlannedChain final : public Chain {
   Events next_;
   std::vector<Result<bool>> selections_;  // one per event
   std::vector<Event*> selected_;
-  std::vector<UnchangedList> unchanged_;  // one per record
+  std::vector<UnchangedList> unchanged_;         // one per record
+  std::vector<SchemaCarrier::Input> described_;  // one per record
   std::vector<const RecordView*> emptied_;
   std::vector<Transformed> results_;
   std::vector<Output> outputs_;

@@ -6,10 +6,10 @@
 #include <algorithm>
 #include <array>
 
-#include "runtime/transform/changes/unchanged.hpp"
 #include "runtime/transform/fields/comparison.hpp"
 #include "runtime/transform/fields/line_spacing.hpp"
 #include "runtime/transform/pattern.hpp"
+#include "runtime/transform/unchanged.hpp"
 
 namespace sluice::transform {
 namespace {

@@ -6,10 +6,11 @@
 #include <algorithm>
 
 #include "runtime/base/parse_number.hpp"
-#include "runtime/transform/changes/unchanged.hpp"
+#include "runtime/changes/records.hpp"
 #include "runtime/transform/fields/field_walk.hpp"
 #include "runtime/transform/fields/field_watch.hpp"
 #include "runtime/transform/json.hpp"
+#include "runtime/transform/unchanged.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -230,7 +231,7 @@ Result<void> Path::edit(Event& event, Arena& arena, const MatchVisitor& visit) c
   if (headers == nullptr) return {};
   // The events of a key change carry the other key in a header, which must still match the edited keys.
   for (Field& header : headers->fields()) {
-    if (header.name != "__debezium.oldkey" && header.name != "__debezium.newkey") continue;
+    if (!changes::is_other_key_header(header.name)) continue;
     Value holder = Value::object();
     holder.append(arena, "key", header.value);
     if (const auto edited = edit_fields(holder, segments_, arena, visit, matches_); !edited)

@@ -2,7 +2,8 @@
 // The compiled configuration of a chain.
 #pragma once
 
-#include "runtime/transform/changes/connect_codec.hpp"
+#include "runtime/transform/columns/schema_carrier.hpp"
+#include "runtime/transform/connect_codec.hpp"
 #include "runtime/transform/key_formats.hpp"
 #include "runtime/transform/stage.hpp"
 
@@ -15,6 +16,7 @@ struct Plan {
   std::vector<Stage> stages{};
   std::unique_ptr<Codec> encoder{};
   KeyFormats keys{};
+  SchemaCarrier schemas{};
   bool builtin_input = false;
   bool keeps_unmodified = false;  // a payload that no step changed is not encoded again
   bool is_identity = false;       // of payloads; keys may still be converted

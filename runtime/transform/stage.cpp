@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "runtime/transform/changes/change_records.hpp"
+#include "runtime/changes/records.hpp"
 #include "runtime/transform/fields/field_watch.hpp"
 
 namespace sluice::transform {
@@ -54,7 +54,7 @@ Stage Stage::read(Options& options, std::size_t index, const ChainOptions& chain
 }
 
 Result<bool> Stage::selects(Event& event, Arena& arena) const {
-  if (markers != MarkerRule::kRoute && is_change_marker(*event.source)) return false;
+  if (markers != MarkerRule::kRoute && changes::is_marker(*event.source)) return false;
   if (!when) return true;
   SLUICE_CHECK(check_memory(arena));
   SLUICE_TRY(const bool holds, when->evaluate(event, arena));
@@ -65,7 +65,7 @@ Result<bool> Stage::selects(Event& event, Arena& arena) const {
 
 Result<void> Stage::run(Event& event, const Result<bool>& selected, Arena& arena, Events& out,
                         std::vector<ToleratedFailure>& tolerated) const {
-  if (is_change_marker(*event.source)) {
+  if (changes::is_marker(*event.source)) {
     // A route that needs the payload leaves the marker in its topic.
     const bool routed = selected.value_or(false) && step->apply(event, arena, out);
     if (!routed && markers != MarkerRule::kDrop) out.push_back(event);

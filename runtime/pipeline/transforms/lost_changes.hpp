@@ -9,16 +9,12 @@
 
 #include "core/base/clock.hpp"
 #include "core/entry/record.hpp"
+#include "runtime/changes/loss.hpp"
 #include "runtime/pipeline/health/condition_store.hpp"
 #include "runtime/pipeline/transforms/change_finder.hpp"
 #include "runtime/plugin/conditions.hpp"
 #include "runtime/plugin/table_set.hpp"
 #include "runtime/store/store.hpp"
-
-namespace sluice::transform {
-class Arena;
-class Value;
-}  // namespace sluice::transform
 
 namespace sluice::pipeline {
 
@@ -29,7 +25,7 @@ namespace sluice::pipeline {
 class LostChanges {
  public:
   struct Observation {
-    std::string_view table_header;  // sluice.table or sluice.capture
+    std::string_view table_header;  // see changes::TableMention
     bool lost = false;
     bool table_is_gone = false;
     bool removes_rows = false;            // a lost delete or truncate event in Debezium's envelope
@@ -55,27 +51,13 @@ class LostChanges {
                                   const std::function<std::vector<plugin::TableStatus>(const std::string&)>& tables_of);
 
  private:
-  struct Loss {
-    std::string table{};  // with its schema
-    std::string source{};
-    std::string origin{};
-    std::int64_t version = 0;     // of the snapshot that the lost event followed
-    bool needs_truncate = false;  // a snapshot without a truncate event leaves the removed rows in the copy
-    bool is_lasting = false;      // no snapshot is expected to end it, so `failure.acknowledge_gaps_before` does
-    bool is_outbox = false;
-
-    [[nodiscard]] std::string name() const;
-    [[nodiscard]] std::string encode() const;
-    [[nodiscard]] static Loss decode(const transform::Value& item);
-    [[nodiscard]] static Loss decode(const LastingEntry& entry);
-  };
+  using Loss = changes::Loss;
 
   [[nodiscard]] Result<void> migrate();
-  void apply(const Observation& seen, transform::Arena& arena);
+  void apply(const Observation& seen);
   // `found_us` is 0 for a new loss.
   void raise(const Loss& loss, std::int64_t found_us = 0);
   void raise_lasting(const std::string& source, const std::string& table);
-  [[nodiscard]] std::string hint_for(const Loss& loss) const;
 
   const store::Store& store_;
   const Clock& clock_;

@@ -3,8 +3,8 @@
 
 #include <fmt/format.h>
 
-#include "runtime/transform/changes/unchanged.hpp"
 #include "runtime/transform/json.hpp"
+#include "runtime/transform/unchanged.hpp"
 
 namespace sluice::transform {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "runtime/transform/changes/unchanged.hpp"
+#include "runtime/transform/unchanged.hpp"
 
 namespace sluice::transform {
 

@@ -5,10 +5,10 @@
 #include <map>
 #include <optional>
 
-#include "runtime/transform/changes/row_schema.hpp"
 #include "runtime/transform/codec.hpp"
 #include "runtime/transform/format/registry.hpp"
 #include "runtime/transform/format/subject.hpp"
+#include "runtime/transform/row_schema.hpp"
 
 namespace sluice::format {
 
@@ -25,6 +25,7 @@ class SchemaCodec final : public transform::Codec, public transform::RowSchemaRe
     std::int64_t version = 0;
     bool auto_register = false;
     bool column_types = false;
+    bool default_column_types = false;
   };
 
   explicit SchemaCodec(Settings settings) : settings_(std::move(settings)) {}
@@ -38,6 +39,9 @@ class SchemaCodec final : public transform::Codec, public transform::RowSchemaRe
   }
   [[nodiscard]] std::string_view schema_header() const override;
   [[nodiscard]] std::string_view column_types() override { return settings_.column_types ? decoded_with_->column_types() : ""; }
+  [[nodiscard]] std::string_view default_column_types() override {
+    return settings_.default_column_types ? decoded_with_->column_types() : "";
+  }
   [[nodiscard]] const transform::RowSchema* row_schema() override;
   void cancel() override {
     if (settings_.registry) settings_.registry->cancel();

@@ -5,8 +5,8 @@
 
 #include <array>
 
-#include "runtime/transform/changes/unchanged.hpp"
 #include "runtime/transform/jq_worker/interpreter.hpp"
+#include "runtime/transform/unchanged.hpp"
 
 namespace sluice::jq_worker {
 namespace {

@@ -6,7 +6,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "runtime/transform/changes/unchanged.hpp"
+#include "runtime/transform/unchanged.hpp"
 
 namespace sluice::jq_worker {
 namespace {

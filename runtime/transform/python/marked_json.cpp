@@ -7,9 +7,9 @@
 #include <random>
 #include <sluice/base64.hpp>
 
-#include "runtime/transform/changes/unchanged.hpp"
 #include "runtime/transform/event.hpp"
 #include "runtime/transform/json.hpp"
+#include "runtime/transform/unchanged.hpp"
 
 namespace sluice::transform {
 namespace {

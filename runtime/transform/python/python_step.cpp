@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include <sluice/change/headers.hpp>
+
 #include "runtime/base/files.hpp"
 #include "runtime/transform/python/marked_json.hpp"
 #include "runtime/transform/python/python_process.hpp"
@@ -30,7 +32,7 @@ Result<void> check_other_key_header(const Value& metadata, const Value& changes)
   const Value* const before = metadata.find("headers");
   const Value* const after = changes.find("headers") != nullptr ? changes.find("headers") : before;
   if (before == nullptr) return {};
-  for (const std::string_view name : {"__debezium.oldkey", "__debezium.newkey"}) {
+  for (const std::string_view name : {cdc::kOldKeyHeader, cdc::kNewKeyHeader}) {
     if (before->find(name) != nullptr && after->find(name) != nullptr && is_same_python_value(*before->find(name), *after->find(name)))
       return fail(Errc::kDecode, fmt::format("the script changed the key, so it must change or delete the header {} too", name));
   }

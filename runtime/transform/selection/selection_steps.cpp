@@ -5,7 +5,9 @@
 #include <limits>
 #include <sluice/duration.hpp>
 
+#include <sluice/change/headers.hpp>
 #include "core/base/checksum.hpp"
+
 #include "runtime/transform/selection/seen_keys.hpp"
 #include "runtime/transform/steps/record_facts.hpp"
 #include "runtime/transform/steps/step.hpp"
@@ -55,7 +57,7 @@ class Fingerprint {
 
 // A snapshot's first marker has a payload.
 bool is_never_dropped(const Event& event) {
-  return event.tombstone || event.source->headers.find("sluice.marker");
+  return event.tombstone || event.source->headers.find(cdc::kMarkerHeader);
 }
 
 Result<std::optional<std::string_view>> current_record_key(const Event& event, Arena& arena) {

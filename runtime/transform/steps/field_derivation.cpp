@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "runtime/transform/changes/unchanged.hpp"
 #include "runtime/transform/fields/field_walk.hpp"
+#include "runtime/transform/unchanged.hpp"
 
 namespace sluice::transform {
 namespace {

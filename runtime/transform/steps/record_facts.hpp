@@ -2,6 +2,7 @@
 // Facts about a record that several steps need.
 #pragma once
 
+#include "runtime/changes/records.hpp"
 #include "runtime/transform/event.hpp"
 
 namespace sluice::transform {
@@ -19,7 +20,7 @@ namespace sluice::transform {
   const Value* const wrapped = event.value.find("schema") != nullptr ? event.value.find("payload") : nullptr;
   const Value& envelope = wrapped != nullptr ? *wrapped : event.value;
   if (envelope.find("op") != nullptr && (envelope.find("after") != nullptr || envelope.find("before") != nullptr)) return true;
-  return event.unwrapped || event.source->headers.find("sluice.table").has_value();
+  return event.unwrapped || changes::describes_table(*event.source);
 }
 
 }  // namespace sluice::transform

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include <sluice/change/headers.hpp>
+
 #include "runtime/transform/condition.hpp"
 #include "runtime/transform/steps/step.hpp"
 
@@ -16,8 +18,8 @@ void mark_encoded_values(Event& event, Arena& arena) {
   if (!text.contains("\"io.debezium.time.") && !text.contains("\"org.apache.kafka.connect.data.") && !text.contains(R"("type":"bytes")"))
     return;
   Value* const headers = event.metadata(arena).find("headers");
-  if (headers != nullptr && headers->is(Kind::kObject) && headers->find("sluice.values") == nullptr)
-    headers->append(arena, "sluice.values", Value::string("connect_encoded"));
+  if (headers != nullptr && headers->is(Kind::kObject) && headers->find(cdc::kValuesHeader) == nullptr)
+    headers->append(arena, cdc::kValuesHeader, Value::string("connect_encoded"));
 }
 
 // Unwraps Debezium-style change events: {op, before, after}, with or without Kafka Connect's {schema, payload} wrapper.

@@ -2,9 +2,9 @@
 // One configured transform, and the factory of each type.
 #pragma once
 
-#include "runtime/transform/changes/unchanged.hpp"
 #include "runtime/transform/fields/text_template.hpp"
 #include "runtime/transform/path.hpp"
+#include "runtime/transform/unchanged.hpp"
 
 namespace sluice::transform {
 

@@ -5,6 +5,7 @@
 Run it in the tree: python3 tests/unit/style/style_test.py [ROOT]. It prints every finding as file:line and exits 1 if there is one.
 """
 import collections
+import functools
 import os
 import re
 import subprocess
@@ -30,18 +31,19 @@ PURE_SDK = ["sluice/abi/", "sluice/base64.hpp", "sluice/duration.hpp", "sluice/o
             "sluice/split_name.hpp", "sluice/utf8.hpp", "sluice/line_decoder.hpp", "sluice/gzip.hpp", "sluice/edit_distance.hpp",
             "sluice/os/file_descriptor.hpp", "sluice/http_request_head.hpp", "sluice/json_pointer.hpp", "sluice/time/rfc3339.hpp",
             "sluice/time/time_parser.hpp", "sluice/connector/lasting_set.hpp"]
+HEADER_NAMES = "sluice/change/headers.hpp"
 HTTP_SDK = ["sluice/http_client.hpp", "sluice/http/url.hpp"]
 CLIENT = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limits.hpp", "runtime/base"] + PURE_SDK
 # Code behind the store interfaces sees the client's value types, but neither the client nor its adapter.
 STORE_USER = [prefix for prefix in CLIENT if prefix != "core/client"] + [
     "core/client/types.hpp", "core/client/topic.hpp", "core/client/append_batch.hpp", "runtime/store/store.hpp",
     "runtime/config", "runtime/plugin", "runtime/plugin/isolation", "runtime/plugin/contract"]
-TRANSFORM = ["core/base", "core/entry", "runtime/base", "runtime/transform"] + PURE_SDK
-ABOVE_API = CLIENT + ["runtime/plugin", "runtime/transform", "runtime/config", "runtime/store", "runtime/store/native", "runtime/store/kafka",
+TRANSFORM = ["core/base", "core/entry", "runtime/base", "runtime/changes", "runtime/transform"] + PURE_SDK
+ABOVE_API = CLIENT + ["runtime/plugin", "runtime/changes", "runtime/transform", "runtime/config", "runtime/store", "runtime/store/native", "runtime/store/kafka",
                       "runtime/pipeline", "runtime/definitions", "runtime/api/http", "runtime/api/metrics",
                       "core/log", "core/storage", "core/node"]
 # The parts of runtime/, lowest first. A part includes only parts before it.
-RUNTIME_PARTS = ["base", "plugin", "transform", "config", "store", "pipeline", "definitions", "api", "placement", "app"]
+RUNTIME_PARTS = ["base", "plugin", "changes", "transform", "config", "store", "pipeline", "definitions", "api", "placement", "app"]
 CONNECTOR_PARTS = ["lib", "sources", "sinks"]
 # A prefix does not cover a subfolder that has its own entry here.
 INCLUDES = dict(CORE)
@@ -58,22 +60,25 @@ INCLUDES.update({
     "runtime/plugin/contract": CLIENT + ["runtime/plugin"],
     "runtime/plugin/isolation": CLIENT + ["runtime/plugin"],
     "runtime/plugin/host": CLIENT + ["runtime/plugin", "runtime/plugin/isolation"],
-    "runtime/transform": TRANSFORM + ["sdk/src/json_reader.hpp", "sdk/src/unavailable_value.hpp", "sdk/src/debezium_records.hpp", "sluice/csv_parser.hpp",
+    "runtime/changes": ["core/base", "core/entry", "runtime/base", "sluice/abi/", HEADER_NAMES],
+    # Steps and formats write headers, so they need their names.
+    "runtime/transform": TRANSFORM + [HEADER_NAMES, "sdk/src/json_reader.hpp", "sdk/src/unavailable_value.hpp", "sdk/src/debezium_records.hpp", "sluice/csv_parser.hpp",
                                       "sdk/src/pure/json_plain.hpp", "sluice/json_document.hpp",
                                       "sluice/csv_writer.hpp"],
-    "runtime/transform/format": ["runtime/transform", "runtime/base/parse_number.hpp", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp",
+    "runtime/transform/format": ["runtime/transform", "runtime/changes", HEADER_NAMES,
+                                 "runtime/base/parse_number.hpp", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp",
                                  "sdk/src/unavailable_value.hpp"] + PURE_SDK + HTTP_SDK,
     "runtime/transform/jq_worker": TRANSFORM,
     "runtime/config": CLIENT + ["runtime/transform", "runtime/transform/format"],
     "runtime/store": ["core/base", "core/client/types.hpp", "core/client/answer.hpp"],
     "runtime/store/native": CLIENT + ["runtime/store"],
     "runtime/store/kafka": CLIENT + ["runtime/store", "runtime/config", "core/partition", "core/metadata/errc.hpp"],
-    "runtime/pipeline": STORE_USER + ["runtime/transform"],
+    "runtime/pipeline": STORE_USER + ["runtime/changes", "runtime/transform"],
     "runtime/definitions": STORE_USER + HTTP_SDK + ["runtime/pipeline", "runtime/store/definition_store.hpp"],
     "runtime/api/console": ["runtime/base"],
     "runtime/api/metrics": STORE_USER + ["runtime/pipeline"],
     "runtime/api/http": STORE_USER + HTTP_SDK + ["runtime/api/console", "runtime/pipeline", "runtime/api/metrics", "runtime/definitions",
-                                                 "runtime/transform/chain.hpp"],
+                                                 "runtime/transform/chain.hpp", "runtime/changes/records.hpp"],
     "runtime/api/kafka": CLIENT + ["core/entry", "core/metadata", "core/node/errc.hpp", "core/storage/io_queue.hpp", "runtime/api/http",
                                    "runtime/api/metrics", "runtime/store/kafka/names.hpp"],
     "runtime/placement": STORE_USER + ["runtime/pipeline", "runtime/api/http", "runtime/api/metrics", "core/storage/posix_storage.hpp"],
@@ -104,6 +109,14 @@ BANNED = [
     (re.compile(r"co_await .*\(\s*\{|co_await .*\[[^\]]*\]\s*[({]"), ("core", "runtime"), "name the argument first: gcc 12 double-frees it"),
     (re.compile(r"\b(Manager|Helper|Util)\b|(?<!pb::util::)\b\w+(Manager|Helper|Utils?)\b"), ("core", "sdk", "runtime", "connectors"), "name the class after its job"),
 ]
+# Only these files spell the names of the change protocol's headers. A message or comment may mention one.
+HEADER_NAME_FILES = ("sdk/include/" + HEADER_NAMES, "sdk/python/sluice/headers.py")
+HEADER_NAME_USERS = ("runtime/changes", "runtime/transform", "runtime/transform/format")  # of the folders of runtime/
+# The OIDs of PostgreSQL's common types, as far as no other number looks like them.
+POSTGRES_OID = re.compile(r"(?<![\w.'-])(1007|1009|1016|1042|1043|1082|1083|1114|1184|1186|1231|1266|1560|1562|1700|2950|3802)(?![\w.'])")
+POSTGRES_OID_FILES = ("sdk/include/sluice/change/postgres_oids.hpp", "sdk/python/sluice/_postgres_types.py", "sdk/src/pure/postgres_types.cpp",
+                      "connectors/lib/postgres/", "connectors/sources/postgres_", "connectors/sinks/postgres_")
+PRODUCT = ("core/", "sdk/", "runtime/", "connectors/", "templates/")
 LINES_MAX = 600
 COLUMNS_MAX = 140
 FILES_PER_FOLDER_MAX = 40
@@ -122,8 +135,48 @@ def folder_of(path):
     return best
 
 
+@functools.cache
+def header_literal():
+    with open(os.path.join(ROOT, HEADER_NAME_FILES[0]), encoding="utf-8") as file:
+        names = re.findall(r'Header = "([^"]+)"', file.read())
+    return re.compile(r"""(["'])(%s)\1""" % "|".join(map(re.escape, names)))
+
+
+def check_change_protocol(path, lines, findings):
+    if not path.startswith(PRODUCT) or "/tests/" in path or not path.endswith((".cpp", ".hpp", ".h", ".c", ".py")):
+        return
+    for number, line in enumerate(lines, 1):
+        if line.lstrip().startswith(("//", "# ")):
+            continue
+        if (name := header_literal().search(line)) and path not in HEADER_NAME_FILES:
+            findings.append((path, number, f"use the constant for {name.group(2)} in {HEADER_NAME_FILES[path.endswith('.py')]}"))
+        if (oid := POSTGRES_OID.search(line)) and not path.startswith(POSTGRES_OID_FILES) and "style-allow" not in line:
+            findings.append((path, number, f"{oid.group(1)} is a PostgreSQL OID: use the SDK's column types"))
+        if HEADER_NAMES in line and path.startswith("runtime/") and folder_of(path) not in HEADER_NAME_USERS:
+            findings.append((path, number, "ask runtime/changes about a record instead of reading its headers"))
+
+
+def check_change_rules(findings):
+    """Proves that each rule of check_change_protocol finds a violation, and accepts the same line in its place."""
+    include = f"#include <{HEADER_NAMES}>"
+    for line, wrong, right in [
+            ('find("sluice.table");', "connectors/sinks/a/a.cpp", HEADER_NAME_FILES[0]),
+            ('find("__debezium.oldkey");', "runtime/changes/a.cpp", "tests/a.cpp"),
+            ("headers.get('postgres.columns')", "sdk/python/sluice/a.py", HEADER_NAME_FILES[1]),
+            ("case 1700:", "runtime/transform/a.cpp", "connectors/sinks/postgres_sink/src/a.cpp"),
+            ("TYPES = {1114: 'timestamp'}", "connectors/sinks/a/a.py", POSTGRES_OID_FILES[1]),
+            (include, "runtime/pipeline/a.cpp", "runtime/changes/a.cpp"),
+            ('fail("the header sluice.table is invalid, 17000 times");', None, "runtime/pipeline/a.cpp")]:
+        for path, expected in [(wrong, 1), (right, 0)] if wrong else [(right, 0)]:
+            found = []
+            check_change_protocol(path, [line], found)
+            if len(found) != expected:
+                findings.append(("tests/unit/style/style_test.py", 1, f"{line!r} in {path} gives {len(found)} findings, not {expected}"))
+
+
 def check_file(path, text, findings):
     lines = text.splitlines()
+    check_change_protocol(path, lines, findings)
     is_code = path.endswith((".cpp", ".hpp", ".h", ".c"))
     is_script = path.endswith((".py", ".sh", ".cmake", "CMakeLists.txt")) or path == ".ci/run"
     if is_code or is_script:
@@ -192,6 +245,7 @@ def check_layout(files, findings):
 def main():
     findings = []
     files = tracked()
+    check_change_rules(findings)
     check_layout(files, findings)
     check_folder_sizes(files, findings)
     for path in files:

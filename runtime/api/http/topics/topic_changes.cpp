@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/changes/records.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 
 namespace sluice::http {
@@ -21,9 +22,7 @@ Result<bool> holds_change_events(store::RecordReader& reader, const client::Part
   if (first.refused) return fail(*first.refused);
   if (!first.holds.empty()) return true;
   SLUICE_TRY(const auto oldest, reader.read(first.ref, {.from = first.first_offset, .records_max = 1}));
-  if (oldest.records.empty()) return false;
-  const auto& headers = oldest.records.front().record.headers;
-  return headers.find("postgres.generation") || headers.find("sluice.position");
+  return !oldest.records.empty() && changes::is_captured(oldest.records.front().record);
 }
 
 Result<void> check_keys_may_move(store::RecordReader& reader, const client::TopicInfo& topic, const client::TopicOptions& wanted) {

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "runtime/transform/changes/row_schema.hpp"
 #include "runtime/transform/format/schema.hpp"
+#include "runtime/transform/row_schema.hpp"
 
 namespace google::protobuf {
 class Descriptor;

@@ -7,7 +7,10 @@
 #include <array>
 #include <map>
 
-#include "runtime/transform/changes/connect_codec.hpp"
+#include <sluice/change/headers.hpp>
+
+#include "runtime/changes/records.hpp"
+#include "runtime/transform/connect_codec.hpp"
 #include "runtime/transform/format/connect/connect_types.hpp"
 #include "runtime/transform/format/connect/debezium_columns.hpp"
 #include "runtime/transform/json.hpp"
@@ -200,11 +203,10 @@ class ConnectJsonCodec final : public transform::ConnectCodec {
     if (headers == nullptr || !headers->is(Kind::kObject)) return;
     if (const Value key = member(metadata, "key"); key.is(Kind::kString)) metadata.set(arena, "key", like_row(key, row_schema, arena));
     for (transform::Field& header : headers->fields()) {
-      if (header.name == "__debezium.oldkey" || header.name == "__debezium.newkey")
-        header.value = like_row(header.value, row_schema, arena);
+      if (changes::is_other_key_header(header.name)) header.value = like_row(header.value, row_schema, arena);
     }
     const std::string columns = describe_debezium_columns(row_schema, member(metadata, "key"), debezium_source(schema_));
-    headers->set(arena, transform::kConnectColumnsHeader, Value::string(arena.copy(columns)));
+    headers->set(arena, cdc::kConnectColumnsHeader, Value::string(arena.copy(columns)));
   }
 
  private:

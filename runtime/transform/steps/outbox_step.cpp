@@ -7,12 +7,12 @@
 #include <charconv>
 
 #include <sluice/base64.hpp>
+#include <sluice/change/headers.hpp>
 #include <sluice/time/time_parser.hpp>
 
 #include "runtime/base/text.hpp"
-#include "runtime/transform/changes/change_records.hpp"
-#include "runtime/transform/changes/connect_codec.hpp"
-#include "runtime/transform/changes/outbox_update.hpp"
+#include "runtime/changes/outbox_update.hpp"
+#include "runtime/changes/records.hpp"
 #include "runtime/transform/json.hpp"
 #include "runtime/transform/steps/step.hpp"
 #include "sdk/src/debezium_records.hpp"
@@ -23,13 +23,6 @@ namespace {
 Value field_or_null(const Value& object, std::string_view name) {
   const Value* const found = object.find(name);
   return found != nullptr ? *found : Value();
-}
-
-bool is_capture_header(std::string_view name) {
-  constexpr auto kNames =
-      std::to_array<std::string_view>({"postgres.columns", "postgres.generation", "postgres.slot", "sluice.table", "sluice.marker",
-                                       "sluice.values", kPositionHeader, kCaptureHeader, kConnectColumnsHeader});
-  return name.starts_with("__debezium.") || std::ranges::count(kNames, name) > 0;
 }
 
 std::optional<std::string> decode_bytea_text(std::string_view text) {
@@ -54,7 +47,7 @@ class OutboxRow {
  public:
   OutboxRow(Event& event, Arena& arena) : arena_(arena), row_(field_or_null(event.value, "after")), has_format_(!event.builtin_input) {
     for (const Field& header : field_or_null(event.metadata(arena), "headers").fields()) {
-      if (header.name == "postgres.columns" || header.name == kConnectColumnsHeader)
+      if (header.name == cdc::kColumnsHeader || header.name == cdc::kConnectColumnsHeader)
         types_ = parse_json(header.value.text(), arena).value_or(Value());
     }
   }
@@ -108,7 +101,7 @@ class OutboxRouter final : public Step {
     if (event.tombstone || detail::is_debezium_metadata(event.value.fields().size(), has)) return {};
     const std::string_view op = field_or_null(event.value, "op").text();
     const OutboxRow row(event, arena);
-    if (op == "t" && event.source->headers.find("sluice.skipped")) {
+    if (op == "t" && event.source->headers.find(cdc::kSkippedHeader)) {
       return fail(Errc::kDecode,
                   "the outbox table has no key, and its snapshot was interrupted, so a row that was inserted and deleted meanwhile may "
                   "have no message; give the table a primary key");
@@ -117,8 +110,8 @@ class OutboxRouter final : public Step {
     // The deletes and updates of another table must not vanish.
     if (row.table_lacks(payload_column_) && row.value().find(payload_column_) == nullptr) return fail(no_outbox_column(payload_column_));
     if (op == "d") return {};
-    if (op == "u" || event.source->headers.find("__debezium.oldkey"))
-      return drops_updates_ ? Result<void>() : fail(Errc::kDecode, std::string(kOutboxUpdate));
+    if (op == "u" || event.source->headers.find(cdc::kOldKeyHeader))
+      return drops_updates_ ? Result<void>() : fail(Errc::kDecode, std::string(changes::kOutboxUpdate));
     if (op != "c" && op != "r") return fail(Errc::kDecode, "the payload is not the change of a row: `op` must be c, r, u, d or t");
     Event message = event.with_value(row.value(), arena);
     SLUICE_CHECK(address(message, row, arena));
@@ -160,7 +153,7 @@ class OutboxRouter final : public Step {
     Value& metadata = message.metadata(arena);
     Value headers = Value::object();
     for (const Field& header : field_or_null(metadata, "headers").fields()) {
-      if (!is_capture_header(header.name)) headers.append(arena, header.name, header.value);
+      if (!changes::is_protocol_header(header.name)) headers.append(arena, header.name, header.value);
     }
     for (const Field& header : headers_) {
       SLUICE_TRY(const Value value, row.column(header.value.text()));

@@ -5,9 +5,6 @@
 
 namespace sluice::transform {
 
-// The columns of a Debezium event, in the form of the header postgres.columns.
-inline constexpr std::string_view kConnectColumnsHeader = "sluice.columns";
-
 // The codec of the format connect_json.
 class ConnectCodec : public Codec {
  public:

@@ -2,14 +2,8 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 
 namespace sluice::transform {
-
-// The SQL sinks compare this header to notice that a table's columns have changed.
-inline constexpr std::string_view kRowSchemaHeader = "sluice.row_schema";
-// The mirroring sinks warn of the column that this header names.
-inline constexpr std::string_view kUntypedIntegerHeader = "sluice.untyped_integer";
 
 // Empty for a payload that is no envelope.
 struct RowSchema {

@@ -3,10 +3,10 @@
 
 #include <string_view>
 
-namespace sluice::transform {
+namespace sluice::changes {
 
 // The error of route_outbox for an update. Unlike its other errors, it does not mean that a message is missing.
 inline constexpr std::string_view kOutboxUpdate =
     R"(an outbox row was updated, and only inserts become messages; insert a new row instead, or set updates = "drop")";
 
-}  // namespace sluice::transform
+}  // namespace sluice::changes

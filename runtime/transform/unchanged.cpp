@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/transform/changes/unchanged.hpp"
+#include "runtime/transform/unchanged.hpp"
 
 #include <algorithm>
 

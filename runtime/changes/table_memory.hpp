@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace sluice::changes {
+
+// What the daemon stores about the tables of one mirror sink.
+struct TableMemory {
+  // The recent requests for one table's snapshot.
+  struct Requests {
+    std::string cause{};  // of the last one; empty if it failed, or once the table was whole
+    std::int64_t count = 0;
+    std::chrono::seconds last_at{};  // since the epoch
+    friend bool operator==(const Requests&, const Requests&) = default;
+  };
+
+  // The sink ran before the daemon first saw it. An older release may have copied tables that the sink does not list.
+  bool is_inherited = false;
+  // By source: the tables that an inherited sink has never listed.
+  std::map<std::string, std::set<std::string>> never_listed{};
+  std::map<std::string, std::map<std::string, Requests>> requests{};  // by source and table
+
+  [[nodiscard]] std::string encode() const;
+  [[nodiscard]] static TableMemory decode(std::string_view text);
+  friend bool operator==(const TableMemory&, const TableMemory&) = default;
+};
+
+}  // namespace sluice::changes

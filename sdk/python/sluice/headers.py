@@ -1,0 +1,11 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The names of the record headers that describe tables and changes. docs/internals/change-protocol.md gives their values.
+
+No other module spells these names. sluice/change/headers.hpp has them for C++.
+"""
+
+COLUMNS_HEADER = "postgres.columns"
+CONNECT_COLUMNS_HEADER = "sluice.columns"
+TYPES_HEADER = "sluice.types"
+SCHEMA_HEADER = "sluice.schema"
+VALUES_HEADER = "sluice.values"
