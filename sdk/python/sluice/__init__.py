@@ -4,7 +4,7 @@ import typing
 
 from .chunking import ChunkedSink
 from .codes import Code, CodeKind
-from .connector import Sink, Source
+from .connector import Action, Sink, Source
 from .context import Context, Counter, Gauge, LastingStatus
 from .errors import AmbiguousError, CancelledError, ConfigError, ConnectorError, FatalError, RecordError, SluiceError, TransientError
 from .exact_json import from_json, to_json
@@ -33,7 +33,7 @@ __version__ = "0.3.0"
 
 __all__ = [
     "HttpApi", "HttpApiSettings", "HttpResponse", "read_json", "require_array", "urlopen",
-    "AmbiguousError", "Assignment", "Batch", "CancelledError", "ChunkedSink", "Code", "CodeKind", "ConfigError", "ConnectorError", "Context", "Counter",
+    "Action", "AmbiguousError", "Assignment", "Batch", "CancelledError", "ChunkedSink", "Code", "CodeKind", "ConfigError", "ConnectorError", "Context", "Counter",
     "FatalError", "Format", "Gauge", "LastingStatus", "Page", "PagedSource", "Partition", "Record", "RecordError", "RetryPolicy", "Secret", "Settings",
     "Sink", "SinkRecord", "Size", "SluiceError", "Source", "SourceWriter", "TransientError", "WriteResult", "check_connectivity", "from_json", "retry",
     "setting", "to_json",

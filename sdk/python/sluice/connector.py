@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The base classes of sources and sinks."""
 import abc
+import dataclasses
 import inspect
 import typing
 from collections.abc import Mapping, Sequence
@@ -17,12 +18,22 @@ S = TypeVar("S", bound=Settings)
 _CALLS = ("open", "close", "connect", "fetch", "fetch_children", "poll", "on_result", "pause", "resume", "assign", "revoke", "write", "push", "flush")
 
 
+@dataclasses.dataclass(frozen=True)
+class Action:
+    """A request that an operator can send to a connector through the API."""
+
+    name: str  # [a-z][a-z0-9_]*
+    summary: str
+    changes_data: bool = False  # requires the admin role
+
+
 class Connector(abc.ABC, Generic[S]):
     """Each restart gets a new object. Calls come one at a time. The first line of the docstring is the connector's summary."""
 
     id: ClassVar[str] = ""  # defaults to the class name in snake case
     node_local: ClassVar[bool] = False
     bulk: ClassVar[bool] = False
+    detached_actions: ClassVar[Sequence[Action]] = ()
 
     def __init_subclass__(cls) -> None:
         """Refuses a method whose call would return at once without running, because its records would count as delivered."""
@@ -41,6 +52,11 @@ class Connector(abc.ABC, Generic[S]):
         bases = (base for parent in cls.__mro__ for base in parent.__dict__.get("__orig_bases__", ()))
         arguments = (argument for base in bases for argument in typing.get_args(base))
         return next((argument for argument in arguments if isinstance(argument, type) and issubclass(argument, Settings)), Settings)
+
+    @classmethod
+    def act_detached(cls, settings: S, context: Context, name: str, arguments: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Runs one of `detached_actions` in a process of its own, also while the connector is stopped. RecordError means invalid arguments."""
+        raise FatalError("plugin.contract", f"{cls.__name__} declares the action {name}, but has no act_detached")
 
     def close(self) -> None:
         """Releases what `open` took. It is also called after a failed `open`, and its errors are then ignored."""

@@ -150,8 +150,9 @@ class Context:
         """Tells a one-off job whether the source has reached the end of its input. Call it with False in open, and then in every poll."""
         self.finished = finished
 
-    def set_table(self, name: str, state: str, *, text: str = "", hint: str = "", rows_done: int = 0, rows_total: int = 0, lag_ms: int = -1) -> None:
-        """Shows a copied table in the status as "waiting", "snapshot", "streaming" or "held"."""
+    def set_table(self, name: str, state: str, *, text: str = "", hint: str = "", rows_done: int = 0, rows_total: int = 0, lag_ms: int = -1,
+                  needs_snapshot: bool = False) -> None:
+        """Shows a copied table in the status as "waiting", "snapshot", "streaming" or "held". `needs_snapshot`: a snapshot would repair a sink's copy."""
 
     def remove_table(self, name: str) -> None:
         """Removes a table from the status."""

@@ -95,9 +95,17 @@ struct Predecessor {
     std::string text = {};
     std::int64_t found_us = 0;
   };
+  // A table whose columns it has traced, so that a rename right after the upgrade is followed.
+  struct TracedTable {
+    std::string table = {};
+    std::string target = {};
+    std::string source_id = {};               // origin/id of cdc::TableInfo
+    std::vector<TrackedColumn> columns = {};  // only their ids and names
+  };
   AppliedChanges applied = {};           // covers only events that the target has
   std::vector<std::string> tables = {};  // that it has mirrored, as schema.table
   std::vector<Problem> problems = {};
+  std::vector<TracedTable> traced = {};
 };
 
 // Errors decide what happens next:

@@ -93,8 +93,9 @@ class DaemonContext(Context):
             self._send(struct.pack("<B?", 7, finished))
         super().set_finished(finished)
 
-    def set_table(self, name: str, state: str, *, text: str = "", hint: str = "", rows_done: int = 0, rows_total: int = 0, lag_ms: int = -1) -> None:
-        self._send(struct.pack("<BBQQq", 5, 1, rows_done, rows_total, lag_ms) + wire.texts(name, state, text, hint))
+    def set_table(self, name: str, state: str, *, text: str = "", hint: str = "", rows_done: int = 0, rows_total: int = 0, lag_ms: int = -1,
+                  needs_snapshot: bool = False) -> None:
+        self._send(struct.pack("<BBQQq", 5, 3 if needs_snapshot else 1, rows_done, rows_total, lag_ms) + wire.texts(name, state, text, hint))
 
     def remove_table(self, name: str) -> None:
         self._send(struct.pack("<BBQQq", 5, 0, 0, 0, 0) + wire.texts(name, "", "", ""))

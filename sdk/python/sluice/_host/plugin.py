@@ -90,8 +90,11 @@ class Plugin:
         in_flight, state_version = getattr(connector, "max_batches_in_flight", 1), getattr(connector, "state_version", 0)
         if not 1 <= in_flight <= 1024 or (issubclass(connector, Source) and state_version < 1):
             raise BadPlugin(f"{connector.__name__} needs a max_batches_in_flight from 1 to 1024 and a state_version of at least 1")
+        actions = [{"name": each.name, "summary": each.summary, "detached": True, "changes_data": each.changes_data} for each in connector.detached_actions]
+        if not all(_ID.fullmatch(each.name) for each in connector.detached_actions):
+            raise BadPlugin(f"{connector.__name__} has an action whose name is not [a-z][a-z0-9_]*")
         schema = {"$schema": "http://json-schema.org/draft-07/schema#"} | connector.settings_class().schema()
         return {"id": id_of(connector), "kind": kind_of(connector), "summary": (connector.__doc__ or "").strip().partition("\n")[0][:256],
-                "version": self.version, "drains": False, "actions": [], "batches_in_flight_max": in_flight, "state_version": state_version,
+                "version": self.version, "drains": False, "actions": actions, "batches_in_flight_max": in_flight, "state_version": state_version,
                 "required_extensions": [], "refusal": "", "config_schema": json.dumps(schema),
                 **{flag: bool(getattr(connector, flag, False)) for flag in flags}}

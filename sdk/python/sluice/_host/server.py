@@ -14,7 +14,7 @@ from typing import Any
 
 from ..connector import Source
 from ..errors import CancelledError, SluiceError, classify
-from ..exact_json import to_json
+from ..exact_json import from_json, to_json
 from ..results import SourceWriter, WriteResult
 from . import instance, wire
 from .events import DaemonContext
@@ -31,7 +31,7 @@ _OFFERS_LASTING, _OFFERS_ONE_OFF, _OFFERS_SECRET_STATE = 1, 2, 4
 _EVENT_BYTES_MAX = 64 << 10
 _NO_POLL = bytes(7)  # no records, no state and no result
 _CALLS = {1: "create", 2: "open", 3: "close", 4: "assign", 5: "write", 6: "flush", 7: "revoke", 8: "migrate_state", 9: "poll", 10: "on_result", 11: "pause",
-          12: "resume", 13: "has_splits"}
+          12: "resume", 13: "has_splits", 16: "action"}
 # Cancellation interrupts only the calls that write nothing to the back end.
 _INTERRUPTIBLE = ("open", "poll")
 
@@ -63,7 +63,7 @@ class Server:
             error = self._serve(_CALLS[kind], wire.Reader(self._area[:size]))
             if os.getpid() != pid:
                 return  # a process that the connector forked must not respond
-            response = self._results + (b"\0" if error is None else b"\1" + wire.outcome(error)) + self._context.changed_metrics()
+            response = self._results + (b"\0" if error is None else b"\1" + wire.outcome(error, of_record=_CALLS[kind] == "action")) + self._context.changed_metrics()
             self._area[_AREA_BYTES:_AREA_BYTES + len(response)] = response
             self._calls.send(struct.pack("<IiQ", kind, _OK if error is None else _FAILED, len(response)))
 
@@ -118,6 +118,11 @@ class Server:
         self._results = wire.sized(b"")
         assert issubclass(self._class, Source)
         self._results = wire.sized(to_json(self._class.migrate_state(arguments.numbers("I")[0], instance.read_state(arguments.sized()))))
+
+    def _call_action(self, arguments: wire.Reader) -> None:
+        self._results = wire.sized(b"")
+        _is_detached, config, name, request = arguments.numbers("B"), json.loads(arguments.sized()), arguments.text(), from_json(arguments.sized())
+        self._results = wire.sized(to_json(self._class.act_detached(self._class.settings_class().parse(config), self._context, name, request)))
 
     def _call_open(self, arguments: wire.Reader) -> None:
         config = json.loads(arguments.sized())

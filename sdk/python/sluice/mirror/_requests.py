@@ -1,0 +1,112 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Answers the engine's messages with calls of a Context and a TableTarget."""
+import logging
+from collections.abc import Sequence
+from typing import Any, Literal
+
+from ..context import Context, LastingStatus, Severity
+from ..records import Assignment
+from ..table_schema import parse_type
+from .target import Atomicity, Column, ColumnChange, Position, RowOperation, RowPage, RowQuery, SourceName, StoredRow, Table, TableTarget
+
+_LEVELS = (1, logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR)
+_SEVERITIES: dict[int, Severity] = {1: "info", 2: "warning", 3: "error"}
+_RAISE, _RESOLVE, _SYNC = 2, 3, 4
+_CHANGES: Sequence[Literal["add", "drop", "rename", "retype"]] = ("add", "drop", "rename", "retype")
+_OPERATIONS: Sequence[Literal["put", "update", "delete", "clear"]] = ("put", "update", "delete", "clear")
+_CONTEXT_CALLS = ("log", "set_condition", "clear_condition", "lasting", "set_table", "remove_table")
+_FORWARDED_CALLS = ("staging_name", "inspect", "read_state", "begin", "commit", "rollback")
+
+
+def _column(column: dict[str, Any]) -> Column:
+    return Column(column["name"], parse_type(column["type"]), column["key"])
+
+
+def _table(table: dict[str, Any]) -> Table:
+    return Table(table["name"], tuple(map(_column, table["columns"])), table["staging_for"])
+
+
+class Requests:
+    """A method `_on_NAME` answers each message that is not forwarded as it is."""
+
+    def __init__(self, target: TableTarget, context: Context, is_verifying: bool = False) -> None:
+        self._target, self._context, self._is_verifying = target, context, is_verifying
+        self._data = b""
+        self.assignments: dict[tuple[str, str, int], Assignment] = {}  # by stream, topic and partition
+
+    def answer(self, request: dict[str, Any], data: bytes) -> object:
+        call, self._data = request.pop("call"), data
+        if call in _CONTEXT_CALLS:
+            return (getattr(self, f"_on_{call}", None) or getattr(self._context, call))(**request)
+        if call != "rollback":
+            self._context.raise_if_cancelled()
+        with self._target.translating_errors():
+            return getattr(self._target, call)(*request.values()) if call in _FORWARDED_CALLS else getattr(self, f"_on_{call}")(**request)
+
+    def _on_log(self, level: int, text: str) -> None:
+        self._context.log.log(_LEVELS[level], "%s", text)
+
+    def _on_set_condition(self, severity: int, **condition: str) -> None:
+        self._context.set_condition(severity=_SEVERITIES[severity], **condition)
+
+    def _on_lasting(self, operation: int, severity: int, code: str, subject: str, **occurrence: Any) -> LastingStatus:
+        if operation == _RAISE:
+            return self._context.raise_condition(code, subject=subject, severity=_SEVERITIES[severity], **occurrence)
+        if operation == _SYNC:
+            self._context.sync_conditions()
+            return LastingStatus()
+        if operation == _RESOLVE:
+            self._context.resolve_condition(code, subject)
+        return self._context.lasting_condition(code, subject)
+
+    def _on_name_of(self, **source: str) -> str:
+        return self._target.name_of(SourceName(**source))
+
+    def _on_create(self, table: dict[str, Any]) -> None:
+        self._target.create(_table(table))
+
+    def _on_alter(self, table: dict[str, Any], kind: int, before: dict[str, Any], after: dict[str, Any]) -> None:
+        self._target.alter(_table(table), ColumnChange(_CHANGES[kind], _column(before), _column(after)))
+
+    def _on_rename(self, table: dict[str, Any], to: str) -> None:
+        self._target.rename(_table(table), to)
+
+    def _on_publish(self, table: dict[str, Any], redefines: bool) -> None:
+        self._target.publish(_table(table), redefines)
+
+    def _on_drop(self, table: dict[str, Any]) -> None:
+        self._target.drop(_table(table))
+
+    def _on_write(self, table: dict[str, Any], stream: str, topic: str, partition: int) -> None:
+        operations = [RowOperation(_OPERATIONS[int(kind)], key, values, row_id, must_exist, is_partial, is_whole_row, int(offset),
+                                   position and Position(position[0], int(position[1]), int(position[2])))
+                      for kind, offset, must_exist, is_whole_row, is_partial, key, values, row_id, position in self._target.parse_json(self._data)]
+        assignment = self.assignments.get((stream, topic, partition))
+        self._target.write(_table(table), operations, assignment.partition if assignment else None)
+
+    def _take_reports(self) -> object:
+        reports, self._target.reports = self._target.reports, []
+        return [{"table": table, "reason": reason} for table, reason in reports]
+
+    def _on_flush(self) -> object:
+        self._target.flush()
+        # Those of a target that buffers across commits concern earlier transactions too, so a rollback must not discard them.
+        return [] if self._target.atomicity == Atomicity.PER_TABLE else self._take_reports()
+
+    def _on_sync(self) -> object:
+        self._target.sync()
+        return self._take_reports()
+
+    def _on_read(self, table: dict[str, Any], **query: Any) -> RowPage:
+        asked = RowQuery(self._target.parse_json(self._data), **query)
+        # While it writes, the engine reads without a match only to learn whether the table is empty.
+        if not self._is_verifying and not asked.matches:
+            return RowPage([StoredRow("{}")] if self._target.has_rows(_table(table)) else [])
+        return self._target.read(_table(table), asked)
+
+    def _on_write_state(self, key: str, has_value: bool) -> None:
+        self._target.write_state(key, self._data.decode() if has_value else None)
+
+    def _on_predecessor(self, stream: str, topic: str, index: int) -> object:
+        earlier = self._target.predecessor(self.assignments[stream, topic, index])
+        return earlier and vars(earlier) | {"applied": [{"generation": at.generation, "commit": at.commit, "index": at.number} for at in earlier.applied]}

@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+# libsluice_mirror.so, which sluice.mirror of the Python SDK loads.
+file(GLOB sources CONFIGURE_DEPENDS *.cpp)
+add_library(sluice_mirror MODULE ${sources})
+set_target_properties(sluice_mirror PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib/sluice)
+target_link_options(sluice_mirror PRIVATE -Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.version -Wl,-z,defs -Wl,--as-needed)
+install(TARGETS sluice_mirror LIBRARY DESTINATION lib/sluice COMPONENT daemon)
+set(targets sluice_mirror)
+
+if(SLUICE_SANITIZE)
+  # A Python interpreter cannot load a sanitizer's runtime, so the library gets a copy of the SDK without one.
+  list(FILTER sdk_sources EXCLUDE REGEX "/entry.cpp$")
+  foreach(part IN ITEMS sdk_mirror sdk sdk_http sdk_pure)
+    set(copy sluice_${part}_unsanitized)
+    add_library(${copy} STATIC ${${part}_sources})
+    target_compile_definitions(${copy} PRIVATE $<TARGET_PROPERTY:sluice_${part},COMPILE_DEFINITIONS>)
+    target_include_directories(${copy} PRIVATE $<TARGET_PROPERTY:sluice_${part},INCLUDE_DIRECTORIES>)
+    target_link_libraries(sluice_mirror PRIVATE ${copy})
+    list(APPEND targets ${copy})
+  endforeach()
+  target_link_libraries(sluice_mirror PRIVATE sluice::sdk_abi fmt::fmt-header-only Threads::Threads ZLIB::ZLIB CURL::libcurl)
+else()
+  target_link_libraries(sluice_mirror PRIVATE sluice::sdk_mirror fmt::fmt-header-only)
+endif()
+
+foreach(target IN LISTS targets)
+  set_target_properties(${target} PROPERTIES CXX_STANDARD 20 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
+  foreach(property IN ITEMS COMPILE_OPTIONS LINK_OPTIONS)
+    get_property(options TARGET ${target} PROPERTY ${property})
+    list(FILTER options EXCLUDE REGEX "sanitize")
+    set_property(TARGET ${target} PROPERTY ${property} ${options})
+  endforeach()
+endforeach()

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "remote_target.hpp"
+
+#include <iterator>
+
+#include <fmt/format.h>
+
+namespace sluice::mirror {
+namespace {
+
+constexpr std::size_t kBufferedBytesMax = 1U << 20U;
+
+std::string encode_table_column(const TableColumn& column) {
+  return Members().text("name", column.name).text("type", format_type(column.type)).flag("key", column.key).object();
+}
+
+Members table_argument(const Table& table) {
+  std::string columns;
+  for (const TableColumn& column : table.columns) columns.append(columns.empty() ? "" : ",").append(encode_table_column(column));
+  return Members().json(
+      "table", Members().text("name", table.name).json("columns", '[' + columns + ']').text("staging_for", table.staging_for).object());
+}
+
+std::optional<std::vector<std::string>> optional_texts(JsonValue array) {
+  if (array.kind() != JsonKind::kArray) return std::nullopt;
+  std::vector<std::string> texts;
+  for (const JsonValue item : array) texts.emplace_back(item.text());
+  return texts;
+}
+
+// [kind, offset, must_exist, key_is_whole_row, is_partial, key, values, row_id, position]
+void append_operation(const RowOperation& operation, std::string& out) {
+  const RowChange* const change = operation.change;
+  fmt::format_to(std::back_inserter(out), "[{},{},{},{},{},", static_cast<int>(operation.kind), operation.offset, operation.must_exist,
+                 operation.key_is_whole_row, change != nullptr && change->is_partial);
+  append_json_object(operation.key, out);
+  append_json_object(operation.values, out += ',');
+  append_json_string(operation.row_id, out += ',');
+  if (change != nullptr && change->position) {
+    append_json_string(change->position->generation, out += ",[");
+    fmt::format_to(std::back_inserter(out), ",{},{}]]", change->position->commit, change->position->index);
+  } else {
+    out += ",null]";
+  }
+}
+
+Predecessor decode_predecessor(JsonValue found) {
+  Predecessor earlier;
+  for (const JsonValue position : found["applied"]) {
+    static_cast<void>(earlier.applied.advance(position["generation"].text(), position["commit"].as_int64().value_or(0),
+                                              position["index"].as_int64().value_or(0)));
+  }
+  for (const JsonValue table : found["tables"]) earlier.tables.emplace_back(table.text());
+  for (const JsonValue problem : found["problems"]) {
+    earlier.problems.push_back({.table = text_member(problem, "table"),
+                                .code = text_member(problem, "code"),
+                                .text = text_member(problem, "text"),
+                                .found_us = problem["found_us"].as_int64().value_or(0)});
+  }
+  for (const JsonValue table : found["traced"]) {
+    earlier.traced.push_back(
+        {.table = text_member(table, "table"), .target = text_member(table, "target"), .source_id = text_member(table, "source_id")});
+    for (const JsonValue column : table["column_ids"]) {
+      earlier.traced.back().columns.push_back({.id = column.as_int64().value_or(0), .name = std::string(column.key())});
+    }
+  }
+  return earlier;
+}
+
+}  // namespace
+
+std::string RemoteTarget::name_of(const SourceName& source) {
+  Members arguments;
+  arguments.text("stream", source.stream).text("topic", source.topic).text("database", source.database);
+  return std::string(channel_.call("name_of", arguments.text("schema", source.schema).text("table", source.table)).text());
+}
+
+std::string RemoteTarget::staging_name(const std::string& table) {
+  const JsonValue name = channel_.call("staging_name", Members().text("table", table));
+  return name.is_null() ? TableTarget::staging_name(table) : std::string(name.text());
+}
+
+std::optional<TableFacts> RemoteTarget::inspect(const std::string& table) {
+  const JsonValue facts = channel_.call("inspect", Members().text("table", table));
+  if (facts.is_null()) return std::nullopt;
+  return TableFacts{
+      .identity = text_member(facts, "identity"), .columns = optional_texts(facts["columns"]), .key = optional_texts(facts["key"])};
+}
+
+void RemoteTarget::create(const Table& table) {
+  channel_.call("create", table_argument(table));
+}
+
+void RemoteTarget::alter(const Table& table, const ColumnChange& change) {
+  channel_.call("alter", table_argument(table)
+                             .number("kind", static_cast<int>(change.kind))
+                             .json("before", encode_table_column(change.before))
+                             .json("after", encode_table_column(change.after)));
+}
+
+void RemoteTarget::rename(const Table& from, const std::string& to) {
+  channel_.call("rename", table_argument(from).text("to", to));
+}
+
+void RemoteTarget::publish(const Table& staging, bool redefines) {
+  channel_.call("publish", table_argument(staging).flag("redefines", redefines));
+}
+
+void RemoteTarget::drop(const Table& staging) {
+  channel_.call("drop", table_argument(staging));
+}
+
+void RemoteTarget::write(const Table& table, const RowOperation& operation) {
+  const auto [entry, is_new] = buffered_.try_emplace(table.name);
+  Buffered& buffered = entry->second;
+  if (is_new) {
+    const Batch::Location& at = operation.location;
+    buffered.message = table_argument(table).text("stream", at.stream).text("topic", at.topic).number("partition", at.partition);
+  }
+  append_operation(operation, buffered.operations += is_new ? '[' : ',');
+  if (buffered.operations.size() >= kBufferedBytesMax) send_buffered();
+}
+
+void RemoteTarget::send_buffered() {
+  for (auto& [table, buffered] : std::exchange(buffered_, {})) channel_.call("write", buffered.message, buffered.operations += ']');
+}
+
+void RemoteTarget::flush() {
+  send_buffered();
+  take_remote_reports(channel_.call("flush"));
+}
+
+void RemoteTarget::rollback() {
+  buffered_.clear();
+  channel_.call("rollback");
+}
+
+void RemoteTarget::take_remote_reports(JsonValue reports) {
+  for (const JsonValue report : reports) report_incomplete(text_member(report, "table"), text_member(report, "reason"));
+}
+
+RowPage RemoteTarget::read(const Table& table, const RowQuery& query) {
+  std::string matches = "[";
+  for (const std::vector<Field>& match : query.matches) append_json_object(match, matches.append(matches.size() > 1 ? "," : ""));
+  const JsonValue found = channel_.call(
+      "read", table_argument(table).flag("matches_key", query.matches_key).text("cursor", query.cursor).number("limit", query.limit),
+      matches += ']');
+  RowPage page{.cursor = text_member(found, "cursor")};
+  for (const JsonValue row : found["rows"]) page.rows.push_back({.id = text_member(row, "id"), .values = text_member(row, "values")});
+  return page;
+}
+
+std::optional<std::string> RemoteTarget::read_state(const std::string& key) {
+  const JsonValue value = channel_.call("read_state", Members().text("key", key));
+  return value.is_null() ? std::nullopt : std::optional(std::string(value.text()));
+}
+
+void RemoteTarget::write_state(const std::string& key, const std::optional<std::string>& value) {
+  channel_.call("write_state", Members().text("key", key).flag("has_value", value.has_value()), value ? std::string_view(*value) : "");
+}
+
+std::optional<Predecessor> RemoteTarget::predecessor(const Assignment& partition) {
+  const JsonValue found = channel_.call(
+      "predecessor", Members().text("stream", partition.stream()).text("topic", partition.topic()).number("index", partition.partition()));
+  return found.is_null() ? std::nullopt : std::optional(decode_predecessor(found));
+}
+
+}  // namespace sluice::mirror

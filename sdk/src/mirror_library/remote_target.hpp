@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+
+#include <sluice/mirror/table_target.hpp>
+
+#include "channel.hpp"
+
+namespace sluice::mirror {
+
+// Forwards each call to the library's caller. Row operations go in bulk, one message per table.
+class RemoteTarget final : public TableTarget {
+ public:
+  RemoteTarget(sluice_mirror_callback callback, Atomicity atomicity) : channel_(callback), atomicity_(atomicity) {}
+
+  [[nodiscard]] Atomicity atomicity() const override { return atomicity_; }
+  [[nodiscard]] std::string name_of(const SourceName& source) override;
+  [[nodiscard]] std::string staging_name(const std::string& table) override;
+
+  [[nodiscard]] std::optional<TableFacts> inspect(const std::string& table) override;
+  void create(const Table& table) override;
+  void alter(const Table& table, const ColumnChange& change) override;
+  void rename(const Table& from, const std::string& to) override;
+  void publish(const Table& staging, bool redefines) override;
+  void drop(const Table& staging) override;
+
+  void write(const Table& table, const RowOperation& operation) override;
+  void flush() override;
+  [[nodiscard]] RowPage read(const Table& table, const RowQuery& query) override;
+
+  [[nodiscard]] std::optional<std::string> read_state(const std::string& key) override;
+  void write_state(const std::string& key, const std::optional<std::string>& value) override;
+
+  void begin() override { channel_.call("begin"); }
+  void commit() override { channel_.call("commit"); }
+  void rollback() override;
+  void sync() override { take_remote_reports(channel_.call("sync")); }
+
+  [[nodiscard]] std::optional<Predecessor> predecessor(const Assignment& partition) override;
+
+ private:
+  struct Buffered {
+    Members message;
+    std::string operations;  // a JSON array without its end
+  };
+
+  void send_buffered();
+  void take_remote_reports(JsonValue reports);
+
+  Channel channel_;
+  Atomicity atomicity_;
+  std::map<std::string, Buffered> buffered_;  // by table; the operations of a transaction come from one partition
+};
+
+}  // namespace sluice::mirror
