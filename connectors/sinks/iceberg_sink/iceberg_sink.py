@@ -4,10 +4,11 @@ import importlib.metadata
 import os
 import sys
 from collections.abc import Mapping, Sequence
+from typing import Any
 
 import sluice
+from sluice.mirror import VERIFY_ACTIONS, verify_action
 from sluice_iceberg.codes import CODES
-from sluice_iceberg.message import Log, Message
 from sluice_iceberg.settings import Settings
 
 __version__ = sluice.__version__
@@ -29,8 +30,10 @@ class CheckedSettings(Settings):
                                           "and set [plugins] python in sluice.toml to its interpreter.")
 
 
-def _log_of(partition: sluice.Partition, epoch: int) -> Log:
-    return Log(f"{partition.stream}/{partition.topic}/{partition.partition}", partition.cluster_id, partition.incarnation, epoch)
+def _limit_libraries() -> None:
+    """Arrow's own allocator and a thread per core would reserve more than the process's memory limit."""
+    for name, value in (("ARROW_DEFAULT_MEMORY_POOL", "system"), ("OMP_NUM_THREADS", "2"), ("PYICEBERG_MAX_WORKERS", "2")):
+        os.environ.setdefault(name, value)
 
 
 class IcebergSink(sluice.Sink[CheckedSettings]):
@@ -38,35 +41,43 @@ class IcebergSink(sluice.Sink[CheckedSettings]):
 
     own_positions = True
     writes_objects = True
+    detached_actions = VERIFY_ACTIONS
+
+    @classmethod
+    def act_detached(cls, settings: CheckedSettings, context: sluice.Context, name: str, arguments: Mapping[str, Any]) -> Mapping[str, Any]:
+        if not settings.mirrors:
+            raise sluice.RecordError("mirror.compare", 'the sink is not a mirror, because `mode` is not "cdc"')
+        _limit_libraries()
+        from sluice_iceberg.lake import retried_errors
+        from sluice_iceberg.mirror import LakeTarget
+
+        with retried_errors():
+            return verify_action(LakeTarget(settings, context), context, name, arguments)
 
     def open(self) -> None:
-        # Arrow's own allocator and a thread per core would reserve more than the process's memory limit.
-        for name, value in (("ARROW_DEFAULT_MEMORY_POOL", "system"), ("OMP_NUM_THREADS", "2"), ("PYICEBERG_MAX_WORKERS", "2")):
-            os.environ.setdefault(name, value)
+        _limit_libraries()
         from sluice_iceberg.lake import retried_errors
-        from sluice_iceberg.writer import AppendWriter, MirrorWriter
+        from sluice_iceberg.mirror import MirrorWriter
+        from sluice_iceberg.writer import AppendWriter
 
         self._retried_errors = retried_errors
         with retried_errors():
-            self._writer = (MirrorWriter if self.settings.mirrors else AppendWriter)(self.settings, self.context)
+            self._writer = MirrorWriter(self.settings, self.context) if self.settings.mirrors else AppendWriter(self.settings, self.context)
 
     def assign(self, assignments: Sequence[sluice.Assignment]) -> Mapping[sluice.Assignment, int]:
         with self._retried_errors():
-            resume = {each: self._writer.assign(_log_of(each.partition, each.epoch), each.committed_next) for each in assignments}
-            self._writer.note_assigned()
-        return resume
+            return self._writer.assign(assignments)
 
     def write(self, batch: sluice.Batch, result: sluice.WriteResult) -> None:
-        log = _log_of(batch.partition, batch.epoch)
-        messages = [Message(log, record.offset, origin.stream, origin.topic, record.key, record.payload, dict(record.headers), bool(record.redriven_from))
-                    for record in batch for origin in [batch.origin_of(record)]]
         with self._retried_errors():
-            self._writer.write(messages, result.accept_until)
+            self._writer.write(batch, result)
 
     def flush(self) -> None:
         with self._retried_errors():
             self._writer.flush()
 
     def revoke(self, assignments: Sequence[sluice.Assignment]) -> None:
-        for each in assignments:
-            self._writer.revoke(_log_of(each.partition, each.epoch))
+        self._writer.revoke(assignments)
+
+    def close(self) -> None:
+        self._writer.close()

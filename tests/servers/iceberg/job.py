@@ -24,6 +24,11 @@ def use_pyiceberg(daemon):
     return daemon
 
 
+def text_of(name, is_list):
+    """SQL for a member of the JSON object `row`."""
+    return f"(CASE WHEN row ->> {name} IS NOT NULL THEN ARRAY(SELECT json_array_elements_text(row -> {name})) END)" if is_list else f"(row ->> {name})"
+
+
 class SinkCase(unittest.TestCase):
     """The sink `lake` reads the topic db/events, which the test fills."""
 
@@ -114,7 +119,8 @@ class LakeJob(MirrorJob):
         try:
             if (found := sorted(self.table(table).columns())) != sorted(columns):
                 return f"{table}: the lake has the columns {found} instead of {sorted(columns)}"
-            values = ", ".join(f"(row ->> $name${name}$name$)::{kind}::text" for name, kind in columns.items())
+            lists = [name for name, kind in self.table(table).columns().items() if isinstance(kind, dict)]
+            values = ", ".join(f"{text_of(f'$name${name}$name$', name in lists)}::{kind}::text" for name, kind in columns.items())
             present = collections.Counter(self.source(f"SELECT {values} FROM json_array_elements($rows${self.table(table).engine('read')}$rows$) row"))
         except (LookupError, psycopg2.DataError) as error:
             return f"{table}: {error}"

@@ -2,6 +2,7 @@
 """iceberg_sink in cdc mode, with PostgreSQL, MariaDB and events in Debezium's form."""
 import json
 import unittest
+from unittest.mock import ANY
 
 from tests.integration.postgres.database import TOASTED
 from tests.integration.postgres.mirror_case import shared_server
@@ -12,6 +13,15 @@ from tests.support.command_line import main
 from tests.support.connector_files import connector_file
 
 ITEMS = "CREATE TABLE items (id int PRIMARY KEY, v text); INSERT INTO items VALUES (1, 'a'), (2, 'b'), (3, 'c');"
+
+
+def update(table, *updates):
+    shared_catalog().request("POST", table.path, {"requirements": [], "updates": updates})
+
+
+def table_headers(table):
+    """For a table with the integer column `n`."""
+    return [{"name": "sluice.table", "value": json.dumps(table)}, {"name": "postgres.columns", "value": '{"n": [23, -1, 0]}'}]
 
 
 class Postgres(unittest.TestCase):
@@ -27,7 +37,7 @@ class Postgres(unittest.TestCase):
         columns = """id int, ok bool, small smallint, big bigint, f real, d float8, price numeric(12, 2), wide numeric, b bytea, day date, ts timestamp,
                      tz timestamptz, t time, span interval, u uuid, j jsonb, list int[], "Odd name.ü" text, own cents"""
         rows = """(1, true, -32768, 9223372036854775807, 0.1, 1e-300, -9999999999.99, 1e50 + 0.5, '\\x00ff', '0001-01-01', '9999-12-31 23:59:59.999999',
-                   '1969-12-31 23:59:59.5+05:30', '24:00', '1 mon', gen_random_uuid(), '{"a": 1.10}', '{1,NULL}', '😀', 1.5),
+                   '1969-12-31 23:59:59.5+05:30', '23:59:59.5', '1 mon', gen_random_uuid(), '{"a": 1.10}', '{1,NULL}', '😀', 1.5),
                   (2, false, 0, 0, 'NaN', '-Infinity', 0, 'NaN', '', '2024-02-29', '2024-01-01', now(), NULL, NULL, NULL, 'null', '{}', '', NULL),
                   (3, NULL, 0, 0, 3.4028235e38, '-0', 0, 0, '', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL)"""
         job = self.mirror(f"""CREATE DOMAIN cents AS numeric(8, 2); CREATE TABLE keyed ({columns}, PRIMARY KEY (price, id)); CREATE TABLE empty (id int PRIMARY KEY);
@@ -36,9 +46,11 @@ class Postgres(unittest.TestCase):
         job.converges("keyed", "keyless", "empty")
         self.assertEqual(list(job.table("keyed").columns().values()),
                          ["int", "boolean", "int", "long", "float", "double", "decimal(12, 2)", "string", "binary", "date", "timestamp", "timestamptz",
-                          *["string"] * 6, "decimal(8, 2)"])
+                          "time", *["string"] * 3, ANY, "string", "decimal(8, 2)"])
+        self.assertEqual((job.table("keyed").columns()["list"]["element"], job.table("keyless").columns()["list"]), ("int", "string"))
         job.source("UPDATE keyed SET small = 7 WHERE id < 3; UPDATE keyless SET small = 7 WHERE ctid IN (SELECT min(ctid) FROM keyless GROUP BY id)")
         job.converges("keyed", "keyless")
+        job.daemon.command("mirror", "verify", job.source_key, job.sink_key)
         job.source("DELETE FROM keyed WHERE id = 1; DELETE FROM keyless WHERE small = 7; TRUNCATE empty")
         job.converges("keyed", "keyless", "empty")
 
@@ -94,17 +106,64 @@ class Postgres(unittest.TestCase):
         job.converges("things")
         job.complains("mirror.dropped")
 
+    def test_renames_keep_the_table_and_its_field_ids(self):
+        job = self.mirror(follow_migrations=True)
+        before = job.table("items").metadata()
+        for script in ("ALTER TABLE items RENAME v TO w", "ALTER TABLE items RENAME w TO v", "ALTER TABLE items RENAME TO things"):
+            job.source(script)
+            job.converges("things" if "things" in script else "items")
+        after = job.table("things").metadata()
+        self.assertEqual((after["table-uuid"], after["last-column-id"]), (before["table-uuid"], before["last-column-id"]))
+        job.no_complaints()
+
+    def test_a_reload_hides_no_row_also_through_a_crash(self):
+        job = self.mirror("CREATE TABLE items (id int PRIMARY KEY, n int); INSERT INTO items SELECT i, i FROM generate_series(1, 1000) i", buffer_size="64KiB")
+        table = job.table("items")
+        metadata = table.metadata()
+        fields = [*metadata["schemas"][0]["fields"], {"id": metadata["last-column-id"] + 1, "name": "own", "type": "string", "required": False}]
+        update(table, {"action": "add-schema", "schema": {"type": "struct", "fields": fields}}, {"action": "set-current-schema", "schema-id": -1})
+        seen = table.metadata()["last-sequence-number"]
+        job.capture["snapshot_chunk_rows"] = 100
+        job.capture_options = "rate_limit.records_per_second = 200"
+        job.reload()
+        job.source("ALTER TABLE items ADD flag bool NOT NULL DEFAULT false, ALTER n TYPE text")
+        job.wait(lambda: "sluice_reload" in table.metadata()["refs"], "the reload")
+        job.crash()
+        job.wait(lambda: [row.get("flag") for row in table.rows()] == [False] * 1000, "the published reload")
+        job.settle()
+        job.no_complaints()
+        metadata = table.metadata()
+        shown = {entry["snapshot-id"] for entry in metadata["snapshot-log"]}
+        counts = {each["summary"]["total-records"] for each in metadata["snapshots"] if each["sequence-number"] > seen and each["snapshot-id"] in shown}
+        self.assertEqual((counts, list(metadata["refs"]), table.columns()),
+                         ({"1000"}, ["main"], {"id": "int", "n": "string", "own": "string", "flag": "boolean"}))
+        table.engine("expire")
+        self.assertEqual(table.values("n"), sorted(map(str, range(1, 1001))))
+
+    def test_a_value_that_does_not_fit_holds_its_table_until_the_column_takes_it(self):
+        job = self.mirror("CREATE TABLE items (id int PRIMARY KEY, due date, v text); CREATE TABLE other (id int PRIMARY KEY); INSERT INTO items VALUES (1)")
+        job.source(f"INSERT INTO items VALUES (2, 'infinity', {TOASTED} || {TOASTED} || repeat('x', 20000))")
+        job.holds("items", "does not fit column due", "connector snapshot")
+        registry = job.table("sluice_registry")
+        self.assertLess(max(map(len, registry.metadata()["properties"].values())), 10_000)
+        registry.engine("expire")
+        job.sink["columns.due"] = "string"
+        job.reload()
+        job.follow_snapshots(job.complains("cannot convert", "connector snapshot"))
+        job.converges("items")
+        job.wait(lambda: not registry.metadata().get("snapshots"), "the queue to be deleted")
+
     def test_a_type_that_iceberg_cannot_convert_is_shown_until_a_snapshot(self):
         job = self.mirror("CREATE TABLE items (id int PRIMARY KEY, price numeric(5, 2)); INSERT INTO items VALUES (1, 1.5)")
         job.source("ALTER TABLE items ALTER price TYPE numeric; INSERT INTO items VALUES (2, 0.001)")
         job.settle()
         job.crash()
-        job.follow_snapshots(job.complains("mirror.incomplete.*cannot convert", "connector snapshot"))
+        job.follow_snapshots(job.complains("cannot convert", "connector snapshot"))
         job.arrives("items")
         job.wait(lambda: not job.complaints(), "the condition to end")
         job.crash()
         job.settle()
-        self.assertEqual((job.complaints(), job.records(dead=True)), ([], 1))
+        self.assertEqual((job.complaints(), job.records(dead=True)), ([], 0))
 
     def test_changes_to_the_target_are_shown(self):
         job = self.mirror()
@@ -113,13 +172,14 @@ class Postgres(unittest.TestCase):
         table.engine("expire")
         job.source("UPDATE items SET v = 'x' WHERE id = 3")
         job.converges("items")
-        for operation, argument, cause in (("delete_first_row", "", "another writer"), ("drop_column", "v", "column v was dropped")):
+        for operation, argument, cause in (("delete_first_row", "", "another writer"), ("drop_column", "v", "column v")):
             with self.subTest(operation):
                 table.engine(operation, argument)
                 job.source("UPDATE items SET v = v || 'x' WHERE id = 3")
                 job.settle()
                 self.assertEqual(len(table.rows()), 2 if operation == "delete_first_row" else 3)
-                job.follow_snapshots(job.complains(cause, "connector snapshot"))
+                job.complains(cause, "connector snapshot")
+                job.snapshot("items")
                 job.converges("items")
 
     def test_a_change_that_a_transform_rejects_is_shown_until_a_snapshot(self):
@@ -149,7 +209,7 @@ class Postgres(unittest.TestCase):
         job.source("CREATE SCHEMA other; CREATE TABLE other.items (id int PRIMARY KEY)")
         job.capture["tables"] = ["*.*"]
         job.reload()
-        job.complains("cannot also mirror", "source.schema")
+        job.complains("mirror.same_target.*other.items", "Exclude one")
         self.assertEqual(job.differences("items"), "")
 
 
@@ -209,14 +269,14 @@ class Debezium(SinkCase):
     def test_a_missed_start_is_not_reported_again_after_its_acknowledgement(self):
         def insert(n):
             record = {"payload": json.dumps({"op": "c", "after": {"n": n}, "source": {"table": "events"}}),
-                      "headers": [{"name": "sluice.table", "value": json.dumps(table)}]}
+                      "headers": table_headers(table)}
             self.daemon.command("produce", "db/events", stdin=json.dumps(record) + "\n")
             self.settle()
 
         table = {"connector": "c", "origin": "o", "id": 1, "schema": "", "name": "events", "version": 1, "phase": "streaming"}
         self.start(mode="cdc")
         insert(1)
-        self.assertIn("did not get the start", self.conditions()["mirror.incomplete"]["text"])
+        self.assertIn("did not receive its snapshot", self.conditions()["mirror.incomplete"]["text"])
         self.acknowledge("mirror.incomplete")
         insert(2)
         self.start(mode="cdc")
@@ -227,9 +287,12 @@ class Debezium(SinkCase):
         def store(found_us):
             self.assertEqual(self.daemon.stop(), 0)
             problem = json.dumps({"text": "old", "cure": "Fix it.", "found_us": found_us})
-            shared_catalog().request("POST", registry.path, {"requirements": [], "updates": [{"action": "set-properties", "updates": {key: problem}}]})
+            checkpoint = json.loads(self.table.metadata()["properties"]["sluice.checkpoint.lake"]) | {"source": ["", "events"]}
+            engine_state = [name for name in registry.metadata()["properties"] if name.startswith("sluice-mirror:")]
+            update(self.table, {"action": "set-properties", "updates": {"sluice.checkpoint.lake": json.dumps(checkpoint)}})
+            update(registry, {"action": "set-properties", "updates": {key: problem}}, {"action": "remove-properties", "removals": engine_state})
             self.start(mode="cdc")
-            self.wait(lambda: key not in registry.metadata()["properties"], "the migration")
+            self.wait(lambda: self.status()["tables"], "the migration")
 
         registry, key = LakeTable(self.namespace, "sluice_registry"), "sluice:lake:problem:mirror.incomplete:events"
         self.start(mode="cdc")
@@ -244,10 +307,10 @@ class Debezium(SinkCase):
 
     def test_a_table_is_not_streaming_during_its_first_snapshot(self):
         self.start(mode="cdc")
-        table = {"connector": "c", "origin": "o", "id": 1, "schema": "", "name": "events", "version": 1, "markers": False}
-        for op, phase in ("r", "snapshot"), ("c", "streaming"):
+        table = {"connector": "c", "origin": "o", "id": 1, "schema": "", "name": "events", "version": 1, "ends": True}
+        for op, phase, marker in ("t", "snapshot", [{"name": "sluice.marker", "value": "begin 1 0"}]), ("r", "snapshot", []), ("c", "streaming", []):
             record = {"payload": json.dumps({"op": op, "after": {"n": 1}, "source": {"table": "events"}}),
-                      "headers": [{"name": "sluice.table", "value": json.dumps(table | {"phase": phase})}]}
+                      "headers": table_headers(table | {"phase": phase}) + marker}
             self.daemon.command("produce", "db/events", stdin=json.dumps(record) + "\n")
             self.wait(lambda phase=phase: [shown["state"] for shown in self.status()["tables"]] == [phase], phase)
 
@@ -256,7 +319,7 @@ class Debezium(SinkCase):
         table = {"connector": "c", "origin": "o", "id": 1, "schema": "", "name": "events", "version": 1, "markers": False}
         for op, state in ("c", {"phase": "pending", "covered": True}), ("r", {"phase": "snapshot"}):
             record = {"payload": json.dumps({"op": op, "after": {"n": 1}, "source": {"table": "events"}}),
-                      "headers": [{"name": "sluice.table", "value": json.dumps(table | state)}]}
+                      "headers": table_headers(table | state)}
             self.daemon.command("produce", "db/events", stdin=json.dumps(record) + "\n")
         self.settle()
         self.assertEqual((self.table.rows(), self.conditions()), ([{"n": 1}], {}))

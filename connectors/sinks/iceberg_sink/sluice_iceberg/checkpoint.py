@@ -21,9 +21,10 @@ class Checkpoint:
     rows: int = 0
     # The remaining fields belong to mirrors.
     positions: dict[str, list[int]] = dataclasses.field(default_factory=dict)  # the last applied event, by partition and generation
-    source: list[str] = dataclasses.field(default_factory=list)  # the connector and table that the table mirrors
+    source: list[str] = dataclasses.field(default_factory=list)  # only from version 0.2: the connector and table that it mirrors
     emptied_us: int = 0
-    layout: dict[str, Any] = dataclasses.field(default_factory=dict)  # see migration.py
+    layout: dict[str, Any] = dataclasses.field(default_factory=dict)  # see links.py
+    loss: str = ""  # why the rows differ from the source's, if the engine may not have stored that yet
 
     def encode(self, with_layout: bool = True) -> str:
         fields = {name: value for name, value in vars(self).items() if value and (with_layout or name != "layout")}
@@ -34,8 +35,10 @@ def read_checkpoint(metadata: TableMetadata, key: str, table: str) -> Checkpoint
     """The table property outlives the expiry of snapshots. A summary serves if somebody has removed the property."""
     summaries = (snapshot.summary[key] for snapshot in ancestors_of(metadata.current_snapshot(), metadata) if snapshot.summary)
     text = metadata.properties.get(key) or next(filter(None, summaries), None)
-    if text is None:
-        return None
+    return None if text is None else decode_checkpoint(text, key, table)
+
+
+def decode_checkpoint(text: str, key: str, table: str) -> Checkpoint:
     try:
         checkpoint = Checkpoint(**json.loads(text))
         if any(type(value) is not type(default) for value, default in zip(vars(checkpoint).values(), vars(Checkpoint()).values(), strict=True)):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The sink's own codes. connectors/lib/cdc/codes.hpp declares the mirror.* codes that it shares with other sinks."""
+"""The sink's own codes. <sluice/mirror/codes.hpp> declares the mirror.* codes that it shares with other sinks."""
 from sluice import Code, CodeKind
 
 CODES = [

@@ -29,11 +29,15 @@ def _refuse_constant(text: str) -> None:
 _DECODER = json.JSONDecoder(parse_int=Number, parse_float=Number, parse_constant=_refuse_constant, object_pairs_hook=_members)
 
 
-def parse_object(data: bytes, what: str) -> dict[str, Any]:
+def parse_value(data: bytes, what: str) -> Any:
     try:
-        value = _DECODER.decode(data.decode().removeprefix("\ufeff"))
+        return _DECODER.decode(data.decode().removeprefix("\ufeff"))
     except (ValueError, RecursionError) as error:
         raise RecordError("record.invalid_json", f"{what} is not valid JSON: {error}") from None
+
+
+def parse_object(data: bytes, what: str) -> dict[str, Any]:
+    value = parse_value(data, what)
     if not isinstance(value, dict):
         raise RecordError("record.invalid_payload", f"{what} is not a JSON object")
     return value

@@ -117,6 +117,9 @@ class Lake:
                 self._catalog.create_namespace_if_not_exists(self._namespace[:depth])
         return self._checked(self._catalog.create_table((*self._namespace, name), schema, partition_spec=spec, properties=properties))
 
+    def rename(self, old: str, new: str) -> None:
+        self._catalog.rename_table((*self._namespace, old), (*self._namespace, new))
+
     def _checked(self, table: Table) -> Table:
         table.metadata.properties.pop("write.py-location-provider.impl", None)  # pyiceberg would import that class
         return table

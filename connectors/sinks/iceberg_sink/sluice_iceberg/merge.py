@@ -29,7 +29,7 @@ def _comparable(key: Key) -> Key:
     return tuple(math.nan if isinstance(item, float) and math.isnan(item) else item for item in key)
 
 
-class _Matcher:
+class Matcher:
     """Finds the rows that have one of the keys. The first column of the key rules out most files and rows."""
 
     def __init__(self, table: Table, key_ids: tuple[int, ...], keys: Collection[Key]) -> None:
@@ -92,6 +92,7 @@ class ChangeBuffer:
     def clear(self) -> None:
         self.size = 0
         self.is_truncated = False
+        self._expects_rows = False  # without a key: the rows to remove must exist
         self._rows: dict[Key, _Pending | None] = {}  # None is a deleted row
         self._counts: collections.Counter[Key] = collections.Counter()  # without a key: how many copies to add or remove
 
@@ -105,7 +106,14 @@ class ChangeBuffer:
         self.clear()
         self.is_truncated = True
 
-    def count(self, row: Row, copies: int) -> None:
+    def use_key(self, ids: tuple[int, ...], has_key: bool) -> None:
+        """Rows may be buffered only if a table without a key has gained a column."""
+        if ids != self.key_ids and self._counts:
+            self._counts = collections.Counter({tuple(map(dict(zip(self.key_ids, key, strict=True)).get, ids)): copies for key, copies in self._counts.items()})
+        self.key_ids, self.has_key = ids, has_key
+
+    def count(self, row: Row, copies: int, must_exist: bool = False) -> None:
+        self._expects_rows = self._expects_rows or must_exist
         self._counts[self.key_of(row)] += copies
 
     def delete(self, key: Key) -> None:
@@ -129,7 +137,7 @@ class ChangeBuffer:
         keys = self._rows.keys() if self.has_key else set(surplus)
         removed = set()
         if keys and not self.is_truncated:
-            matcher = _Matcher(table, self.key_ids, keys)
+            matcher = Matcher(table, self.key_ids, keys)
             for task in filter(matcher.may_match, table.scan().plan_files()):
                 found = (key for piece in read_file(table, task, matcher.schema) for _, key in matcher.matches(piece))
                 if any(self.has_key or surplus[key] > 0 for key in found):
@@ -140,13 +148,13 @@ class ChangeBuffer:
         orphans = [row.values for row in self._rows.values() if row and row.must_exist and (row.base == () or row.base in heirs)]
         if orphans:
             self._report_missing("an update left out an unchanged TOAST value, and the table did not have the row")
-        if +surplus:
+        if +surplus and self._expects_rows:
             self._report_missing("the table did not have a row that the source updated or deleted")
         writer.add_rows([row.values for row in self._rows.values() if row and row.base is None] + orphans)
         writer.add_rows([dict(zip(self.key_ids, key, strict=True)) for key in self._counts.elements()])
         return FileChanges(writer.finish(), removed, self.is_truncated)
 
-    def _copy(self, piece: pa.Table, schema: Schema, matcher: _Matcher, heirs: dict[Key, _Pending], surplus: collections.Counter[Key],
+    def _copy(self, piece: pa.Table, schema: Schema, matcher: Matcher, heirs: dict[Key, _Pending], surplus: collections.Counter[Key],
               writer: FileWriter) -> None:
         keep = [True] * len(piece)
         inherited = {}

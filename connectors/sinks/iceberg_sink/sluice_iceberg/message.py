@@ -2,6 +2,8 @@
 """A record and its place in the log."""
 import dataclasses
 
+from sluice import Partition
+
 _EPOCH_COUNTER_BITS = 24  # the higher bits change when the connector moves to another node
 
 
@@ -13,6 +15,10 @@ class Log:
     cluster: str
     incarnation: int
     epoch: int  # grows with each new owner
+
+    @classmethod
+    def of(cls, partition: Partition, epoch: int) -> "Log":
+        return cls(f"{partition.stream}/{partition.topic}/{partition.partition}", partition.cluster_id, partition.incarnation, epoch)
 
     @property
     def id(self) -> str:
@@ -31,4 +37,3 @@ class Message:
     key: bytes | None
     payload: bytes | None
     headers: dict[str, bytes]
-    is_redriven: bool

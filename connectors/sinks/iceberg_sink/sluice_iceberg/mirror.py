@@ -1,225 +1,213 @@
 # SPDX-License-Identifier: Apache-2.0
 # mypy: disable-error-code="import-not-found, import-untyped"
-"""A table that follows a source table's change events."""
-import shlex
-from collections.abc import Callable
+"""The namespace as a target of the mirror engine."""
+import contextlib
+import dataclasses
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from pyiceberg.schema import Schema
-from sluice import ConfigError, ConnectorError, RecordError
+from sluice import Assignment, Batch, Context, Partition, RecordError, WriteResult
+from sluice import mirror as engine
+from sluice.mirror import ColumnChange, RowOperation, RowPage, RowQuery, Table, TableFacts
 
-from .change_event import Change, SourceTable
-from .checkpoint import Checkpoint
-from .column_types import check_new_names, infer_type, source_types
-from .merge import ChangeBuffer
-from .message import Message
-from .migration import Migration
-from .registry import INCOMPLETE
-from .snapshot import FileChanges
-from .target import Session, Target
-from .values import Column, Row
+from .json_value import parse_value
+from .lake import retried_errors
+from .links import Links
+from .message import Log
+from .predecessor import find_predecessor
+from .reload import Reload
+from .settings import Settings
+from .state_store import StateStore
+from .stored_rows import RowReader
+from .table_copy import Copy
+from .writer import Writer
 
-_VALUE_OVERHEAD = 100  # of a Python object in a dict
-_STATES = {"pending": "waiting", "snapshot": "snapshot", "reload": "snapshot"}
-_FIRST_SNAPSHOT = ("No event marks the end of a first snapshot, so this state lasts until the table's next change. "
-                   "The copy is complete once the source shows the table as streaming and the sink has no lag.")
+# No table has these in its name.
+_STAGING = "#reload"
+_INVALID = "?"
 
 
-class Mirror(Target):
-    def __init__(self, session: Session, name: str) -> None:
-        super().__init__(session, name)
-        self.source: SourceTable | None = None  # of the last event
-        self._buffer = ChangeBuffer(self.mark_incomplete)
-        self._columns: dict[str, Column] = {}  # by their names at the source
-        self._has_outdated_type = False
-        self._own_required = ""  # a required column that only the target has
-        self._layout: tuple[object, ...] = ()  # what _columns was derived from
+class LakeTarget(engine.TableTarget):
+    atomicity = engine.Atomicity.PER_TABLE
 
-    def buffered_bytes(self) -> int:
-        return self._buffer.size
+    def __init__(self, settings: Settings, context: Context) -> None:
+        super().__init__()
+        self.tables = Writer(settings, context, Copy)
+        self._session = self.tables.session
+        self._session.report_incomplete = self.report_incomplete
+        self._state = StateStore(self._session)
+        self._reloads: dict[str, Reload] = {}  # by the table's name
+        self._written: set[Copy] = set()  # in the open transaction
+        self._invalid_names: dict[str, RecordError] = {}
+        self._reader: RowReader | None = None
 
-    def write_files(self) -> FileChanges:
-        for _, name, field_id, _ in self.state.layout.get("columns", []):
-            if field_id not in self.table.schema().field_ids:
-                self.mark_incomplete(f"its column {name} was dropped")
-        return self._buffer.write(self.table)
+    def copies(self) -> list[Copy]:
+        return [*self.tables.targets.values(), *self._reloads.values()]
 
-    def replaces_all_rows(self) -> bool:
-        return self._buffer.is_truncated
+    def _copy(self, name: str) -> Copy:
+        live = name.removesuffix(_STAGING)
+        if live in self._invalid_names:
+            raise self._invalid_names[live].with_traceback(None)
+        return self.tables.target(name) if name == live else self._reload(live)
 
-    def clear_buffer(self) -> None:
-        self._buffer.clear()
-        # The copy of a table that is gone may be dropped without a complaint.
-        self.session.registry.note_table(self.name, str(self.table.metadata.table_uuid) if self.state.source else "")
-        if self.source and self.state.source:
-            text = _FIRST_SNAPSHOT if self.source.phase == "snapshot" else ""  # no marker ends it
-            self.session.context.set_table(self.source.label, _STATES.get(self.source.phase, "streaming"), text=text)
-        elif self.source:
-            self.session.context.remove_table(self.source.label)
+    def _reload(self, name: str) -> Reload:
+        if name not in self._reloads:
+            reload = Reload(self.tables.target(name))
+            reload.inspect()
+            self._reloads[name] = reload
+        return self._reloads[name]
 
-    def cure(self) -> str:
-        connector, table = self.state.source or ((self.source.connector, self.source.label) if self.source else ("", ""))
-        snapshot = f"run `sluice connector snapshot {shlex.quote(connector)} {shlex.quote(table)}`" if connector else "take a new snapshot"
-        return f"Fix the cause, then {snapshot}."
+    @contextlib.contextmanager
+    def translating_errors(self) -> Iterator[None]:
+        with retried_errors():
+            try:
+                yield
+            except RecordError:
+                raise
+            except BaseException:
+                for copy in self.tables.targets.values():
+                    copy.expire()
+                raise
 
-    def mark_incomplete(self, reason: str) -> None:
-        self.report(INCOMPLETE, f"table {self.label} differs from its source: {reason}")
+    def parse_json(self, data: bytes) -> Any:
+        return parse_value(data, "the event")
 
-    def prepare(self, message: Message, change: Change) -> Callable[[], None] | None:
-        """Returns the function that buffers the change, or None if the table has it."""
-        self.claim(lambda: self._wanted_columns(change))
-        if self.has(message) or self._is_repeat(message, change):
-            return None
-        if change.operation == "gone" and self.state.layout.get("table") != change.table.id:
-            return None  # another source table has taken the name
-        if self.state.source not in ([], [change.table.connector, change.table.label]):
-            raise ConfigError("/table", f"table {self.label} mirrors {' '.join(self.state.source).strip()}, and cannot also mirror "
-                              f"{change.table.connector} {change.table.label}",
-                              hint='Use table = "{field.source.schema}_{field.source.table}", or another namespace.')
-        self.source = change.table
-        action = self._prepare_gone() if change.operation == "gone" else self._prepare_change(change)
+    def name_of(self, source: engine.SourceName) -> str:
+        try:
+            return self.tables.template.expand(source.stream, source.topic, {"source": {"db": source.database, "schema": source.schema, "table": source.table}})
+        except RecordError as error:
+            name = f"{_INVALID}{source.schema}.{source.table}"
+            self._invalid_names[name] = error
+            return name
 
-        def apply() -> None:
-            self.state.source = [change.table.connector, change.table.label]
-            action()
-            self._buffer.size += len(message.payload or b"") + _VALUE_OVERHEAD * (len(change.values) + 4)
-            if change.position:
-                self.state.positions[f"{message.log.name} {change.position[0]}"] = list(change.position[1:])
-            self.advance(message)
+    def staging_name(self, table: str) -> str:
+        return table + _STAGING
 
-        return apply
+    def inspect(self, table: str) -> TableFacts | None:
+        copy = self._copy(table)
+        copy.update()
+        return TableFacts(str(copy.table.metadata.table_uuid), list(copy.links().by_source_name())) if copy.exists() else None
 
-    def _is_repeat(self, message: Message, change: Change) -> bool:
-        """After a crash, a source repeats events at new offsets."""
-        if not change.position:
-            return False
-        positions, key, fork = self.state.positions, f"{message.log.name} {change.position[0]}", change.table.fork
-        if fork and [fork] > positions.get(f"{key}/fork", []):
-            positions[f"{key}/fork"] = [fork]
-            if positions.get(key, []) >= [fork]:
-                self.mark_incomplete("it has changes that the source lost in a failover")
-                del positions[key]
-        return list(change.position[1:]) <= positions.get(key, [])
+    def create(self, table: Table) -> None:
+        """A table whose columns are not described is created from its first row."""
+        if table.staging_for:
+            self._reload(table.staging_for).create(table)
+        elif table.columns:
+            copy = self._copy(table.name)
+            columns = [copy.wanted(column, table) for column in table.columns]
+            copy.ensure(columns)
+            copy.edit(lambda links: copy.follow(links, columns))
 
-    def mark_gone(self) -> None:
-        self.report("mirror.dropped", f"the source of table {self.label} was dropped or renamed, or is no longer captured. The table keeps its rows",
-                    "Drop or keep the table.")
+    def alter(self, table: Table, change: ColumnChange) -> None:
+        copy = self._copy(table.name)
 
-    def _prepare_gone(self) -> Callable[[], None]:
-        self.mark_gone()
-        return lambda: setattr(self.state, "source", [])
+        def apply(links: Links) -> None:
+            if change.kind == "drop":
+                links.drop(change.before.name, not copy.has_rows())
+            elif change.kind == "rename":
+                links.rename(change.before.name, copy.wanted(change.after, table))
+            else:
+                if change.kind == "retype":  # links the column if no row has done so
+                    copy.follow(links, [] if change.before.name in links.links else [copy.wanted(change.before, table)])
+                copy.follow(links, [copy.wanted(change.after, table)])
 
-    def _prepare_change(self, change: Change) -> Callable[[], None]:
-        if change.operation != "t" and not self.state.emptied_us and change.table.begins_with_truncate and change.table.phase != "pending":
-            self.report_once(INCOMPLETE, f"table {self.label} differs from its source: the connector did not get the start of the source's snapshot")
-        self._follow_columns(change)
-        if change.operation == "t":
-            return self._truncate
-        # The table is marked incomplete, and the snapshot that is due replaces its rows along with the column.
-        if change.operation not in ("c", "r", "u", "d") or (self._has_outdated_type and change.table.phase == "pending"):
-            return lambda: None
-        row = self._convert(change.values)
-        if change.operation != "d":
-            for name in self._columns.keys() - change.values.keys() - set(change.unchanged):
-                row[self._columns[name].id] = self._columns[name].convert(None)
-            if self._own_required:
-                raise RecordError("iceberg.column", f"column {self._own_required} of table {self.label} is required, but the source lacks it")
-        return self._prepare_keyless(change, row) if change.key is None else self._prepare_keyed(change, change.key, row)
+        copy.ensure([])
+        copy.edit(apply)
 
-    def _truncate(self) -> None:
-        self._buffer.truncate()
-        self.state.emptied_us = max(self.session.registry.now_us(self.name), self.state.emptied_us + 1)
+    def rename(self, table: Table, to: str) -> None:
+        old, new = self._copy(table.name), self._copy(to)
+        old.ensure([])
+        old.commit()
+        self._session.registry.note_table(to, "")
+        self._session.registry.save()
+        self._session.lake.rename(table.name, to)
+        self._reloads.pop(table.name, None)
+        for copy in (old, new):
+            copy.forget()
+            copy.inspect()
 
-    def _convert(self, values: dict[str, Any]) -> Row:
-        if unknown := [name for name in values.keys() - self._columns.keys() if values[name] is not None]:
-            raise RecordError("iceberg.column", f"the event has a field {unknown[0]!a} that is not a column of its table")
-        return {column.id: column.convert(value) for name, value in values.items() if (column := self._columns.get(name))}
+    def publish(self, staging: Table, redefines: bool) -> None:
+        """A reload has its own schema, which differs from the table's only where it must."""
+        self._reload(staging.staging_for).publish()
+        del self._reloads[staging.staging_for]
 
-    def _use_key(self, columns: list[Column], has_key: bool) -> None:
-        ids = tuple(column.id for column in columns)
-        if (ids, has_key) == (self._buffer.key_ids, self._buffer.has_key):
-            return
-        if not ids or not all(column.field.field_type.is_primitive for column in columns):
-            raise RecordError("iceberg.column", f"the rows of table {self.label} cannot be identified by nested or missing columns")
-        if self._buffer.has_rows():
-            self.commit()
-        self._buffer.key_ids, self._buffer.has_key = ids, has_key
+    def drop(self, staging: Table) -> None:
+        self._copy(staging.staging_for).update()
+        self._reload(staging.staging_for).drop()
+        del self._reloads[staging.staging_for]
 
-    def _prepare_keyed(self, change: Change, key_values: dict[str, Any], row: Row) -> Callable[[], None]:
-        key_row = self._convert(key_values)
-        if len(key_row) != len(key_values) or (change.old is not None and change.old.keys() != key_values.keys()):
-            raise RecordError("iceberg.event", "the key has a field that is not a column of its table")
-        self._use_key([self._columns[name] for name in key_values], has_key=True)
-        buffer = self._buffer
-        key = buffer.key_of(key_row)
-        old_key = key if change.old is None else buffer.key_of(self._convert(change.old))
-        if change.operation == "d":
-            return lambda: buffer.delete(key)
-        if any(row.get(field_id) not in (None, value) for field_id, value in key_row.items()):
-            raise RecordError("iceberg.event", "the key differs from the same fields in `after`")
-        row |= key_row
-        if not row.keys() >= {self._columns[name].id if name in self._columns else 0 for name in change.unchanged}:
-            return lambda: buffer.patch(old_key, key, row, must_exist=change.table.phase == "streaming")
+    def write(self, table: Table, operations: Sequence[RowOperation], partition: Partition | None) -> None:
+        assert partition
+        copy = self._copy(table.name)
+        self._written.add(copy)
+        copy.write(table, operations, self._session.logs[Log.of(partition, 0).id])
 
-        def replace() -> None:
-            buffer.delete(old_key)
-            buffer.put(key, row)
+    def commit(self) -> None:
+        while self._written:
+            self._written.pop().apply_pending()
 
-        return replace
+    def rollback(self) -> None:
+        while self._written:
+            self._written.pop().discard_pending()
 
-    def _prepare_keyless(self, change: Change, row: Row) -> Callable[[], None]:
-        old = None if change.old is None else self._convert(change.old)
-        self._use_key(list(self._columns.values()), has_key=False)
+    def sync(self) -> None:
+        for copy in self.copies():
+            copy.commit()
+        self._session.registry.save()
 
-        def replace() -> None:
-            if old is not None:
-                self._buffer.count(old, -1)
-            if change.operation != "d":
-                self._buffer.count((old or {}) | row, 1)
+    def has_rows(self, table: Table) -> bool:
+        return self._copy(table.name).has_rows()
 
-        return replace
+    def read(self, table: Table, query: RowQuery) -> RowPage:
+        """One comparison reads one table."""
+        if not self._reader:
+            copy = self._copy(table.name)
+            fields = copy.links().by_source_name()
+            self._reader = RowReader(copy.table, {column.name: fields[column.name] for column in table.columns if column.name in fields} or fields)
+        return self._reader.read(query)
 
-    def _wanted_columns(self, change: Change) -> dict[str, str]:
-        wanted = dict(source_types(change.columns))
-        for source_id, name, _, kind in self.state.layout.get("columns", []):
-            if isinstance(source_id, str) or not change.columns:
-                wanted.setdefault(name, kind)
-        new = {name: infer_type(value) for name, value in ((change.key or {}) | change.values).items() if name not in wanted and value is not None}
-        check_new_names(wanted, new)
-        wanted |= new
-        return {name: self.session.settings.columns.get(name, kind) for name, kind in wanted.items()}
+    def read_state(self, key: str) -> str | None:
+        return self._state.read(key)
 
-    def _follow_columns(self, change: Change) -> None:
-        def layout() -> tuple[object, ...]:
-            return (self.table.metadata.current_schema_id, change.columns, change.table.id, change.table.column_ids)
+    def write_state(self, key: str, value: str | None) -> None:
+        self._state.write(key, value)
 
-        empties = change.operation == "t"
-        fields = (change.key or {}) | change.values
-        has_new_fields = any(fields[name] is not None for name in fields.keys() - self._columns.keys())
-        if layout() == self._layout and not empties and not has_new_fields:
-            return
-        wanted = self._wanted_columns(change)
+    def predecessor(self, assignment: Assignment) -> engine.Predecessor | None:
+        return find_predecessor(self._session, list(self.tables.targets.values()), Log.of(assignment.partition, assignment.epoch), assignment.committed_next)
 
-        def plan(stored: Checkpoint) -> Schema:
-            migration = Migration(self.table.metadata, stored.layout, change, wanted)
-            schema = migration.schema(self.label)
-            if not self.session.settings.create_tables and schema.fields != self.table.schema().fields:
-                raise ConnectorError("iceberg.migration", f"table {self.label} does not have the columns of {change.table.label}",
-                                     hint="Set `create_tables`, or alter it to: " + ", ".join(f"{f.name} {f.field_type}" for f in schema.fields))
-            for loss in migration.losses:
-                self.mark_incomplete(loss)
-            if migration.is_untraced and change.columns:
-                self.report("mirror.columns_changed", f"the columns of {change.table.label} have changed, and its events do not say how. "
-                            f"Older rows of table {self.label} may differ from the source")
-            stored.layout = migration.layout
-            return schema
 
-        preview = Migration(self.table.metadata, self.state.layout, change, wanted)
-        if preview.layout != self.state.layout or preview.losses or preview.schema(self.label).fields != self.table.schema().fields:
-            self.commit()  # after a crash, no event with the old columns may follow the new schema
-            self.alter(plan)
-        self._has_outdated_type = preview.has_outdated_type
-        own = {field.field_id: field for field in self.table.schema().fields}
-        self._columns = {name: Column(own.pop(field_id)) for _, name, field_id, _ in self.state.layout["columns"] if field_id in own}
-        self._own_required = next((field.name for field in own.values() if field.required), "")
-        self._layout = () if empties else layout()  # a loss that the truncate event did not cure is found again with the next event
+class MirrorWriter:
+    def __init__(self, settings: Settings, context: Context) -> None:
+        self._buffer_size = settings.buffer_size
+        self._target = LakeTarget(settings, context)
+        self._target.tables.inspect_known()
+        self._mirror = engine.Mirror(self._target, context, engine.MirrorOptions(
+            record_error="iceberg.event", create_tables=settings.create_tables, follow_migrations=settings.create_tables,
+            rename_tables=settings.follow_migrations, exclusive_targets=True))
+
+    def assign(self, assignments: Sequence[Assignment]) -> Mapping[Assignment, int]:
+        with self._mirror.lock:
+            resume = self._target.tables.assign(assignments)
+            self._mirror.assign([dataclasses.replace(each, committed_next=resume[each]) for each in assignments])
+        return resume
+
+    def revoke(self, assignments: Sequence[Assignment]) -> None:
+        with self._mirror.lock:
+            self._mirror.revoke(assignments)
+            self._target.tables.revoke(assignments)
+
+    def write(self, batch: Batch, result: WriteResult) -> None:
+        with self._mirror.lock:
+            copies = self._target.copies()
+            while sum(copy.buffered_bytes() for copy in copies) >= self._buffer_size:
+                max(copies, key=Copy.buffered_bytes).commit()
+            self._mirror.write(batch, result)
+
+    def flush(self) -> None:
+        with self._mirror.lock:
+            self._mirror.flush()
+            for copy in self._target.copies():
+                copy.unsaved_loss = ""
+
+    def close(self) -> None:
+        self._mirror.close()

@@ -11,16 +11,16 @@ import hashlib
 import json
 import time
 
+from pyiceberg.table import Table
 from pyiceberg.table.update import RemovePropertiesUpdate, SetPropertiesUpdate, TableUpdate
 from sluice import Context, FatalError
 
 from .lake import Lake
 from .names import REGISTRY_TABLE
 
-INCOMPLETE = "mirror.incomplete"
-_ERRORS = (INCOMPLETE, "iceberg.table_changed", "iceberg.table_dropped")
-# A truncate event ends these.
-_TABLE_CODES = (*_ERRORS, "iceberg.history_expired", "iceberg.repeated_rows", "mirror.columns_changed", "mirror.dropped")
+_ERRORS = ("iceberg.table_changed", "iceberg.table_dropped")
+# A truncate event or a reload ends these.
+_TABLE_CODES = (*_ERRORS, "iceberg.history_expired", "iceberg.repeated_rows")
 
 
 @dataclasses.dataclass
@@ -50,6 +50,7 @@ class Registry:
         self._emptied_us: dict[str, int] = {}
         self.tables: dict[str, str] = {}  # the UUID of each name
         self.epochs: dict[str, int] = {}  # of the last assignment, by partition and table template
+        self.mirror_problems: dict[str, dict[str, _OldProblem]] = {}  # by table and code; the mirror engine takes these over
         self.is_new = True
         table = lake.load(REGISTRY_TABLE)
         for key, value in table.properties.items() if table else ():
@@ -66,7 +67,9 @@ class Registry:
         elif kind in ("evidence", "mark", "problem"):
             code, _, name = name.partition(":")
             try:
-                if kind == "problem":
+                if kind == "problem" and code.startswith("mirror."):
+                    self.mirror_problems.setdefault(name, {})[code] = _OldProblem(**json.loads(value))
+                elif kind == "problem":
                     self._unmigrated.setdefault(name, {})[code] = _OldProblem(**json.loads(value))
                     self._obsolete.append(key)
                 elif kind == "mark":
@@ -136,9 +139,16 @@ class Registry:
         if removals := [key for key in self._obsolete if key not in self._unsaved]:
             updates.append(RemovePropertiesUpdate(removals=removals))
         if updates:
-            table = self._lake.load(REGISTRY_TABLE) or self._lake.create(REGISTRY_TABLE, {"unused": "string"}, is_data=False)
+            table = self._lake.load(REGISTRY_TABLE) or self.create_table()
             self._lake.commit(table, [], updates)
             self._unsaved, self._obsolete = {}, []
+
+    def create_table(self) -> Table:
+        return self._lake.create(REGISTRY_TABLE, {"unused": "string"}, is_data=False)
+
+    def stored_epoch(self, table: Table, key: str) -> int:
+        text = table.properties.get(f"{self._prefix}epoch:{key}", "")
+        return int(text) if text.isdecimal() else 0
 
     def _migrate(self, table: str, emptied_us: int) -> None:
         for code, problem in self._unmigrated.pop(table, {}).items():

@@ -5,22 +5,29 @@ import contextlib
 import copy
 import dataclasses
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from pyiceberg.exceptions import CommitFailedException
 from pyiceberg.schema import Schema
 from pyiceberg.table import Table
 from pyiceberg.table import update as rest
-from sluice import ConfigError, ConnectorError, Context, FatalError
+from sluice import ConfigError, ConnectorError, Context, FatalError, SluiceError
 
 from .checkpoint import Checkpoint, find_interference, read_checkpoint
 from .lake import Lake
 from .message import Log, Message
+from .names import REGISTRY_TABLE
 from .registry import Registry
 from .settings import Settings
-from .snapshot import FileChanges, SnapshotWriter
+from .snapshot import FileChanges, SnapshotWriter, view_of
 
 _ATTEMPTS = 5
+
+
+def _fenced(table: str) -> FatalError:
+    return FatalError("iceberg.fenced", f"a newer instance of this connector has taken over table {table}",
+                      hint="Give each connector that writes the table its own key. If an older data directory was put back, run "
+                           "`sluice restore --in-place`.")
 
 
 class Session:
@@ -34,13 +41,22 @@ class Session:
         self.registry = Registry(self.lake, context)
         self.logs: dict[str, Log] = {}  # the assigned partitions, by id
         self.settled: Callable[[Target], dict[str, int]] = lambda _: {}  # Checkpoint.settled, once this table has committed
+        self.report_incomplete: Callable[[str, str], None] = lambda _table, _reason: None  # to the mirror engine
         self.commits = context.counter("commits_total")
         self.conflicts = context.counter("commit_conflicts_total")
         self.written_bytes = context.counter("written_bytes_total")
 
+    def settled_key(self, log_id: str) -> str:
+        """Another template names other tables, which may lack the records."""
+        return f"{log_id} {self.settings.table}"
+
+    def check_epochs(self, registry: Table) -> None:
+        if any(log.epoch < self.registry.stored_epoch(registry, self.settled_key(log.id)) for log in self.logs.values()):
+            raise _fenced(self.lake.label(REGISTRY_TABLE))
+
 
 @dataclasses.dataclass
-class _Attempt:
+class Attempt:
     snapshot: int
     paths: list[str]
     data_bytes: int
@@ -57,7 +73,7 @@ class Target:
         self.buffered_logs: set[str] = set()
         self._table: Table | None = None
         self._is_claimed = False
-        self._attempts: list[_Attempt] = []  # to commit the buffer; each may have succeeded
+        self._attempts: list[Attempt] = []  # to commit the buffer; each may have succeeded
 
     @property
     def table(self) -> Table:
@@ -92,15 +108,29 @@ class Target:
         """For evidence that stays, such as an idle table's history, which must not undo an acknowledgement."""
         self.session.registry.report_once(self.name, code, text, self.cure(), self.state.emptied_us)
 
+    def registry_entry(self) -> str:
+        return str(self.table.metadata.table_uuid)
+
+    def report_missing(self, entry: str) -> None:
+        """The registry has this entry for the table, but the table has no checkpoint."""
+        self.report("iceberg.table_dropped", f"table {self.label} was dropped, renamed or replaced, and lacks the rows written before")
+
+    def dropped_error(self) -> SluiceError:
+        return FatalError("iceberg.table_dropped", f"table {self.label} was dropped, renamed or replaced",
+                          hint="Restore the table, or restart the connector to go on without its rows.")
+
+    def note_committed(self) -> None:
+        self.session.registry.note_emptied(self.name, self.state.emptied_us)
+
     def inspect(self) -> None:
         """Loads the table and its checkpoint, and reports what has happened to them. Changes nothing."""
         table = self._table = self.session.lake.load(self.name)
-        stored = read_checkpoint(table.metadata, self._property, self.label) if table else None
+        stored = read_checkpoint(table.metadata, self.property_name, self.label) if table else None
         self.state = stored or Checkpoint()
         self.session.registry.note_emptied(self.name, self.state.emptied_us)
         known = self.session.registry.tables.get(self.name)
         if known and not stored:
-            self.report("iceberg.table_dropped", f"table {self.label} was dropped, renamed or replaced, and lacks the rows written before")
+            self.report_missing(known)
             self.session.registry.note_table(self.name, "")
         elif stored:
             self._check_history(stored)
@@ -110,8 +140,8 @@ class Target:
         if self._attempts:
             self.commit()
         if not self._is_claimed:
-            self._retry(lambda: self._try_claim(columns))
-            self.session.registry.note_table(self.name, str(self.table.metadata.table_uuid))
+            self.retry(lambda: self._try_claim(columns))
+            self.session.registry.note_table(self.name, self.registry_entry())
             self.session.registry.save()
             self._is_claimed = True
 
@@ -125,7 +155,7 @@ class Target:
     def commit(self) -> None:
         if not self.buffered_logs:
             return
-        done = self._retry(self._try_commit)
+        done = self.retry(self._try_commit)
         assert done
         # The table has moved on, so the other attempts can no longer succeed.
         for path in (path for attempt in self._attempts if attempt is not done for path in attempt.paths):
@@ -134,7 +164,7 @@ class Target:
         self._attempts = []
         self.buffered_logs.clear()
         self.clear_buffer()
-        self.session.registry.note_emptied(self.name, self.state.emptied_us)
+        self.note_committed()
         self.session.commits.add(1)
         self.session.written_bytes.add(done.data_bytes)
 
@@ -142,25 +172,32 @@ class Target:
         """`plan` derives the schema from `table`, and may edit the stored checkpoint that it gets. Buffered rows stay buffered."""
 
         def attempt() -> None:
-            stored = self._refresh()
+            stored = self.refresh()
             before, old = stored.encode(), self.table.schema()
             schema = plan(stored)
             updates: list[rest.TableUpdate] = []
             if schema.fields != old.fields:
-                identifiers = [field_id for field_id in old.identifier_field_ids if field_id in schema.field_ids]
-                schema = Schema(*schema.fields, schema_id=max(self.table.schemas()) + 1, identifier_field_ids=identifiers)
-                updates = [rest.AddSchemaUpdate(schema=schema), rest.SetCurrentSchemaUpdate(schema_id=-1)]
+                schema_id, updates = self.find_schema(schema)
+                updates.append(rest.SetCurrentSchemaUpdate(schema_id=schema_id))
             if updates or stored.encode() != before:
                 self._send(stored, updates)
             self.state.layout = stored.layout
 
-        self._retry(attempt)
+        self.retry(attempt)
+
+    def find_schema(self, schema: Schema) -> tuple[int, list[rest.TableUpdate]]:
+        """Returns the id of the table's schema with these fields, or else -1 and the update that adds it."""
+        identifiers = [field_id for field_id in self.table.schema().identifier_field_ids if field_id in schema.field_ids]
+        for known in self.table.metadata.schemas:
+            if known.fields == schema.fields and set(known.identifier_field_ids) == set(identifiers):
+                return known.schema_id, []
+        return -1, [rest.AddSchemaUpdate(schema=Schema(*schema.fields, schema_id=max(self.table.schemas()) + 1, identifier_field_ids=identifiers))]
 
     @property
-    def _property(self) -> str:
+    def property_name(self) -> str:
         return f"sluice.checkpoint.{self.session.context.connector_key}"
 
-    def _retry(self, attempt: Callable[[], _Attempt | None]) -> _Attempt | None:
+    def retry(self, attempt: Callable[[], Attempt | None]) -> Attempt | None:
         for _ in range(_ATTEMPTS):
             self.session.context.raise_if_cancelled()
             try:
@@ -175,11 +212,6 @@ class Target:
         if found := find_interference(self.table.metadata, stored, self.session.settings.mirrors):
             self.report_once(found[0], f"table {self.label} {found[1]}")
 
-    def _fenced(self) -> FatalError:
-        return FatalError("iceberg.fenced", f"a newer instance of this connector has taken over table {self.label}",
-                          hint="Give each connector that writes the table its own key. If an older data directory was put back, run "
-                               "`sluice restore --in-place`.")
-
     def _try_claim(self, columns: Callable[[], dict[str, str]]) -> None:
         self.inspect()
         if not self._table:
@@ -190,50 +222,51 @@ class Target:
         if self.table.format_version != 2:
             raise ConfigError("/table", f"table {self.label} has format version {self.table.format_version}", hint="Use a table of version 2.")
         if any(log.epoch < self.state.epochs.get(log.id, 0) for log in self.session.logs.values()):
-            raise self._fenced()
+            raise _fenced(self.label)
         self.state.writer = self.session.writer
-        self._send_snapshot(FileChanges(), [])
+        self.send_snapshot(FileChanges(), [])
 
-    def _refresh(self) -> Checkpoint:
+    def refresh(self) -> Checkpoint:
         """Reloads the table, and returns its checkpoint if this instance may still write it."""
         table = self.session.lake.load(self.name)
-        stored = read_checkpoint(table.metadata, self._property, self.label) if table else None
+        stored = read_checkpoint(table.metadata, self.property_name, self.label) if table else None
         if not table or not stored or table.metadata.table_uuid != self.table.metadata.table_uuid:
-            raise FatalError("iceberg.table_dropped", f"table {self.label} was dropped, renamed or replaced",
-                             hint="Restore the table, or restart the connector to go on without its rows.")
+            raise self.dropped_error()
         if stored.writer != self.session.writer:
-            raise self._fenced()
+            raise _fenced(self.label)
         self._table = table
         if not self.replaces_all_rows():
             self._check_history(stored)
         return stored
 
-    def _try_commit(self) -> _Attempt:
-        stored = self._refresh()
+    def _try_commit(self) -> Attempt:
+        stored = self.refresh()
         for attempt in self._attempts:
             if attempt.snapshot == stored.snapshot:
                 return attempt
         self.state.settled.update(self.session.settled(self))
-        self._send_snapshot(self.write_files(), self._attempts)
+        self.send_snapshot(self.write_files(), self._attempts)
         return self._attempts[-1]
 
-    def _send_snapshot(self, changes: FileChanges, attempts: list[_Attempt]) -> None:
-        writer = SnapshotWriter(self.table, changes)
+    def send_snapshot(self, changes: FileChanges, attempts: list[Attempt], schema_id: int | None = None, updates: Sequence[rest.TableUpdate] = ()) -> None:
+        writer = SnapshotWriter(view_of(self.table, self.table.metadata.current_snapshot_id, schema_id), changes)
         snapshot = writer.write()
         state = copy.copy(self.state)
         state.snapshot, state.sequence, state.rows = writer.id, writer.sequence, int(snapshot.summary["total-records"] or 0)
         state.epochs = state.epochs | {log.id: log.epoch for log in self.session.logs.values() if log.id in state.offsets}
-        snapshot.summary[self._property] = state.encode(with_layout=False)
+        snapshot.summary[self.property_name] = state.encode(with_layout=False)
         main = self.table.metadata.refs.get("main")
         retention = main.model_dump(include={"min_snapshots_to_keep", "max_snapshot_age_ms", "max_ref_age_ms"}) if main else {}
-        attempts.append(_Attempt(writer.id, writer.paths, sum(file.file_size_in_bytes for file in changes.added)))
-        self._send(state, [rest.AddSnapshotUpdate(snapshot=snapshot),
+        attempts.append(Attempt(writer.id, writer.paths, sum(file.file_size_in_bytes for file in changes.added)))
+        self._send(state, [*updates, rest.AddSnapshotUpdate(snapshot=snapshot),
                            rest.SetSnapshotRefUpdate(ref_name="main", type="branch", snapshot_id=writer.id, **retention)])
+
+    def requirements(self) -> list[rest.TableRequirement]:
+        metadata = self.table.metadata
+        return [rest.AssertRefSnapshotId(ref="main", snapshot_id=metadata.current_snapshot_id),
+                rest.AssertCurrentSchemaId(current_schema_id=metadata.current_schema_id),
+                rest.AssertLastAssignedFieldId(last_assigned_field_id=metadata.last_column_id)]
 
     def _send(self, state: Checkpoint, updates: list[rest.TableUpdate]) -> None:
         self.session.registry.save()
-        metadata = self.table.metadata
-        requirements = [rest.AssertRefSnapshotId(ref="main", snapshot_id=metadata.current_snapshot_id),
-                        rest.AssertCurrentSchemaId(current_schema_id=metadata.current_schema_id),
-                        rest.AssertLastAssignedFieldId(last_assigned_field_id=metadata.last_column_id)]
-        self.session.lake.commit(self.table, requirements, [*updates, rest.SetPropertiesUpdate(updates={self._property: state.encode()})])
+        self.session.lake.commit(self.table, self.requirements(), [*updates, rest.SetPropertiesUpdate(updates={self.property_name: state.encode()})])

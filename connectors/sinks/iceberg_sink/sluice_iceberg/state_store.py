@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: Apache-2.0
+# mypy: disable-error-code="import-not-found, import-untyped"
+"""Stores the mirror engine's state in the registry table.
+
+A small value is a property. Every commit rewrites all properties, so a large value is the only row of a snapshot, whose id is the property.
+A tag keeps that snapshot from expiry, and its files from the removal of orphans.
+"""
+import contextlib
+import time
+
+from pyiceberg.table import Table
+from pyiceberg.table import update as rest
+from sluice import FatalError
+
+from .data_files import FileWriter, read_file
+from .names import REGISTRY_TABLE
+from .snapshot import FileChanges, SnapshotWriter, view_of
+from .target import Session
+
+_PREFIX = "sluice-mirror:"
+_INLINE, _SNAPSHOT = "=", "@"
+_INLINE_CHARACTERS_MAX = 8 << 10
+_CACHED_CHARACTERS_MAX = 64 << 10
+_CACHED_VALUES_MAX = 64
+_FRESH_SECONDS = 2
+
+
+def _tag(snapshot_id: int) -> str:
+    return f"sluice_state_{snapshot_id}"
+
+
+def _snapshot_of(entry: str) -> int | None:
+    return int(entry[1:]) if entry.startswith(_SNAPSHOT) and entry[1:].isdecimal() else None
+
+
+class StateStore:
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._table: Table | None = None
+        self._fresh_until = 0.0
+        self._cached: dict[str, tuple[int, str]] = {}  # the snapshot and the value, by key
+
+    def _load(self) -> Table | None:
+        self._table = self._session.lake.load(REGISTRY_TABLE)
+        self._fresh_until = time.monotonic() + _FRESH_SECONDS
+        return self._table
+
+    def read(self, key: str) -> str | None:
+        table = self._table if time.monotonic() < self._fresh_until else self._load()
+        entry: str | None = table.properties.get(_PREFIX + key) if table else None
+        if table is None or entry is None:
+            return None
+        if entry.startswith(_INLINE):
+            return entry[1:]
+        snapshot_id = _snapshot_of(entry)
+        if not snapshot_id or not table.snapshot_by_id(snapshot_id):
+            raise FatalError("iceberg.state", f"the property {_PREFIX}{key} of table {self._session.lake.label(REGISTRY_TABLE)} names no snapshot",
+                             hint=f"Remove the properties that start with {_PREFIX}, restart the connector and request a snapshot of every table.")
+        if self._cached.get(key, (0, ""))[0] == snapshot_id:
+            return self._cached[key][1]
+        view = view_of(table, snapshot_id)
+        value = "".join(text for task in view.scan().plan_files() for piece in read_file(view, task, view.schema()) for text in piece[0].to_pylist())
+        self._remember(key, snapshot_id, value)
+        return value
+
+    def write(self, key: str, value: str | None) -> None:
+        table = self._load() or self._session.registry.create_table()
+        self._session.check_epochs(table)
+        self._fresh_until = 0  # until the outcome is known
+        self._cached.pop(key, None)
+        old = _snapshot_of(table.properties.get(_PREFIX + key, ""))
+        garbage = self._files_of(table, old) if old and table.snapshot_by_id(old) else []
+        updates: list[rest.TableUpdate] = []
+        if value is None:
+            updates.append(rest.RemovePropertiesUpdate(removals=[_PREFIX + key]))
+        else:
+            entry = _INLINE + value if len(value) <= _INLINE_CHARACTERS_MAX else self._write_large(table, key, value, updates)
+            updates.append(rest.SetPropertiesUpdate(updates={_PREFIX + key: entry}))
+        if old and garbage:
+            updates += [rest.RemoveSnapshotRefUpdate(ref_name=_tag(old)), rest.RemoveSnapshotsUpdate(snapshot_ids=[old])]
+        self._session.lake.commit(table, [], updates)
+        self._table, self._fresh_until = table, time.monotonic() + _FRESH_SECONDS
+        for path in garbage:
+            with contextlib.suppress(OSError):
+                table.io.delete(path)
+
+    def _remember(self, key: str, snapshot_id: int, value: str) -> None:
+        """The engine reads one such value for each batch."""
+        if len(value) <= _CACHED_CHARACTERS_MAX:
+            self._cached[key] = snapshot_id, value
+        if len(self._cached) > _CACHED_VALUES_MAX:
+            del self._cached[next(iter(self._cached))]
+
+    def _write_large(self, table: Table, key: str, value: str, updates: list[rest.TableUpdate]) -> str:
+        view = view_of(table, None)
+        files = FileWriter(view)
+        files.add_rows([{view.schema().fields[0].field_id: value}])
+        snapshot = SnapshotWriter(view, FileChanges(files.finish())).write()
+        updates += [rest.AddSnapshotUpdate(snapshot=snapshot),
+                    rest.SetSnapshotRefUpdate(ref_name=_tag(snapshot.snapshot_id), type="tag", snapshot_id=snapshot.snapshot_id)]
+        self._remember(key, snapshot.snapshot_id, value)
+        return f"{_SNAPSHOT}{snapshot.snapshot_id}"
+
+    def _files_of(self, table: Table, snapshot_id: int) -> list[str]:
+        snapshot = table.snapshot_by_id(snapshot_id)
+        manifests = snapshot.manifests(table.io)
+        data = [entry.data_file.file_path for manifest in manifests for entry in manifest.fetch_manifest_entry(table.io)]
+        return [*data, *(manifest.manifest_path for manifest in manifests), snapshot.manifest_list]
