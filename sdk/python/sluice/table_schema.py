@@ -9,11 +9,10 @@ from typing import NoReturn
 
 from ._postgres_types import type_of_entry
 from .errors import RecordError
+from .headers import COLUMNS_HEADER, CONNECT_COLUMNS_HEADER, SCHEMA_HEADER, TYPES_HEADER, VALUES_HEADER
 
-SCHEMA_HEADER = "sluice.schema"
-COLUMNS_HEADER = "postgres.columns"
-_DATABASE_HEADERS = (COLUMNS_HEADER, "sluice.columns")
-_HEADERS = (SCHEMA_HEADER, *_DATABASE_HEADERS, "sluice.types")
+_DATABASE_HEADERS = (COLUMNS_HEADER, CONNECT_COLUMNS_HEADER)
+_HEADERS = (SCHEMA_HEADER, *_DATABASE_HEADERS, TYPES_HEADER)
 
 _TIMES = ("time", "timestamp", "timestamptz")
 _CONTAINERS = ("list", "map", "struct")
@@ -170,5 +169,5 @@ def read_table_schema(headers: Mapping[str, bytes]) -> TableSchema | None:
     """The description in whichever header a record has, or None. Descriptions are cached. Raises RecordError if the header is invalid."""
     for header in _HEADERS:
         if value := headers.get(header):
-            return _decode(header, value, any(name in headers for name in _DATABASE_HEADERS) or headers.get("sluice.values") == b"postgres_text")
+            return _decode(header, value, any(name in headers for name in _DATABASE_HEADERS) or headers.get(VALUES_HEADER) == b"postgres_text")
     return None

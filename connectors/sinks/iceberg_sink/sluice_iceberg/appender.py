@@ -9,7 +9,8 @@ import pyarrow as pa
 from pyiceberg.schema import Schema
 from pyiceberg.types import IcebergType, NestedField
 from sluice import RecordError
-from sluice.table_schema import COLUMNS_HEADER, TableSchema, read_table_schema
+from sluice.headers import COLUMNS_HEADER
+from sluice.table_schema import TableSchema, read_table_schema
 
 from .arrays import to_columns, to_table
 from .checkpoint import Checkpoint

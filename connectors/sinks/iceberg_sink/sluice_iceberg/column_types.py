@@ -8,6 +8,7 @@ from typing import Any
 
 from pyiceberg import types
 from sluice import RecordError, table_schema
+from sluice.headers import COLUMNS_HEADER
 
 from .json_value import Number
 
@@ -60,7 +61,7 @@ def described_types(table: table_schema.TableSchema | None) -> dict[str, str]:
 @functools.lru_cache(maxsize=256)
 def source_types(header: bytes) -> dict[str, str]:
     """The kinds for a header that lists a database's columns."""
-    return described_types(table_schema.read_table_schema({table_schema.COLUMNS_HEADER: header}))
+    return described_types(table_schema.read_table_schema({COLUMNS_HEADER: header}))
 
 
 def _renumbered(kind: types.IcebergType, ids: Iterator[int]) -> types.IcebergType:
