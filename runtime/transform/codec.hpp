@@ -47,6 +47,8 @@ class Codec {
   [[nodiscard]] virtual std::string_view schema_header() const { return {}; }
   // The columns of the payload that was decoded last, or empty. The text lives as long as the codec.
   [[nodiscard]] virtual std::string_view column_types() { return {}; }
+  // Like column_types(), for a codec that was not told whether to describe its payloads.
+  [[nodiscard]] virtual std::string_view default_column_types() { return {}; }
   // True if a payload that decodes to null is a tombstone.
   [[nodiscard]] virtual bool null_is_tombstone() const { return false; }
   // Makes calls that wait for a server, now or later, fail with a kRetry error. [any thread]

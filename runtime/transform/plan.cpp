@@ -78,7 +78,9 @@ Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& c
   plan.stages.push_back(Stage::read(options, plan.stages.size(), chain));
   plan.routes = plan.routes || plan.stages.back().markers == MarkerRule::kRoute || may_write_topic(table);
   plan.is_stateless = plan.is_stateless && is_stateless_step(table);
-  return options.finish();
+  auto finished = options.finish();
+  if (finished) plan.schemas.add_step(table);
+  return finished;
 }
 
 }  // namespace
@@ -118,6 +120,7 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   const Value* const connect_types = input_table.find("connect_types");
   const bool converts = input.type == "connect_json" || (connect_types != nullptr && connect_types->is_true());
   plan.marks_database_text = converts && make_builtin_codec(output.type) != nullptr;
+  plan.schemas.set_formats(plan.builtin_input, make_builtin_codec(output.type) != nullptr);
   plan.is_identity = plan.stages.empty() && input.type == "auto" && output.type == "auto";
   return plan;
 }

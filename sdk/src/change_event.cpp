@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <array>
 #include <charconv>
 #include <set>
 
+#include <sluice/change/table.hpp>
 #include <sluice/change_event.hpp>
 #include <sluice/outcome.hpp>
 
@@ -86,20 +88,15 @@ std::optional<ChangePosition> read_position(const Record& record, const SourceMe
   return ChangePosition{.generation = generation, .commit = *commit, .index = *index};
 }
 
-// The OIDs are those of PostgreSQL's pg_type.dat.
-ColumnType postgres_column_type(std::string_view oid) {
-  using enum ColumnType;
-  static const std::map<std::string_view, ColumnType> kTypes = {
-      {"16", kBool},        {"17", kBinary},        {"20", kInteger},   {"21", kInteger}, {"23", kInteger}, {"25", kText},
-      {"114", kJson},       {"700", kFloat},        {"701", kFloat},    {"1042", kText},  {"1043", kText},  {"1082", kDate},
-      {"1114", kTimestamp}, {"1184", kTimestampTz}, {"1700", kDecimal}, {"3802", kJson}};
-  const auto found = kTypes.find(oid);
-  return found == kTypes.end() ? kOther : found->second;
-}
-
+// The released ColumnType. It does not look through a PostgreSQL domain.
 ColumnType column_type(std::string_view native, std::string_view base) {
-  if (native == "mysql:bigint unsigned") return ColumnType::kInteger;
-  return postgres_column_type(native.starts_with("mysql:") ? base : native);
+  using enum ColumnType;
+  // In the order of TypeKind.
+  constexpr auto kTypes = std::to_array({kOther,  kOther, kBool,  kInteger, kInteger, kInteger,   kFloat,       kFloat, kDecimal, kText,
+                                         kBinary, kJson,  kOther, kDate,    kOther,   kTimestamp, kTimestampTz, kOther, kOther,   kOther});
+  static_assert(kTypes.size() == static_cast<std::size_t>(TypeKind::kStruct) + 1);
+  if (native == "mysql:bigint unsigned") return kInteger;
+  return kTypes[static_cast<std::size_t>(type_of_column(native.starts_with("mysql:") ? base : native, {}, {}, {}).kind)];
 }
 
 }  // namespace

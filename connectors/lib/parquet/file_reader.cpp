@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <sluice/change/table.hpp>
+
 #include "connectors/lib/parquet/library.hpp"
 
 namespace sluice::parquet {
@@ -100,6 +102,8 @@ bool FileReader::load() {
   }
   loaded_rows_ += cursor_.rows.length;
   view_.emplace(cursor_.schema, cursor_.rows, nanoseconds_.reader != nullptr ? &nanoseconds_.rows : nullptr);
+  if (table_schema_.empty())
+    table_schema_ = format_table_schema(table_of(view_->type(nanoseconds_.reader != nullptr ? &nanoseconds_.schema : nullptr)));
   return true;
 }
 

@@ -27,6 +27,8 @@ class FileReader {
   [[nodiscard]] bool has_row() const { return row_ < loaded_rows_; }
   // Valid until the next call.
   [[nodiscard]] std::string_view json();
+  // The value of cdc::kTableSchemaHeader for the rows. Valid once there is a row.
+  [[nodiscard]] std::string_view table_schema() const { return table_schema_; }
   void advance() { ++row_; }
 
  private:
@@ -64,6 +66,7 @@ class FileReader {
   std::optional<JsonView> view_;
   JsonDocument scratch_;
   std::string json_;
+  std::string table_schema_;
 };
 
 }  // namespace sluice::parquet

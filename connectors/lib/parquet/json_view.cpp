@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
@@ -152,7 +153,7 @@ bool JsonView::read_parameterized_format(std::string_view format) {
   std::string_view parameters = format.substr(format.find(':') + 1);
   if (format.starts_with("d:")) {
     form_ = Form::kDecimal;
-    (void)take_parameter(parameters, 0);
+    precision_ = take_parameter(parameters, 0);
     scale_ = take_parameter(parameters, 0);
     width_ = take_parameter(parameters, 128) / 8;
     return width_ >= 4 && width_ <= 32;
@@ -168,7 +169,65 @@ bool JsonView::read_parameterized_format(std::string_view format) {
   scale_ = 3 * static_cast<int>(unit);
   width_ = format[1] == 't' && scale_ <= 3 ? 4 : 8;
   zoned_ = !parameters.empty();
+  is_duration_ = format[1] == 'D';
   return true;
+}
+
+Type JsonView::scalar_type() const {
+  using enum TypeKind;
+  const Type clock{.scale = std::max(scale_, 3), .accepts_count = true};
+  const auto with_kind = [](Type type, TypeKind kind) {
+    type.kind = kind;
+    return type;
+  };
+  switch (form_) {
+    case Form::kBool:
+      return {.kind = kBool};
+    case Form::kSigned:
+    case Form::kUnsigned: {
+      const std::int64_t bytes = form_ == Form::kSigned ? width_ : 2 * width_;
+      if (bytes > 8) return {.kind = kDecimal, .precision = 20};
+      if (bytes == 8) return {.kind = kInt64};
+      return {.kind = bytes == 4 ? kInt32 : kInt16};
+    }
+    case Form::kReal:
+      return {.kind = width_ == 8 ? kDouble : kFloat};
+    case Form::kDecimal:
+      if (scale_ < 0 || scale_ > precision_) return {.kind = kOther};
+      return {.kind = kDecimal, .precision = precision_, .scale = scale_};
+    case Form::kText:
+      return {.kind = kString};
+    case Form::kJson:
+      return {.kind = kJson};
+    case Form::kBytes:
+      return {.kind = kBinary};
+    case Form::kUuid:
+      return {.kind = kUuid};
+    case Form::kDate:
+      return {.kind = kDate};
+    case Form::kTime:
+      return is_duration_ ? Type{.kind = kOther} : with_kind(clock, kTime);
+    case Form::kTimestamp:
+      return with_kind(clock, zoned_ ? kTimestampTz : kTimestamp);
+    default:
+      return {};
+  }
+}
+
+Type JsonView::type(const ArrowSchema* nanoseconds) const {
+  if (form_ == Form::kDictionary) return children_[0].type(nullptr);
+  // INT96 has nanoseconds and any year, which no timestamp column holds.
+  if (form_ == Form::kTimestamp && scale_ != 9 && nanoseconds != nullptr && std::string_view(nanoseconds->format).starts_with("tsn"))
+    return {.kind = TypeKind::kOther};
+  if (form_ < Form::kList) return scalar_type();
+  Type nested{.kind = form_ == Form::kList ? TypeKind::kList : TypeKind::kStruct};
+  for (std::size_t i = 0; i < children_.size(); ++i) {
+    nested.children.push_back(children_[i].type(nanoseconds != nullptr ? nanoseconds->children[i] : nullptr));
+    if (form_ == Form::kStruct) nested.names.emplace_back(children_[i].name_);
+  }
+  if (form_ != Form::kMap) return nested;
+  if (children_[0].children_[0].form_ != Form::kText) return {.kind = TypeKind::kJson};
+  return {.kind = TypeKind::kMap, .children = std::move(nested.children[0].children)};
 }
 
 std::int64_t JsonView::integer_at(int buffer, std::int64_t slot) const {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include <sluice/change/type.hpp>
 #include <sluice/json_document.hpp>
 
 #include "connectors/lib/parquet/bridge.h"
@@ -20,6 +21,8 @@ class JsonView {
 
   // `scratch` is used to check embedded JSON.
   void append(std::int64_t index, JsonDocument& scratch, std::string& out) const;
+  // The type of the values that append writes. `nanoseconds` is the schema of the constructor's array of that name.
+  [[nodiscard]] Type type(const ArrowSchema* nanoseconds) const;
 
  private:
   enum class Form : std::uint8_t {
@@ -46,6 +49,7 @@ class JsonView {
 
   void read_format(std::string_view format);
   [[nodiscard]] bool read_parameterized_format(std::string_view format);
+  [[nodiscard]] Type scalar_type() const;
   [[nodiscard]] std::int64_t integer_at(int buffer, std::int64_t slot) const;
   [[nodiscard]] std::uint64_t unsigned_at(std::int64_t slot) const;
   [[nodiscard]] std::string_view bytes_at(std::int64_t slot) const;
@@ -63,7 +67,9 @@ class JsonView {
   Layout layout_ = Layout::kFixed;
   std::int64_t width_ = 0;  // the bytes of a value or an offset, or the elements of a list of fixed size
   int scale_ = 0;
+  int precision_ = 0;
   bool zoned_ = false;
+  bool is_duration_ = false;
   std::vector<JsonView> children_;
 };
 

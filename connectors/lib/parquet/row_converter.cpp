@@ -87,7 +87,7 @@ Schema& RowConverter::draft() {
 
 void RowConverter::reject(ColumnId id, JsonValue value) const {
   static constexpr std::array kKinds{"nothing", "null", "boolean", "number", "string", "array", "object"};
-  const std::string type = column(id).type == Type::kInteger ? "int64" : schema_->describe(id);
+  const std::string type = column(id).is_guess ? "int64" : schema_->describe(id);
   const std::string shown = value.kind() == JsonKind::kNumber ? fmt::format(" {:.50}", value.text()) : "";
   throw RecordError(
       "parquet.type_mismatch",
@@ -99,17 +99,18 @@ void RowConverter::reject(ColumnId id, JsonValue value) const {
 void RowConverter::infer(ColumnId id, JsonValue value, unsigned depth) {
   const JsonKind kind = value.kind();
   const std::string_view text = value.text();
-  Type type = kind == JsonKind::kBool ? Type::kBool : Type::kString;
+  TypeKind type = kind == JsonKind::kBool ? TypeKind::kBool : TypeKind::kString;
   if (kind >= JsonKind::kArray) {
     if (depth >= kDepthMax)
       reject_fields(fmt::format("the field {:.200} is nested more than {} levels deep", schema_->path(id), kDepthMax));
-    type = kind == JsonKind::kArray ? Type::kList : Type::kStruct;
+    type = kind == JsonKind::kArray ? TypeKind::kList : TypeKind::kStruct;
   } else if (kind == JsonKind::kNumber && is_written_as_integer(text) && parse_integer(text)) {
-    type = Type::kInteger;
+    type = TypeKind::kInt64;
+    draft()[id].is_guess = true;
   } else if (kind == JsonKind::kNumber) {
     const bool is_real = !is_written_as_integer(text) && parse_double(text);
     const std::optional<int> scale = is_real ? std::nullopt : fitting_scale(text);
-    type = scale ? Type::kDecimal : Type::kDouble;
+    type = scale ? TypeKind::kDecimal : TypeKind::kDouble;
     draft()[id].precision = kDecimalDigitsMax;
     draft()[id].scale = scale.value_or(0);
   }
@@ -119,23 +120,23 @@ void RowConverter::infer(ColumnId id, JsonValue value, unsigned depth) {
 void RowConverter::add(ColumnId id, JsonValue value, unsigned depth) {
   const JsonKind kind = value.kind();
   if (kind == JsonKind::kNull) {
-    if (column(column(id).parent).type != Type::kStruct) row_->cells.push_back({.column = id, .is_null = true});
+    if (column(column(id).parent).type != TypeKind::kStruct) row_->cells.push_back({.column = id, .is_null = true});
     return;
   }
-  if (column(id).type == Type::kUnknown) infer(id, value, depth);
-  const Type type = column(id).type;
-  if (type == Type::kJson) return add_json(id, value);
-  if (type < Type::kList) {
+  if (column(id).type == TypeKind::kUnknown) infer(id, value, depth);
+  const TypeKind type = column(id).type;
+  if (type == TypeKind::kJson) return add_json(id, value);
+  if (type < TypeKind::kList) {
     if (kind < JsonKind::kArray && add_scalar(id, kind, value.text())) return;
     // The event's own list of unchanged columns tells this from a null.
     if (value.text() != cdc::kUnavailableValue || !object_["unchanged"].exists()) reject(id, value);
     return;
   }
-  if (type == Type::kList && kind == JsonKind::kString && column(id).origin != Origin::kInferred) return add_array_text(id, value);
-  if (kind != (type == Type::kList ? JsonKind::kArray : JsonKind::kObject)) reject(id, value);
+  if (type == TypeKind::kList && kind == JsonKind::kString && column(id).origin != Origin::kInferred) return add_array_text(id, value);
+  if (kind != (type == TypeKind::kList ? JsonKind::kArray : JsonKind::kObject)) reject(id, value);
   row_->cells.push_back({.column = id});
-  if (type == Type::kStruct) return add_members(id, value, depth + 1);
-  if (type == Type::kMap) return add_entries(id, value, depth + 1);
+  if (type == TypeKind::kStruct) return add_members(id, value, depth + 1);
+  if (type == TypeKind::kMap) return add_entries(id, value, depth + 1);
   const ColumnId element = column(id).children.front();
   for (const JsonValue item : value) add(element, item, depth + 1);
 }
@@ -221,31 +222,29 @@ bool RowConverter::add_scalar(ColumnId id, JsonKind kind, std::string_view text)
   const Column& target = column(id);
   if (target.origin == Origin::kInferred) {
     // JSON has no other way to write a non-finite number.
-    const bool non_finite = target.type == Type::kDouble && (text == "NaN" || text.ends_with("Infinity"));
-    const bool is_numeric = target.type >= Type::kInt32 && target.type <= Type::kDecimal;
-    const JsonKind other = target.type == Type::kBool ? JsonKind::kBool : JsonKind::kString;
+    const bool non_finite = target.type == TypeKind::kDouble && (text == "NaN" || text.ends_with("Infinity"));
+    const bool is_numeric = target.type >= TypeKind::kInt32 && target.type <= TypeKind::kDecimal;
+    const JsonKind other = target.type == TypeKind::kBool ? JsonKind::kBool : JsonKind::kString;
     if (kind != (is_numeric && !non_finite ? JsonKind::kNumber : other)) return false;
   }
   switch (target.type) {
-    case Type::kBool:
+    case TypeKind::kBool:
       return add_fixed(id, parse_boolean(text));
-    case Type::kInt32:
+    case TypeKind::kInt32:
       return add_fixed(id, narrow_to_int32(parse_integer(text)));
-    case Type::kInteger:
-      return add_inferred_integer(id, text);
-    case Type::kInt64:
-      return add_fixed(id, parse_integer(text));
-    case Type::kFloat:
+    case TypeKind::kInt64:
+      return target.is_guess ? add_inferred_integer(id, text) : add_fixed(id, parse_integer(text));
+    case TypeKind::kFloat:
       return add_fixed(id, parse_float(text));
-    case Type::kDouble:
+    case TypeKind::kDouble:
       return add_fixed(id, parse_double(text));
-    case Type::kDecimal:
+    case TypeKind::kDecimal:
       return add_fixed(id, parse_decimal(text, target.precision, target.scale));
-    case Type::kString:
+    case TypeKind::kString:
       return add_bytes(id, text);
-    case Type::kBinary:
+    case TypeKind::kBinary:
       return kind == JsonKind::kString && add_binary(id, text);
-    case Type::kJson:
+    case TypeKind::kJson:
       add_json_text(id, text);
       return true;
     default:
@@ -256,26 +255,26 @@ bool RowConverter::add_scalar(ColumnId id, JsonKind kind, std::string_view text)
 bool RowConverter::add_inferred_integer(ColumnId id, std::string_view text) {
   constexpr std::int64_t kExactInDouble = std::int64_t{1} << 53;
   if (const auto integer = parse_integer(text)) {
-    if (*integer > kExactInDouble || *integer < -kExactInDouble) draft()[id].type = Type::kInt64;
+    if (*integer > kExactInDouble || *integer < -kExactInDouble) draft().settle(id, TypeKind::kInt64);
     return add_fixed(id, integer);
   }
   const auto real = is_written_as_integer(text) ? std::nullopt : parse_double(text);
-  if (real) draft()[id].type = Type::kDouble;
+  if (real) draft().settle(id, TypeKind::kDouble);
   return add_fixed(id, real);
 }
 
 bool RowConverter::add_time(ColumnId id, JsonKind kind, std::string_view text) {
   const Column& target = column(id);
-  if (target.type == Type::kDate) return add_fixed(id, parse_date(text));
-  if (target.type == Type::kTime) {
+  if (target.type == TypeKind::kDate) return add_fixed(id, parse_date(text));
+  if (target.type == TypeKind::kTime) {
     const auto count = parse_time(text, target.scale);
     return target.scale == 3 ? add_fixed(id, narrow_to_int32(count)) : add_fixed(id, count);
   }
-  if (target.type != Type::kTimestamp && target.type != Type::kTimestampTz) return false;
+  if (target.type != TypeKind::kTimestamp && target.type != TypeKind::kTimestampTz) return false;
   if (kind == JsonKind::kNumber) return target.has_unit && add_fixed(id, parse_integer(text));
   // Kafka Connect's Timestamp has no zone, but is decoded with one.
-  if (target.type == Type::kTimestamp && target.origin == Origin::kDatabase && text.ends_with('Z')) text.remove_suffix(1);
-  return add_fixed(id, parse_timestamp(text, target.scale, target.type == Type::kTimestampTz));
+  if (target.type == TypeKind::kTimestamp && target.origin == Origin::kDatabase && text.ends_with('Z')) text.remove_suffix(1);
+  return add_fixed(id, parse_timestamp(text, target.scale, target.type == TypeKind::kTimestampTz));
 }
 
 bool RowConverter::add_binary(ColumnId id, std::string_view text) {

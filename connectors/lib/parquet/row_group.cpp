@@ -19,21 +19,20 @@ constexpr std::string_view kJsonExtension =
 
 std::size_t fixed_width(const Column& column) {
   switch (column.type) {
-    case Type::kBool:
+    case TypeKind::kBool:
       return 1;  // packed on export
-    case Type::kInt32:
-    case Type::kFloat:
-    case Type::kDate:
+    case TypeKind::kInt32:
+    case TypeKind::kFloat:
+    case TypeKind::kDate:
       return 4;
-    case Type::kTime:
+    case TypeKind::kTime:
       return column.scale == 3 ? 4 : 8;
-    case Type::kInteger:
-    case Type::kInt64:
-    case Type::kDouble:
-    case Type::kTimestamp:
-    case Type::kTimestampTz:
+    case TypeKind::kInt64:
+    case TypeKind::kDouble:
+    case TypeKind::kTimestamp:
+    case TypeKind::kTimestampTz:
       return 8;
-    case Type::kDecimal:
+    case TypeKind::kDecimal:
       return 16;
     default:
       return 0;
@@ -41,13 +40,14 @@ std::size_t fixed_width(const Column& column) {
 }
 
 std::string arrow_format(const Column& column) {
-  // In the order of Type.
-  static constexpr std::array kFormats{"n", "b", "i", "l", "l", "f", "g", "d", "u", "z", "u", "tdD", "tt", "ts", "ts", "+l", "+m", "+s"};
+  // In the order of TypeKind. No column has the kinds without a format.
+  static constexpr std::array kFormats{"n", "",  "b", "",    "i",  "l",  "f",  "g",  "d",  "u",
+                                       "z", "u", "",  "tdD", "tt", "ts", "ts", "+l", "+m", "+s"};
   std::string format = kFormats[static_cast<std::size_t>(column.type)];
-  if (column.type == Type::kDecimal) return fmt::format("d:{},{}", column.precision, column.scale);
-  if (column.type >= Type::kTime && column.type <= Type::kTimestampTz) format += "mun"[(column.scale / 3) - 1];
-  if (column.type == Type::kTimestamp) format += ':';
-  if (column.type == Type::kTimestampTz) format += ":UTC";
+  if (column.type == TypeKind::kDecimal) return fmt::format("d:{},{}", column.precision, column.scale);
+  if (column.type >= TypeKind::kTime && column.type <= TypeKind::kTimestampTz) format += "mun"[(column.scale / 3) - 1];
+  if (column.type == TypeKind::kTimestamp) format += ':';
+  if (column.type == TypeKind::kTimestampTz) format += ":UTC";
   return format;
 }
 
@@ -82,16 +82,16 @@ void RowGroup::extend(SchemaPtr schema) {
   for (auto id = static_cast<ColumnId>(schema->size()); id-- > 0;) {
     const Column& column = (*schema)[id];
     Buffers& buffers = buffers_[id];
-    if (column.type == Type::kDouble && buffers.width != 0 && (*schema_)[id].type != Type::kDouble)
+    if (column.type == TypeKind::kDouble && buffers.width != 0 && (*schema_)[id].type != TypeKind::kDouble)
       convert_integers_to_doubles(buffers.values);
     buffers.width = fixed_width(column);
-    buffers.has_offsets = buffers.width == 0 && column.type != Type::kUnknown && column.type != Type::kStruct;
+    buffers.has_offsets = buffers.width == 0 && column.type != TypeKind::kUnknown && column.type != TypeKind::kStruct;
     // A list's elements may be nulls from before their type was known.
     if (buffers.has_offsets) buffers.offsets.resize(buffers.length);
     if (buffers.width != 0) buffers.values.resize(buffers.length * buffers.width);
     buffers.member_bytes += buffers.width + (buffers.has_offsets ? 4 : 0);
     if (buffers.has_offsets) bytes_ += buffers.values.size();
-    if (id != kRoot && (*schema)[column.parent].type == Type::kStruct) {
+    if (id != kRoot && (*schema)[column.parent].type == TypeKind::kStruct) {
       buffers_[column.parent].member_bytes += buffers.member_bytes;
     } else {
       bytes_ += buffers.length * buffers.member_bytes;
@@ -130,7 +130,7 @@ void RowGroup::append(const Row& row) {
   for (const Cell& cell : row.cells) {
     Buffers& buffers = buffers_[cell.column];
     const ColumnId parent = schema[cell.column].parent;
-    if (cell.column == kRoot || schema[parent].type != Type::kStruct) {
+    if (cell.column == kRoot || schema[parent].type != TypeKind::kStruct) {
       bytes_ += buffers.member_bytes;
     } else if (buffers.length + 1 < buffers_[parent].length) {
       fill_nulls(cell.column, buffers_[parent].length - 1);
@@ -150,7 +150,7 @@ void RowGroup::append(const Row& row) {
 
 std::size_t RowGroup::expected_length(ColumnId id) const {
   const ColumnId parent = (*schema_)[id].parent;
-  return buffers_[(*schema_)[parent].type == Type::kStruct ? parent : id].length;
+  return buffers_[(*schema_)[parent].type == TypeKind::kStruct ? parent : id].length;
 }
 
 ExportedRows::ExportedRows(RowGroup& group) : group_(group) {
@@ -188,24 +188,24 @@ void ExportedRows::add_column(Node* parent, ColumnId id) {
   const Column& column = (*group_.schema_)[id];
   group_.fill_nulls(id, group_.expected_length(id));
   RowGroup::Buffers& buffers = group_.buffers_[id];
-  if (column.type == Type::kBool) pack_booleans(buffers.values);
+  if (column.type == TypeKind::kBool) pack_booleans(buffers.values);
   if (buffers.has_offsets) buffers.offsets.push_back(group_.end_offset(id));
   // Arrow reads whole words, which a short string's own storage does not align.
   for (std::string* bytes : {&buffers.validity, &buffers.values}) bytes->reserve(std::max<std::size_t>(bytes->capacity(), 32));
   std::vector<const void*> pointers;
-  if (column.type != Type::kUnknown) pointers.push_back(buffers.validity.data());
+  if (column.type != TypeKind::kUnknown) pointers.push_back(buffers.validity.data());
   if (buffers.has_offsets) pointers.push_back(buffers.offsets.data());
-  if (column.type != Type::kUnknown && column.type < Type::kList) pointers.push_back(buffers.values.data());
+  if (column.type != TypeKind::kUnknown && column.type < TypeKind::kList) pointers.push_back(buffers.values.data());
   Node* node = &add_node(parent, column.name.c_str(), arrow_format(column), buffers.length, std::move(pointers));
-  if (column.type == Type::kJson) node->schema.metadata = kJsonExtension.data();
-  if (column.type == Type::kMap) {
+  if (column.type == TypeKind::kJson) node->schema.metadata = kJsonExtension.data();
+  if (column.type == TypeKind::kMap) {
     node = &add_node(node, "key_value", "+s", group_.buffers_[column.children.front()].length, {nullptr});
     node->schema.flags = node->array.null_count = 0;
   }
   for (const ColumnId child : column.children) add_column(node, child);
-  if (column.type == Type::kMap) node->child_schemas.front()->flags = node->child_arrays.front()->null_count = 0;
+  if (column.type == TypeKind::kMap) node->child_schemas.front()->flags = node->child_arrays.front()->null_count = 0;
   // Parquet has no group without members.
-  if (column.type == Type::kStruct && column.children.empty()) add_node(node, "_empty", "n", buffers.length, {});
+  if (column.type == TypeKind::kStruct && column.children.empty()) add_node(node, "_empty", "n", buffers.length, {});
 }
 
 }  // namespace sluice::parquet

@@ -7,32 +7,13 @@
 #include <string_view>
 #include <vector>
 
-namespace sluice::parquet {
+#include <sluice/change/type.hpp>
 
-enum class Type : std::uint8_t {
-  kUnknown,  // only nulls so far
-  kBool,
-  kInt32,
-  kInteger,  // stored like kInt64, but a double holds every value so far, so the column can still become kDouble
-  kInt64,
-  kFloat,
-  kDouble,
-  kDecimal,
-  kString,
-  kBinary,
-  kJson,
-  kDate,
-  kTime,
-  kTimestamp,
-  kTimestampTz,
-  kList,
-  kMap,
-  kStruct,
-};
+namespace sluice::parquet {
 
 using ColumnId = std::uint32_t;
 inline constexpr ColumnId kRoot = 0;
-inline constexpr unsigned kDepthMax = 24;  // Arrow imports 64 levels, and a map takes two
+inline constexpr unsigned kDepthMax = kTypeNestingMax;  // Arrow imports 64 levels, and a map takes two
 inline constexpr int kDecimalDigitsMax = 38;
 
 // Where a column's type came from. It decides which JSON values the column accepts.
@@ -41,19 +22,23 @@ enum class Origin : std::uint8_t { kInferred, kDeclared, kDatabase };
 struct Column {
   std::string name{};
   ColumnId parent = kRoot;
-  Type type = Type::kUnknown;
+  TypeKind type = TypeKind::kUnknown;  // one that stored_type gives; kUnknown after only nulls
   Origin origin = Origin::kInferred;
   int precision = 0;
   int scale = 0;                     // fraction digits of a decimal, or of the seconds of a time
   bool has_unit = false;             // a timestamp also accepts a count of its unit
+  bool is_guess = false;             // a double holds every value of this int64 so far, so it can still become one
   std::vector<ColumnId> children{};  // a struct's members, a list's element, or a map's key and value
   std::map<std::string, ColumnId, std::less<>> members{};
 };
 
+// The type that stores every value of `type`. A decimal without a precision is a string if a database wrote it, and otherwise a double.
+[[nodiscard]] Type stored_type(const Type& type, bool has_database_text);
+
 // A tree of nullable columns, whose root is a struct. Columns are only added, so an id stays valid in every later copy.
 class Schema {
  public:
-  Schema() : columns_{{.type = Type::kStruct}} {}
+  Schema() : columns_{{.type = TypeKind::kStruct}} {}
 
   [[nodiscard]] const Column& operator[](ColumnId id) const { return columns_[id]; }
   [[nodiscard]] Column& operator[](ColumnId id) { return columns_[id]; }
@@ -62,10 +47,14 @@ class Schema {
   // Returns the child of that name, which it adds if necessary.
   ColumnId member(ColumnId parent, std::string_view name);
   // Also adds the children of a list or map.
-  void set_type(ColumnId id, Type type, Origin origin);
-  // Applies a type such as "list<decimal(10,2)>". A column that has a type keeps it, but a struct gains the missing members.
-  // Throws std::invalid_argument.
+  void set_type(ColumnId id, TypeKind type, Origin origin);
+  // Applies a result of stored_type. A column that has a type keeps it, but a struct gains the missing members.
+  // Throws std::invalid_argument if the columns would nest too deeply.
+  void declare(ColumnId id, const Type& type, Origin origin);
+  // The same for a text such as "list<decimal(10,2)>". It also throws for a type that would have to be stored as another.
   void declare(ColumnId id, std::string_view text, Origin origin);
+  // Gives a guessed integer its final type.
+  void settle(ColumnId id, TypeKind type);
 
   // Adds a list column in which each row names those of the root's current members that its record lacks.
   void list_absent_members(std::string_view name);
@@ -80,6 +69,8 @@ class Schema {
   [[nodiscard]] bool stores_like(const Schema& other) const;
 
  private:
+  [[nodiscard]] Type type_at(ColumnId id) const;
+
   std::vector<Column> columns_;
   ColumnId absent_list_ = kRoot;
 };

@@ -3,8 +3,6 @@
 
 #include <sluice/outcome.hpp>
 
-#include "connectors/lib/parquet/source_columns.hpp"
-
 namespace sluice::parquet {
 namespace {
 
@@ -20,6 +18,7 @@ bool is_change_envelope(JsonValue payload) {
 Tables::Tables(const WriterSettings& settings) : settings_(settings) {
   const auto schema = std::make_shared<Schema>();
   declare_configured(*schema, kRoot);
+  configured_size_ = schema->size();
   undescribed_ = std::make_shared<Table>(Table{.schema = schema});
 }
 
@@ -31,9 +30,10 @@ std::string Tables::inferred() const {
   Schema schema = *undescribed_->schema;
   // A declaration must end when it is removed from the configuration.
   for (ColumnId id = 0; id < schema.size(); ++id) {
-    if (schema[id].origin == Origin::kInferred || schema[id].type >= Type::kList) continue;
-    schema[id].type = Type::kUnknown;
+    if (schema[id].origin == Origin::kInferred || schema[id].type >= TypeKind::kList) continue;
+    schema[id].type = TypeKind::kUnknown;
     schema[id].has_unit = false;
+    schema[id].is_guess = false;
   }
   return schema.describe(kRoot);
 }
@@ -49,24 +49,33 @@ bool Tables::restore(std::string_view inferred) {
   return true;
 }
 
-SchemaPtr Tables::build(Description kind, std::string_view text, JsonValue payload) const {
+SchemaPtr Tables::build_rows(const TableSchema& table) const {
   const auto schema = std::make_shared<Schema>();
-  if (kind == Description::kTypes) {
-    Schema described;
-    described.declare(kRoot, text, Origin::kDeclared);
-    for (const ColumnId id : described[kRoot].children) schema->member(kRoot, described[id].name);
-    declare_configured(*schema, kRoot);
-    schema->declare(kRoot, text, Origin::kDeclared);
-    return schema;
+  for (const TableColumn& column : table.columns) schema->member(kRoot, column.name);
+  declare_configured(*schema, kRoot);
+  for (const TableColumn& column : table.columns)
+    schema->declare(schema->member(kRoot, column.name), stored_type(column.type, /*has_database_text=*/false), Origin::kDeclared);
+  return schema;
+}
+
+SchemaPtr Tables::build(Description kind, std::string_view text, JsonValue payload) const {
+  if (kind == Description::kTypes || kind == Description::kTableSchema) {
+    TableSchema table = parse_table_schema(text);
+    // Such a column would have the null type in each file without a value for it.
+    if (kind == Description::kTableSchema)
+      std::erase_if(table.columns, [](const TableColumn& column) { return column.type.kind == TypeKind::kUnknown; });
+    return build_rows(table);
   }
+  const auto schema = std::make_shared<Schema>();
   std::vector<ColumnId> rows{kRoot};
   if (kind == Description::kEnvelopeColumns) rows = {schema->member(kRoot, "before"), schema->member(kRoot, "after")};
   for (const ColumnId row : rows) {
-    schema->set_type(row, Type::kStruct, Origin::kDatabase);
+    schema->set_type(row, TypeKind::kStruct, Origin::kDatabase);
     for (const ColumnDescription& column : describe_columns(text)) {
       const auto configured = settings_.columns.find(column.name);
-      const std::string type = configured != settings_.columns.end() ? configured->second : type_of_source_column(column);
-      const bool is_json_text = type == "json" && type_of_source_column(column) == type;
+      const Type source = stored_type(type_of(column), /*has_database_text=*/true);
+      const Type type = configured != settings_.columns.end() ? parse_type(configured->second) : source;
+      const bool is_json_text = type.kind == TypeKind::kJson && source == type;
       const Origin origin = configured == settings_.columns.end() || is_json_text ? Origin::kDatabase : Origin::kDeclared;
       schema->declare(schema->member(row, column.name), type, origin);
     }
@@ -81,16 +90,20 @@ SchemaPtr Tables::build(Description kind, std::string_view text, JsonValue paylo
   return schema;
 }
 
-const TablePtr& Tables::find(const Record& record, JsonValue payload) {
+const TablePtr& Tables::find(const Record& record, JsonValue payload, bool follows_schema) {
   if (record.headers().empty()) return undescribed_;
   std::string_view text = header_or_empty(record, cdc::kColumnsHeader);
   const bool is_change = text.empty() || !header_or_empty(record, cdc::kGenerationHeader).empty();
-  if (text.empty()) text = header_or_empty(record, "sluice.columns");
+  if (text.empty()) text = header_or_empty(record, cdc::kConnectColumnsHeader);
   Description kind = is_change ? Description::kUnwrappedColumns : Description::kColumns;
   if (!text.empty() && is_change_envelope(payload)) kind = Description::kEnvelopeColumns;
   if (text.empty()) {
-    text = header_or_empty(record, kTypesHeader);
+    text = header_or_empty(record, cdc::kTypesHeader);
     kind = Description::kTypes;
+  }
+  if (text.empty() && follows_schema) {
+    text = header_or_empty(record, cdc::kTableSchemaHeader);
+    kind = Description::kTableSchema;
   }
   if (text.empty()) return undescribed_;
   key_.assign(1, static_cast<char>(kind)).append(text);
@@ -99,14 +112,16 @@ const TablePtr& Tables::find(const Record& record, JsonValue payload) {
   try {
     schema = build(kind, text, payload);
   } catch (const std::invalid_argument& error) {
-    throw RecordError("parquet.invalid_fields", std::string("the header sluice.types is invalid: ") + error.what());
+    const std::string header(kind == Description::kTableSchema ? cdc::kTableSchemaHeader : cdc::kTypesHeader);
+    throw RecordError("parquet.invalid_fields", "the header " + header + " is invalid: " + error.what());
   }
   if (described_bytes_ > kDescriptionBytesMax) {
     described_.clear();
     described_bytes_ = 0;
   }
   described_bytes_ += key_.size();
-  return described_[key_] = std::make_shared<Table>(Table{.schema = std::move(schema), .is_described = true});
+  return described_[key_] = std::make_shared<Table>(
+             Table{.schema = std::move(schema), .is_described = true, .has_table_schema = kind == Description::kTableSchema});
 }
 
 }  // namespace sluice::parquet

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <sluice/change/table_schema.hpp>
 #include <sluice/json_document.hpp>
 #include <sluice/record.hpp>
 
@@ -9,13 +10,11 @@
 
 namespace sluice::parquet {
 
-// The header in which an input format describes the payload, in the form of Schema::declare.
-using cdc::kTypesHeader;
-
 // The records that can share a file: those of one topic with the same description of their columns.
 struct Table {
   SchemaPtr schema{};  // replaced when inference extends it
   bool is_described = false;
+  bool has_table_schema = false;  // cdc::kTableSchemaHeader describes it
 };
 using TablePtr = std::shared_ptr<Table>;
 
@@ -24,22 +23,26 @@ class Tables {
  public:
   explicit Tables(const WriterSettings& settings);
 
-  // Throws RecordError if the record's description is invalid.
-  [[nodiscard]] const TablePtr& find(const Record& record, JsonValue payload);
+  // `follows_schema` tells whether cdc::kTableSchemaHeader counts. Throws RecordError if the record's description is invalid.
+  [[nodiscard]] const TablePtr& find(const Record& record, JsonValue payload, bool follows_schema);
 
+  // True once a record without a description has added a column.
+  [[nodiscard]] bool has_inferred() const { return undescribed_->schema->size() > configured_size_; }
   // The columns of the records without a description. They are stored, so that a restart does not infer other types.
   [[nodiscard]] std::string inferred() const;
   // Adds the columns that are missing. Returns false if the text is invalid.
   [[nodiscard]] bool restore(std::string_view inferred);
 
  private:
-  enum class Description : char { kColumns = 'c', kUnwrappedColumns = 'u', kEnvelopeColumns = 'e', kTypes = 't' };
+  enum class Description : char { kColumns = 'c', kUnwrappedColumns = 'u', kEnvelopeColumns = 'e', kTypes = 't', kTableSchema = 's' };
 
   [[nodiscard]] SchemaPtr build(Description kind, std::string_view text, JsonValue payload) const;
+  [[nodiscard]] SchemaPtr build_rows(const TableSchema& table) const;
   void declare_configured(Schema& schema, ColumnId row) const;
 
   const WriterSettings& settings_;
   TablePtr undescribed_;
+  std::size_t configured_size_ = 0;
   std::map<std::string, TablePtr, std::less<>> described_;
   std::size_t described_bytes_ = 0;
   std::string key_;

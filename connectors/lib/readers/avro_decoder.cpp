@@ -76,7 +76,8 @@ class AvroFileDecoder final : public Decoder {
     while (block_bytes_ > 0 || load_block()) {
       for (; consumed_ < count_; ++consumed_) {
         while (decoded_ <= consumed_) decode_datum();
-        if (!consumer.consume({.text = json_, .end_offset = offset_ + block_bytes_, .json = true})) return Step::kFull;
+        if (!consumer.consume({.text = json_, .end_offset = offset_ + block_bytes_, .json = true, .table_schema = datums_->table_schema()}))
+          return Step::kFull;
       }
       offset_ += std::exchange(block_bytes_, 0);
       consumed_ = 0;

@@ -56,7 +56,7 @@ Step ParquetReader::step(Consumer& consumer) {
   }
   for (; file_->has_row(); file_->advance(), ++rows_) {
     const std::string_view json = with_parquet_errors(rows_, [&] { return file_->json(); });
-    if (!consumer.consume({.text = json, .end_offset = rows_ + 1, .json = true})) return Step::kFull;
+    if (!consumer.consume({.text = json, .end_offset = rows_ + 1, .json = true, .table_schema = file_->table_schema()})) return Step::kFull;
   }
   return Step::kMore;
 }

@@ -81,6 +81,7 @@ struct Record {
   bool continued = false;         // the rest of a record that was delivered as partial
   bool json = false;
   std::string_view csv_error = {};
+  std::string_view table_schema = {};  // the value of cdc::kTableSchemaHeader, if the file knows its types
 };
 
 class Consumer {

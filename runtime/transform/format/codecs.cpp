@@ -39,7 +39,7 @@ class SchemaCodecBuilder {
     }
     read_column_types();
     settings_.parse = [reader, chosen, framed = settings_.registry.has_value(),
-                       described = settings_.column_types](const SchemaTexts& texts) {
+                       described = settings_.column_types || settings_.default_column_types](const SchemaTexts& texts) {
       std::unique_ptr<Schema> schema;
       if (described) schema = std::make_unique<DescribedAvroSchema>(texts, reader, chosen);
       if (!described) schema = std::make_unique<AvroSchema>(texts, reader, chosen);
@@ -105,9 +105,10 @@ class SchemaCodecBuilder {
     return !encodes_ && options_.flag("connect_types");
   }
   void read_column_types() {
-    static const Keys kColumnTypeKeys{optional_key("column_types", KeyKind::kBool, "false")};
+    static const Keys kColumnTypeKeys{optional_key("column_types", KeyKind::kBool)};
     if (!encodes_) options_.declare(kColumnTypeKeys);
     settings_.column_types = !encodes_ && options_.flag("column_types");
+    settings_.default_column_types = !encodes_ && options_.find("column_types") == nullptr;
   }
   AvroOptions avro_options() {
     static const Keys kUnionInputKeys{transform::choice_key("unions", {"plain", "named"})};

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
 
+#include <sluice/change/table_schema.hpp>
 #include <sluice/outcome.hpp>
 
 #include "connectors/lib/parquet/json_view.hpp"
 #include "connectors/lib/parquet/row_converter.hpp"
 #include "connectors/lib/parquet/row_group.hpp"
-#include "connectors/lib/parquet/source_columns.hpp"
 
 namespace sluice::parquet {
 namespace {
@@ -98,7 +98,7 @@ TEST(ParquetValues, SourceColumnsGetTypesThatHoldThem) {
   std::string types;
   for (const auto& column : describe_columns(
            R"({"a":[1700,655366,0],"b":[1700,-1,0],"c":[1231,329730,0],"d":[1186,-1,0,1083,-1],"e":["public.id",-1,0,20,-1]})")) {
-    types += type_of_source_column(column) + ' ';
+    types += format_type(stored_type(type_of(column), /*has_database_text=*/true)) + ' ';
   }
   EXPECT_EQ(types, "decimal(10,2) string list<decimal(7,0)> string int64 ");
 }

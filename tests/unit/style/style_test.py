@@ -30,7 +30,7 @@ CORE = {
 PURE_SDK = ["sluice/abi/", "sluice/base64.hpp", "sluice/duration.hpp", "sluice/outcome_class.hpp", "sluice/retry.hpp", "sluice/size.hpp",
             "sluice/split_name.hpp", "sluice/utf8.hpp", "sluice/line_decoder.hpp", "sluice/gzip.hpp", "sluice/edit_distance.hpp",
             "sluice/os/file_descriptor.hpp", "sluice/http_request_head.hpp", "sluice/json_pointer.hpp", "sluice/time/rfc3339.hpp",
-            "sluice/time/time_parser.hpp", "sluice/connector/lasting_set.hpp"]
+            "sluice/time/time_parser.hpp", "sluice/connector/lasting_set.hpp", "sluice/change/table.hpp", "sluice/change/postgres_oids.hpp"]
 HEADER_NAMES = "sluice/change/headers.hpp"
 HTTP_SDK = ["sluice/http_client.hpp", "sluice/http/url.hpp"]
 CLIENT = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limits.hpp", "runtime/base"] + PURE_SDK
@@ -51,7 +51,8 @@ INCLUDES.update({
     "tests/simulation/storage": ["core/base", "core/storage"],
     "sdk": ["sluice/"],
     "connectors/lib": ["sluice/", "connectors/lib/readers/avro/datum_reader.hpp"],
-    "connectors/lib/readers/avro": ["runtime/transform/format/avro/avro.hpp"],  # ADR 34
+    "connectors/lib/readers/avro": ["runtime/transform/format/avro/avro.hpp", "runtime/transform/format/columns/column_types.hpp",  # ADR 34
+                                    "sluice/change/table.hpp"],
     "connectors/sources": ["sluice/", "connectors/lib"],
     "connectors/sinks": ["sluice/", "connectors/lib"],
     "templates": ["sluice/"],

@@ -18,6 +18,8 @@ class DatumReader {
 
   // Removes one datum from the front of `input`.
   [[nodiscard]] std::string take_json(std::string_view& input);
+  // The value of cdc::kTableSchemaHeader. Empty unless the data are records.
+  [[nodiscard]] std::string_view table_schema() const;
 
  private:
   struct Parts;

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include <sluice/change/postgres_oids.hpp>
 #include <sluice/change/table_info.hpp>
 #include "connectors/lib/mysql/column_type.hpp"
 
@@ -25,23 +26,26 @@ constexpr int kKeyBytesMax = 3072;
 constexpr int kFixedKeyBytesMax = 32;
 constexpr int kCharacterBytes = 4;
 
-// The OIDs are those of PostgreSQL's pg_type.dat.
-SourceType built_in_type(int oid) {
-  static const std::map<int, SourceType::Family> kScalars = {
-      {16, kBool},   {17, kBytes},  {19, kText},        {20, kBigint},      {21, kSmallint},  {23, kInteger},  {25, kText},
-      {26, kBigint}, {114, kJson},  {700, kReal},       {701, kDouble},     {790, kMoney},    {1042, kPadded}, {1043, kText},
-      {1082, kDate}, {1083, kTime}, {1114, kTimestamp}, {1184, kTimestamp}, {1700, kNumeric}, {2950, kUuid},   {3802, kJson}};
-  static const std::map<int, ArrayElement> kTypedArrays = {
-      {199, ArrayElement::kJson},       {1000, ArrayElement::kBool},      {1005, ArrayElement::kNumber}, {1007, ArrayElement::kNumber},
-      {1016, ArrayElement::kNumber},    {1020, ArrayElement::kBox},       {1021, ArrayElement::kNumber}, {1022, ArrayElement::kNumber},
-      {1115, ArrayElement::kTimestamp}, {1185, ArrayElement::kTimestamp}, {1231, ArrayElement::kNumber}, {3807, ArrayElement::kJson}};
-  constexpr auto kStringArrays = std::to_array<int>(
-      {143,  271,  629,  651,  719,  775,  791,  1001, 1002, 1003, 1006, 1008, 1009, 1010, 1011, 1012, 1013, 1014, 1015, 1017, 1018, 1019,
-       1027, 1028, 1034, 1040, 1041, 1182, 1183, 1187, 1263, 1270, 1561, 1563, 2201, 2207, 2208, 2209, 2210, 2211, 2949, 2951, 3221, 3643,
-       3644, 3645, 3735, 3770, 3905, 3907, 3909, 3911, 3913, 3927, 4073, 4090, 4097, 4192, 5039, 6150, 6151, 6152, 6153, 6155, 6157});
-  if (const auto found = kScalars.find(oid); found != kScalars.end()) return {.family = found->second};
-  if (const auto found = kTypedArrays.find(oid); found != kTypedArrays.end()) return {.family = kArray, .element = found->second};
-  return {.family = std::ranges::binary_search(kStringArrays, oid) ? kArray : kOther};
+ArrayElement array_element(std::uint32_t element) {
+  const TypeKind kind = type_of_postgres(element, -1).kind;
+  if (kind == TypeKind::kJson) return ArrayElement::kJson;
+  if (kind == TypeKind::kBool) return ArrayElement::kBool;
+  if (kind >= TypeKind::kInt16 && kind <= TypeKind::kDecimal) return ArrayElement::kNumber;
+  if (kind == TypeKind::kTimestamp || kind == TypeKind::kTimestampTz) return ArrayElement::kTimestamp;
+  return element == oid::kBox ? ArrayElement::kBox : ArrayElement::kString;
+}
+
+SourceType built_in_type(std::uint32_t id) {
+  // MySQL treats these differently from the others of their TypeKind.
+  static const std::map<std::uint32_t, SourceType::Family> kSpecial = {
+      {oid::kName, kText}, {oid::kOid, kBigint}, {oid::kMoney, kMoney}, {oid::kBpchar, kPadded}};
+  // In the order of TypeKind.
+  constexpr auto kFamilies = std::to_array({kOther, kOther, kBool, kSmallint, kInteger, kBigint, kReal, kDouble, kNumeric, kText, kBytes,
+                                            kJson, kUuid, kDate, kTime, kTimestamp, kTimestamp});
+  static_assert(kFamilies.size() == static_cast<std::size_t>(TypeKind::kList));
+  if (oid::is_array(id)) return {.family = kArray, .element = array_element(oid::element_of(id))};
+  if (const auto found = kSpecial.find(id); found != kSpecial.end()) return {.family = found->second};
+  return {.family = kFamilies.at(static_cast<std::size_t>(type_of_postgres(id, -1).kind))};
 }
 
 int number_or(std::string_view text, int fallback) {
@@ -52,11 +56,9 @@ int number_or(std::string_view text, int fallback) {
 // Empty if DECIMAL is too small.
 std::string decimal_type(int modifier) {
   if (modifier < kModifierHeader) return fmt::format("decimal({},{})", kDecimalDigitsMax, kDecimalScaleMax);
-  const auto bits = static_cast<unsigned>(modifier - kModifierHeader);
-  const int signed_scale = static_cast<int>((bits & 0x7FFU) ^ 1024U) - 1024;
-  const int scale = std::max(signed_scale, 0);
-  const int digits = std::max(static_cast<int>(bits >> 16U) - signed_scale, 0) + scale;
-  return digits > kDecimalDigitsMax || scale > kDecimalScaleMax ? "" : fmt::format("decimal({},{})", digits, scale);
+  const Type type = type_of_postgres(oid::kNumeric, modifier);
+  return type.precision > kDecimalDigitsMax || type.scale > kDecimalScaleMax ? ""
+                                                                             : fmt::format("decimal({},{})", type.precision, type.scale);
 }
 
 // The name is rebuilt from its parts, because it comes from a record.
@@ -126,7 +128,7 @@ std::string key_string_type(const SourceType& type, int share) {
 SourceType SourceType::of(const sql::TrackedColumn& column) {
   const bool is_domain = !column.base_type.empty();
   if (!is_domain && column.type.find("._") != std::string::npos) return {.family = kUserArray};
-  SourceType type = built_in_type(number_or(is_domain ? column.base_type : column.type, 0));
+  SourceType type = built_in_type(static_cast<std::uint32_t>(number_or(is_domain ? column.base_type : column.type, 0)));
   type.modifier = number_or(is_domain ? column.base_modifier : column.modifier, -1);
   if (column.type.starts_with(cdc::kMysqlTypePrefix))
     type.own_type = same_mysql_type(column.type.substr(cdc::kMysqlTypePrefix.size()), column.key);

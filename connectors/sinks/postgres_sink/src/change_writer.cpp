@@ -41,7 +41,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     sql_.query("TRUNCATE " + table("", options.staging).sql_name());
     return;
   }
-  const auto& [target, chosen] = statement(change, options.staging);
+  const auto& [target, chosen] = statement(change, options.staging, options.described);
   if (change.needs_value_check) fit_debezium_values(table(change.schema, change.table), config_.allow_rounding, change, fitted_);
   chosen.bind(change, row_, scratch_);
   if (!change.has_postgres_text && change.source_columns.empty()) {
@@ -75,7 +75,7 @@ TargetTable& ChangeWriter::table(std::string_view schema, std::string_view name)
   return tables_.try_emplace(key, sql_, config_, schema, name).first->second;
 }
 
-const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, std::string_view staging) {
+const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, std::string_view staging, const TableSchema* described) {
   // The separators never occur in UTF-8.
   const bool fields_are_text = config_.mode == Mode::kCdc || change.has_postgres_text || !change.source_columns.empty();
   shape_ = {static_cast<char>(change.operation), static_cast<char>(change.match_whole_row), static_cast<char>(change.changes_key),
@@ -89,7 +89,7 @@ const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, std
   finish();
   sets_.clear();
   TargetTable* target = &table(change.schema, change.table);
-  target->adapt(change);
+  target->adapt(change, described);
   if (!staging.empty()) {
     TargetTable& staged = table("", staging);
     staged.adapt_like(*target, change);

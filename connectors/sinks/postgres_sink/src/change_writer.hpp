@@ -19,7 +19,8 @@ class ChangeWriter {
     std::string_view staging = {};      // write this table, in the current schema, instead of the change's
     std::string_view source_slot = {};  // see TargetTable::truncate
     bool atomic = false;
-    bool in_sets = false;  // the caller needs to know only whether a change failed, and not which
+    bool in_sets = false;                    // the caller needs to know only whether a change failed, and not which
+    const TableSchema* described = nullptr;  // see TargetTable::adapt
   };
 
   ChangeWriter(Connection& sql, const SinkConfig& config, const Context& context)
@@ -43,7 +44,7 @@ class ChangeWriter {
     Statement statement;
   };
 
-  [[nodiscard]] const Cached& statement(const RowChange& change, std::string_view staging);
+  [[nodiscard]] const Cached& statement(const RowChange& change, std::string_view staging, const TableSchema* described);
 
   Connection& sql_;
   const SinkConfig& config_;

@@ -115,18 +115,28 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   if (!config_.payload_column.empty()) change->source_columns = {};
   if (config_.mode == Mode::kCdc) match_other_case(*change);
   check_is_not_source(*change);
-  key_ = key_names(*change);  // a copy, because reloading the table's definition would invalidate the names
+  const TableSchema* const described = description_of(record, *change);
+  key_ = key_names(*change, described);  // a copy, because reloading the table's definition would invalidate the names
   for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1);
   if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, {});
-  writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader)});
+  writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader), .described = described});
 }
 
-const std::vector<std::string>& SinkSession::key_names(const RowChange& change) {
+const TableSchema* SinkSession::description_of(const Record& record, const RowChange& change) {
+  if (!config_.create_tables || config_.mode == Mode::kCdc || !config_.payload_column.empty()) return nullptr;
+  if (!header_or_empty(record, cdc::kTableSchemaHeader).empty()) return schemas_.read(record);
+  const auto has_field = [&](std::string_view name) { return std::ranges::count(change.values, name, &Field::name) > 0; };
+  // A database's columns describe the rows inside an envelope.
+  const bool is_envelope = !header_or_empty(record, cdc::kConnectColumnsHeader).empty() && has_field("op") && has_field("source");
+  return change.source_columns.empty() && !is_envelope ? schemas_.read(record) : nullptr;
+}
+
+const std::vector<std::string>& SinkSession::key_names(const RowChange& change, const TableSchema* described) {
   if (config_.mode != Mode::kUpsert || !config_.key_columns.empty()) return config_.key_columns;
   TargetTable& target = writer_.table(change.schema, change.table);
   if (target.primary_key().empty()) {
     writer_.finish();
-    target.adapt(change);
+    target.adapt(change, described);
   }
   if (target.primary_key().empty()) {
     throw ConnectorError("postgres.setup", fmt::format("table {} has no primary key to upsert by", target.sql_name()),

@@ -39,7 +39,9 @@ class SinkSession final : public sql::Session {
   [[nodiscard]] sql::MirrorTarget* mirror() override { return &mirror_; }
 
  private:
-  [[nodiscard]] const std::vector<std::string>& key_names(const RowChange& change);
+  // Null if the change's own source columns describe it, or if no column will be created from a description.
+  [[nodiscard]] const TableSchema* description_of(const Record& record, const RowChange& change);
+  [[nodiscard]] const std::vector<std::string>& key_names(const RowChange& change, const TableSchema* described);
   void check_is_not_source(const RowChange& change);
   void match_other_case(RowChange& change);
 
@@ -47,6 +49,7 @@ class SinkSession final : public sql::Session {
   sql::DebeziumTables& debezium_tables_;
   Connection sql_;
   sql::RecordDecoder decoder_;
+  TableSchemaReader schemas_;
   ChangeWriter writer_;
   MirrorTables mirror_;
   std::set<std::pair<std::string, TargetName>> checked_;  // by publication, in this transaction

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <sluice/change/postgres_oids.hpp>
 
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 
@@ -29,6 +30,27 @@ std::string_view inferred_type(JsonValue value) {
     default:
       return "text";
   }
+}
+
+// Outside a database's text, bytes are base64, which a bytea column would store undecoded.
+oid::Modified column_type_for(const Type& type, bool has_database_text) {
+  const oid::Modified chosen = oid::of(type);
+  if (has_database_text) return chosen;
+  if (chosen.type == oid::kBytea) return {.type = oid::kText};
+  return chosen.type == oid::array_of(oid::kBytea) ? oid::Modified{.type = oid::array_of(oid::kText)} : chosen;
+}
+
+// The described key, or else the one that the source's table has.
+std::vector<std::string> source_key(const std::vector<ColumnDescription>& source_columns, const TableSchema& described) {
+  std::vector<std::string> key;
+  for (const TableColumn& column : described.columns) {
+    if (column.key) key.push_back(column.name);
+  }
+  if (!key.empty()) return key;
+  for (const ColumnDescription& column : source_columns) {
+    if (column.key) key.push_back(column.name);
+  }
+  return key;
 }
 
 }  // namespace
@@ -115,20 +137,35 @@ void TargetTable::require_exists() const {
                        {.hint = "Create it, or set `create_tables = true`."});
 }
 
-std::string TargetTable::define(const Field& field, const std::vector<ColumnDescription>& source_columns) {
+std::string TargetTable::define(const Field& field, const std::vector<ColumnDescription>& source_columns, const TableSchema* described) {
   std::string type(field.name == config_.payload_column ? "jsonb" : inferred_type(field.value));
-  if (const auto source = std::ranges::find(source_columns, field.name, &ColumnDescription::name); source != source_columns.end()) {
+  const auto source = std::ranges::find(source_columns, field.name, &ColumnDescription::name);
+  const TableColumn* const column = described != nullptr ? described->find(field.name) : nullptr;
+  if (source != source_columns.end() && (described == nullptr || (column != nullptr && column->type == type_of(*source)))) {
     type = resolve_type(sql_, source->native_type, source->native_modifier, source->base_type, source->base_modifier);
+  } else if (column != nullptr && column->type.kind != TypeKind::kUnknown) {
+    const auto [id, modifier] = column_type_for(column->type, described->has_database_text);
+    type = resolve_type(sql_, std::to_string(id), std::to_string(modifier));
   }
   return fmt::format("{} {}", checked_name(field.name), type);
 }
 
-void TargetTable::create(const RowChange& change, const std::vector<ColumnDescription>& source_columns) {
+void TargetTable::create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described) {
   std::string columns;
   std::string key;
   for (const std::string& name : config_.key_columns) append_item(key, quote(name));
   const bool derive_key = key.empty() && config_.mode != Mode::kInsert;
-  if (!change.source_columns.empty() && !change.is_debezium) {
+  if (described != nullptr) {
+    std::vector<std::string> names = config_.key_columns;
+    if (derive_key) names = source_key(source_columns, *described);
+    for (const std::string& name : names) {
+      if (derive_key) append_item(key, checked_name(name));
+      if (std::ranges::count(change.values, name, &Field::name) > 0) continue;
+      const auto in_key = std::ranges::find(change.match, name, &Field::name);
+      append_item(columns, define(in_key != change.match.end() ? *in_key : Field{.name = name}, source_columns, described));
+    }
+    for (const Field& field : change.values) append_item(columns, define(field, source_columns, described));
+  } else if (!change.source_columns.empty() && !change.is_debezium) {
     for (const ColumnDescription& source : source_columns) {
       append_item(columns, define({.name = source.name}, source_columns));
       if (derive_key && source.key) append_item(key, quote(source.name));
@@ -151,14 +188,14 @@ void TargetTable::create(const RowChange& change, const std::vector<ColumnDescri
   load();
 }
 
-void TargetTable::adapt(const RowChange& change) {
+void TargetTable::adapt(const RowChange& change, const TableSchema* described) {
   const auto source_columns = describe_columns(change.source_columns);
   const auto missing = [this](const Field& field) { return column(field.name) == nullptr; };
   if (exists_ && std::ranges::none_of(change.values, missing) && std::ranges::none_of(change.match, missing)) return;
   // Workers that race to create a table would get a unique violation, which looks like a bad record.
   if (config_.create_tables) sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
   load();
-  if (!exists_ && config_.create_tables) create(change, source_columns);
+  if (!exists_ && config_.create_tables) create(change, source_columns, described);
   require_exists();
   for (const auto* fields : {&change.values, &change.match}) {
     for (const Field& field : *fields) {
@@ -171,7 +208,7 @@ void TargetTable::adapt(const RowChange& change) {
         if (essential || !change.source_columns.empty() || config_.mode == Mode::kCdc) throw ConnectorError("postgres.setup", text, detail);
         throw RecordError("postgres.record", text, detail);
       }
-      sql_.query(fmt::format("ALTER TABLE {} ADD COLUMN IF NOT EXISTS {}", sql_name_, define(field, source_columns)));
+      sql_.query(fmt::format("ALTER TABLE {} ADD COLUMN IF NOT EXISTS {}", sql_name_, define(field, source_columns, described)));
       load();
     }
   }

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include <sluice/change/table_schema.hpp>
+
 #include "connectors/lib/postgres/row_format.hpp"
 #include "connectors/lib/sql/record_decoder.hpp"
 #include "sink_config.hpp"
@@ -31,7 +33,8 @@ class TargetTable {
   TargetTable(Connection& sql, const SinkConfig& config, std::string_view schema, std::string_view name);
 
   // Creates the table or its missing columns if the configuration allows. Throws if the change still does not fit.
-  void adapt(const RowChange& change);
+  // `described` takes precedence over the change's source columns.
+  void adapt(const RowChange& change, const TableSchema* described = nullptr);
   // Adds the columns of `model` that the change needs and this table lacks, and takes over the types of the others.
   void adapt_like(const TargetTable& model, const RowChange& change);
   void require_exists() const;
@@ -53,8 +56,9 @@ class TargetTable {
  private:
   void load();
   void add_source_key(const RowChange& change);
-  void create(const RowChange& change, const std::vector<ColumnDescription>& source_columns);
-  [[nodiscard]] std::string define(const Field& field, const std::vector<ColumnDescription>& source_columns);
+  void create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described);
+  [[nodiscard]] std::string define(const Field& field, const std::vector<ColumnDescription>& source_columns,
+                                   const TableSchema* described = nullptr);
 
   Connection& sql_;
   const SinkConfig& config_;

@@ -4,34 +4,10 @@
 #include <algorithm>
 #include <initializer_list>
 
+#include <sluice/change/postgres_oids.hpp>
+
 namespace sluice::postgres {
 namespace {
-
-// From pg_type.dat.
-enum BuiltInType : Oid {
-  kOidChar = 18,
-  kOidName = 19,
-  kOidInt8 = 20,
-  kOidInt4 = 23,
-  kOidText = 25,
-  kOidFloat4 = 700,
-  kOidFloat8 = 701,
-  kOidMoney = 790,
-  kOidBpchar = 1042,
-  kOidVarchar = 1043,
-  kOidDate = 1082,
-  kOidTime = 1083,
-  kOidTimestamp = 1114,
-  kOidTimestampTz = 1184,
-  kOidInterval = 1186,
-  kOidTimeTz = 1266,
-  kOidNumeric = 1700,
-};
-
-// The low 11 bits, after the 4 bytes of the length word, are a signed number.
-int numeric_scale(int modifier) {
-  return static_cast<int>((static_cast<unsigned>(modifier - 4) & 0x7FFU) ^ 1024U) - 1024;
-}
 
 int second_digits(int modifier) {
   return modifier < 0 ? 6 : modifier;
@@ -41,33 +17,33 @@ int second_digits(int modifier) {
 
 bool rounds_silently(ModifiedType source, ModifiedType target) {
   const auto from = [&](std::initializer_list<Oid> types) { return std::ranges::count(types, source.type) > 0; };
-  const bool loses_digits =
-      from({kOidTime, kOidTimeTz, kOidTimestamp, kOidTimestampTz}) && second_digits(target.modifier) < second_digits(source.modifier);
+  const bool loses_digits = from({oid::kTime, oid::kTimeTz, oid::kTimestamp, oid::kTimestampTz}) &&
+                            second_digits(target.modifier) < second_digits(source.modifier);
   switch (target.type) {
-    case kOidNumeric:
+    case oid::kNumeric:
       if (target.modifier < 0) return false;
-      if (source.type != kOidNumeric) return from({kOidFloat4, kOidFloat8}) || numeric_scale(target.modifier) < 0;
-      return source.modifier < 0 || numeric_scale(target.modifier) < numeric_scale(source.modifier);
-    case kOidFloat4:
-      return from({kOidFloat8, kOidNumeric, kOidInt4, kOidInt8});
-    case kOidFloat8:
-      return from({kOidNumeric, kOidInt8});
-    case kOidMoney:
-      return from({kOidNumeric, kOidFloat4, kOidFloat8});
-    case kOidDate:
-      return from({kOidTimestamp, kOidTimestampTz});
-    case kOidTime:
-      return from({kOidTimeTz, kOidTimestamp, kOidTimestampTz}) || loses_digits;
-    case kOidTimeTz:
-      return from({kOidTimestamp, kOidTimestampTz}) || loses_digits;
-    case kOidTimestamp:
-    case kOidTimestampTz:
+      if (source.type != oid::kNumeric) return from({oid::kFloat4, oid::kFloat8}) || oid::numeric_scale(target.modifier) < 0;
+      return source.modifier < 0 || oid::numeric_scale(target.modifier) < oid::numeric_scale(source.modifier);
+    case oid::kFloat4:
+      return from({oid::kFloat8, oid::kNumeric, oid::kInt4, oid::kInt8});
+    case oid::kFloat8:
+      return from({oid::kNumeric, oid::kInt8});
+    case oid::kMoney:
+      return from({oid::kNumeric, oid::kFloat4, oid::kFloat8});
+    case oid::kDate:
+      return from({oid::kTimestamp, oid::kTimestampTz});
+    case oid::kTime:
+      return from({oid::kTimeTz, oid::kTimestamp, oid::kTimestampTz}) || loses_digits;
+    case oid::kTimeTz:
+      return from({oid::kTimestamp, oid::kTimestampTz}) || loses_digits;
+    case oid::kTimestamp:
+    case oid::kTimestampTz:
       return loses_digits;
-    case kOidInterval:
-      return source.type == kOidInterval && target.modifier >= 0 && target.modifier != source.modifier;
-    case kOidChar:
-    case kOidName:
-      return from({kOidText, kOidVarchar, kOidBpchar});
+    case oid::kInterval:
+      return source.type == oid::kInterval && target.modifier >= 0 && target.modifier != source.modifier;
+    case oid::kChar:
+    case oid::kName:
+      return from({oid::kText, oid::kVarchar, oid::kBpchar});
     default:
       return false;
   }

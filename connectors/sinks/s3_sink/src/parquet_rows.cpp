@@ -31,7 +31,7 @@ JsonValue ParquetRows::parse(std::size_t index, const Record& record) {
     gets_delete_events_ = gets_delete_events_ || (has_change_header(record) && payload["op"].text() == "d" && payload["before"].exists());
     return payload;
   }
-  if (settings_.skip_tombstones || !header_or_empty(record, "sluice.marker").empty()) return {};
+  if (settings_.skip_tombstones || !header_or_empty(record, cdc::kMarkerHeader).empty()) return {};
   if (has_change_header(record)) {
     // The tombstone after a delete event adds nothing. After unwrap_envelope, it is all that is left of the delete.
     if (gets_delete_events_) return {};
@@ -41,8 +41,8 @@ JsonValue ParquetRows::parse(std::size_t index, const Record& record) {
   throw RecordError("s3.tombstone", "a tombstone has no fields to write as a Parquet row", {.hint = "set parquet.skip_tombstones = true"});
 }
 
-const parquet::TablePtr& ParquetRows::select(std::size_t index, parquet::Tables& tables, const Record& record) {
-  const parquet::TablePtr& table = tables.find(record, slots_[index].payload);
+const parquet::TablePtr& ParquetRows::select(std::size_t index, parquet::Tables& tables, const Record& record, bool follows_schema) {
+  const parquet::TablePtr& table = tables.find(record, slots_[index].payload, follows_schema);
   if (table != table_) {
     // Their files could get the same name.
     if (!selected_.empty()) throw RecordError("parquet.invalid_fields", "the parts of a split record describe different columns");

@@ -21,7 +21,7 @@ class ParquetRows {
   // Returns the payload, or a missing value if the record has no row. `index` counts from 0.
   [[nodiscard]] JsonValue parse(std::size_t index, const Record& record);
   // Marks the record for conversion.
-  [[nodiscard]] const parquet::TablePtr& select(std::size_t index, parquet::Tables& tables, const Record& record);
+  [[nodiscard]] const parquet::TablePtr& select(std::size_t index, parquet::Tables& tables, const Record& record, bool follows_schema);
   void convert();
   // Valid until the next begin().
   [[nodiscard]] JsonValue payload(std::size_t index) const { return slots_[index].payload; }

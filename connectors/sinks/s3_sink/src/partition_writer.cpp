@@ -134,7 +134,12 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first) {
     set_directory(batch, record, payload, entry.target.directory);
     entry.skipped = is_written(entry.target.directory, record.offset());
     if (entry.skipped) continue;
-    if (is_parquet) entry.target.table = rows_.select(i, record.is_redriven() ? rows_.tables(batch.origin_of(record)) : *tables_, record);
+    if (is_parquet) {
+      parquet::Tables& tables = record.is_redriven() ? rows_.tables(batch.origin_of(record)) : *tables_;
+      const bool follows_schema = !header_or_empty(record, cdc::kTableSchemaHeader).empty() &&
+                                  shared_types_->follows_schemas({batch.origin_of(record), 0, &record}, payload, tables);
+      entry.target.table = rows_.select(i, tables, record, follows_schema);
+    }
     const auto found = object_index_.find(entry.target);
     entry.object = found == object_index_.end() ? nullptr : found->second;
     if (path_.uses_content() && entry.object == nullptr) check_new_directory(entry.target.directory);

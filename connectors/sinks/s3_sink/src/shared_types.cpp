@@ -16,6 +16,8 @@ namespace {
 
 constexpr const char* kTypeConflict = "parquet.type_conflict";
 constexpr std::string_view kDeclaredPrefix = "declared ";
+constexpr std::string_view kSchemaMark("\0schema", 7);  // in place of a column's path: a file took its types from a table schema
+constexpr std::size_t kKnownDatasetsMax = 10'000;
 
 // Such as {"price":["double","integer"]}.
 std::string encode_name_sets(const SharedTypes::NameSets& types) {
@@ -63,14 +65,13 @@ std::string dataset_pattern(std::string_view pattern) {
 
 // The paths and types of the columns that have a type. "integer" is an int64 whose values a double also holds.
 std::vector<std::pair<std::string, std::string>> typed_columns(const parquet::Schema& schema) {
-  using parquet::Type;
   std::vector<std::pair<std::string, std::string>> columns;
   for (parquet::ColumnId id = parquet::kRoot + 1; id < schema.size(); ++id) {
     const parquet::Column& column = schema[id];
     const parquet::Column& parent = schema[column.parent];
-    if (column.type == Type::kUnknown || (parent.type == Type::kMap && id == parent.children.front())) continue;
-    std::string name = column.type == Type::kInteger ? "integer" : schema.describe(id);
-    if (column.type == Type::kDecimal) name = fmt::format("decimal with scale {}", column.scale);
+    if (column.type == TypeKind::kUnknown || (parent.type == TypeKind::kMap && id == parent.children.front())) continue;
+    std::string name = column.is_guess ? "integer" : schema.describe(id);
+    if (column.type == TypeKind::kDecimal) name = fmt::format("decimal with scale {}", column.scale);
     columns.emplace_back(schema.path(id), name.substr(0, std::min(name.find('<'), name.find("(us)"))));
   }
   return columns;
@@ -102,10 +103,27 @@ SharedTypes::SharedTypes(const SinkSettings& settings, ObjectStore& store, Conte
   for (const std::string& dataset : std::set(conflicts_)) exchange(dataset, {});
 }
 
-void SharedTypes::add_file(const NameTemplate::Input& input, JsonValue payload, const parquet::TablePtr& table) {
+std::string SharedTypes::dataset_of(const NameTemplate::Input& input, JsonValue payload) {
   std::string dataset;
   dataset_path_.render(input, payload, dataset);
-  files_[dataset.empty() ? "./" : dataset].insert(table);
+  return dataset.empty() ? "./" : dataset;
+}
+
+std::string SharedTypes::types_key(const std::string& dataset) const {
+  return fmt::format("{}types-{:.32}.json", state_directory_, aws::sha256_hex(dataset));
+}
+
+bool SharedTypes::follows_schemas(const NameTemplate::Input& input, JsonValue payload, const parquet::Tables& tables) {
+  std::string dataset = dataset_of(input, payload);
+  if (const auto known = follows_schemas_.find(dataset); known != follows_schemas_.end()) return known->second;
+  const std::string key = types_key(dataset);
+  const NameSets types = decode_name_sets(store_.get(key).value_or("{}"), key);
+  if (follows_schemas_.size() >= kKnownDatasetsMax) follows_schemas_.clear();
+  return follows_schemas_[std::move(dataset)] = types.contains(std::string(kSchemaMark)) || (types.empty() && !tables.has_inferred());
+}
+
+void SharedTypes::add_file(const NameTemplate::Input& input, JsonValue payload, const parquet::TablePtr& table) {
+  files_[dataset_of(input, payload)].insert(table);
   // Records without a description are one table, even in separate directories.
   if (!table->is_described && !topic_dataset_.empty()) files_[topic_dataset_].insert(table);
 }
@@ -124,14 +142,17 @@ bool SharedTypes::exchange() {
   for (const auto& [dataset, tables] : files_) {
     context_.throw_if_cancelled();
     NameSets own;
-    for (const parquet::TablePtr& table : tables) collect_types(*table->schema, own);
+    for (const parquet::TablePtr& table : tables) {
+      collect_types(*table->schema, own);
+      if (table->has_table_schema) own[std::string(kSchemaMark)].insert("used");
+    }
     has_added = exchange(dataset, own) || has_added;
   }
   return has_added;
 }
 
 bool SharedTypes::exchange(const std::string& dataset, const NameSets& own) {
-  const std::string key = fmt::format("{}types-{:.32}.json", state_directory_, aws::sha256_hex(dataset));
+  const std::string key = types_key(dataset);
   NameSets all = decode_name_sets(store_.get(key).value_or("{}"), key);
   bool has_added = false;
   for (const auto& [path, names] : own) {

@@ -22,6 +22,9 @@ class SharedTypes {
   // Shows the conflicts that the partition has met earlier, if they still exist. `stem` identifies the partition.
   SharedTypes(const SinkSettings& settings, ObjectStore& store, Context& context, const Assignment& part, std::string_view stem);
 
+  // Whether the record's dataset takes its types from cdc::kTableSchemaHeader. One that began with inferred types keeps them, so that
+  // its files agree.
+  [[nodiscard]] bool follows_schemas(const NameTemplate::Input& input, JsonValue payload, const parquet::Tables& tables);
   // Call it for the first record of each file.
   void add_file(const NameTemplate::Input& input, JsonValue payload, const parquet::TablePtr& table);
   // Adds the files' types to the state objects, and sets a condition for each dataset with a conflict. Returns true if it added a type.
@@ -29,6 +32,8 @@ class SharedTypes {
   void clear_files() { files_.clear(); }
 
  private:
+  [[nodiscard]] std::string dataset_of(const NameTemplate::Input& input, JsonValue payload);
+  [[nodiscard]] std::string types_key(const std::string& dataset) const;
   void collect_types(const parquet::Schema& schema, NameSets& types) const;
   [[nodiscard]] bool is_declared(std::string_view path) const;
   bool exchange(const std::string& dataset, const NameSets& own);
@@ -41,6 +46,7 @@ class SharedTypes {
   std::string topic_dataset_;  // if the records' content spreads the topic over several datasets
   std::set<std::string, std::less<>> declared_;
   std::map<std::string, std::set<parquet::TablePtr>> files_;  // by dataset
+  std::map<std::string, bool> follows_schemas_;               // by dataset
   std::string conflicts_key_;
   std::set<std::string> conflicts_;  // the datasets that the object at conflicts_key_ lists
 };

@@ -9,6 +9,8 @@
 #include <fmt/ranges.h>
 #include <sluice/topic_name.hpp>
 
+#include "connectors/lib/taps/json_schema.hpp"
+
 namespace sluice::airbyte {
 namespace {
 
@@ -110,7 +112,10 @@ void AirbyteProtocol::configure(std::vector<Stream>& streams) {
     }
     configured.push_back(configured_stream(entry, stream));
     selection_[StreamId::of(entry)] = stream.mode + (stream.has_own_cursor ? " " + stream.cursor : "");
-    routes_[StreamId::of(entry)] = {.topic = to_topic_name(stream.name), .key = stream.key, .full_refresh = stream.mode == "full_refresh"};
+    routes_[StreamId::of(entry)] = {.topic = to_topic_name(stream.name),
+                                    .key = stream.key,
+                                    .table_schema = taps::describe_stream(stream.name, entry["json_schema"], stream.key),
+                                    .full_refresh = stream.mode == "full_refresh"};
   }
   configured_catalog_ = ObjectText().set("streams", taps::json_array(configured)).text();
 }
@@ -168,6 +173,7 @@ void AirbyteProtocol::read_record(const taps::Message& message, taps::Listener& 
                               fmt::format("the source nulled or truncated values of {}: {}", name, taps::to_json(changes)),
                               "the header airbyte.changes marks each such record; correct the values at the origin"});
   }
+  if (route != nullptr && !route->table_schema.empty()) record.headers.emplace_back(cdc::kTableSchemaHeader, route->table_schema);
   listener.record(std::move(record));
 }
 

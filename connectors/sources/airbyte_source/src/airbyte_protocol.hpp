@@ -41,6 +41,7 @@ class AirbyteProtocol final : public taps::Protocol {
   struct Route {
     std::string topic;
     taps::KeyFields key;
+    std::string table_schema;
     bool full_refresh = false;
     Progress progress = Progress::kUnknown;
   };

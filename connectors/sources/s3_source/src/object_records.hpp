@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 
+#include <sluice/change/headers.hpp>
 #include <sluice/source.hpp>
 
 #include "connectors/lib/readers/reader.hpp"
@@ -20,11 +21,12 @@ class ObjectRecords final : public readers::Consumer {
 
   bool consume(const readers::Record& record) override {
     const std::string end_offset = std::to_string(record.end_offset);
-    const std::array headers{Header("s3.etag", object_.etag), Header("s3.end_offset", end_offset),
-                             Header("s3.csv_error", record.csv_error)};
+    const Header last =
+        record.csv_error.empty() ? Header(cdc::kTableSchemaHeader, record.table_schema) : Header("s3.csv_error", record.csv_error);
+    const std::array headers{Header("s3.etag", object_.etag), Header("s3.end_offset", end_offset), last};
     return writer_.append({.key = object_.key,
                            .payload = record.text,
-                           .headers = std::span(headers).first(record.csv_error.empty() ? 2 : 3),
+                           .headers = std::span(headers).first(last.value().empty() ? 2 : 3),
                            .format = record.json ? Format::kJson : line_format_}) != AppendResult::kFull;
   }
 

@@ -9,6 +9,7 @@
 #include <sluice/time/rfc3339.hpp>
 #include <sluice/topic_name.hpp>
 
+#include "connectors/lib/taps/json_schema.hpp"
 #include "singer_catalog.hpp"
 
 namespace sluice::singer {
@@ -127,6 +128,7 @@ void SingerProtocol::read(const taps::Message& message, taps::Listener& listener
   if (type == "ACTIVATE_VERSION") return read_activation(name, message, listener);
   Route& route = route_of(name, listener);
   if (taps::KeyFields key = taps::key_fields_of(message["key_properties"]); !route.has_own_key && !key.empty()) route.key = std::move(key);
+  route.table_schema = taps::describe_stream(name, message["schema"], route.key);
 }
 
 // Messages name a stream by its id or by its short name, which a stream that is not selected may share.
@@ -175,6 +177,7 @@ void SingerProtocol::read_record(const std::string& name, const taps::Message& m
       listener.state_changed();
     }
   }
+  if (!route.table_schema.empty()) record.headers.emplace_back(cdc::kTableSchemaHeader, route.table_schema);
   listener.record(std::move(record));
 }
 

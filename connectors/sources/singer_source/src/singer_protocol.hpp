@@ -38,6 +38,7 @@ class SingerProtocol final : public taps::Protocol {
     std::string topic;
     taps::KeyFields key;
     bool has_own_key = false;
+    std::string table_schema = {};
   };
 
   [[nodiscard]] const taps::Stream* find_stream(const std::string& name) const;

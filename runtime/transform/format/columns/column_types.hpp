@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Describes decoded payloads for columnar sinks, in the type syntax of docs/reference/parquet.md.
+// Describes decoded payloads for columnar sinks, in the type syntax of docs/reference/column-types.md.
 #pragma once
 
 #include <string>

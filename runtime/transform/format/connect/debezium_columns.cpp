@@ -7,24 +7,11 @@
 #include <bit>
 #include <charconv>
 #include <map>
+#include <sluice/change/postgres_oids.hpp>
 
 namespace sluice::format {
 namespace {
 
-// From PostgreSQL's pg_type.dat.
-struct TypeOids {
-  int scalar;
-  int array;
-};
-constexpr TypeOids kByteaOids{17, 1001};
-constexpr TypeOids kTextOids{25, 1009};
-constexpr TypeOids kDateOids{1082, 1182};
-constexpr TypeOids kTimeOids{1083, 1183};
-constexpr TypeOids kTimestampOids{1114, 1115};
-constexpr TypeOids kIntervalOids{1186, 1187};
-constexpr TypeOids kNumericOids{1700, 1231};
-constexpr TypeOids kJsonbOids{3802, 3807};
-constexpr int kPaddedTextOid = 1042;
 constexpr int kMysqlDecimalDigitsMax = 65;
 constexpr int kMysqlBitsMax = 64;
 
@@ -38,46 +25,46 @@ bool is_geometry_name(std::string_view name) {
   return name == "Point" || name == "Geometry" || name == "Geography";
 }
 
-TypeOids type_oids(const Value& schema) {
-  static const std::map<std::string_view, TypeOids> kTypes = {{"boolean", {16, 1000}},
-                                                              {"int8", {21, 1005}},
-                                                              {"int16", {21, 1005}},
-                                                              {"int32", {23, 1007}},
-                                                              {"int64", {20, 1016}},
-                                                              {"float", {700, 1021}},
-                                                              {"float32", {700, 1021}},
-                                                              {"double", {701, 1022}},
-                                                              {"float64", {701, 1022}},
-                                                              {"string", kTextOids},
-                                                              {"bytes", kByteaOids},
-                                                              {"Decimal", kNumericOids},
-                                                              {"VariableScaleDecimal", kNumericOids},
-                                                              {"Date", kDateOids},
-                                                              {"IsoDate", kDateOids},
-                                                              {"Time", kTimeOids},
-                                                              {"MicroTime", kTimeOids},
-                                                              {"NanoTime", kTimeOids},
-                                                              {"IsoTime", kTimeOids},
-                                                              {"ZonedTime", {1266, 1270}},
-                                                              {"Timestamp", kTimestampOids},
-                                                              {"MicroTimestamp", kTimestampOids},
-                                                              {"NanoTimestamp", kTimestampOids},
-                                                              {"IsoTimestamp", kTimestampOids},
-                                                              {"ZonedTimestamp", {1184, 1185}},
-                                                              {"MicroDuration", kIntervalOids},
-                                                              {"NanoDuration", kIntervalOids},
-                                                              {"Interval", kIntervalOids},
-                                                              {"Bits", {1562, 1563}},
-                                                              {"Json", kJsonbOids},
-                                                              {"Uuid", {2950, 2951}},
-                                                              {"Xml", {142, 143}},
-                                                              {"Point", {600, 1017}},
-                                                              {"Geometry", kTextOids},
-                                                              {"Geography", kTextOids}};
+std::uint32_t connect_type_oid(const Value& schema) {
+  static const std::map<std::string_view, std::uint32_t> kTypes = {{"boolean", oid::kBool},
+                                                                   {"int8", oid::kInt2},
+                                                                   {"int16", oid::kInt2},
+                                                                   {"int32", oid::kInt4},
+                                                                   {"int64", oid::kInt8},
+                                                                   {"float", oid::kFloat4},
+                                                                   {"float32", oid::kFloat4},
+                                                                   {"double", oid::kFloat8},
+                                                                   {"float64", oid::kFloat8},
+                                                                   {"string", oid::kText},
+                                                                   {"bytes", oid::kBytea},
+                                                                   {"Decimal", oid::kNumeric},
+                                                                   {"VariableScaleDecimal", oid::kNumeric},
+                                                                   {"Date", oid::kDate},
+                                                                   {"IsoDate", oid::kDate},
+                                                                   {"Time", oid::kTime},
+                                                                   {"MicroTime", oid::kTime},
+                                                                   {"NanoTime", oid::kTime},
+                                                                   {"IsoTime", oid::kTime},
+                                                                   {"ZonedTime", oid::kTimeTz},
+                                                                   {"Timestamp", oid::kTimestamp},
+                                                                   {"MicroTimestamp", oid::kTimestamp},
+                                                                   {"NanoTimestamp", oid::kTimestamp},
+                                                                   {"IsoTimestamp", oid::kTimestamp},
+                                                                   {"ZonedTimestamp", oid::kTimestampTz},
+                                                                   {"MicroDuration", oid::kInterval},
+                                                                   {"NanoDuration", oid::kInterval},
+                                                                   {"Interval", oid::kInterval},
+                                                                   {"Bits", oid::kVarbit},
+                                                                   {"Json", oid::kJsonb},
+                                                                   {"Uuid", oid::kUuid},
+                                                                   {"Xml", oid::kXml},
+                                                                   {"Point", oid::kPoint},
+                                                                   {"Geometry", oid::kText},
+                                                                   {"Geography", oid::kText}};
   for (const std::string_view name : {short_type_name(member(schema, "name").text()), member(schema, "type").text()}) {
     if (const auto found = kTypes.find(name); found != kTypes.end()) return found->second;
   }
-  return kJsonbOids;
+  return oid::kJsonb;
 }
 
 int schema_parameter(const Value& schema, std::string_view name, int fallback) {
@@ -89,23 +76,23 @@ int schema_parameter(const Value& schema, std::string_view name, int fallback) {
 // postgres_sink uses the type if it knows it, and mysql_sink prefers the base type. No type has a modifier, so that PostgreSQL does not
 // round after the source column has been widened.
 std::string describe_debezium_column(const Value& schema, bool key, DebeziumSource source) {
-  const auto entry = [&](const auto& type, int base, int base_modifier = -1) {
+  const auto entry = [&](const auto& type, std::uint32_t base, std::int64_t base_modifier = -1) {
     return fmt::format("[{},-1,{:d},{},{}]", type, key, base, base_modifier);
   };
   const std::string_view name = short_type_name(member(schema, "name").text());
-  const int oid = member(schema, "type").text() == "array" ? type_oids(member(schema, "items")).array : type_oids(schema).scalar;
+  const std::uint32_t id =
+      member(schema, "type").text() == "array" ? oid::array_of(connect_type_oid(member(schema, "items"))) : connect_type_oid(schema);
   if (name == "Decimal") {
     const int digits = std::clamp(schema_parameter(schema, "connect.decimal.precision", kMysqlDecimalDigitsMax), 1, 1000);
-    const auto scale = static_cast<unsigned>(schema_parameter(schema, "scale", 0));
-    return entry(oid, oid, (digits * 0x10000) + static_cast<int>(scale & 0x7FFU) + 4);
+    return entry(id, id, oid::numeric_modifier(digits, schema_parameter(schema, "scale", 0)));
   }
   // A string of another database may come from a char(n) column.
-  if (source != DebeziumSource::kMysql) return entry(oid, oid == kTextOids.scalar ? kPaddedTextOid : oid);
-  if (oid == kTimeOids.scalar) return entry(kIntervalOids.scalar, oid);
-  if (is_geometry_name(name)) return entry(R"("mysql:geometry")", kByteaOids.scalar);
-  if (name == "FloatVector") return entry(kByteaOids.scalar, kByteaOids.scalar);
-  if (name == "Bits") return entry(fmt::format("\"mysql:bit({})\"", schema_parameter(schema, "length", kMysqlBitsMax)), oid);
-  return entry(oid, oid);
+  if (source != DebeziumSource::kMysql) return entry(id, id == oid::kText ? oid::kBpchar : id);
+  if (id == oid::kTime) return entry(oid::kInterval, id);
+  if (is_geometry_name(name)) return entry(R"("mysql:geometry")", oid::kBytea);
+  if (name == "FloatVector") return entry(oid::kBytea, oid::kBytea);
+  if (name == "Bits") return entry(fmt::format("\"mysql:bit({})\"", schema_parameter(schema, "length", kMysqlBitsMax)), id);
+  return entry(id, id);
 }
 
 std::string little_endian_hex(std::uint32_t word) {

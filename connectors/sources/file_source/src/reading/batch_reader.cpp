@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include <sluice/change/headers.hpp>
 #include <sluice/utf8.hpp>
 
 namespace sluice::file_source {
@@ -122,6 +123,7 @@ bool BatchReader::consume(const readers::Record& record) {
   if (record.partial) headers_.emplace_back("file.partial", "true");
   if (record.continued) headers_.emplace_back("file.continued", "true");
   if (!record.csv_error.empty()) headers_.emplace_back("file.csv_error", record.csv_error);
+  if (!record.table_schema.empty()) headers_.emplace_back(cdc::kTableSchemaHeader, record.table_schema);
   Format format = Format::kJson;
   if (!record.json) format = is_utf8(record.text) ? Format::kText : Format::kRaw;
   const AppendResult result = writer_->append({.key = file_->key(), .payload = record.text, .headers = headers_, .format = format}, route_);

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <sluice/change/fingerprint.hpp>
+#include <sluice/change/postgres_oids.hpp>
 #include <sluice/change/table_info.hpp>
 
 namespace sluice::mysql_cdc {
@@ -20,46 +21,50 @@ ColumnNote note_of(const TableState& table, const std::string& column) {
   return note != table.notes.end() ? note->second : ColumnNote{.id = short_id(cdc::Fingerprint().add(name))};
 }
 
-// The OID and modifier of the PostgreSQL type that stores every value. The OIDs are those of pg_type.dat.
-std::pair<int, std::int64_t> postgres_type(const Column& column) {
-  constexpr std::int64_t kLengthWord = 4;
-  const auto numeric = [](std::int64_t digits, std::int64_t scale) { return std::pair(1700, (digits * 65'536) + scale + kLengthWord); };
-  const std::uint32_t integer_bytes = column.length + (column.is_unsigned ? 1 : 0);
-  if (column.holds_bytes()) return {17, -1};
+// Type is MySQL's here.
+sluice::Type neutral_type(const Column& column) {
+  constexpr int kEnumLabelMax = 255;
+  const auto length = static_cast<int>(column.length);
+  const int integer_bytes = length + (column.is_unsigned ? 1 : 0);
   switch (column.type) {
     case Type::kInteger:
-      if (integer_bytes > 8) return numeric(20, 0);
-      return {integer_bytes <= 2 ? 21 : integer_bytes <= 4 ? 23 : 20, -1};
+      if (integer_bytes > 8) return {.kind = TypeKind::kDecimal, .precision = 20};
+      if (integer_bytes > 4) return {.kind = TypeKind::kInt64};
+      return {.kind = integer_bytes > 2 ? TypeKind::kInt32 : TypeKind::kInt16};
     case Type::kDecimal:
-      return numeric(column.length, column.scale);
+      return {.kind = TypeKind::kDecimal, .precision = length, .scale = static_cast<int>(column.scale)};
     case Type::kFloat:
-      return {700, -1};
+      return {.kind = TypeKind::kFloat};
     case Type::kDouble:
-      return {701, -1};
-    case Type::kBit:
-      return {1560, column.length};
+      return {.kind = TypeKind::kDouble};
     case Type::kYear:
-      return {21, -1};
+      return {.kind = TypeKind::kInt16};
     case Type::kDate:
-      return {1082, -1};
-    case Type::kTime:
-      return {1186, -1};  // interval, because it can be negative or above a day
+      return {.kind = TypeKind::kDate};
     case Type::kDateTime:
-      return {1114, column.length};
+      return {.kind = TypeKind::kTimestamp, .scale = length};
     case Type::kTimestamp:
-      return {1184, column.length};
+      return {.kind = TypeKind::kTimestampTz, .scale = length};
     case Type::kChar:
     case Type::kVarchar:
-      return {1043, std::max(column.length, 1U) + kLengthWord};
+      return {.kind = TypeKind::kString, .precision = std::max(length, 1)};
     case Type::kEnum:
-      return {1043, 255 + kLengthWord};
+      return {.kind = TypeKind::kString, .precision = kEnumLabelMax};
     case Type::kJson:
-      return {3802, -1};
+      return {.kind = TypeKind::kJson};
     case Type::kUuid:
-      return {2950, -1};
+      return {.kind = TypeKind::kUuid};
     default:
-      return {25, -1};
+      return {.kind = TypeKind::kString};
   }
+}
+
+// The PostgreSQL type that stores every value.
+oid::Modified postgres_type(const Column& column) {
+  if (column.holds_bytes()) return {.type = oid::kBytea};
+  if (column.type == Type::kBit) return {.type = oid::kBit, .modifier = column.length};
+  if (column.type == Type::kTime) return {.type = oid::kInterval};  // it can be negative or above a day
+  return oid::of(neutral_type(column));
 }
 
 // A newly excluded column stands in for a missing one, so excluding the new name ends the hold.
@@ -129,10 +134,10 @@ Key Layout::key_values(const cdc::Tuple& values) const {
 std::string Layout::header() const {
   std::string entries;
   for (const Column& column : columns) {
-    const auto [oid, modifier] = postgres_type(column);
+    const auto [base_type, modifier] = postgres_type(column);
     sql::append_item(entries,
                      fmt::format(R"({}:["{}{}",-1,{:d},{},{}])", cdc::json_quote(column.name), cdc::kMysqlTypePrefix, column.type_name(),
-                                 column.key_position != 0, oid, modifier),
+                                 column.key_position != 0, base_type, modifier),
                      ",");
   }
   return '{' + entries + '}';

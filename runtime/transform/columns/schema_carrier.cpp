@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/transform/columns/schema_carrier.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+
+#include "runtime/transform/json.hpp"
+
+namespace sluice::transform {
+namespace {
+
+constexpr std::size_t kCarriedBytesMax = 2U << 20;
+
+std::string_view described_in(const HeadersView& headers, std::string_view name) {
+  return as_text(headers.find(name).value_or(Bytes()));
+}
+
+std::string_view database_columns_in(const HeadersView& headers) {
+  const std::string_view columns = described_in(headers, cdc::kColumnsHeader);
+  return columns.empty() ? described_in(headers, cdc::kConnectColumnsHeader) : columns;
+}
+
+// An invalid header describes nothing.
+TableSchema parse_carried_schema(std::string_view text, bool is_from_database) {
+  if (!is_from_database) {
+    try {
+      return parse_table_schema(text);
+    } catch (const std::invalid_argument&) {
+      return {};
+    }
+  }
+  Arena arena;
+  TableSchema table;
+  const Value columns = parse_json(text, arena).value_or(Value());
+  for (const auto& [name, entry] : columns.fields()) {
+    const auto item = [items = entry.items()](std::size_t i) { return i < items.size() ? items[i].text() : std::string_view(); };
+    const Type type = type_of_column(item(0), item(1), item(3), item(4));
+    table.columns.push_back({.name = std::string(name), .type = type, .key = item(2) == "1"});
+  }
+  return table;
+}
+
+bool is_same_content(const Value& a, const Value& b) {
+  const auto is_same_field = [](const Field& x, const Field& y) { return x.name == y.name && is_same_content(x.value, y.value); };
+  return a.kind() == b.kind() && a.text() == b.text() && std::ranges::equal(a.items(), b.items(), is_same_content) &&
+         std::ranges::equal(a.fields(), b.fields(), is_same_field);
+}
+
+}  // namespace
+
+void SchemaCarrier::add_step(const Value& step) {
+  read_column_edits(step, edits_);
+  has_opaque_step_ = std::ranges::count(edits_, ColumnEdit::Action::kOpaque, &ColumnEdit::action) > 0;
+}
+
+void SchemaCarrier::set_formats(bool keeps_input, bool keeps_output) {
+  keeps_input_ = keeps_input;
+  keeps_output_ = keeps_output;
+}
+
+SchemaCarrier::Input SchemaCarrier::read(const Event& event, std::string_view decoded_types, Arena& arena) const {
+  Input input{.decoded_types = decoded_types};
+  const Value* const added = event.loaded_metadata.find("headers");
+  const auto has = [&](std::string_view name) {
+    return event.source->headers.find(name) || (added != nullptr && added->find(name) != nullptr);
+  };
+  if (edits_.empty() || !(has(cdc::kColumnsHeader) || has(cdc::kConnectColumnsHeader) || has(cdc::kTypesHeader))) return input;
+  const Value* const source = event.value.find("source");
+  input.is_change_event = event.value.find("op") != nullptr && source != nullptr && source->is(Kind::kObject);
+  if (has_opaque_step_) input.row = event.value.clone(arena);
+  return input;
+}
+
+const SchemaCarrier::Edited& SchemaCarrier::edited(std::string_view text, bool is_from_database, EditedRow row) {
+  key_ = {static_cast<char>(is_from_database), static_cast<char>(row.describes_inner_rows), static_cast<char>(row.was_unwrapped)};
+  key_ += text;
+  if (const auto found = known_.find(key_); found != known_.end()) return found->second;
+  if (known_bytes_ > kCarriedBytesMax) {
+    known_.clear();
+    known_bytes_ = 0;
+  }
+  known_bytes_ += key_.size();
+  const TableSchema original = parse_carried_schema(text, is_from_database);
+  Edited result{.table = original};
+  result.has_opaque_step = apply_column_edits(edits_, row, result.table);
+  result.differs = result.table != original;
+  result.text = format_table_schema(result.table);
+  return known_[key_] = std::move(result);
+}
+
+std::string_view SchemaCarrier::description(const Input& input, const Event& event, const HeadersView& headers, Arena& arena) {
+  const std::string_view own = described_in(headers, cdc::kTableSchemaHeader);
+  if (own != described_in(event.source->headers, cdc::kTableSchemaHeader)) return own;  // a step has set it
+  if (!keeps_output_ || event.outbox_message) return {};
+  const std::string_view database = database_columns_in(headers);
+  const std::string_view older = database.empty() ? described_in(headers, cdc::kTypesHeader) : database;
+  std::string_view current = keeps_input_ ? own : std::string_view();
+  if (older.empty() && !keeps_input_) current = input.decoded_types;
+  if (current.empty() && (event.tombstone || older.empty() || edits_.empty())) return {};
+  if (edits_.empty() && keeps_input_) return current;
+  const bool is_from_database = current.empty() && !database.empty();
+  const EditedRow row{.describes_inner_rows = is_from_database && (input.is_change_event || event.unwrapped),
+                      .was_unwrapped = event.unwrapped};
+  if (row.describes_inner_rows && !row.was_unwrapped) return {};
+  const Edited& result = edited(current.empty() ? older : current, is_from_database, row);
+  if (older.empty()) return result.has_opaque_step || result.table.columns.empty() ? std::string_view() : result.text;
+  // Without a header of its own, the record has the older one, which is right for the columns that have kept their values.
+  std::optional<TableSchema> checked;
+  const Value* before = row.was_unwrapped ? input.row.find("after") : &input.row;
+  if (row.was_unwrapped && (before == nullptr || before->is(Kind::kNull))) before = input.row.find("before");
+  for (std::size_t i = 0; result.has_opaque_step && i < result.table.columns.size(); ++i) {
+    const std::string& name = result.table.columns[i].name;
+    const Value* const now = event.value.find(name);
+    const Value* const old = before != nullptr ? before->find(name) : nullptr;
+    if (now == nullptr || now->is(Kind::kNull) || (old != nullptr && is_same_content(*old, *now))) continue;
+    if (!checked) checked = result.table;
+    checked->columns[i].type = {};
+  }
+  if (checked) return arena.copy(format_table_schema(*checked));
+  return result.differs ? result.text : current;
+}
+
+Result<void> SchemaCarrier::describe(const Input& input, const Event& event, RecordView& output, Arena& arena) {
+  if (output.headers.encoded().empty() && input.decoded_types.empty()) return {};
+  const std::string_view text = description(input, event, output.headers, arena);
+  if (text == described_in(output.headers, cdc::kTableSchemaHeader)) return {};
+  Headers headers;
+  for (const HeaderView header : output.headers) {
+    if (header.name != cdc::kTableSchemaHeader) SLUICE_CHECK(headers.add(header));
+  }
+  if (!text.empty()) SLUICE_CHECK(headers.add(cdc::kTableSchemaHeader, as_bytes(text)));
+  output.headers = HeadersView::from_checked(as_bytes(arena.copy(as_text(headers.view().encoded()))));
+  return {};
+}
+
+}  // namespace sluice::transform
