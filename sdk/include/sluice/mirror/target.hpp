@@ -77,10 +77,14 @@ class Target {
   // Also discards cached definitions that are out of date.
   [[nodiscard]] virtual TargetState inspect(const TargetName& target) = 0;
   [[nodiscard]] virtual bool is_empty(const TargetName& target) = 0;
+  // Whether the reload that begins at this offset must leave the table's rows in place until it ends.
+  [[nodiscard]] virtual bool needs_staging(const TargetName& target, std::uint64_t /*offset*/) { return !is_empty(target); }
   // Throws ConfigError if writing the target would change the source database.
   virtual void check_is_not_source(const TargetName& /*target*/, const cdc::TableInfo& /*info*/) {}
   // Whether the table was complete before the engine began to track it.
   [[nodiscard]] virtual bool was_loaded(const TrackedTable& /*table*/) { return false; }
+  // Whether a transaction that has not committed yet has renamed the table.
+  [[nodiscard]] virtual bool was_moved(const TargetName& /*target*/) { return false; }
   // Runs for each `schema` and `gone` marker, also of a table that the engine does not know.
   virtual void note_marker(const cdc::TableInfo& /*info*/, cdc::Marker::Kind /*kind*/, const std::vector<TrackedColumn>& /*columns*/) {}
   // The table keeps its rows through a truncate event or the start of a snapshot.

@@ -160,7 +160,8 @@ void Engine::check_targets(Backend backend) {
     const TrackedTable& shown = impl_->status.table(key);
     const auto is_absent = [&](const TrackedTable& table) {
       const TargetState state = backend.target.inspect(table.target);
-      return state.identity.empty() || (state.identity != table.identity && backend.target.is_empty(table.target));
+      if (state.identity.empty()) return !backend.target.was_moved(table.target);
+      return state.identity != table.identity && backend.target.is_empty(table.target);
     };
     if (!is_absent(shown)) {
       impl_->status.set_absent(key, false);

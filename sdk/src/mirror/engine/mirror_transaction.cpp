@@ -21,6 +21,12 @@ std::string separate_key(const TargetName& target, const cdc::TableInfo& info) {
   return fmt::format("{} from {}/{}/{}", target.label(), info.connector, info.origin, info.id);
 }
 
+void set_held(TrackedTable& table, const Outcome& error) {
+  table.held = error.text;
+  table.hint = error.hint;
+  if (error.code == kValuesLost) table.incomplete = table.held;
+}
+
 // For a record without a payload. The origin of a PostgreSQL table ends in its database, and so does the publication of a MySQL table.
 SourceName source_name(const cdc::TableInfo& info, std::string_view topic) {
   const std::size_t slash = topic.find('/');
@@ -248,6 +254,28 @@ std::string MirrorTransaction::other_owner(const TrackedTable& table, const Targ
   return replaces ? target_.untracked_owner(target, info, database, table.id.empty()) : "";
 }
 
+// The topics of a table's old and new name have no order. Retires the old name if the sink has begun with the new one.
+bool MirrorTransaction::retire_if_renamed(TrackedTable& table, const TargetName& target, const Event& event) {
+  const cdc::TableInfo& info = event.source.info;
+  for (const auto& [key, later] : tables_.current(info.id)) {
+    const bool is_same = later.id == info.id && later.origin == info.origin && later.connector == info.connector;
+    if (!is_same || later.refused || later.is_foreign_to(parts_.job) || later.topic == event.topic) continue;
+    if (later.source == info.label() || later.version <= info.version) continue;
+    table = {.target = target,
+             .job = later.job,
+             .connector = later.connector,
+             .origin = later.origin,
+             .id = later.id,
+             .source = info.label(),
+             .topic = later.topic,
+             .generation = later.generation,
+             .version = later.version,
+             .retired = true};
+    return true;
+  }
+  return false;
+}
+
 // Makes the event's table the owner of the target. Returns false if the event is to be skipped.
 bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, const Event& event) {
   const cdc::TableInfo& info = event.source.info;
@@ -260,6 +288,7 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
   }
   const bool vacant = table.id.empty() || table.retired;
   if ((vacant || !same) && info.phase == cdc::Phase::kPending && mirror_.replaces(info)) return false;
+  if (table.id.empty() && info.version != 0 && mirror_.replaces(info) && retire_if_renamed(table, target, event)) return false;
   const std::string owner = other_owner(table, target, event);
   const auto is_freed = [&] {
     return parts_.options.frees_dropped_targets && table.held.empty() && target_.inspect(target).identity.empty();
@@ -319,9 +348,7 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
   }
   if (const auto hold = remedies_.holds.find(number_); hold != remedies_.holds.end() && !queued) {
     queues_.discard(key);  // an operator may have deleted only the table's state
-    table.held = hold->second.text;
-    table.hint = hold->second.hint;
-    if (hold->second.code == kValuesLost) table.incomplete = table.held;
+    set_held(table, hold->second);
   }
   if (!table.held.empty() && !retrying_) return hold(key, table, event);
   if (!retrying_) table.queued_bytes = 0;
@@ -355,8 +382,7 @@ void MirrorTransaction::retry(const std::string& key, std::size_t& tried) {
   TrackedTable& table = tables_.lock(key);
   if (table.held.empty() || table.queued_bytes < 0) return;
   if (!remedies_.holds.empty()) {
-    table.held = remedies_.holds.begin()->second.text;
-    table.hint = remedies_.holds.begin()->second.hint;
+    set_held(table, remedies_.holds.begin()->second);
     return;
   }
   retrying_ = true;

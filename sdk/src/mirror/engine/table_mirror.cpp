@@ -75,13 +75,13 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
   stop_staging(table);
   follow(table, source, /*refills=*/true);
   table.incomplete.clear();
-  table.reloading = source.info.phase == Phase::kReload && !target_.is_empty(table.target);
+  table.reloading = source.info.phase == Phase::kReload && target_.needs_staging(table.target, offset);
   // Changes are applied only to rows that were right before.
   table.frozen = table.reloading && (previous.frozen || previous.retired || previous.id != table.id || !previous.held.empty());
   if (table.reloading) {
     table.loading = false;
     target_.begin_staging(table);
-  } else if (source.info.phase != Phase::kReload) {
+  } else if (source.info.phase != Phase::kReload || !target_.is_empty(table.target)) {
     RowChange truncate{.operation = ChangeOperation::kTruncate, .offset = offset};
     write(table, source.info, truncate, /*staging=*/false);
   }

@@ -8,11 +8,23 @@
 namespace sluice::mirror {
 namespace {
 
+constexpr std::uint64_t kEpochCounterRange = 1U << 24U;  // the higher bits change when the connector moves to another node
+
 AppliedChanges adopt_predecessor(Workspace& work, const Assignment& part, const std::string& topic) {
   const auto earlier = work.target.predecessor(part);
   if (!earlier) return {};
   for (const std::string& table : earlier->tables) {
     if (!work.state.get(kAdoptedEntries + table)) work.state.set(kAdoptedEntries + table, topic + ' ');
+  }
+  for (const Predecessor::TracedTable& table : earlier->traced) {
+    work.state.set(kTracedEntries + table.table, table.target);
+    Layout layout = work.layouts.get(table.target);
+    if (layout.is_known) continue;
+    layout.columns = table.columns;
+    layout.source_id = table.source_id;
+    layout.source = table.table;
+    layout.topic = topic;
+    work.layouts.save(table.target, layout);
   }
   for (const Predecessor::Problem& problem : earlier->problems) {
     work.marks.add({.copy = {.source = problem.table},
@@ -21,6 +33,15 @@ AppliedChanges adopt_predecessor(Workspace& work, const Assignment& part, const 
                     .found_us = std::max<std::int64_t>(problem.found_us, 1)});
   }
   return earlier->applied;
+}
+
+// Records the assignment's epoch. A seek uses one up, and so does a start that fails.
+bool has_skipped_epoch(Workspace& work, const Assignment& part) {
+  const std::string key = "epoch/" + partition_name(part);
+  JsonDocument document;
+  const std::uint64_t last = stored_count(parse_stored(document, key, work.state.get(key).value_or("0")));
+  work.state.set(key, std::to_string(part.epoch() % kEpochCounterRange));
+  return (part.epoch() - last) % kEpochCounterRange > 1;
 }
 
 // The daemon's offset is behind the target's after a crash, and after a seek. Only a seek that rebuilds emptied tables needs the records.
@@ -46,11 +67,12 @@ void prepare_partition(Workspace& work, EntryStore& store, const Assignment& par
   const std::string topic = fmt::format("{}/{}", part.stream(), part.topic());
   const auto stored = store.find_progress(name);
   EntryStore::StoredProgress next{.cluster_id = part.cluster_id(), .progress = {.next_offset = part.committed_next()}};
+  const bool may_be_seek = has_skipped_epoch(work, part) || part.committed_next() == 0;
   if (!stored) {
     next.progress.applied = adopt_predecessor(work, part, topic);
   } else if (stored->cluster_id != next.cluster_id) {
     next.progress.applied = stored->progress.applied;
-  } else if (part.committed_next() >= stored->progress.next_offset || !is_rebuilt(work, store, topic)) {
+  } else if (part.committed_next() >= stored->progress.next_offset || !may_be_seek || !is_rebuilt(work, store, topic)) {
     return;
   }
   work.state.set("attempted/" + name, std::nullopt);

@@ -24,8 +24,32 @@ Layout with_definition(Layout layout, const Wanted& wanted) {
 
 std::optional<TableFacts> Definitions::inspect(const std::string& table) {
   work_.note_use(table);
+  if (const std::string to = work_.layouts.get(table).moved_to; !to.empty() && work_.layouts.get(to).moves_from == table) finish_rename(to);
   if (!work_.layouts.get(table).moves_from.empty()) finish_rename(table);
-  return work_.inspect(table);
+  auto facts = work_.inspect(table);
+  const Layout& layout = work_.layouts.get(table);
+  if (facts && !layout.identity.empty() && (layout.swapped_identity.empty() || layout.swapped_identity == facts->identity)) {
+    facts->identity = layout.identity;
+  }
+  return facts;
+}
+
+Layout Definitions::before_swap(const std::string& table) {
+  const auto facts = inspect(table);
+  Layout layout = work_.layouts.get(table);
+  layout.identity = facts ? facts->identity : "";
+  layout.swapped_identity.clear();
+  return layout;
+}
+
+void Definitions::swap_in_staging(const std::string& table) {
+  Layout layout = before_swap(table);
+  work_.layouts.save(table, layout);
+  const Table& staging = work_.layouts.staging(table);
+  if (work_.inspect(staging.name)) work_.target.publish(staging, layout.is_outdated);
+  layout.has_staging = layout.is_outdated = false;
+  layout.swapped_identity = work_.inspect(table).value_or(TableFacts()).identity;
+  work_.layouts.save(table, layout);
 }
 
 void Definitions::create(const Wanted& wanted) {
@@ -73,10 +97,11 @@ void Definitions::follow(const Wanted& wanted) {
 }
 
 void Definitions::rename(const std::string& from, const std::string& to) {
-  work_.barrier(from);
   work_.barrier(to);
-  Layout moved = work_.layouts.get(from);
+  drop_staging(from);
+  Layout moved = before_swap(from);
   moved.moves_from = from;
+  moved.moved_to.clear();
   moved.claims.clear();
   work_.layouts.save(to, moved);
   finish_rename(to);
@@ -85,16 +110,22 @@ void Definitions::rename(const std::string& from, const std::string& to) {
 void Definitions::finish_rename(const std::string& to) {
   Layout layout = work_.layouts.get(to);
   const std::string from = std::exchange(layout.moves_from, "");
+  Layout old = work_.layouts.get(from);
+  old.moved_to = to;
+  work_.layouts.save(from, old);
   try {
     if (work_.inspect(from)) work_.target.rename({.name = from, .columns = work_.layouts.live(to).columns}, to);
   } catch (const OutcomeError& error) {
     // A rename that was refused must not happen later, when the old name may belong to another table.
     if (error.outcome().scope == OutcomeScope::kRecord && work_.atomicity != Atomicity::kTransaction && !work_.inspect(to)) {
+      old.moved_to.clear();
+      work_.layouts.save(from, old);
       work_.layouts.save(to, {});
     }
     throw;
   }
-  work_.layouts.save(from, {});
+  work_.layouts.save(from, {.source_id = old.source_id, .moved_to = to});
+  layout.swapped_identity = work_.inspect(to).value_or(TableFacts()).identity;
   work_.layouts.save(to, layout);
 }
 
@@ -108,12 +139,8 @@ void Definitions::begin_staging(const std::string& table) {
 
 void Definitions::publish(const std::string& table) {
   work_.barrier(table);
-  Layout layout = work_.layouts.get(table);
-  const Table& staging = work_.layouts.staging(table);
-  if (layout.has_staging && work_.inspect(staging.name)) work_.target.publish(staging, layout.is_outdated);
-  layout.has_staging = layout.is_outdated = false;
-  work_.layouts.save(table, layout);
-  work_.target.drop(staging);
+  if (work_.layouts.get(table).has_staging) swap_in_staging(table);
+  work_.target.drop(work_.layouts.staging(table));
 }
 
 void Definitions::drop_staging(const std::string& table) {
@@ -129,10 +156,7 @@ void Definitions::redefine(const std::string& table) {
   const Table& staging = work_.layouts.staging(table);
   work_.target.drop(staging);
   work_.target.create(staging);
-  work_.target.publish(staging, /*redefines=*/true);
-  Layout layout = work_.layouts.get(table);
-  layout.is_outdated = false;
-  work_.layouts.save(table, layout);
+  swap_in_staging(table);
   work_.target.drop(staging);
 }
 

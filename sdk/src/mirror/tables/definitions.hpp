@@ -16,6 +16,7 @@ struct Wanted {
   std::string source_id = {};  // origin/id; empty if the columns can only be matched by name, so that none is dropped or renamed
   std::vector<TrackedColumn> columns = {};
   bool refills = false;     // a snapshot follows
+  bool can_reload = false;  // a snapshot would replace the rows
   bool was_loaded = false;  // by an earlier version of the sink
 };
 
@@ -38,6 +39,9 @@ class Definitions {
 
  private:
   void create(const Wanted& wanted);
+  // The table's layout for the time in which its identity may change.
+  [[nodiscard]] Layout before_swap(const std::string& table);
+  void swap_in_staging(const std::string& table);
   void finish_rename(const std::string& to);
 
   Workspace& work_;

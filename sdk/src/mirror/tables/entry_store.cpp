@@ -46,6 +46,12 @@ Progress EntryStore::lock_progress(const Batch& batch) {
 void EntryStore::commit(const std::optional<Progress>& progress) {
   if (progress) set_progress(work_.origin.name, {.cluster_id = cluster_id_, .progress = *progress});
   work_.commit();
+  has_appended_ = false;
+}
+
+void EntryStore::rollback() {
+  has_garbage_ = has_garbage_ || has_appended_;
+  work_.rollback();
 }
 
 void EntryStore::save_table(const std::string& key, const std::optional<std::string>& state) {
@@ -129,6 +135,11 @@ std::string EntryStore::chunk_key(const std::string& queue, std::uint64_t number
 
 // A chunk belongs to the queue only from the commit on, so a repeated transaction can overwrite it.
 void EntryStore::append_to_queue(const std::string& queue, std::string_view bytes) {
+  if (!work_.state.get(std::string(kQueueEntries) + queue) && work_.atomicity != Atomicity::kTransaction) {
+    work_.state.set_committed(std::string(kQueueEntries) + queue, R"({"kept":1,"first":1,"next":1})");
+    work_.checkpoint();
+  }
+  has_appended_ = true;
   Queue range = load_queue(queue);
   for (std::size_t at = 0; at < bytes.size(); at += kChunkBytes) {
     work_.target.write_state(chunk_key(queue, range.next++), base64_encode(bytes.substr(at, kChunkBytes)));
@@ -164,6 +175,9 @@ void EntryStore::delete_garbage() {
     const std::string queue = key.substr(kQueueEntries.size());
     Queue range = load_queue(queue);
     for (; range.kept < range.first; ++range.kept) work_.target.write_state(chunk_key(queue, range.kept), std::nullopt);
+    std::uint64_t end = range.next;
+    while (work_.target.read_state(chunk_key(queue, end))) ++end;
+    while (end > range.next) work_.target.write_state(chunk_key(queue, --end), std::nullopt);
     save_queue(queue, range);
   }
   has_garbage_ = false;

@@ -16,7 +16,7 @@ class EntryStore final : public Store {
 
   void begin() override { work_.begin(); }
   void commit(const std::optional<Progress>& progress) override;
-  void rollback() override { work_.rollback(); }
+  void rollback() override;
   [[nodiscard]] Progress lock_progress(const Batch& batch) override;
 
   [[nodiscard]] std::string lock_table(const std::string& key) override { return work_.state.get(kTrackedEntries + key).value_or("{}"); }
@@ -40,7 +40,8 @@ class EntryStore final : public Store {
   [[nodiscard]] std::optional<StoredProgress> find_progress(const std::string& partition) const;
   void set_progress(const std::string& partition, const StoredProgress& stored);
 
-  // Trimmed chunks are deleted only after the trim is durable.
+  // Garbage is the chunks of a failed transaction, and trimmed ones, which are deleted only after the trim is durable.
+  void expect_garbage() { has_garbage_ = true; }
   [[nodiscard]] bool has_garbage() const { return has_garbage_; }
   // Call in a transaction of its own.
   void delete_garbage();
@@ -62,6 +63,7 @@ class EntryStore final : public Store {
   Workspace& work_;
   std::string cluster_id_;  // of the locked partition
   bool has_garbage_ = true;
+  bool has_appended_ = false;
 };
 
 }  // namespace sluice::mirror

@@ -26,7 +26,10 @@ Layout decode_layout(const std::string& key, std::string_view text) {
                 .topic = std::string(root["topic"].text()),
                 .has_staging = root["staging"].as_bool().value_or(false),
                 .is_outdated = root["outdated"].as_bool().value_or(false),
-                .moves_from = std::string(root["moves_from"].text())};
+                .moves_from = std::string(root["moves_from"].text()),
+                .moved_to = std::string(root["moved_to"].text()),
+                .identity = std::string(root["identity"].text()),
+                .swapped_identity = std::string(root["swapped_identity"].text())};
   for (const JsonValue claim : root["claims"]) layout.claims.emplace(claim.key(), claim.text());
   return layout;
 }
@@ -39,9 +42,10 @@ std::string Layout::encode() const {
   for (const auto& [holder, state] : claims)
     members += fmt::format("{}{}:{}", members.empty() ? "" : ",", json_quote(holder), json_quote(state));
   return fmt::format(
-      R"({{"columns":{},"known":{},"source_id":{},"source":{},"topic":{},"staging":{},"outdated":{},"moves_from":{},"claims":{{{}}}}})",
+      R"({{"columns":{},"known":{},"source_id":{},"source":{},"topic":{},"staging":{},"outdated":{},"moves_from":{},"moved_to":{},)"
+      R"("identity":{},"swapped_identity":{},"claims":{{{}}}}})",
       encode_columns(columns), is_known, json_quote(source_id), json_quote(source), json_quote(topic), has_staging, is_outdated,
-      json_quote(moves_from), members);
+      json_quote(moves_from), json_quote(moved_to), json_quote(identity), json_quote(swapped_identity), members);
 }
 
 TableColumn table_column(const TrackedColumn& column) {

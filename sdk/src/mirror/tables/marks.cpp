@@ -55,10 +55,10 @@ void Marks::add(Mark mark, bool at_once) {
   raise_all_later();
 }
 
-void Marks::clear(const Copy& copy) {
+void Marks::clear(const Copy& copy, bool at_once) {
   for (const auto& [key, mark] : list(marks_of(copy.source))) {
     if (!is_same_copy(mark.copy, copy)) continue;
-    state_.set(key, std::nullopt);
+    at_once ? state_.set_committed(key, std::nullopt) : state_.set(key, std::nullopt);
     cleared_.emplace(mark.code, copy.source);
   }
   // A crash can leave a condition whose mark was never saved.

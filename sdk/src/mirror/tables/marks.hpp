@@ -40,7 +40,7 @@ class Marks {
   // An open mark keeps its text, because later problems often follow from the first. `at_once` makes it outlast a rollback.
   void add(Mark mark, bool at_once = false);
   // The copy has been emptied or replaced.
-  void clear(const Copy& copy);
+  void clear(const Copy& copy, bool at_once = false);
   // Removes the marks that an operator has acknowledged.
   void drop_acknowledged();
   [[nodiscard]] bool has_acknowledged() const;

@@ -14,6 +14,10 @@ std::string column_list(const std::set<std::string>& names) {
   return names.empty() ? "none" : fmt::format("({})", fmt::join(names, ", "));
 }
 
+std::string temporary_name(const TrackedColumn& column) {
+  return fmt::format("sluice_renaming_{}", column.id);
+}
+
 }  // namespace
 
 Migration::Migration(Workspace& work, const Wanted& wanted, TableFacts facts)
@@ -41,6 +45,7 @@ void Migration::run() {
     if (!wanted_.columns.empty()) column.key = source != nullptr && source->key;
   }
   layout_.is_known = true;
+  layout_.moved_to.clear();
   layout_.source = wanted_.copy.source;
   layout_.topic = wanted_.topic;
   save();
@@ -83,7 +88,11 @@ void Migration::check_key() {
     const TrackedColumn* const source = source_of(column);
     const std::string name = source == nullptr ? column.name + " (dropped)" : source->name;
     if (column.key) known.insert(name);
-    if (facts_.key && std::ranges::count(*facts_.key, column.name) > 0) fixed.insert(name);
+    // A crash may have come between a rename and the saving of the layout.
+    const auto is_column = [&](const std::string& key) {
+      return may_have(column.name) ? key == column.name : key == name || key == temporary_name(column);
+    };
+    if (facts_.key && std::ranges::any_of(*facts_.key, is_column)) fixed.insert(name);
   }
   if (facts_.key) {
     const std::set<std::string> actual(facts_.key->begin(), facts_.key->end());
@@ -94,7 +103,7 @@ void Migration::check_key() {
   }
   if (is_first_ || layout_.columns.empty() || known == wanted) return;
   const std::string reason = fmt::format("its key has changed from {} to {}", column_list(known), column_list(wanted));
-  if (wanted_.refills) throw TransientError(std::string(kValuesLost), reason);
+  if (wanted_.can_reload) throw TransientError(std::string(kValuesLost), reason);
   mark(kIncompleteCode, reason);
 }
 
@@ -126,7 +135,7 @@ void Migration::rename_columns() {
       rename(*free, source_of(*free)->name);
     } else {
       TrackedColumn& column = *std::ranges::find_if(layout_.columns, is_renamed);
-      rename(column, fmt::format("sluice_renaming_{}", column.id));
+      rename(column, temporary_name(column));
     }
   }
 }

@@ -53,12 +53,12 @@ class Mirror::Impl {
     try {
       return action();
     } catch (const OutcomeError& error) {
-      work_.recover();
+      recover();
       const Outcome& outcome = error.outcome();
       if (outcome.scope == OutcomeScope::kRecord) throw ConnectorError(outcome.code, outcome.text, {.hint = outcome.hint});
       throw;
     } catch (...) {
-      work_.recover();
+      recover();
       throw;
     }
   }
@@ -75,6 +75,10 @@ class Mirror::Impl {
 
  private:
   [[nodiscard]] Engine::Backend backend() { return {.target = adapter_, .store = store_}; }
+  void recover() {
+    store_.expect_garbage();
+    work_.recover();
+  }
   void transact(const std::function<void()>& action);
   [[nodiscard]] Accepted accept_events(const Batch& batch, std::uint32_t begin);
   [[nodiscard]] Accepted accept_dead_letters(const Batch& batch, std::uint32_t begin);
@@ -223,7 +227,7 @@ bool Mirror::Impl::maintain() {
   try {
     engine_.check_targets(backend());
   } catch (const OutcomeError& error) {
-    work_.recover();
+    recover();
     engine_.postpone_target_checks(error);
   }
   return more;

@@ -39,13 +39,34 @@ TargetState TableAdapter::inspect(const TargetName& target) {
   return {.identity = facts->identity, .revision = fmt::format("{:x}", revision.value())};
 }
 
-// A reload that began with a staging table must use one when it is repeated, even if its changes have emptied the table.
-bool TableAdapter::is_empty(const TargetName& target) {
-  return !work_.layouts.get(target.table).has_staging && work_.is_empty(work_.layouts.live(target.table));
+// A repeated reload must decide as the first attempt did, whatever that has written since.
+bool TableAdapter::needs_staging(const TargetName& target, std::uint64_t offset) {
+  const std::string name = fmt::format("reload:{}:{}", work_.origin.full_topic(), offset);
+  return work_.pinned(target.table, name, [&] { return is_empty(target) ? "empty" : "rows"; }) == "rows";
 }
 
 bool TableAdapter::was_loaded(const TrackedTable& table) {
   return table.identity.empty() && work_.state.get(kAdoptedEntries + table.source).has_value();
+}
+
+// The engine tracks an adopted table only from its first event, which may follow the marker of a migration much later.
+bool TableAdapter::follow_traced(const cdc::TableInfo& info, std::string_view adopted, const std::vector<TrackedColumn>& columns) {
+  const auto target = work_.state.get(kTracedEntries + info.label());
+  if (!target || !info.has_column_ids) return false;
+  if (!adopted.ends_with(' ')) return true;
+  if (!definitions_.inspect(*target)) return false;
+  const Copy copy{.source = info.label(), .target = *target, .connector = info.connector};
+  try {
+    definitions_.follow({.copy = copy,
+                         .topic = std::string(adopted.substr(0, adopted.find(' '))),
+                         .source_id = info.origin + '/' + info.id,
+                         .columns = columns,
+                         .was_loaded = true});
+  } catch (const OutcomeError& error) {
+    if (error.outcome().scope != OutcomeScope::kRecord) throw;
+    work_.marks.add(Marks::incomplete(copy, error.what()));
+  }
+  return true;
 }
 
 // The earlier version of the sink did not store the columns, so the first migration cannot be traced unless an event has preceded it.
@@ -60,6 +81,8 @@ void TableAdapter::note_marker(const cdc::TableInfo& info, cdc::Marker::Kind kin
     if (!seen.empty()) return;
     work_.marks.add(dropped_mark(copy));
     work_.context.remove_table(copy.source);
+  } else if (follow_traced(info, *adopted, columns)) {
+    return;
   } else if (info.fork == 0 && (seen.empty() || seen == columns_checksum(columns))) {
     work_.marks.add({.copy = copy,
                      .code = kColumnsChangedCode,
@@ -77,8 +100,9 @@ void TableAdapter::ignore_truncate(const Copy& copy, std::uint64_t offset) {
 
 void TableAdapter::note_abandoned(const TrackedTable& table) {
   work_.state.set(kAdoptedEntries + table.source, std::nullopt);
-  if (!definitions_.inspect(table.target.table)) return;
   work_.marks.clear(copy_of(table));
+  if (!definitions_.inspect(table.target.table)) return;
+  definitions_.drop_staging(table.target.table);
   work_.marks.add(dropped_mark(copy_of(table)));
   Layout layout = work_.layouts.get(table.target.table);
   if (layout.source == table.source) layout.source.clear();
@@ -104,9 +128,19 @@ std::string TableAdapter::follow(const SchemaChange& change) {
                       .source_id = change.has_column_ids && !change.merges ? table.origin + '/' + table.id : "",
                       .columns = change.after,
                       .refills = change.refills,
+                      .can_reload = !change.shared,
                       .was_loaded = was_loaded(table)};
   const bool is_same_table = !wanted.source_id.empty() && work_.layouts.get(name).source_id == wanted.source_id;
+  if (is_same_table && was_moved(change.target)) {
+    // A crash has interrupted the rename, and the events of the old topic have come first. The repeated rename discards them.
+    throw TransientError("mirror.held", fmt::format("table {} is being renamed to {}", name, work_.layouts.get(name).moved_to));
+  }
   if (change.shared && work_.options.exclusive_targets && !is_same_table) check_single_writer(wanted);
+  // An adopted table owns its target before its first event.
+  const std::string& owner = work_.layouts.get(name).source;
+  if (owner != table.source && work_.state.get(kTracedEntries + owner) &&
+      work_.state.get(kAdoptedEntries + owner) == work_.layouts.get(name).topic + ' ')
+    check_single_writer(wanted);
   if (change.refills) {
     work_.marks.clear(wanted.copy);
     work_.forget_pins(name);
@@ -126,9 +160,25 @@ std::string TableAdapter::follow(const SchemaChange& change) {
   return "";
 }
 
+bool TableAdapter::was_moved(const TargetName& target) {
+  const std::string to = work_.layouts.get(target.table).moved_to;
+  return !to.empty() && !definitions_.inspect(target.table) && definitions_.inspect(to);
+}
+
+void TableAdapter::rename(const TargetName& from, const TargetName& to) {
+  work_.marks.clear({.source = work_.layouts.get(from.table).source, .target = from.table});
+  definitions_.rename(from.table, to.table);
+}
+
 void TableAdapter::finish_staging(const TrackedTable& table) {
+  work_.barrier(table.target.table);
+  // A repeated call publishes nothing, so it must keep the marks that are newer than the first.
+  if (work_.layouts.get(table.target.table).has_staging && table.incomplete != kLostInFailover) {
+    work_.marks.clear(copy_of(table), /*at_once=*/work_.atomicity != Atomicity::kTransaction);
+    work_.marks.before_commit();
+    work_.checkpoint();
+  }
   definitions_.publish(table.target.table);
-  if (table.incomplete != kLostInFailover) work_.marks.clear(copy_of(table));
 }
 
 void TableAdapter::write(const TargetName& target, RowChange& change, WriteOptions options) {

@@ -23,14 +23,16 @@ class TableAdapter final : public Target {
 
   [[nodiscard]] TargetName name_of(const SourceName& source) override { return {.table = work_.target.name_of(source)}; }
   [[nodiscard]] TargetState inspect(const TargetName& target) override;
-  [[nodiscard]] bool is_empty(const TargetName& target) override;
+  [[nodiscard]] bool is_empty(const TargetName& target) override { return work_.is_empty(work_.layouts.live(target.table)); }
+  [[nodiscard]] bool needs_staging(const TargetName& target, std::uint64_t offset) override;
   [[nodiscard]] bool was_loaded(const TrackedTable& table) override;
   void note_marker(const cdc::TableInfo& info, cdc::Marker::Kind kind, const std::vector<TrackedColumn>& columns) override;
   void note_ignored_truncate(const TrackedTable& table, std::uint64_t offset) override { ignore_truncate(copy_of(table), offset); }
   void note_abandoned(const TrackedTable& table) override;
 
   [[nodiscard]] std::string follow(const SchemaChange& change) override;
-  void rename(const TargetName& from, const TargetName& to) override { definitions_.rename(from.table, to.table); }
+  void rename(const TargetName& from, const TargetName& to) override;
+  [[nodiscard]] bool was_moved(const TargetName& target) override;
   void begin_staging(const TrackedTable& table) override { definitions_.begin_staging(table.target.table); }
   void finish_staging(const TrackedTable& table) override;
   void drop_staging(const TargetName& target) override { definitions_.drop_staging(target.table); }
@@ -50,6 +52,8 @@ class TableAdapter final : public Target {
     Copy copy;
   };
 
+  // Follows the schema marker of an adopted table. Returns false if its earlier columns are unknown.
+  [[nodiscard]] bool follow_traced(const cdc::TableInfo& info, std::string_view adopted, const std::vector<TrackedColumn>& columns);
   void check_single_writer(const Wanted& wanted);
   void ignore_truncate(const Copy& copy, std::uint64_t offset);
   [[nodiscard]] Copy untracked_copy(const RowChange& change, const cdc::TableInfo* info);

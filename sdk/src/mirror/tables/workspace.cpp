@@ -43,8 +43,9 @@ void Workspace::rollback() {
     // The next refresh finds out whether the head was written.
     if (!state.is_saved()) state.forget();
     layouts.forget();
-    static_cast<void>(target.take_reports());
   }
+  // Only a target that keeps the operations cannot report the same again.
+  if (atomicity != Atomicity::kNone || std::exchange(is_flushing_, false)) static_cast<void>(target.take_reports());
   target.rollback();
 }
 
@@ -127,7 +128,10 @@ void Workspace::write(const Table& table, const RowOperation& operation) {
 }
 
 void Workspace::flush() {
-  if (std::exchange(has_buffered_, false)) target.flush();
+  if (!std::exchange(has_buffered_, false)) return;
+  is_flushing_ = true;
+  target.flush();
+  is_flushing_ = false;
 }
 
 std::optional<TableFacts> Workspace::inspect(const std::string& table) {

@@ -78,11 +78,14 @@ class Workspace {
   std::set<std::string> used_pins_;
   std::optional<std::uint64_t> attempted_end_;  // before this transaction
   bool has_buffered_ = false;
+  bool is_flushing_ = false;  // still set after a failure, which explains the rows that later operations have missed
 };
 
 // The tables that an earlier version of the sink has mirrored, by their names at the source. The value is a topic, a space and the
 // columns of the first event since.
 inline constexpr const char* kAdoptedEntries = "adopted/";
+// The targets of the adopted tables whose column ids are known, by their names at the source.
+inline constexpr const char* kTracedEntries = "traced/";
 // The targets of the records without a table header. The key has the topic, a space and the target. The value names the source table.
 inline constexpr const char* kUntrackedEntries = "untracked/";
 // Each TrackedTable, by its key.

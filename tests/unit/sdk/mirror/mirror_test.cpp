@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+// The mirror's behaviour outside the simulation: settings, other jobs, Debezium's events and upgrades.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/unit/sdk/mirror/model_sink.hpp"
+
+namespace sluice::mirror::simulation {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+class MirrorTest : public ::testing::Test {
+ protected:
+  MirrorTest() { source.finish_snapshots(); }
+
+  void rename_label() {
+    source.rename_column(table, ModelSource::kLabel, "title");
+    source.mark(table, cdc::Marker::Kind::kSchema);
+  }
+  void add_debezium_event(char op, int id, std::string_view value) {
+    const std::string payload =
+        fmt::format(R"({{"after":{{"id":{},"v":"{}"}},"source":{{"schema":"public","table":"d"}},"op":"{}"}})", id, value, op);
+    source.topics["debezium"].push_back({.key = fmt::format(R"({{"id":{}}})", id), .payload = payload});
+  }
+
+  std::mt19937_64 random{1};  // NOLINT(cert-msc32-c,cert-msc51-cpp): the tests do not depend on its values
+  Database db;
+  ModelSource source{random, /*whole_transactions=*/false};
+  ModelSource::SourceTable& table = source.create_table(/*has_key=*/true, 3);
+  ModelSink sink{db, source.topics};
+};
+
+TEST_F(MirrorTest, ATableIsStreamingOnlyAfterItsSnapshotHasEnded) {
+  sink.deliver("public.t1", source.topics["public.t1"].size() - 1);
+  sink.stop();
+  sink.maintain();
+  EXPECT_EQ(sink.host.tables().at(0).state, "snapshot");
+  sink.drain();
+  EXPECT_EQ(sink.host.tables().at(0).state, "streaming");
+}
+
+TEST_F(MirrorTest, WithoutFollowMigrationsARenameKeepsTheDocumentsAndIsReported) {
+  db.has_columns = false;
+  sink.options.follow_migrations = false;
+  sink.drain();
+  const auto before = rows_of(db, "t1");
+  rename_label();
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1"), before);
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.columns_changed public.t1"));
+  source.request_snapshot("public.t1");
+  source.finish_snapshots();
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
+TEST_F(MirrorTest, WithoutFollowMigrationsATableIsHeldUntilItsOwnerRenamesTheColumn) {
+  sink.options.follow_migrations = false;
+  sink.drain();
+  rename_label();
+  source.insert(table, "\"new\"");
+  sink.drain();
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.held t1"));
+  MemoryTarget(db).alter({.name = "t1"}, {.kind = ColumnChange::Kind::kRename, .before = {.name = "label"}, .after = {.name = "title"}});
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
+TEST_F(MirrorTest, AddingARenamedColumnAtTheTargetIsReported) {
+  sink.options.follow_migrations = false;
+  sink.drain();
+  rename_label();
+  sink.drain();
+  MemoryTarget(db).alter({.name = "t1"}, {.kind = ColumnChange::Kind::kAdd, .after = {.name = "title"}});
+  sink.drain();
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.columns_changed public.t1"));
+}
+
+TEST_F(MirrorTest, AHeldTableDoesNotStopTheOthers) {
+  db.rejects_poison = true;
+  ModelSource::SourceTable& other = source.create_table(/*has_key=*/true, 1);
+  source.finish_snapshots();
+  source.insert(table, "\"poison\"");
+  source.insert(other, "\"fine\"");
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t2"), source.rows_of(other));
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.held t1"));
+  db.rejects_poison = false;
+  sink.stop();
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
+}
+
+TEST_F(MirrorTest, AQuietTableThatIsDroppedNeedsASnapshot) {
+  sink.drain();
+  db.tables.erase("t1");
+  sink.maintain();
+  EXPECT_TRUE(sink.host.tables().at(0).needs_snapshot);
+}
+
+TEST_F(MirrorTest, ASecondJobGetsTheTargetOnlyAfterItIsDropped) {
+  sink.drain();
+  Topics topics = source.topics;
+  for (LogRecord& record : topics["public.t1"]) {
+    std::string& info = record.headers.at(2).second;
+    info.replace(info.find("1/shop"), 1, "2");
+  }
+  topics["public.t1"].resize(1);
+  ModelSink second(db, topics, {}, /*cluster_id=*/2);
+  second.drain();
+  EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
+  ASSERT_EQ(second.host.conditions().size(), 1);
+  EXPECT_EQ(second.host.conditions()[0].code, "mirror.same_target");
+  db.tables.erase("t1");
+  ModelSink third(db, topics, {}, /*cluster_id=*/3);
+  third.drain();
+  EXPECT_THAT(third.conditions(), IsEmpty());
+  EXPECT_THAT(rows_of(db, "t1"), IsEmpty());
+}
+
+TEST_F(MirrorTest, ARejectedDebeziumEventIsDeadLetteredAloneAndReportedUntilAcknowledged) {
+  db.has_columns = false;
+  db.rejects_poison = true;
+  for (int id = 1; id <= 5; ++id) add_debezium_event('c', id, id == 3 ? "poison" : "fine");
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "d").size(), 4);
+  EXPECT_EQ(sink.dead_letters.size(), 1);
+  sink.stop();
+  sink.host.restore_lasting_conditions({});
+  sink.drain();
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.incomplete public.d"));
+  sink.host.acknowledge();
+  sink.drain();
+  sink.stop();
+  sink.drain();
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
+TEST_F(MirrorTest, TheTablesOfAnEarlierVersionContinueWithoutASnapshot) {
+  sink.drain();
+  sink.stop();
+  db.state.clear();
+  db.predecessor = Predecessor{.tables = {"public.t1"}};
+  sink.drain();
+  EXPECT_EQ(sink.host.tables().at(0).state, "streaming");
+  source.insert(table, "\"new\"");
+  rename_label();
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
+TEST_F(MirrorTest, AMirrorThatStartsMidwayContinuesALoadedTargetButNotAnEmptyOne) {
+  sink.drain();
+  sink.stop();
+  db.state.clear();
+  source.insert(table, "\"new\"");
+  sink.drain();
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+  sink.stop();
+  db.state.clear();
+  db.tables.clear();
+  source.insert(table, "\"newer\"");
+  sink.drain();
+  EXPECT_TRUE(sink.host.tables().at(0).needs_snapshot);
+}
+
+TEST_F(MirrorTest, TheStateThatACommitWritesDoesNotGrowWithTheTables) {
+  constexpr int kCommits = 20;
+  ModelSource many(random, /*whole_transactions=*/true);
+  for (int i = 0; i < 200; ++i) many.create_table(/*has_key=*/true, 0);
+  many.finish_snapshots();
+  ModelSink large(db, many.topics);
+  large.drain();
+  db.state_bytes_written = 0;
+  for (int i = 0; i < kCommits; ++i) {
+    many.insert(many.tables.at(1), "\"new\"");
+    large.deliver("all", SIZE_MAX);
+  }
+  EXPECT_LT(db.state_bytes_written / kCommits, 1000);
+  large.stop();
+  large.drain();
+  EXPECT_EQ(large.host.tables().size(), 200);
+}
+
+}  // namespace
+}  // namespace sluice::mirror::simulation

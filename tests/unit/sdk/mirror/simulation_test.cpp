@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+// Random changes, migrations, snapshots, outages and crashes. SLUICE_TEST_SEED gives the first seed, and SLUICE_MIRROR_SEEDS their number.
+#include <algorithm>
+#include <cstdlib>
+#include <iostream>
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "tests/unit/sdk/mirror/model_sink.hpp"
+
+namespace sluice::mirror::simulation {
+namespace {
+
+struct Crash : std::exception {};
+
+class Simulation {
+ public:
+  explicit Simulation(std::uint64_t seed) : random_(seed) {
+    db_.atomicity = static_cast<Atomicity>(std::max<std::size_t>(pick(4), 1) - 1);
+    db_.has_columns = db_.atomicity != Atomicity::kNone || pick(2) == 0;
+    db_.swaps_tables = pick(2) == 0;
+    db_.retypes = pick(4) > 0;
+    db_.rejects_poison = source_.has_poison = pick(3) == 0;
+    db_.fault_point = [this] { fault_point(); };
+  }
+
+  void run() {
+    for (std::size_t steps = 20 + pick(60); steps > 0; --steps) {
+      source_.step();
+      while (pick(2) == 0) survive([&] { drive_sink(); });
+    }
+    fault_period_ = 0;
+    db_.rejects_poison = false;
+    for (int round = 0; round < 4; ++round) {
+      source_.finish_snapshots();
+      sink_.drain();
+      repair();
+    }
+    compare();
+  }
+
+  [[nodiscard]] std::string describe() const {
+    std::string log;
+    for (const auto& [topic, records] : source_.topics) {
+      for (std::size_t i = 0; i < records.size(); ++i) {
+        log += fmt::format("\n{}@{} {}", topic, i, records[i].payload.value_or(""));
+        for (const auto& [name, value] : records[i].headers) log += ' ' + value;
+      }
+    }
+    return fmt::format("atomicity {}, columns {}, swaps {}, retypes {}, poison {}, drops {}\n{}{}", static_cast<int>(db_.atomicity),
+                       db_.has_columns, db_.swaps_tables, db_.retypes, source_.has_poison, drops_targets_, fmt::join(source_.history, "\n"),
+                       log);
+  }
+
+ private:
+  [[nodiscard]] std::size_t pick(std::size_t count) { return random_() % count; }
+
+  void fault_point() {
+    if (has_crashed_) throw Crash();
+    check_anchors();
+    if (fault_period_ == 0 || pick(fault_period_) > 0) return;
+    has_crashed_ = pick(2) == 0;
+    if (has_crashed_) throw Crash();
+    throw ConnectorError("memory.outage", "the connection is lost");
+  }
+
+  [[nodiscard]] bool shows(const std::string& anchor) const {
+    const auto has_anchor = [&](const auto& row) {
+      return std::ranges::any_of(row.second, [&](const auto& value) { return value.second == anchor; });
+    };
+    return std::ranges::any_of(
+        db_.tables, [&](const auto& table) { return !table.second.is_staging && std::ranges::any_of(table.second.rows, has_anchor); });
+  }
+
+  void check_anchors() const {
+    for (const std::string& anchor : anchors_) {
+      if (!shows(anchor)) throw std::logic_error("readers miss the row " + anchor);
+    }
+  }
+
+  void survive(const std::function<void()>& action) {
+    try {
+      action();
+    } catch (const Crash&) {
+      source_.history.emplace_back("crash");
+      has_crashed_ = false;
+      sink_.stop();
+    } catch (const OutcomeError& error) {
+      if (error.outcome().code != "memory.outage") throw;
+      source_.history.emplace_back("outage");
+    }
+  }
+
+  void drive_sink() {
+    const std::size_t kind = pick(20);
+    if (kind == 0) {
+      db_.rejects_poison = source_.has_poison && !db_.rejects_poison;
+    } else if (kind == 1) {
+      drop_a_target();
+    } else if (kind < 5) {
+      source_.history.emplace_back("maintain");
+      sink_.maintain();
+      repair();
+    } else if (kind < 9) {
+      sink_.checkpoint();
+      note_anchors();
+    } else if (!source_.topics.empty()) {
+      const std::string& topic = std::next(source_.topics.begin(), static_cast<std::ptrdiff_t>(pick(source_.topics.size())))->first;
+      const std::size_t count = 1 + pick(pick(2) == 0 ? 5 : 60);
+      source_.history.push_back(fmt::format("deliver {} of {} from {}", count, topic, source_.topics[topic].size() - sink_.lag(topic)));
+      sink_.deliver(topic, count);
+    }
+    check_no_false_alarm();
+  }
+
+  void drop_a_target() {
+    if (!drops_targets_ || db_.tables.empty()) return;
+    const auto table = std::next(db_.tables.begin(), static_cast<std::ptrdiff_t>(pick(db_.tables.size())));
+    if (table->second.is_staging) return;
+    source_.history.push_back("drop the target " + table->first);
+    sink_.stop();
+    db_.tables.erase(table);
+  }
+
+  void note_anchors() {
+    if (drops_targets_ || source_.has_poison || !db_.retypes) return;
+    for (const auto& [id, table] : source_.tables) {
+      if (!table.has_anchor || !table.loaded_at || sink_.committed[table.loaded_at->first] < table.loaded_at->second) continue;
+      if (shows(ModelSource::anchor_of(table))) anchors_.insert(ModelSource::anchor_of(table));
+    }
+  }
+
+  // As the daemon does for `request_snapshots`.
+  void repair() {
+    for (const TableStatus& table : sink_.host.tables()) {
+      if (table.needs_snapshot) source_.request_snapshot(table.name);
+    }
+  }
+
+  void check_no_false_alarm() const {
+    if (drops_targets_ || !db_.retypes) return;
+    for (const Condition& condition : sink_.host.conditions()) {
+      const bool is_expected =
+          condition.code == "mirror.dropped" || condition.code == "mirror.reloading" || condition.code == "mirror.open_transaction" ||
+          condition.code == "mirror.stale" ||
+          (condition.code == "mirror.held" && (source_.has_poison || condition.text.find("being renamed") != std::string::npos));
+      if (!is_expected) throw std::logic_error("a false alarm: " + condition.text);
+    }
+  }
+
+  void compare() {
+    std::map<std::string, std::string> states;
+    for (const TableStatus& table : sink_.host.tables()) states[table.name] = table.state + table.text;
+    std::set<std::string> names = source_.dropped;
+    for (const std::string& name : source_.dropped) names.insert(staging_table({.table = name}));
+    for (const auto& [id, table] : source_.tables) {
+      EXPECT_EQ(rows_of(db_, table.name), source_.rows_of(table)) << table.name;
+      EXPECT_EQ(states["public." + table.name], "streaming") << table.name;
+      names.insert(table.name);
+    }
+    for (const Condition& condition : sink_.host.conditions()) {
+      EXPECT_TRUE(source_.dropped.contains(condition.subject.substr(condition.subject.find('.') + 1))) << condition.text;
+    }
+    for (const auto& [name, table] : db_.tables) EXPECT_TRUE(names.contains(name) || drops_targets_) << "table " << name << " is left over";
+    // A table that the source has dropped can stay held.
+    const bool holds = std::ranges::any_of(sink_.host.conditions(), [](const Condition& shown) { return shown.code == "mirror.held"; });
+    for (const auto& [key, value] : db_.state) EXPECT_TRUE(holds || key.find(":queue:") == std::string::npos) << "a queue is left over";
+    EXPECT_TRUE(sink_.dead_letters.empty());
+  }
+
+  std::mt19937_64 random_;
+  Database db_;
+  ModelSource source_{random_, pick(2) == 0};
+  ModelSink sink_{db_, source_.topics};
+  std::size_t fault_period_ = pick(5) == 0 ? 0 : 20 + pick(200);
+  const bool drops_targets_ = pick(6) == 0;
+  bool has_crashed_ = false;
+  std::set<std::string> anchors_;
+};
+
+std::uint64_t number_from(const char* variable, std::uint64_t fallback) {
+  const char* const given = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe): no other thread runs
+  return given == nullptr ? fallback : std::stoull(given);
+}
+
+TEST(MirrorSimulation, TheTargetEndsEqualToItsSource) {
+  const std::uint64_t first = number_from("SLUICE_TEST_SEED", std::random_device()());
+  const std::uint64_t count = number_from("SLUICE_MIRROR_SEEDS", 300);
+  std::cout << "SLUICE_TEST_SEED=" << first << '\n';
+  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+    Simulation simulation(seed);
+    try {
+      simulation.run();
+    } catch (const std::exception& error) {
+      ADD_FAILURE() << error.what();
+    }
+    ASSERT_FALSE(HasFailure()) << "SLUICE_TEST_SEED=" << seed << " SLUICE_MIRROR_SEEDS=1\n" << simulation.describe();
+  }
+}
+
+}  // namespace
+}  // namespace sluice::mirror::simulation
