@@ -59,7 +59,9 @@ void EntryStore::save_table(const std::string& key, const std::optional<std::str
   const TrackedTable table = state ? TrackedTable::decode(*state) : before;
   work_.state.set(kTrackedEntries + key, state);
   if (table.id.empty()) return;
-  if (table.incomplete != before.incomplete && !table.incomplete.empty() && !table.refused) {
+  // A snapshot may have ended the same problem earlier in the transaction.
+  const bool is_new = table.incomplete != before.incomplete || table.version != before.version;
+  if (is_new && !table.incomplete.empty() && !table.refused) {
     work_.marks.add(Marks::incomplete(copy_of(table), table.incomplete));
   }
   share_claim(key, table, !state || table.retired || table.refused);
