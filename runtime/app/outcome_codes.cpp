@@ -26,6 +26,11 @@ std::span<const ErrorInfo> outcome_codes() {
       {"pipeline.changes_expired", kConflict,
        "A mirror's sink skipped change records that retention had deleted. Run `sluice connector snapshot SOURCE TABLE...`. A seek of the "
        "sink clears the condition."},
+      {"pipeline.tables_missing", kConflict,
+       "A mirror's target lacks tables that its source has read. Run `sluice connector snapshot SOURCE TABLE...`, or set the sink's "
+       "`request_snapshots`."},
+      {"pipeline.tables_not_read", kConflict,
+       "A change source captures tables whose topics no sink reads. Widen the sink's `topic_pattern`, or narrow the source's `tables`."},
       {"pipeline.records_rejected", kInvalidInput,
        "A source dead-letters or skips more of its records than `dead_letter.max_ratio`. It keeps running."},
       {"pipeline.dead_letter_ratio", kGiveUp,

@@ -46,16 +46,11 @@ void TableCheck::begin(Step step) {
 }
 
 void TableCheck::remember(const TableFacts& facts, TableMemory& memory) const {
-  if (memory.is_inherited) {
-    const auto [tables, is_new] = memory.never_listed.try_emplace(source_);
-    for (const auto& [table, state] : facts.source_tables) {
-      if (facts.sink_tables.contains(table)) {
-        tables->second.erase(table);
-      } else if (is_new) {
-        tables->second.insert(table);
-      }
-    }
+  if (memory.is_inherited && !memory.never_listed.contains(source_)) {
+    for (const auto& [table, state] : facts.source_tables) memory.never_listed[source_].insert(table);
   }
+  if (const auto excused = memory.never_listed.find(source_); excused != memory.never_listed.end())
+    std::erase_if(excused->second, [&](const std::string& table) { return facts.sink_tables.contains(table); });
   const auto requests = memory.requests.find(source_);
   if (requests == memory.requests.end()) return;
   for (auto& [table, made] : requests->second) {

@@ -20,9 +20,9 @@ struct TableMemory {
     friend bool operator==(const Requests&, const Requests&) = default;
   };
 
-  // The sink ran before the daemon first saw it. An older release may have copied tables that the sink does not list.
+  // The target may have tables that the sink does not list: an older release ran the sink, or it skipped the log on purpose.
   bool is_inherited = false;
-  // By source: the tables that an inherited sink has never listed.
+  // By source: unlisted tables that raise no warning. A table leaves the set once the sink lists it.
   std::map<std::string, std::set<std::string>> never_listed{};
   std::map<std::string, std::map<std::string, Requests>> requests{};  // by source and table
 

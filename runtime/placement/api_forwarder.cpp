@@ -388,6 +388,7 @@ Result<http::Response> ApiForwarder::add_metrics(const std::string& route, const
 
 // Each node shows its own file, which need not be the one that runs.
 Result<http::Response> ApiForwarder::show_definition(const std::string& route, const http::Request& request) {
+  if (request.parameters.contains(kAsksOwner)) return act_on_connector(route, request);
   http::Response response = serve(route, request);
   const std::string& key = request.parameters.at("key");
   const Overview current = overview();

@@ -22,6 +22,8 @@ class ApiForwarder {
  public:
   // With kShared, a sink that is not pinned runs on every node that has its file, and the statuses of its instances are merged.
   enum class Sinks : std::uint8_t { kOnOwner, kShared };
+  // A parameter of a request for a definition, which the node that runs the connector then answers.
+  static constexpr const char* kAsksOwner = "asks_owner";
 
   // Wraps the routes of `router`. Its handlers must not run after this object is destroyed. Without a `store`, the lag
   // of a sink that runs nowhere is unknown.

@@ -33,6 +33,7 @@
 #include "runtime/app/daemon/departure.hpp"
 #include "runtime/app/daemon/drain_watch.hpp"
 #include "runtime/app/daemon/heap_trimmer.hpp"
+#include "runtime/app/daemon/mirrors/table_watch.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
 #include "runtime/app/daemon/reloader.hpp"
 #include "runtime/app/daemon/watchdog.hpp"
@@ -130,13 +131,15 @@ class Daemon {
                                                                              .amend_status =
                                                                                  [this](pipeline::ConnectorStatus& status) {
                                                                                    if (placer_) placer_->amend(status);
+                                                                                   if (table_watch_) table_watch_->amend(status);
                                                                                  },
                                                                              .peer_sinks = [this] { return placer_->peer_sinks(); },
                                                                              .is_one_off = options_.until_drained,
                                                                              .input_has_ended = &input_has_ended_,
                                                                              .secret_keys = config_.secret_keys});
+    table_watch_.emplace(*supervisor_, *store_, options_.until_drained);
     placer_ = backend_->make_placer(*supervisor_);
-    if (options_.until_drained) drain_watch_.emplace(*supervisor_, *store_, options_, input_has_ended_);
+    if (options_.until_drained) drain_watch_.emplace(*supervisor_, *store_, *table_watch_, options_, input_has_ended_);
     make_connector_inputs();
     api_.reset(new http::Api{.store = *store_,
                              .supervisor = *supervisor_,
@@ -151,6 +154,7 @@ class Daemon {
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
     backend_->add_routes(router);
     forwarder_ = placer_->forward_api(router, *store_);
+    table_watch_->start(*placer_, router);
     SLUICE_TRY(const std::uint16_t kafka_port, backend_->start_kafka_api(kafka_, router));
     SLUICE_CHECK(publish_port("kafka.port", kafka_port));
     http::add_whoami_route(router);
@@ -172,6 +176,7 @@ class Daemon {
     tell_service("STOPPING=1");
     // First, so that a load of the connector files that is in progress starts nothing.
     departure_.set_step("drain");
+    if (table_watch_) table_watch_->request_stop();
     if (drain_watch_) drain_watch_->stop();
     if (placer_) placer_->request_stop();
     if (supervisor_) report = supervisor_->stop();
@@ -186,6 +191,7 @@ class Daemon {
     departure_.set_step("kafka api");
     kafka_.stop();
     departure_.set_step("http");
+    if (table_watch_) table_watch_->join();
     if (server_) server_->stop();  // its handlers use credentials_, whose thread uses server_
     credentials_.reset();
     server_.reset();
@@ -370,6 +376,7 @@ class Daemon {
     }
     if (!dry_run && placer_->has_peers()) upgrades_->retain_libraries(desired);
     auto changes = placer_->apply(desired, dry_run);
+    if (!dry_run) table_watch_->watch(desired);
     if (drain_watch_ && !dry_run) drain_watch_->watch(desired);
     return changes;
   }
@@ -413,6 +420,7 @@ class Daemon {
   std::shared_ptr<plugin::PluginCatalog> plugins_;
   std::atomic<bool> input_has_ended_ = false;
   std::unique_ptr<pipeline::Supervisor> supervisor_;
+  std::optional<TableWatch> table_watch_;
   std::unique_ptr<placement::Placer> placer_;
   std::optional<DrainWatch> drain_watch_;
   std::optional<PluginUpgrades> upgrades_;

@@ -11,6 +11,7 @@ foreach(name sink source cdc_source)
 endforeach()
 sluice_python_test(Postgres.daemon daemon_test.py)
 sluice_python_test(Postgres.cluster cluster_test.py)
+sluice_python_test(Postgres.missing_tables missing_tables_test.py)
 sluice_python_test(Postgres.one_off one_off_test.py)
 sluice_python_test(Postgres.mirror ../../support/postgres_mirror.py ARGS ${CMAKE_BINARY_DIR} --accounts 10000 --rate 100)
 

@@ -30,6 +30,21 @@ class Mirror(ClusterTest):
                 await_new_history(server)
         wait_until_equal(server, TABLES)
 
+    def test_a_sink_requests_its_tables_from_a_source_on_another_node(self):
+        server = self.enterContext(Postgres())
+        create_pgbench(server, 100)
+        files = mirror_files(server, TABLES)
+        first, second = self.cluster.nodes[:2]
+        first.deploy("capture", files["capture"])
+        second.deploy("mirror", "request_snapshots = true\n" + files["mirror"])
+        self.cluster.form()
+        wait_until_equal(server, TABLES)
+        second.stop()
+        server.sql("postgres", "DROP DATABASE mirror WITH (FORCE); CREATE DATABASE mirror")
+        second.start()
+        wait_until_equal(server, TABLES)
+        eventually(lambda: second.status("mirror")["health"] == "healthy", "a healthy sink")
+
 
 if __name__ == "__main__":
     main()

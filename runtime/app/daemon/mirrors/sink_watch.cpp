@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/daemon/mirrors/sink_watch.hpp"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "runtime/base/logging.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/changes/settings.hpp"
+#include "runtime/pipeline/health/host_state.hpp"
+
+namespace sluice::app {
+namespace {
+
+constexpr std::chrono::seconds kSteadyTableCheckInterval{10};
+constexpr std::size_t kNamedTablesMax = 10;
+// `sluice init` of release 0.2 wrote it for a sink that was to read every table.
+constexpr std::string_view kReleasedInitPattern = "public.*";
+
+pipeline::HostState table_memory_of(const store::Store& store, const std::string& sink) {
+  return {store, sink, "sluice__tables"};
+}
+
+std::string list_of_tables(const std::map<std::string, std::string>& tables) {
+  std::string text;
+  for (const auto& [table, topic] : tables | std::views::take(kNamedTablesMax)) text += (text.empty() ? "" : ", ") + table;
+  if (tables.size() > kNamedTablesMax) text += fmt::format(" and {} more", tables.size() - kNamedTablesMax);
+  return (tables.size() == 1 ? "table " : "tables ") + text;
+}
+
+std::string snapshot_arguments(const std::map<std::string, std::string>& tables) {
+  if (tables.size() > kNamedTablesMax) return " '*'";
+  const auto is_plain = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '.';
+  };
+  std::string text;
+  for (const auto& [table, topic] : tables) {
+    std::string escaped;
+    for (const char c : table) escaped += c == '\'' ? std::string(R"('\'')") : std::string(1, c);
+    text += std::ranges::all_of(table, is_plain) ? ' ' + table : " '" + escaped + '\'';
+  }
+  return text;
+}
+
+std::string partition_label(const pipeline::PartitionStatus& partition) {
+  return fmt::format("{}/{}", client::to_string(partition.topic), partition.partition);
+}
+
+}  // namespace
+
+class SinkWatch::Probe : public changes::TableProbe {
+ public:
+  Probe(const Surroundings& around, const config::ConnectorConfig& sink, const pipeline::ConnectorStatus& status,
+        const config::ConnectorConfig& source)
+      : around_(around), sink_(sink), status_(status), source_(source) {}
+
+  // The source of a one-off job has finished, and does not follow its database any further.
+  std::optional<Position> source_position() override { return around_.is_one_off ? Position() : around_.sources.position(source_.key); }
+
+  // Asks the log, because the end offsets in a sink's status may be old.
+  std::optional<std::map<std::string, Offsets>> sink_offsets() override {
+    std::map<std::string, Offsets> offsets;
+    for (const pipeline::PartitionStatus& partition : status_.partitions) {
+      if (partition.topic.stream != source_.streams.front().name.stream) continue;
+      const auto topic = around_.store.topics.describe_topic(partition.topic);
+      if (!topic) return std::nullopt;
+      const auto found = std::ranges::find(topic->partitions, partition.partition, &client::PartitionInfo::index);
+      if (found == topic->partitions.end() || found->refused) return std::nullopt;
+      offsets[partition_label(partition)] = {.committed = partition.committed_next.value(), .end = found->next_offset.value()};
+    }
+    return offsets;
+  }
+
+  std::optional<std::map<std::string, std::string>> table_topics() override {
+    auto topics = around_.sources.topics(source_);
+    // A one-off job would wait for ever for a source that keeps refusing.
+    if (!topics && around_.is_one_off) topics.emplace();
+    return topics;
+  }
+
+  bool is_overlooked(const std::string& topic) override {
+    const auto name = client::parse_topic_name(topic);
+    if (!name || sink_.streams.size() != 1) return false;
+    const client::TopicName& pattern = sink_.streams.front().name;
+    return pattern.stream == name->stream && pattern.topic == kReleasedInitPattern &&
+           std::ranges::none_of(around_.sinks, [&](const pipeline::KnownSink& sink) { return sink.reads(*name); });
+  }
+
+  bool request_snapshot(const std::string& table, const std::string& cause) override {
+    const auto failure = around_.sources.request_snapshot(source_.key, table);
+    const logging::Logger log(sink_.key);
+    if (failure) {
+      log.warn("cannot request a snapshot of table {} from {}: {}", table, source_.key, *failure);
+    } else {
+      log.info("requested a snapshot of table {} from {}: {}", table, source_.key, cause);
+    }
+    return !failure;
+  }
+
+ private:
+  const Surroundings& around_;
+  const config::ConnectorConfig& sink_;
+  const pipeline::ConnectorStatus& status_;
+  const config::ConnectorConfig& source_;
+};
+
+// A mirror with an empty target lists no table, so only its plugin shows what it is. A plugin that has neither the actions of `sluice
+// mirror verify` nor the operator's word may list a table only while it has events for it.
+bool SinkWatch::recognize_mirror(const Surroundings& around, const pipeline::ConnectorStatus& status) {
+  if (!keeps_list_) {
+    const auto descriptor = around.supervisor.descriptor(config_.key);
+    keeps_list_ = descriptor && (config_.request_snapshots || descriptor->action("compare_describe") != nullptr) &&
+                  (!status.tables.empty() || changes::is_in_mirror_mode(config_.plugin_config_json, descriptor->config_schema_json));
+  }
+  is_mirror_ = is_mirror_ || keeps_list_.value_or(false) || !status.tables.empty();
+  if (status.tables.size() >= SLUICE_TABLES_MAX) keeps_list_ = false;
+  return is_mirror_;
+}
+
+// Another node may have run the sink since the last load.
+bool SinkWatch::load_memory(const Surroundings& around, const pipeline::ConnectorStatus& status) {
+  if (since_ && stored_ != memory_) return true;
+  const auto text = table_memory_of(around.store, config_.key).read();
+  if (!text) return false;
+  if (text->empty()) {
+    // Each start of a sink raises the epoch of its partitions.
+    const bool has_run = std::ranges::any_of(status.partitions, [](const auto& partition) { return partition.epoch.value() > 1; });
+    memory_ = {.is_inherited = has_run || !std::holds_alternative<config::StartEarliest>(config_.start_from)};
+    stored_.reset();
+  } else {
+    stored_ = memory_ = changes::TableMemory::decode(*text);
+  }
+  return true;
+}
+
+// After a failure the memory stays in this process, and the next look tries again.
+void SinkWatch::store_memory(const Surroundings& around) {
+  if (stored_ == memory_) return;
+  const auto edit = [this](std::string_view /*stored*/) -> Result<std::string> { return memory_.encode(); };
+  if (table_memory_of(around.store, config_.key).update(edit)) stored_ = memory_;
+}
+
+std::optional<std::vector<config::ConnectorConfig>> SinkWatch::find_sources(const Surroundings& around) const {
+  std::vector<config::ConnectorConfig> sources;
+  std::set<std::string> defined;
+  for (const pipeline::DesiredConnector& connector : around.desired.connectors) {
+    defined.insert(connector.config.key);
+    if (connector.config.type == config::ConnectorType::kSource && connector.config.enabled) sources.push_back(connector.config);
+  }
+  if (around.has_peers) {
+    const auto keys = around.sources.sources_of(config_.streams);
+    if (!keys) return std::nullopt;
+    for (const std::string& key : *keys) {
+      if (auto source = defined.contains(key) ? std::nullopt : around.sources.definition(key)) sources.push_back(*std::move(source));
+    }
+  }
+  std::erase_if(sources, [this](const config::ConnectorConfig& source) {
+    const auto is_fed = [&](const config::StreamConfig& stream) { return stream.name.stream == source.streams.front().name.stream; };
+    return std::ranges::none_of(config_.streams, is_fed) || !changes::marks_snapshots(source.plugin_config_json);
+  });
+  return sources;
+}
+
+bool SinkWatch::check(const Surroundings& around, const pipeline::ConnectorStatus& status, const config::ConnectorConfig& source) {
+  auto shown = around.sources.status(source.key);
+  // A source that starts with the sink shows its tables a little later.
+  if (!shown) return std::chrono::microseconds(system_clock().wall() - status.since) < kSteadyTableCheckInterval;
+  Feed& feed = feeds_.try_emplace(source.key, Feed{.check = changes::TableCheck(source.key)}).first->second;
+  if (std::exchange(feed.since, shown->since) != shown->since) feed.check.restart();
+  changes::TableFacts facts{
+      .source_tables = std::move(shown->tables),
+      .lists_every_table =
+          keeps_list_.value_or(false) && changes::keeps_tables(config_.transforms_json) && changes::keeps_tables(source.transforms_json),
+      .may_request = config_.request_snapshots,
+      .now = std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::microseconds(system_clock().wall().value()))};
+  // The sink's list cannot show a name that contains one of its secrets.
+  std::erase_if(facts.source_tables, [this](const auto& item) { return mask_data(item.first, config_.secrets) != item.first; });
+  for (const plugin::TableStatus& table : status.tables)
+    facts.sink_tables[table.name] = {table.is_streaming(), table.is_held(), table.needs_snapshot, table.text};
+  // A change source writes to the first partition.
+  for (const pipeline::PartitionStatus& partition : status.partitions) {
+    if (partition.partition.value() == 0) facts.topics.insert(client::to_string(partition.topic));
+  }
+  Probe probe(around, config_, status, source);
+  show(source.key, feed.check.run(facts, probe, memory_), status, feed);
+  return feed.is_pending || feed.check.is_checking();
+}
+
+void SinkWatch::show(const std::string& source, changes::TableFindings findings, const pipeline::ConnectorStatus& status, Feed& feed) {
+  // The SQL sinks report a topic whose start they have missed. An operator who clears that warning must not get this one instead.
+  for (const plugin::Condition& condition : status.conditions) {
+    if (condition.code != "mirror.incomplete") continue;
+    std::erase_if(findings.missing, [&](const auto& item) {
+      const bool is_covered = condition.subject.starts_with(item.second + '/');
+      if (is_covered) memory_.never_listed[source].insert(item.first);
+      return is_covered;
+    });
+  }
+  std::vector<plugin::Condition> conditions;
+  if (!findings.missing.empty()) {
+    conditions.push_back(
+        {.code = "pipeline.tables_missing",
+         .subject = source,
+         .severity = config_.request_snapshots ? plugin::Severity::kError : plugin::Severity::kWarning,
+         .text = fmt::format("the target lacks a snapshot of {} of source {}{}", list_of_tables(findings.missing), source,
+                             config_.request_snapshots ? ", and requesting one has not helped" : ""),
+         .hint = fmt::format("Run `sluice connector snapshot {}{}`.{}", source, snapshot_arguments(findings.missing),
+                             config_.request_snapshots ? "" : " With `request_snapshots = true`, the sink does that by itself.")});
+  }
+  if (!findings.unread.empty()) {
+    conditions.push_back({.code = "pipeline.tables_not_read",
+                          .subject = source,
+                          .text = fmt::format("source {} captures {}, but no sink reads topics such as {}", source,
+                                              list_of_tables(findings.unread), findings.unread.begin()->second),
+                          .hint = R"(Set this sink's `topic_pattern` to "*.*", or narrow the source's `tables`.)"});
+  }
+  for (plugin::Condition& condition : conditions) {
+    const auto known = std::ranges::find(feed.conditions, condition.code, &plugin::Condition::code);
+    condition.since = known == feed.conditions.end() ? system_clock().wall() : known->since;
+    if (known == feed.conditions.end()) logging::Logger(config_.key).warn("{} [{}] {}", condition.text, condition.code, condition.hint);
+  }
+  feed.conditions = std::move(conditions);
+  feed.is_pending = findings.is_pending;
+}
+
+void SinkWatch::look(const Surroundings& around, const pipeline::ConnectorStatus& status) {
+  for (auto& [source, feed] : feeds_) feed.is_pending = false;
+  if (status.state != pipeline::State::kRunning || status.partitions.empty() || !recognize_mirror(around, status)) return;
+  const auto flagged = static_cast<std::size_t>(std::ranges::count_if(status.tables, &plugin::TableStatus::needs_snapshot));
+  const bool has_changed = std::exchange(flagged_tables_, flagged) != flagged || since_ != status.since;
+  if (!around.is_one_off && !has_changed && system_clock().monotonic() < due_) return;
+  due_ = system_clock().monotonic() + kSteadyTableCheckInterval;
+  const auto sources = find_sources(around);
+  if (!sources) return;
+  std::erase_if(feeds_, [&](const auto& item) { return std::ranges::count(*sources, item.first, &config::ConnectorConfig::key) == 0; });
+  if (since_ != status.since) {
+    if (!load_memory(around, status)) return;
+    since_ = status.since;
+    for (auto& [source, feed] : feeds_) feed.check.restart();
+  }
+  for (const config::ConnectorConfig& source : *sources) {
+    if (check(around, status, source)) due_ = {};
+  }
+  store_memory(around);
+}
+
+bool SinkWatch::is_pending() const {
+  return std::ranges::any_of(feeds_, [](const auto& item) { return item.second.is_pending; });
+}
+
+std::vector<plugin::Condition> SinkWatch::conditions() const {
+  std::vector<plugin::Condition> all;
+  for (const auto& [source, feed] : feeds_) all.insert(all.end(), feed.conditions.begin(), feed.conditions.end());
+  return all;
+}
+
+}  // namespace sluice::app
