@@ -22,7 +22,7 @@ def headers(table=None, **more):
 def event(commit, op, key=None, table=None, **values):
     """An event as postgres_cdc_source writes it. `table` overrides members of the header sluice.table."""
     payload = {"op": op, "after": {"id": key, **values} if op in "cru" else None, "unchanged": [n for n in values if values[n] == UNCHANGED],
-               "source": {"schema": "public", "table": (TABLE | (table or {}))["name"], "commit_lsn": commit, "index": 0}}
+               "source": {"schema": (TABLE | (table or {}))["schema"], "table": (TABLE | (table or {}))["name"], "commit_lsn": commit, "index": 0}}
     return {"key": key and json.dumps({"id": key}), "payload": json.dumps(payload), "headers": headers(table)}
 
 
@@ -34,6 +34,13 @@ def snapshot(commit, table=None):
     """The truncate event that begins a snapshot."""
     table = {"phase": "snapshot", "version": commit} | (table or {})
     return event(commit, "t", table=table) | {"headers": headers(table, **{"sluice.marker": f"begin {commit} 0"})}
+
+
+def reload(commit, rows):
+    """A whole second snapshot. `rows` maps each id to its n and big."""
+    table = {"phase": "reload", "version": commit}
+    reads = [event(commit + 1 + i, "r", key, table, n=n, big=big) for i, (key, (n, big)) in enumerate(rows.items())]
+    return [snapshot(commit, table), *reads, marker(commit + 1 + len(rows), "end", table)]
 
 
 def debezium(record):
@@ -237,11 +244,14 @@ class TrackedMirrorTests(Conditions):
         self.wait(lambda: 3 in self.mirrored(), "the replay")
         self.assertIn("failover", self.conditions()["mirror.incomplete"]["text"])
 
+    def create_mirror_of_two_tables(self):
+        return self.create_mirror()
+
     def second_table(self):
         return [event(10, "c", 2, {"id": "2", "name": "notes"}, n=1, big="lost")]
 
     def test_mirror_marks_every_table_of_a_partition_at_the_marker_of_a_failover(self):
-        self.connect(self.create_mirror() | {"apply_truncates": False})
+        self.connect(self.create_mirror_of_two_tables() | {"apply_truncates": False})
         announcement = marker(7, "schema", {"fork": 8})
         self.deliver([event(2, "c", 1, n=1, big="a"), *self.second_table()])
         self.restart_daemon()

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include <sluice/name_template.hpp>
+#include <sluice/utf8.hpp>
 
 namespace sluice::elasticsearch_sink {
 namespace {
@@ -34,7 +35,7 @@ bool is_index_error(int status, std::string_view type, std::string_view reason) 
 
 // Returns the rejection of a document, or nothing on success. If the item must be retried, throws TransientError when other records can
 // succeed, and otherwise ConnectorError.
-std::optional<Outcome> classify_item(JsonValue item, bool has_several_indexes) {
+std::optional<Outcome> classify_item(JsonValue item, bool has_several_indexes, bool mirrors) {
   const JsonValue result = item.begin() == item.end() ? JsonValue() : *item.begin();
   const int status = static_cast<int>(std::clamp<std::int64_t>(result["status"].as_int64().value_or(0), 0, 599));
   const JsonValue error = result["error"];
@@ -45,7 +46,11 @@ std::optional<Outcome> classify_item(JsonValue item, bool has_several_indexes) {
   text.append(type).append(": ").append(error["reason"].text().substr(0, 500));
   if (const auto cause = error["caused_by"]["reason"].text(); !cause.empty()) text.append(": ").append(cause.substr(0, 300));
   const std::string_view reason = error["reason"].text();
-  if (is_document_error(status, type, reason)) return RecordError("elasticsearch.rejected", text, {.http_status = status}).outcome();
+  if (is_document_error(status, type, reason) || (mirrors && type == "document_missing_exception")) {
+    return RecordError("elasticsearch.rejected", text, {.http_status = status}).outcome();
+  }
+  // A mirror would queue the table's events in the same overloaded cluster.
+  if (mirrors && (status == 429 || status == 503)) throw ConnectorError("elasticsearch.unavailable", text, {.http_status = status});
   const bool processor_failed = status == 500 && error["header"]["processor_type"].exists();
   if (processor_failed || (has_several_indexes && is_index_error(status, type, reason))) {
     throw TransientError("elasticsearch.unavailable", text,
@@ -55,6 +60,10 @@ std::optional<Outcome> classify_item(JsonValue item, bool has_several_indexes) {
 }
 
 }  // namespace
+
+void check_document_id(std::string_view id) {
+  if (id.size() > 512 || !is_utf8(id)) throw RecordError("record.invalid_name", "the document ID is longer than 512 bytes or not UTF-8");
+}
 
 void append_action(std::string_view action, std::string_view index, std::string_view id, std::string& out) {
   out.append(R"({")").append(action).append(R"(":{"_index":)");
@@ -132,37 +141,9 @@ void BulkApi::send_rows(BulkBody& body, std::uint32_t first, std::uint32_t end) 
   auto item = items.begin();
   for (std::uint32_t row = first; row < end; body.settle_until(++row)) {
     if (body.bytes(row, row + 1).empty()) continue;
-    if (const auto rejection = classify_item(*item, has_several_indexes_)) body.reject(row, *rejection);
+    if (const auto rejection = classify_item(*item, has_several_indexes_, settings_.mode == Mode::kCdc)) body.reject(row, *rejection);
     ++item;
   }
-}
-
-// Unlike _delete_by_query, each step fits in the request timeout, and nothing keeps running on the server after a failure.
-bool BulkApi::truncate(const std::string& index) {
-  const auto on_all_shards = [&](const char* path) {
-    const HttpResult& response = cluster_.send("POST", '/' + url_encode(index) + path);
-    if (response.status == 404 && response.body.find("index_not_found_exception") != std::string::npos) return JsonValue();
-    if (has_several_indexes_ && (response.status == 400 || response.status == 403)) {
-      throw TransientError("elasticsearch.unavailable", "cannot truncate " + index + ": " + response.body.substr(0, 500));
-    }
-    const JsonValue root = parse(response);
-    if (root["_shards"]["failed"].as_int64() != 0) throw_http_error(response, "check the health of the index");
-    return root;
-  };
-  while (on_all_shards("/_refresh").exists()) {
-    const JsonValue hits = on_all_shards("/_search?size=5000&_source=false&allow_partial_search_results=false")["hits"]["hits"];
-    if (hits.begin() == hits.end()) break;
-    if (!settings_.apply_truncates) return false;
-    BulkBody deletes;
-    for (const JsonValue hit : hits) {
-      if (hit["_routing"].exists())
-        throw ConnectorError("elasticsearch.unavailable", "cannot truncate an index with custom routing: " + index);
-      deletes.add([&](std::string& out) { append_action("delete", hit["_index"].text(), hit["_id"].text(), out); });
-    }
-    send(deletes);
-    if (!deletes.rejected().empty()) throw ConnectorError("elasticsearch.unavailable", deletes.rejected().begin()->second.text);
-  }
-  return true;
 }
 
 }  // namespace sluice::elasticsearch_sink

@@ -11,6 +11,8 @@
 
 namespace sluice::elasticsearch_sink {
 
+// Throws RecordError for an id for which the server would reject the whole request.
+void check_document_id(std::string_view id);
 // Appends the first line of a bulk item.
 void append_action(std::string_view action, std::string_view index, std::string_view id, std::string& out);
 
@@ -24,9 +26,8 @@ class BulkApi {
   // A request that the user may not make checks nothing.
   void check_target(const std::string& index);
   // Sends the unsettled rows, each of which is one bulk item or empty. Throws at the first item that must be retried.
+  // An update that finds no document is rejected with status 404.
   void send(BulkBody& body);
-  // Deletes all documents. Without apply_truncates, returns false if there are any.
-  [[nodiscard]] bool truncate(const std::string& index);
 
  private:
   void send_rows(BulkBody& body, std::uint32_t first, std::uint32_t end);

@@ -3,10 +3,42 @@
 
 #include <fmt/format.h>
 
+#include <array>
+
 namespace sluice::elasticsearch_sink {
 
+std::string index_path(std::string_view index) {
+  return '/' + url_encode(index);
+}
+
+bool is_refusal(const HttpResult& response) {
+  return response.status == 400 || response.status == 403 || response.status == 404;
+}
+
+bool is_missing_index(const HttpResult& response) {
+  return response.status == 404 && response.body.find("index_not_found_exception") != std::string::npos;
+}
+
+JsonValue parse_response(const HttpResult& response, JsonDocument& document) {
+  if (is_refusal(response)) {
+    throw TransientError("elasticsearch.unavailable",
+                         fmt::format("a request failed with status {}: {}", response.status, response.body.substr(0, 500)),
+                         {.http_status = response.status});
+  }
+  if (response.status != 200) throw_http_error(response);
+  try {
+    return document.parse(response.body);
+  } catch (const RecordError&) {
+    throw_http_error(response, "check that url is the REST endpoint of Elasticsearch or OpenSearch");
+  }
+}
+
+// A mirror reads documents back, and the server accepts up to 100 MB for one.
 Cluster::Cluster(const Settings& settings, const Context& context)
-    : settings_(settings), context_(context), service_(settings, context.stop(), 16 * kMiB), nodes_{settings.endpoint("")} {
+    : settings_(settings),
+      context_(context),
+      service_(settings, context.stop(), (settings.mode == Mode::kCdc ? 128 : 16) * kMiB),
+      nodes_{settings.endpoint("")} {
   service_.authorize("ApiKey", settings.api_key);
   service_.authorize("Bearer", settings.token);
   for (const std::string& url : settings.failover_urls) nodes_.push_back(url.substr(0, url.find_last_not_of('/') + 1));
@@ -31,8 +63,11 @@ const HttpResult& Cluster::on_any_node(const std::string& target, const Send& se
   return send_to(nodes_[current_] + target);
 }
 
-const HttpResult& Cluster::send(std::string_view method, const std::string& target) {
-  return on_any_node(target, [&](const std::string& url) -> const HttpResult& { return service_.send({.method = method, .url = url}); });
+const HttpResult& Cluster::send(std::string_view method, const std::string& target, std::string_view json_body) {
+  const std::array<HttpHeader, 1> headers{{{"Content-Type", "application/json"}}};
+  return on_any_node(target, [&](const std::string& url) -> const HttpResult& {
+    return service_.send({.method = method, .url = url, .headers = std::span(headers).first(json_body.empty() ? 0 : 1), .body = json_body});
+  });
 }
 
 const HttpResult& Cluster::post(const std::string& target, std::string_view content_type, std::string_view body) {

@@ -5,12 +5,12 @@
 
 constexpr sluice::Code kElasticsearchSinkCodes[] = {
     {"elasticsearch.incomplete_document", sluice::CodeKind::kInvalidInput,
-     "A primary key changed, and the event lacked the row's TOAST values."},
+     "Up to release 0.2: a primary key changed, and the event lacked the row's TOAST values."},
     {"elasticsearch.rejected", sluice::CodeKind::kInvalidInput, "The record cannot be applied to the index. The message gives the reason."},
     {"elasticsearch.unavailable", sluice::CodeKind::kRetry,
      "The index is overloaded, blocked, closed or misconfigured. No record is skipped."},
     {"elasticsearch.untracked", sluice::CodeKind::kRetry,
-     "The sink may not use `checkpoint_index`, so a restart forgets repeated change events."},
+     "The sink may not use `checkpoint_index`, so a restart forgets the mirror's state."},
 };
 
 SLUICE_PLUGIN("elasticsearch_sink", SLUICE_SDK_VERSION, sluice::elasticsearch_sink::ElasticsearchSink);

@@ -3,10 +3,9 @@
 
 #include <algorithm>
 
+#include <sluice/mirror/table_target.hpp>
 #include <sluice/name_template.hpp>
 #include <sluice/utf8.hpp>
-
-#include "connectors/lib/cdc/topic_tracker.hpp"
 
 namespace sluice::elasticsearch_sink {
 
@@ -20,9 +19,11 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("id", &Settings::id, "", {.min = 0, .max = 1024},
              "Name template of the document ID, such as `{key}`. Empty means the record's position in the log.");
   b.optional("pipeline", &Settings::pipeline, "", {.min = 0, .max = 255}, "Ingest pipeline, in `insert` and `data_stream` mode.");
-  b.optional("apply_truncates", &Settings::apply_truncates, false, "In `cdc` mode, a truncate event deletes every document of the index.");
+  b.optional("apply_truncates", &Settings::apply_truncates, false, "In `cdc` mode, truncate events and snapshots remove documents.");
+  b.optional("follow_migrations", &Settings::follow_migrations, false,
+             "In `cdc` mode, rename and drop fields, and rename or replace indexes, when the source changes a table.");
   b.optional("checkpoint_index", &Settings::checkpoint_index, "sluice_checkpoints", {.min = 1, .max = 255},
-             "Index that tracks repeated events and incomplete tables in `cdc` mode.");
+             "Index for the mirror's state in `cdc` mode. Its name also begins those of the indexes that collect reloads.");
   bind_gaps(b);
   b.optional("api_key", &Settings::api_key, Secret(), {.min = 0, .max = 4096}, "Elasticsearch API key, in its Base64 `encoded` form.");
   b.optional("token", &Settings::token, Secret(), {.min = 0, .max = 16'384}, "Fixed bearer token, such as a service account's.");
@@ -61,11 +62,20 @@ void Settings::validate() const {
                       "use insert mode, or replace the pipeline with transforms");
   }
   if (mode == Mode::kCdc && !(id.empty() && text_field.empty())) throw ConfigError("/mode", "cdc mode allows neither id nor payload_field");
-  for (std::size_t at = index.find('{'); mode == Mode::kCdc && at != std::string::npos; at = index.find('{', at + 1)) {
-    if (const auto rest = std::string_view(index).substr(at); rest.starts_with("{stream}") || rest.starts_with("{topic}")) continue;
-    throw ConfigError("/index", "in cdc mode, all changes of a row must reach one index", "use only {stream} and {topic}");
-  }
+  if (mode == Mode::kCdc) mirror::validate_table_template("/index", index);
   if (mode != Mode::kCdc && apply_truncates) throw ConfigError("/apply_truncates", "apply_truncates requires cdc mode");
+}
+
+void check_index_name(const Settings& settings, const std::string& index) {
+  if (!is_index_name(index))
+    throw RecordError("record.invalid_name", "invalid index name: " + index.substr(0, 255), {.hint = kIndexNameRule});
+  if (index == settings.checkpoint_index) throw RecordError("record.invalid_name", index + " is the checkpoint_index");
+}
+
+void lower_ascii(std::string& index) {
+  for (char& c : index) {
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  }
 }
 
 bool is_index_name(std::string_view name) {

@@ -25,6 +25,7 @@ struct Settings : BulkSettings, GapSettings {
   std::string id{};
   std::string pipeline{};
   bool apply_truncates = false;
+  bool follow_migrations = false;
   std::string checkpoint_index{};
   Secret api_key{};
   Secret token{};
@@ -35,6 +36,9 @@ struct Settings : BulkSettings, GapSettings {
 
 // False for a system index, and for a name that the server would read as a pattern, a list or date math.
 [[nodiscard]] bool is_index_name(std::string_view name);
+// Throws RecordError unless records may be written to this index.
+void check_index_name(const Settings& settings, const std::string& index);
+void lower_ascii(std::string& index);
 inline constexpr const char* kIndexNameRule = R"(use at most 255 bytes, no space and none of \/*?"<>|,#: and do not start with . _ - or +)";
 
 }  // namespace sluice::elasticsearch_sink

@@ -7,21 +7,30 @@
 namespace sluice::mongodb_sink {
 namespace {
 
+bool has_dollar_field(const Document& document) {
+  bson_iter_t field;
+  for (bson_iter_init(&field, document.get()); bson_iter_next(&field);) {
+    if (std::string_view(bson_iter_key(&field)).starts_with('$')) return true;
+  }
+  return false;
+}
+
 bool try_append(mongoc_bulk_operation_t* bulk, Action action, const Document& document, bson_error_t* error) {
   // The driver's validation refuses valid documents, such as those with an empty field name.
   static const Document kUnchecked(BCON_NEW("validate", BCON_BOOL(false)));
   static const Document kUpsert(BCON_NEW("validate", BCON_BOOL(false), "upsert", BCON_BOOL(true)));
   if (action == Action::kInsert) return mongoc_bulk_operation_insert_with_opts(bulk, document.get(), kUnchecked.get(), error);
-  if (action == Action::kDeleteAll) return mongoc_bulk_operation_remove_many_with_opts(bulk, Document().get(), nullptr, error);
+  if (action == Action::kDeleteMany) return mongoc_bulk_operation_remove_many_with_opts(bulk, document.get(), nullptr, error);
   const Document filter = same_id(document);
   if (action == Action::kDelete) return mongoc_bulk_operation_remove_one_with_opts(bulk, filter.get(), nullptr, error);
-  if (action == Action::kReplace)
+  const bool replaces = action == Action::kReplace;
+  if (replaces && !has_dollar_field(document))
     return mongoc_bulk_operation_replace_one_with_opts(bulk, filter.get(), document.get(), kUpsert.get(), error);
-  // $set would read a dot in a field name as a path.
-  const Document literal = single("$literal", document);
-  const Document merged(BCON_NEW("$mergeObjects", "[", "$$ROOT", BCON_DOCUMENT(literal.get()), "]"));
-  return mongoc_bulk_operation_update_one_with_opts(bulk, filter.get(), single("0", single("$replaceWith", merged)).get(), kUpsert.get(),
-                                                    error);
+  // $set would read a dot in a field name as a path, and a replacement would read a $ as an operator.
+  Document result = single("$literal", document);
+  if (!replaces) result = Document(BCON_NEW("$mergeObjects", "[", "$$ROOT", BCON_DOCUMENT(result.get()), "]"));
+  return mongoc_bulk_operation_update_one_with_opts(bulk, filter.get(), single("0", single("$replaceWith", result)).get(),
+                                                    (replaces ? kUpsert : kUnchecked).get(), error);
 }
 
 }  // namespace
@@ -31,11 +40,11 @@ void append_operation(const BulkHandle& bulk, Action action, const Document& doc
   if (!try_append(bulk.get(), action, document, &error)) throw ConnectorError("mongodb.server", error.message);
 }
 
-void store_checkpoint(Client& client, const std::string& collection, const Document& checkpoint) {
-  const BulkHandle bulk = client.new_bulk(collection);
-  append_operation(bulk, Action::kReplace, checkpoint);
-  if (const auto rejection = client.execute(bulk))
-    throw ConnectorError("mongodb.server", "cannot store the checkpoint: " + rejection->text);
+void append_update_many(const BulkHandle& bulk, const Document& filter, const Document& pipeline) {
+  bson_error_t error{};
+  if (!mongoc_bulk_operation_update_many_with_opts(bulk.get(), filter.get(), pipeline.get(), nullptr, &error)) {
+    throw ConnectorError("mongodb.server", error.message);
+  }
 }
 
 // After a rejection, the later operations of other collections are repeated. A time series would store them twice.
@@ -47,8 +56,7 @@ void BulkWriter::add(const Collection& collection, Action action, Document docum
 
 std::optional<BulkWriter::Failure> BulkWriter::send(const std::string& collection, std::span<const Operation> operations) {
   // Each change between inserts and updates starts another command, which waits for the journal.
-  bool try_inserts =
-      std::ranges::none_of(operations, [](const Operation& o) { return o.action == Action::kReplace || o.action == Action::kMerge; });
+  bool try_inserts = std::ranges::none_of(operations, [](const Operation& o) { return o.action == Action::kReplace; });
   for (std::span<const Operation> rest = operations; !rest.empty(); try_inserts = false) {
     const BulkHandle bulk = client_.new_bulk(collection);
     for (const Operation& o : rest)

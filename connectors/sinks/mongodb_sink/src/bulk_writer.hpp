@@ -14,13 +14,13 @@
 
 namespace sluice::mongodb_sink {
 
-// Each action selects by the document's `_id`, so repeating it is harmless.
+// Each action selects by `_id`, so repeating it is harmless.
 enum class Action : std::uint8_t {
   kInsert,  // like kReplace, but faster if the document is new
   kReplace,
-  kMerge,  // sets the document's fields and keeps the others
+  kMerge,  // sets the document's fields and keeps the others, if it exists
   kDelete,
-  kDeleteAll,
+  kDeleteMany,  // the document is a filter
 };
 
 // Sends the operations of one batch as an ordered bulk write per collection, and reports the durable records.
@@ -32,8 +32,6 @@ class BulkWriter {
 
   // The following operations belong to the record at this index.
   void begin_record(std::uint32_t index) { record_ = index; }
-  // After a failure, this is the record at fault.
-  [[nodiscard]] std::uint32_t current_record() const { return record_; }
   void add(const Collection& collection, Action action, Document document);
   // Delivers the records before the current one. If the server rejects one, delivers those before it and throws RecordError.
   void flush();
@@ -60,7 +58,6 @@ class BulkWriter {
 };
 
 void append_operation(const BulkHandle& bulk, Action action, const Document& document);
-// Throws ConnectorError if the server rejects it.
-void store_checkpoint(Client& client, const std::string& collection, const Document& checkpoint);
+void append_update_many(const BulkHandle& bulk, const Document& filter, const Document& pipeline);
 
 }  // namespace sluice::mongodb_sink

@@ -16,7 +16,6 @@ namespace sluice::mongodb_sink {
 namespace {
 
 constexpr std::chrono::milliseconds kCancelCheck(50);
-constexpr std::int64_t kUnauthorized = 13;
 constexpr std::int64_t kDuplicateKey = 11000;
 // Write errors that a document causes. Others, such as a primary stepping down, arrive in the same list.
 // clang-format off
@@ -76,6 +75,10 @@ std::FILE* join_identity(const Tls& tls) {
 
 }  // namespace
 
+bool is_document_error(std::int64_t code) {
+  return std::ranges::count(kDocumentErrors, code) > 0;
+}
+
 Uri make_uri(const Settings& settings) {
   static std::once_flag initialized;
   std::call_once(initialized, [] {
@@ -118,8 +121,10 @@ Client::Client(const Settings& settings, const Context& context) : context_(cont
 
 bool Client::run(std::function<bool()> request) {
   context_.throw_if_cancelled();
+  is_usable_ = false;
   running_ = std::async(std::launch::async, std::move(request));
   while (running_.wait_for(kCancelCheck) != std::future_status::ready) context_.throw_if_cancelled();
+  is_usable_ = true;
   return running_.get();
 }
 
@@ -128,23 +133,30 @@ void Client::keep_reply(bson_t& reply) {
   bson_destroy(&reply);
 }
 
-void Client::throw_error() const {
+void Client::throw_error() {
+  is_usable_ = false;
   if (error_.domain == MONGOC_ERROR_SERVER || error_.domain == MONGOC_ERROR_WRITE_CONCERN) {
     throw ConnectorError("mongodb.server", fmt::format("{} (error {})", std::string(error_.message), error_.code));
   }
   throw ConnectorError("mongodb.connection", error_.message, {.hint = "Check the address, the TLS files, the credentials and authSource."});
 }
 
-Document Client::command(Document request) {
+Document Client::try_command(Document request, const char* database) {
   request_ = std::move(request);
-  const bool succeeded = run([this] {
+  const bool succeeded = run([this, name = database == nullptr ? database_ : std::string(database)] {
     bson_t reply;
-    const bool ok = mongoc_client_command_simple(client_.get(), database_.c_str(), request_.get(), nullptr, &reply, &error_);
+    const bool ok = mongoc_client_command_simple(client_.get(), name.c_str(), request_.get(), nullptr, &reply, &error_);
     keep_reply(reply);
     return ok;
   });
-  if (!succeeded) throw_error();
+  if (!succeeded && (error_.domain != MONGOC_ERROR_SERVER || reply_.integer("code").value_or(0) == 0)) throw_error();
   return std::move(reply_);
+}
+
+Document Client::command(Document request) {
+  Document reply = try_command(std::move(request));
+  if (reply.integer("code").value_or(0) != 0) throw_error();
+  return reply;
 }
 
 std::optional<Document> Client::find_one(const std::string& collection, const Document& filter) {
@@ -173,6 +185,10 @@ BulkHandle Client::new_bulk(const std::string& collection) {
   return {mongoc_collection_create_bulk_operation_with_opts(handle.get(), nullptr), mongoc_bulk_operation_destroy};
 }
 
+std::int64_t Client::updated_documents() const {
+  return reply_.integer("nMatched").value_or(0) + reply_.integer("nUpserted").value_or(0);
+}
+
 std::optional<Rejection> Client::execute(const BulkHandle& bulk) {
   const bool succeeded = run([this, bulk] {
     bson_t reply;
@@ -188,7 +204,7 @@ std::optional<Rejection> Client::execute(const BulkHandle& bulk) {
     return Rejection{.text = fmt::format("{} (error {})", std::string(error_.message), error_.code), .blames_collection = true};
   }
   const std::int64_t code = reply_.integer("writeErrors.0.code").value_or(0);
-  if (std::ranges::count(kDocumentErrors, code) == 0) throw_error();
+  if (!is_document_error(code)) throw_error();
   return Rejection{.index = static_cast<std::size_t>(reply_.integer("writeErrors.0.index").value()),
                    .duplicate_key = code == kDuplicateKey,
                    .text = fmt::format("{} (error {})", reply_.text("writeErrors.0.errmsg"), code)};

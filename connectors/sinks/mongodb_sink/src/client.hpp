@@ -22,6 +22,10 @@ struct Destroy {
 using Uri = std::unique_ptr<mongoc_uri_t, Destroy<mongoc_uri_destroy>>;
 using BulkHandle = std::shared_ptr<mongoc_bulk_operation_t>;
 
+inline constexpr std::int64_t kUnauthorized = 13;
+// True for the code of an error that a document causes.
+[[nodiscard]] bool is_document_error(std::int64_t code);
+
 // The URI with the other settings and the sink's defaults applied. Does no I/O. Throws ConfigError.
 [[nodiscard]] Uri make_uri(const Settings& settings);
 
@@ -40,16 +44,22 @@ class Client {
   Client(const Settings& settings, const Context& context);
 
   Document command(Document request);
+  // Like command, but an error of the server is returned as `code` and `errmsg`. The default database is the target.
+  [[nodiscard]] Document try_command(Document request, const char* database = nullptr);
   [[nodiscard]] std::optional<Document> find_one(const std::string& collection, const Document& filter);
   // An ordered bulk write.
   [[nodiscard]] BulkHandle new_bulk(const std::string& collection);
   [[nodiscard]] std::optional<Rejection> execute(const BulkHandle& bulk);
+  // The documents that the last bulk write matched or upserted.
+  [[nodiscard]] std::int64_t updated_documents() const;
+  // False once a function has thrown.
+  [[nodiscard]] bool is_usable() const { return is_usable_; }
 
  private:
   // `request` must own its arguments, and sets `reply_` and `error_`.
   [[nodiscard]] bool run(std::function<bool()> request);
   [[nodiscard]] bool is_standalone();
-  [[noreturn]] void throw_error() const;
+  [[noreturn]] void throw_error();
   void keep_reply(bson_t& reply);
 
   const Context& context_;
@@ -57,6 +67,7 @@ class Client {
   std::unique_ptr<std::FILE, int (*)(std::FILE*)> identity_{nullptr, std::fclose};  // the client certificate and key, in memory
   std::unique_ptr<mongoc_client_t, Destroy<mongoc_client_destroy>> client_;
   bool replicated_ = false;
+  bool is_usable_ = true;
   Document request_;
   Document reply_;
   bson_error_t error_{};

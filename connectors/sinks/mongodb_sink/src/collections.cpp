@@ -8,12 +8,8 @@ namespace {
 
 constexpr std::size_t kCachedCollectionsMax = 4096;
 
-// The name and type need no privilege; the options need listCollections.
 Document list_collection(Client& client, const std::string& name, bool with_options) {
-  Document request(
-      BCON_NEW("listCollections", BCON_INT32(1), "nameOnly", BCON_BOOL(!with_options), "authorizedCollections", BCON_BOOL(true)));
-  request.add("filter", single("name", name));
-  return client.command(std::move(request));
+  return client.command(list_request(name, with_options));
 }
 
 bool covers(const Document& resource, const std::string& database, const std::string& collection) {
@@ -43,6 +39,13 @@ void check_insert_privilege(Client& client, const std::string& database, const s
 }
 
 }  // namespace
+
+Document list_request(const std::string& name, bool with_options) {
+  Document request(
+      BCON_NEW("listCollections", BCON_INT32(1), "nameOnly", BCON_BOOL(!with_options), "authorizedCollections", BCON_BOOL(true)));
+  request.add("filter", single("name", name));
+  return request;
+}
 
 const std::string& Collections::name_for(const Batch& batch, const Record& record, std::string_view fallback) {
   if (settings_.collection.empty()) {

@@ -17,6 +17,9 @@ struct Collection {
   std::vector<std::string> date_fields{};  // with the time field of a time series
 };
 
+// The name and type need no privilege; the options need listCollections.
+[[nodiscard]] Document list_request(const std::string& name, bool with_options);
+
 // Chooses each record's collection, and caches what the server says about it.
 class Collections {
  public:

@@ -16,7 +16,6 @@
 namespace sluice::mongodb_sink {
 namespace {
 
-constexpr std::uint32_t kDocumentBytesMax = 16 << 20;
 constexpr std::size_t kNumberLengthMax = 1000;
 
 int length_of(std::string_view text) {
@@ -157,6 +156,31 @@ std::optional<Document> Document::child(const char* path) const {
   const std::uint8_t* data = nullptr;
   bson_iter_document(&found, &size, &data);
   return Document(bson_new_from_data(data, size));
+}
+
+std::vector<Document> Document::children(const char* path) const {
+  std::vector<Document> documents;
+  bson_iter_t array;
+  bson_iter_t item;
+  if (!find_path(bson_, path, array) || !bson_iter_recurse(&array, &item)) return documents;
+  while (bson_iter_next(&item) && bson_iter_type(&item) == BSON_TYPE_DOCUMENT) {
+    std::uint32_t size = 0;
+    const std::uint8_t* data = nullptr;
+    bson_iter_document(&item, &size, &data);
+    documents.emplace_back(bson_new_from_data(data, size));
+  }
+  return documents;
+}
+
+std::string Document::hex(const char* path) const {
+  bson_iter_t found;
+  if (!find_path(bson_, path, found) || bson_iter_type(&found) != BSON_TYPE_BINARY) return "";
+  std::uint32_t size = 0;
+  const std::uint8_t* data = nullptr;
+  bson_iter_binary(&found, nullptr, &size, &data);
+  std::string digits;
+  for (const std::uint8_t byte : std::span(data, size)) digits += fmt::format("{:02x}", byte);
+  return digits;
 }
 
 Document id_of(std::span<const JsonValue> key) {

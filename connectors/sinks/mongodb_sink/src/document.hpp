@@ -14,6 +14,8 @@
 
 namespace sluice::mongodb_sink {
 
+inline constexpr std::uint32_t kDocumentBytesMax = 16 << 20;
+
 // The fields at or below one value that are stored as dates. It views the paths that it was made from.
 class DatePaths {
  public:
@@ -42,7 +44,6 @@ class Document {
   ~Document() { bson_destroy(bson_); }
 
   [[nodiscard]] bson_t* get() const { return bson_; }
-  [[nodiscard]] Document copy() const { return Document(bson_copy(bson_)); }
 
   // Plain JSON, except for {"$date": …}. `dates` applies to the value, and to each element of an array.
   void add(std::string_view name, JsonValue value, const DatePaths& dates = {});
@@ -56,6 +57,10 @@ class Document {
   [[nodiscard]] std::string text(const char* path) const;
   [[nodiscard]] std::optional<std::int64_t> integer(const char* path) const;
   [[nodiscard]] std::optional<Document> child(const char* path) const;
+  // The documents of an array.
+  [[nodiscard]] std::vector<Document> children(const char* path) const;
+  // Binary data as hexadecimal digits.
+  [[nodiscard]] std::string hex(const char* path) const;
 
  private:
   bson_t* bson_ = bson_new();

@@ -7,6 +7,20 @@ namespace sluice::mongodb_sink {
 
 void MongodbSink::open() {
   check_connectivity(context_, settings_.connect.policy(), [this] { collections_.check(client_.emplace(settings_, context_)); });
+  if (settings_.mode != Mode::kCdc) return;
+  client_.reset();  // the target has its own
+  const mirror::MirrorOptions options{.record_error = "mongodb.record",
+                                      .apply_truncates = settings_.apply_truncates,
+                                      .follow_migrations = settings_.follow_migrations,
+                                      .rename_tables = settings_.follow_migrations,
+                                      .applies_late_retries = true};
+  mirror_.emplace(target_, options, context_);
+}
+
+std::string MongodbSink::act_detached(const Config& settings, Context& context, const ActionRequest& request) {
+  if (settings.mode != Mode::kCdc) throw RecordError("mongodb.record", "only a sink in cdc mode mirrors tables");
+  CollectionTarget target(settings, context);
+  return mirror::verify_action(target, context, request, /*shared=*/!settings.apply_truncates);
 }
 
 void MongodbSink::with_client(const std::function<void(Client&)>& work) {
@@ -21,60 +35,42 @@ void MongodbSink::with_client(const std::function<void(Client&)>& work) {
   }
 }
 
-// Migrates the conditions of idle tables too.
 void MongodbSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {
-  if (settings_.mode != Mode::kCdc) return;
-  with_client([&](Client& client) {
-    Trackers trackers(settings_, context_, client);
-    for (const Assignment& part : parts) {
-      cdc::TopicTracker tracker = trackers.load(cdc::TrackedLog::of(context_, part.abi()));
-      trackers.save(tracker);
-    }
-  });
+  if (!mirror_) return;
+  mirror_->assign(parts);
+  mirror_->start_maintenance();
+}
+
+void MongodbSink::revoke(std::span<const Assignment> parts) {
+  if (mirror_) mirror_->revoke(parts);
 }
 
 void MongodbSink::write(const Batch& batch, WriteResult& result) {
+  if (mirror_) return mirror_->write(batch, result);
   with_client([&](Client& client) {
     BulkWriter writer(client, result, collections_.depends_on_record());
-    if (settings_.mode != Mode::kCdc) return write_records(batch, writer, nullptr);
-    Mirror mirror(settings_, context_, batch, client, collections_, writer);
-    try {
-      write_records(batch, writer, &mirror);
-    } catch (const OutcomeError& error) {
-      if (error.outcome().scope == OutcomeScope::kRecord && writer.current_record() < batch.size()) {
-        mirror.note_failure(batch[writer.current_record()], error.outcome());
-      }
-      throw;
-    }
+    write_records(batch, writer);
   });
 }
 
-void MongodbSink::write_records(const Batch& batch, BulkWriter& writer, Mirror* mirror) {
+void MongodbSink::write_records(const Batch& batch, BulkWriter& writer) {
   // The collection may have been created again as another kind.
   if (after_rejection_) collections_.clear();
   // The records after a rejected one are encoded again. Chunks that double keep that work linear if many are bad.
   constexpr std::uint32_t kFirstChunk = 128;
   const bool start_small = std::exchange(after_rejection_, true);
-  const auto flush = [&] {
-    if (mirror != nullptr) mirror->save_positions();
-    writer.flush();
-  };
   try {
     for (std::uint32_t i = 0; i < batch.size(); ++i) {
-      if (mirror != nullptr) {
-        mirror->apply(batch[i]);
-      } else {
-        add_record(batch, batch[i], writer);
-      }
+      add_record(batch, batch[i], writer);
       writer.begin_record(i + 1);
-      if (start_small && i >= kFirstChunk && std::has_single_bit(i)) flush();
+      if (start_small && i >= kFirstChunk && std::has_single_bit(i)) writer.flush();
     }
   } catch (const OutcomeError& error) {
     // The SDK blames the first record that is not delivered.
-    if (error.outcome().scope == OutcomeScope::kRecord) flush();
+    if (error.outcome().scope == OutcomeScope::kRecord) writer.flush();
     throw;
   }
-  flush();
+  writer.flush();
   after_rejection_ = false;
 }
 

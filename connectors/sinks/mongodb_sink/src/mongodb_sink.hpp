@@ -5,9 +5,11 @@
 #include <optional>
 #include <vector>
 
+#include <sluice/mirror/mirror.hpp>
+#include <sluice/mirror/verify.hpp>
 #include <sluice/plugin.hpp>
 
-#include "mirror.hpp"
+#include "collection_target.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -20,17 +22,20 @@ class MongodbSink final : public Sink {
                                           .replay_idempotent = true,
                                           .parallel = true,
                                           .bulk = true};
+  static constexpr auto kActions = mirror::kVerifyActions;
 
   MongodbSink(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
 
   void open() override;
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
+  void revoke(std::span<const Assignment> parts) override;
   void write(const Batch& batch, WriteResult& result) override;
+  void close() override { mirror_.reset(); }
+  static std::string act_detached(const Config& settings, Context& context, const ActionRequest& request);
 
  private:
   void with_client(const std::function<void(Client&)>& work);
-  // `mirror` is null unless the mode is cdc.
-  void write_records(const Batch& batch, BulkWriter& writer, Mirror* mirror);
+  void write_records(const Batch& batch, BulkWriter& writer);
   void add_record(const Batch& batch, const Record& record, BulkWriter& writer);
   [[nodiscard]] Document document_id(const Batch& batch, const Record& record, JsonValue own_id);
 
@@ -42,6 +47,8 @@ class MongodbSink final : public Sink {
   std::vector<JsonValue> fields_;
   bool after_rejection_ = false;
   std::optional<Client> client_;
+  CollectionTarget target_{settings_, context_};
+  std::optional<mirror::Mirror> mirror_;  // in cdc mode
 };
 
 }  // namespace sluice::mongodb_sink

@@ -6,11 +6,12 @@
 constexpr sluice::Code kMongodbSinkCodes[] = {
     {"mongodb.connection", sluice::CodeKind::kRetry, "MongoDB is unreachable, or the TLS handshake or the login failed. No offset moves."},
     {"mongodb.record", sluice::CodeKind::kInvalidInput, "The record is not a valid document, or a validator or index rejected it."},
-    {"mongodb.retried_change", sluice::CodeKind::kInvalidInput, "A retried change event may have replaced a newer document."},
+    {"mongodb.retried_change", sluice::CodeKind::kInvalidInput,
+     "Up to release 0.2: a retried change event may have replaced a newer document."},
     {"mongodb.server", sluice::CodeKind::kRetry,
      "MongoDB refused a request, for example for a missing privilege or write concern. No offset moves."},
     {"mongodb.shared_collection", sluice::CodeKind::kRetry,
-     "Two mirrored tables have the same collection, so a snapshot of one would delete the other."},
+     "Up to release 0.2: two mirrored tables have the same collection. See `mirror.same_target`."},
 };
 
 SLUICE_PLUGIN("mongodb_sink", SLUICE_SDK_VERSION, sluice::mongodb_sink::MongodbSink);

@@ -3,10 +3,10 @@
 
 #include <chrono>
 
+#include <sluice/mirror/table_target.hpp>
 #include <sluice/utf8.hpp>
 
 #include "client.hpp"
-#include "connectors/lib/cdc/topic_tracker.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -24,10 +24,11 @@ void Settings::bind(Binding<Settings>& b) {
              "Store the payload in this field, as a string or binary data, instead of parsing it.");
   b.optional("date_fields", &Settings::date_fields, {}, {.min = 0, .max = 256},
              "Paths of the fields that are stored as dates, from ISO 8601 text or Unix milliseconds.");
-  b.optional("apply_truncates", &Settings::apply_truncates, true,
-             "Empty the collection on a truncate event. Every snapshot starts with one.");
+  b.optional("apply_truncates", &Settings::apply_truncates, true, "In `cdc` mode, truncate events and snapshots remove documents.");
+  b.optional("follow_migrations", &Settings::follow_migrations, false,
+             "In `cdc` mode, rename and drop fields, and rename collections, when the source does.");
   b.optional("checkpoint_collection", &Settings::checkpoint_collection, "sluice_checkpoints", {.min = 1, .max = 120},
-             "Collection that makes replays safe in `cdc` mode.");
+             "Collection for the mirror's state in `cdc` mode.");
   bind_gaps(b);
   b.optional("timeout", &Settings::timeout, std::chrono::minutes(1), {Duration{10}, std::chrono::hours(1)},
              "Longest wait for one response. `socketTimeoutMS` in `url` overrides it.");
@@ -48,7 +49,7 @@ void Settings::validate() const {
   NameTemplate::refuse("/database", database);
   NameTemplate::refuse("/checkpoint_collection", checkpoint_collection);
   validate_gaps();
-  if (mode == Mode::kCdc) cdc::validate_mirror_target("/collection", collection);
+  if (mode == Mode::kCdc) mirror::validate_table_template("/collection", collection);
   for (const std::string& path : date_fields) {
     if (path.empty() || path == "_id" || path.starts_with("_id.")) throw ConfigError("/date_fields", "a path is empty or names the _id");
   }

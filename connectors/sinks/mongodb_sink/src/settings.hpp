@@ -37,6 +37,7 @@ struct Settings : GapSettings {
   std::vector<std::string> date_fields;
   Duration timeout{};
   bool apply_truncates = true;
+  bool follow_migrations = false;
   std::string checkpoint_collection;
   Tls tls;
   RetryKeys connect;

@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "index_target.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <set>
+
+#include <sluice/change/fingerprint.hpp>
+
+#include "connectors/lib/cdc/released_checkpoint.hpp"
+
+namespace sluice::elasticsearch_sink {
+namespace {
+
+using mirror::ColumnChange;
+using mirror::Field;
+using RowKind = mirror::RowOperation::Kind;
+
+constexpr const char* kMissingDocument = "an update with unchanged TOAST values found no document";
+
+const std::string& live_index(const mirror::Table& table) {
+  return table.staging_for.empty() ? table.name : table.staging_for;
+}
+
+// Set from the migration that needs another mapping until the reload that brings it.
+std::string remap_key(const std::string& index) {
+  return "remap:" + index;
+}
+
+std::string document_id(std::span<const Field> key) {
+  std::string id(key.size() == 1 ? key[0].value.text() : "");
+  if (id.empty()) mirror::append_json_object(key, id);
+  return id;
+}
+
+std::vector<Field> fields_of(JsonValue object) {
+  std::vector<Field> fields;
+  for (const JsonValue member : object) fields.push_back({.name = member.key(), .value = member});
+  return fields;
+}
+
+bool has_values(JsonValue source, const std::vector<Field>& wanted) {
+  return std::ranges::all_of(wanted, [&](const Field& field) {
+    std::string stored;
+    std::string value;
+    source[field.name].append_json(stored);
+    field.value.append_json(value);
+    return stored == value;
+  });
+}
+
+[[noreturn]] void throw_needs_snapshot(const std::string& text) {
+  throw TransientError(std::string(mirror::kValuesLost), text);
+}
+
+}  // namespace
+
+std::string IndexTarget::name_of(const mirror::SourceName& source) {
+  std::string index = mirror::render_table_name(template_, source);
+  lower_ascii(index);
+  check_index_name(settings_, index);
+  if (index.starts_with(staging_prefix_)) throw RecordError("record.invalid_name", index + " is reserved for reloads");
+  return index;
+}
+
+// The name is outside the patterns by which readers and index templates select the table's index.
+std::string IndexTarget::staging_name(const std::string& table) {
+  return fmt::format("{}{:014x}", staging_prefix_, cdc::Fingerprint().add(table).value());
+}
+
+bool IndexTarget::is_in_place(const std::string& staging) {
+  if (const auto known = in_place_.find(staging); known != in_place_.end()) return known->second;
+  const bool in_place = state_.read("in place:" + staging).has_value();
+  return in_place_[staging] = in_place;
+}
+
+void IndexTarget::set_in_place(const std::string& staging, bool in_place) {
+  if (is_in_place(staging) == in_place) return;
+  state_.write("in place:" + staging, in_place ? std::optional<std::string>("yes") : std::nullopt);
+  in_place_[staging] = in_place;
+}
+
+const std::string& IndexTarget::index_of(const mirror::Table& table) {
+  return !table.staging_for.empty() && is_in_place(table.name) ? table.staging_for : table.name;
+}
+
+std::optional<mirror::TableFacts> IndexTarget::inspect(const std::string& table) {
+  if (table.starts_with(staging_prefix_) && is_in_place(table)) return std::nullopt;
+  const auto identity = indexes_.identity(table);
+  return identity ? std::optional(mirror::TableFacts{.identity = *identity}) : std::nullopt;
+}
+
+void IndexTarget::create(const mirror::Table& table) {
+  if (table.staging_for.empty()) return indexes_.create(table.name);
+  const auto refusal = indexes_.create_staging(table.name);
+  if (!refusal) return;
+  const std::string text = fmt::format("cannot create the index {} for a reload of {}: {}", table.name, table.staging_for, *refusal);
+  if (settings_.follow_migrations) {
+    throw TransientError("elasticsearch.unavailable", text, {.hint = fmt::format("Let the user manage the indexes {}*.", staging_prefix_)});
+  }
+  // Earlier releases did not need that privilege.
+  context_.log(LogLevel::kWarn, text + ". The index is emptied and filled again");
+  documents_.clear(table.staging_for);
+  set_in_place(table.name, true);
+}
+
+void IndexTarget::drop(const mirror::Table& staging) {
+  indexes_.drop_staging(staging.name);
+  set_in_place(staging.name, false);
+}
+
+// The id of a document has the names of the key's columns, unless it is one value that is not empty.
+void IndexTarget::check_ids(const mirror::Table& table, const ColumnChange& change) {
+  if (!change.before.key) return;
+  const Document empty_key{.index = index_of(table), .id = fmt::format(R"({{{}:""}})", cdc::json_quote(change.before.name))};
+  if (std::ranges::count(table.columns, true, &TableColumn::key) > 1 || !documents_.get({&empty_key, 1}, false).empty()) {
+    throw_needs_snapshot(
+        fmt::format("column {} was renamed to {}, which changes the documents' ids", change.before.name, change.after.name));
+  }
+}
+
+void IndexTarget::alter(const mirror::Table& table, const ColumnChange& change) {
+  if (change.kind == ColumnChange::Kind::kAdd) return;
+  const bool maps_field = change.kind != ColumnChange::Kind::kDrop && table.staging_for.empty() && settings_.follow_migrations;
+  if (maps_field && !indexes_.find_conflicts(table.name, {&change.after, 1}).empty()) {
+    state_.write(remap_key(table.name), "yes");
+    throw_needs_snapshot(fmt::format("the index {} maps the field {} to another type", table.name, change.after.name));
+  }
+  if (change.kind == ColumnChange::Kind::kRename) check_ids(table, change);
+  if (change.kind != ColumnChange::Kind::kRetype) rewrite_field(index_of(table), change);
+}
+
+void IndexTarget::rewrite_field(const std::string& index, const ColumnChange& change) {
+  JsonDocument parsed;
+  documents_.scan(index, [&](const std::vector<Document>& page) {
+    std::vector<Document> changed;
+    for (Document& document : documents_.get(page)) {
+      const JsonValue source = parsed.parse(document.source);
+      if (!source[change.before.name].exists()) continue;
+      std::vector<Field> fields = fields_of(source);
+      const bool renames = change.kind == ColumnChange::Kind::kRename;
+      std::erase_if(fields, [&](const Field& field) { return field.name == (renames ? change.after.name : change.before.name); });
+      for (Field& field : fields) {
+        if (field.name == change.before.name) field.name = change.after.name;
+      }
+      document.source.clear();
+      mirror::append_json_object(fields, document.source);
+      changed.push_back(std::move(document));
+    }
+    documents_.put(changed);
+    return true;
+  });
+}
+
+// The index stays in place, with its settings, mappings and aliases, unless a field needs another mapping.
+void IndexTarget::publish(const mirror::Table& staging, bool redefines) {
+  if (is_in_place(staging.name)) return;
+  const std::string& live = staging.staging_for;
+  if (!indexes_.identity(live)) indexes_.create(live);
+  if (redefines && settings_.follow_migrations && state_.read(remap_key(live))) {
+    const std::set<std::string> conflicts = indexes_.find_conflicts(live, staging.columns);
+    if (!conflicts.empty()) indexes_.replace(live, staging.name, conflicts);
+    state_.write(remap_key(live), std::nullopt);
+    if (!conflicts.empty()) return;
+  }
+  documents_.copy(staging.name, live);
+  documents_.scan(live, [&](std::vector<Document> page) {
+    std::vector<Document> wanted = page;
+    for (Document& document : wanted) document.index = staging.name;
+    std::set<std::string> kept;
+    for (Document& document : documents_.get(wanted, false)) kept.insert(std::move(document.id));
+    std::erase_if(page, [&](const Document& document) { return kept.contains(document.id); });
+    documents_.remove(page);
+    return true;
+  });
+  documents_.refresh(live);
+}
+
+void IndexTarget::write(const mirror::Table& table, const mirror::RowOperation& operation) {
+  const std::string& index = index_of(table);
+  if (operation.kind == RowKind::kClear) {
+    flush();
+    return documents_.clear(index);
+  }
+  const std::string id = operation.key.empty() ? std::string(operation.row_id) : document_id(operation.key);
+  check_document_id(id);
+  const bool updates = operation.kind == RowKind::kUpdate;
+  // The server merges objects, so a JSON column would keep the members that the update has removed.
+  if (updates && std::ranges::any_of(operation.values, [](const Field& field) { return field.value.kind() == JsonKind::kObject; })) {
+    return update_by_replacing(table, {.index = index, .id = id}, operation);
+  }
+  if (operation.must_exist) must_exist_[body_.size()] = live_index(table);
+  body_.add([&](std::string& out) {
+    if (operation.kind == RowKind::kDelete) return append_action("delete", index, id, out);
+    append_action(updates ? "update" : "index", index, id, out);
+    if (updates) out += R"({"doc":)";
+    mirror::append_json_object(operation.values, out);
+    out += updates ? "}\n" : "\n";
+  });
+}
+
+void IndexTarget::update_by_replacing(const mirror::Table& table, const Document& wanted, const mirror::RowOperation& operation) {
+  flush();
+  const std::vector<Document> found = documents_.get({&wanted, 1});
+  if (found.empty()) {
+    if (operation.must_exist) report_incomplete(live_index(table), kMissingDocument);
+    return;
+  }
+  JsonDocument parsed;
+  std::vector<Field> fields = fields_of(parsed.parse(found[0].source));
+  std::erase_if(fields, [&](const Field& field) { return std::ranges::count(operation.values, field.name, &Field::name) > 0; });
+  fields.insert(fields.end(), operation.values.begin(), operation.values.end());
+  body_.add([&](std::string& out) {
+    append_action("index", wanted.index, wanted.id, out);
+    mirror::append_json_object(fields, out);
+    out += '\n';
+  });
+}
+
+void IndexTarget::flush() {
+  // A rejected document can be the reason why a later update finds none.
+  const auto find_rejection = [&]() -> std::optional<Outcome> {
+    for (const auto& [row, outcome] : body_.rejected()) {
+      if (outcome.http_status != 404) return outcome;
+      if (const auto table = must_exist_.find(row); table != must_exist_.end()) report_incomplete(table->second, kMissingDocument);
+    }
+    return std::nullopt;
+  };
+  try {
+    api_.send(body_);
+  } catch (const OutcomeError&) {
+    static_cast<void>(find_rejection());
+    throw;
+  }
+  const auto rejection = find_rejection();
+  rollback();
+  if (rejection) throw RecordError(rejection->code, rejection->text, {.http_status = rejection->http_status});
+}
+
+void IndexTarget::rollback() {
+  body_.clear();
+  must_exist_.clear();
+}
+
+// A field may be analysed or not indexed at all, so a row without a key is found by reading the documents.
+std::vector<Document> IndexTarget::find(const std::string& index, const mirror::RowQuery& query, std::size_t count) {
+  std::vector<Document> found;
+  if (query.matches_key) {
+    for (const std::vector<Field>& key : query.matches) found.push_back({.index = index, .id = document_id(key)});
+    return documents_.get(found);
+  }
+  if (query.matches.empty() && count <= 2) return documents_.sample(index, count, /*with_sources=*/true);
+  JsonDocument parsed;
+  documents_.scan(index, [&](const std::vector<Document>& page) {
+    for (Document& document : documents_.get(page)) {
+      const JsonValue source = parsed.parse(document.source);
+      const auto matches = [&](const std::vector<Field>& wanted) { return has_values(source, wanted); };
+      if (query.matches.empty() || std::ranges::any_of(query.matches, matches)) found.push_back(std::move(document));
+    }
+    return found.size() < count;
+  });
+  return found;
+}
+
+// The cursor of a search is @ and the number of rows that it has returned.
+mirror::RowPage IndexTarget::read(const mirror::Table& table, const mirror::RowQuery& query) {
+  const std::string& index = index_of(table);
+  mirror::RowPage page;
+  std::vector<Document> found;
+  if (query.cursor.empty() ? !query.matches.empty() || query.limit == 1 : query.cursor.starts_with('@')) {
+    std::size_t skipped = 0;
+    if (!query.cursor.empty()) std::from_chars(query.cursor.data() + 1, query.cursor.data() + query.cursor.size(), skipped);
+    const std::size_t end = skipped + query.limit;
+    found = find(index, query, end);
+    if (found.size() >= end) page.cursor = fmt::format("@{}", end);
+    found.resize(std::min(found.size(), end));
+    found.erase(found.begin(), found.begin() + static_cast<std::ptrdiff_t>(std::min(skipped, found.size())));
+  } else {
+    page.cursor = query.cursor;
+    do {
+      Documents::Page next = documents_.scroll(index, page.cursor, query.limit);
+      page.cursor = std::move(next.cursor);
+      found = documents_.get(next.documents);
+    } while (found.empty() && !page.cursor.empty());
+  }
+  for (Document& document : found) {
+    page.rows.push_back({.id = std::move(document.id), .values = document.source.empty() ? "{}" : std::move(document.source)});
+  }
+  return page;
+}
+
+std::optional<mirror::Predecessor> IndexTarget::predecessor(const Assignment& partition) {
+  return cdc::read_released_checkpoint(state_.read_released(cdc::released_checkpoint_id(context_, partition)), partition);
+}
+
+}  // namespace sluice::elasticsearch_sink

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "indexes.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include <sluice/change/fingerprint.hpp>
+#include <sluice/change/table_info.hpp>
+
+namespace sluice::elasticsearch_sink {
+namespace {
+
+using cdc::json_quote;
+
+JsonValue first_member(JsonValue object) {
+  return object.begin() == object.end() ? JsonValue() : *object.begin();
+}
+
+// The members that `keeps` accepts, each after a comma.
+template <typename Keeps>
+std::string members_of(JsonValue object, const Keeps& keeps) {
+  std::string out;
+  for (const JsonValue member : object) {
+    if (keeps(member.key())) member.append_json(out.append(",").append(json_quote(member.key())).append(":"));
+  }
+  return out;
+}
+
+std::string object_of(std::string_view members) {
+  return fmt::format("{{{}}}", members.substr(members.empty() ? 0 : 1));
+}
+
+// `alias` is a member of the response of GET _alias.
+std::string add_alias_action(std::string_view index, std::string_view name, JsonValue alias) {
+  return fmt::format(R"({{"add":{{"index":{},"alias":{}{}}}}})", json_quote(index), json_quote(name),
+                     members_of(alias, [](std::string_view) { return true; }));
+}
+
+// Covers the types of dynamic mapping, apart from text, which takes any scalar.
+bool mapping_fits(std::string_view mapping, TypeKind kind) {
+  using enum TypeKind;
+  const bool is_integer = kind == kInt16 || kind == kInt32 || kind == kInt64;
+  if (kind == kUnknown) return true;
+  if (mapping == "long") return is_integer;
+  if (mapping == "float") return is_integer || kind == kFloat || kind == kDouble || kind == kDecimal;
+  if (mapping == "boolean") return kind == kBool;
+  if (mapping == "date") return kind == kDate || kind == kTimestamp || kind == kTimestampTz;
+  return true;
+}
+
+// The server sets these, and refuses them for a new index.
+bool is_internal_setting(std::string_view name) {
+  constexpr auto kPrefixes = std::to_array<std::string_view>({"index.uuid", "index.creation_date", "index.provided_name", "index.version.",
+                                                              "index.history.uuid", "index.resize.", "index.shrink.", "index.blocks.",
+                                                              "index.verified_", "index.routing.allocation.initial_recovery."});
+  return std::ranges::any_of(kPrefixes, [&](std::string_view prefix) { return name.starts_with(prefix); });
+}
+
+}  // namespace
+
+JsonValue Indexes::call(std::string_view method, const std::string& path, std::string_view body) {
+  return parse_response(cluster_.send(method, path, body), response_);
+}
+
+std::optional<std::string> Indexes::identity(const std::string& index) {
+  const HttpResult& response = cluster_.send("GET", index_path(index) + "/_settings/index.uuid?flat_settings=true");
+  if (is_missing_index(response)) return std::nullopt;
+  // Writing does not need the privilege to view settings.
+  if (response.status == 403) {
+    return is_missing_index(cluster_.send("GET", index_path(index) + "/_doc/0?_source=false")) ? std::nullopt
+                                                                                               : std::optional<std::string>("index");
+  }
+  std::string lowest;
+  for (const JsonValue found : parse_response(response, response_)) {
+    if (const std::string_view uuid = found["settings"]["index.uuid"].text(); lowest.empty() || uuid < lowest) lowest = uuid;
+  }
+  return lowest.empty() ? "index" : lowest;
+}
+
+// A delete with an external version creates the index, and no document.
+void Indexes::create(const std::string& index) {
+  BulkBody body;
+  body.add([&](std::string& out) {
+    out += fmt::format(R"({{"delete":{{"_index":{},"_id":"sluice: create the index","version":0,"version_type":"external_gte"}}}})"
+                       "\n",
+                       json_quote(index));
+  });
+  api_.send(body);
+  if (identity(index)) return;
+  const std::string reason = body.rejected().empty() ? "action.auto_create_index excludes it" : body.rejected().begin()->second.text;
+  throw TransientError("elasticsearch.unavailable", fmt::format("cannot create the index {}: {}", index, reason), {.hint = "Create it."});
+}
+
+std::optional<std::string> Indexes::create_staging(const std::string& index) {
+  const HttpResult& response = cluster_.send("PUT", index_path(index), R"({"mappings":{"enabled":false}})");
+  if (response.body.find("resource_already_exists_exception") != std::string::npos) {
+    documents_.clear(index);
+  } else if (is_refusal(response)) {
+    return response.body.substr(0, 300);
+  } else if (response.status != 200) {
+    throw_http_error(response);
+  }
+  return std::nullopt;
+}
+
+// An index that the user may not delete stays, and the next reload empties it.
+void Indexes::drop_staging(const std::string& index) {
+  const HttpResult& response = cluster_.send("DELETE", index_path(index));
+  if (response.status != 200 && !is_refusal(response)) throw_http_error(response);
+}
+
+void Indexes::clone(const std::string& from, const std::string& to) {
+  call("PUT", index_path(from) + "/_settings", R"({"index.blocks.write":true})");
+  try {
+    call("POST", index_path(from) + "/_clone" + index_path(to), R"({"settings":{"index.blocks.write":null}})");
+  } catch (const TransientError&) {
+    call("PUT", index_path(from) + "/_settings", R"({"index.blocks.write":null})");
+    throw;
+  }
+}
+
+void Indexes::hand_over(const std::string& from, const std::string& to, const std::string& alias) {
+  std::string actions = alias.empty() ? "" : add_alias_action(to, alias, {}) + ',';
+  for (const JsonValue known : call("GET", index_path(from) + "/_alias")[from]["aliases"]) {
+    actions += add_alias_action(to, known.key(), known) + ',';
+  }
+  call("POST", "/_aliases", fmt::format(R"({{"actions":[{}{{"remove_index":{{"index":{}}}}}]}})", actions, json_quote(from)));
+}
+
+void Indexes::rename(const std::string& from, const std::string& to) {
+  if (!identity(from)) return;
+  std::string actions;
+  for (const JsonValue index : call("GET", index_path(from) + "/_alias")) {
+    if (index.key() == from) continue;
+    actions += fmt::format(R"({}{},{{"remove":{{"index":{},"alias":{}}}}})", actions.empty() ? "" : ",",
+                           add_alias_action(index.key(), to, index["aliases"][from]), json_quote(index.key()), json_quote(from));
+  }
+  if (!actions.empty()) {
+    call("POST", "/_aliases", R"({"actions":[)" + actions + "]}");
+    return;
+  }
+  if (!identity(to)) clone(from, to);
+  // The clone recovers its shards from the original, and may not have finished.
+  const auto count = [&](const std::string& index) {
+    documents_.refresh(index);
+    const JsonValue root = call("GET", index_path(index) + "/_count");
+    return root["_shards"]["successful"].as_int64() == root["_shards"]["total"].as_int64() ? root["count"].as_int64() : std::nullopt;
+  };
+  if (const auto copied = count(to); !copied || copied != count(from)) {
+    throw TransientError("elasticsearch.unavailable", fmt::format("the clone {} does not have the documents of {} yet", to, from),
+                         {.hint = "Check the health of the clone."});
+  }
+  hand_over(from, to, "");
+}
+
+std::set<std::string> Indexes::find_conflicts(const std::string& index, std::span<const TableColumn> columns) {
+  std::set<std::string> names;
+  const JsonValue fields = first_member(call("GET", index_path(index) + "/_mapping"))["mappings"]["properties"];
+  for (const TableColumn& column : columns) {
+    if (!mapping_fits(fields[column.name]["type"].text(), column.type.kind)) names.insert(column.name);
+  }
+  return names;
+}
+
+void Indexes::replace(const std::string& index, const std::string& staging, const std::set<std::string>& fields) {
+  const JsonValue root = call("GET", index_path(index) + "?flat_settings=true");
+  if (auto second = root.begin(); second == root.end() || ++second != root.end()) {
+    throw TransientError("elasticsearch.unavailable", fmt::format("cannot change the mapping of {}, an alias of several indexes", index),
+                         {.hint = "Point the alias at one new index."});
+  }
+  const JsonValue old = first_member(root);
+  const std::string old_name(old.key());
+  const std::string name = fmt::format("{}-{:014x}", index, cdc::Fingerprint().add(old["settings"]["index.uuid"].text()).value());
+  const std::string settings = members_of(old["settings"], [](std::string_view key) { return !is_internal_setting(key); });
+  const std::string options = members_of(old["mappings"], [](std::string_view key) { return key != "properties"; });
+  const std::string kept =
+      members_of(old["mappings"]["properties"], [&](std::string_view key) { return !fields.contains(std::string(key)); });
+  drop_staging(name);
+  call("PUT", index_path(name),
+       fmt::format(R"({{"settings":{},"mappings":{{"properties":{}{}}}}})", object_of(settings), object_of(kept), options));
+  documents_.copy(staging, name);
+  documents_.refresh(name);
+  hand_over(old_name, name, old_name == index ? index : "");
+}
+
+}  // namespace sluice::elasticsearch_sink

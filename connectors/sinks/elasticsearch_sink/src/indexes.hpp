@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+
+#include <sluice/change/table_schema.hpp>
+
+#include "documents.hpp"
+
+namespace sluice::elasticsearch_sink {
+
+// Manages whole indexes. A name may be an alias. Every function can be repeated after a failure.
+class Indexes {
+ public:
+  Indexes(Cluster& cluster, BulkApi& api, Documents& documents) : cluster_(cluster), api_(api), documents_(documents) {}
+
+  // Changes when the index is created again. Nothing if it is missing.
+  [[nodiscard]] std::optional<std::string> identity(const std::string& index);
+  // Creates the index as a first document would, with the same privileges and templates.
+  void create(const std::string& index);
+  // Creates an empty index that stores documents without indexing them. Returns the reason if the cluster refuses.
+  [[nodiscard]] std::optional<std::string> create_staging(const std::string& index);
+  void drop_staging(const std::string& index);
+  // Keeps the settings, mappings and aliases.
+  void rename(const std::string& from, const std::string& to);
+
+  // The columns whose field has a mapping for another type.
+  [[nodiscard]] std::set<std::string> find_conflicts(const std::string& index, std::span<const TableColumn> columns);
+  // A mapping cannot change. This copies `staging` into a new index without the mappings of `fields`, and makes `index` an alias of it.
+  void replace(const std::string& index, const std::string& staging, const std::set<std::string>& fields);
+
+ private:
+  // Throws unless the status is 200. The result is valid until the next call.
+  JsonValue call(std::string_view method, const std::string& path, std::string_view body = {});
+  void clone(const std::string& from, const std::string& to);
+  // In one step, deletes the index `from` and gives its aliases to `to`, along with `alias` unless that is empty.
+  void hand_over(const std::string& from, const std::string& to, const std::string& alias);
+
+  Cluster& cluster_;
+  BulkApi& api_;
+  Documents& documents_;
+  JsonDocument response_;
+};
+
+}  // namespace sluice::elasticsearch_sink

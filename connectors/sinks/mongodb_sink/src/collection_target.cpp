@@ -1,0 +1,355 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "collection_target.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "connectors/lib/cdc/released_checkpoint.hpp"
+#include "document_json.hpp"
+
+namespace sluice::mongodb_sink {
+namespace {
+
+using mirror::ColumnChange;
+using mirror::Field;
+using RowKind = mirror::RowOperation::Kind;
+
+constexpr std::int64_t kIllegalOperation = 20;
+constexpr std::int64_t kNamespaceNotFound = 26;
+constexpr std::int64_t kNamespaceExists = 48;
+
+// The ids of the released checkpoints start with a connector key, which has no slash.
+Document state_id(const std::string& key) {
+  return single("_id", "mirror/" + key);
+}
+
+// {$in: [the ids]}
+Document any_id_of(std::span<const Document> documents, const char* op = "$in") {
+  Document ids;
+  for (std::size_t i = 0; i < documents.size(); ++i) ids.add_id(std::to_string(i), documents[i]);
+  return Document(BCON_NEW(op, BCON_ARRAY(ids.get())));
+}
+
+Document id_of_key(std::span<const Field> key) {
+  if (key.size() == 1) return single("_id", key.front().value);
+  std::vector<Field> sorted(key.begin(), key.end());
+  std::ranges::sort(sorted, {}, &Field::name);
+  Document fields;
+  for (const Field& field : sorted) fields.add(field.name, field.value);
+  return single("_id", fields);
+}
+
+Document with_columns(Document id, std::span<const Field> values, const DatePaths& dates) {
+  const auto own_id = std::ranges::find(values, std::string_view("_id"), &Field::name);
+  if (own_id != values.end() && !bson_equal(single("_id", own_id->value).get(), id.get())) {
+    reject_record("the column _id is not the table's key");
+  }
+  for (const Field& field : values) {
+    if (field.name != "_id") id.add(field.name, field.value, dates.below(field.name));
+  }
+  return id;
+}
+
+// Unlike a path, this reads a name with a dot or a $ literally.
+Document get_field(std::string_view name) {
+  return single("$getField", single("$literal", name));
+}
+
+// An array turns a missing field into null: older documents lack the columns that were added since.
+Document same_fields(std::span<const Field> fields, const DatePaths& dates) {
+  if (fields.empty()) reject_record("the event has no column that identifies the old row");
+  Document stored;
+  Document wanted;
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    stored.add(std::to_string(i), get_field(fields[i].name));
+    Document literal;
+    literal.add("$literal", fields[i].value, dates.below(fields[i].name));
+    wanted.add(std::to_string(i), literal);
+  }
+  return single("$expr", Document(BCON_NEW("$eq", "[", BCON_ARRAY(stored.get()), BCON_ARRAY(wanted.get()), "]")));
+}
+
+Document filter_of(const mirror::RowQuery& query, const DatePaths& dates) {
+  if (query.matches.empty()) return {};
+  if (query.matches_key) {
+    std::vector<Document> ids;
+    for (const std::vector<Field>& key : query.matches) ids.push_back(id_of_key(key));
+    return single("_id", any_id_of(ids));
+  }
+  Document any;
+  for (std::size_t i = 0; i < query.matches.size(); ++i) any.add(std::to_string(i), same_fields(query.matches[i], dates));
+  return Document(BCON_NEW("$or", BCON_ARRAY(any.get())));
+}
+
+// The pipeline that drops or renames a field.
+Document pipeline_of(const ColumnChange& change) {
+  Document unset = single("field", single("$literal", change.before.name));
+  unset.add("input", "$$ROOT");
+  Document result = single("$unsetField", unset);
+  if (change.kind == ColumnChange::Kind::kRename) {
+    Document set = single("field", single("$literal", change.after.name));
+    set.add("input", result);
+    set.add("value", get_field(change.before.name));
+    result = single("$setField", set);
+  }
+  return single("0", single("$replaceWith", result));
+}
+
+}  // namespace
+
+Client& CollectionTarget::client() {
+  context_.throw_if_cancelled();
+  if (!client_ || !client_->is_usable()) client_.emplace(settings_, context_);
+  return *client_;
+}
+
+Document CollectionTarget::run(Document request, std::initializer_list<std::int64_t> tolerated, const char* database) {
+  Document reply = client().try_command(std::move(request), database);
+  const std::int64_t code = reply.integer("code").value_or(0);
+  if (code == 0 || std::ranges::count(tolerated, code) > 0) return reply;
+  std::string text = fmt::format("{} (error {})", reply.text("errmsg"), code);
+  if (is_document_error(code)) reject_record(std::move(text));
+  if (code == kUnauthorized) throw_if_rejected(Rejection{.text = text, .blames_collection = true});
+  if (code == kIllegalOperation || code == kNamespaceExists) throw TransientError("mongodb.server", text);
+  client_.reset();
+  throw ConnectorError("mongodb.server", text);
+}
+
+void CollectionTarget::throw_if_rejected(const std::optional<Rejection>& rejection) const {
+  if (!rejection) return;
+  if (!rejection->blames_collection) reject_record(rejection->text);
+  const ErrorDetail detail{.hint = "Grant the role readWrite."};
+  if (!settings_.collection.empty() && template_.is_constant()) throw ConnectorError("mongodb.server", rejection->text, detail);
+  throw TransientError("mongodb.server", rejection->text, detail);
+}
+
+std::string CollectionTarget::name_of(const mirror::SourceName& source) {
+  std::string name(source.table);
+  if (!settings_.collection.empty()) {
+    name = mirror::render_table_name(template_, source);
+  } else if (!name.empty() && !source.schema.empty() && source.schema != "public") {
+    name = fmt::format("{}.{}", source.schema, source.table);
+  }
+  if (!settings_.is_target_name(name)) reject_record(fmt::format("\"{}\" cannot be a target collection", name.substr(0, 255)));
+  return name;
+}
+
+std::optional<mirror::TableFacts> CollectionTarget::inspect(const std::string& table) {
+  // The UUID needs a privilege that writing does not.
+  Document reply = run(list_request(table, /*with_options=*/true), {kUnauthorized});
+  if (reply.integer("code")) reply = run(list_request(table, /*with_options=*/false));
+  const auto found = reply.child("cursor.firstBatch.0");
+  if (!found) return std::nullopt;
+  if (const std::string type = found->text("type"); type == "view" || type == "timeseries") {
+    throw TransientError("mongodb.server", fmt::format("{} is a {}", table, type == "view" ? type : "time series collection"),
+                         {.hint = "A mirror needs an ordinary collection."});
+  }
+  const std::string uuid = found->hex("info.uuid");
+  return uuid.empty() ? mirror::TableFacts() : mirror::TableFacts{.identity = uuid};
+}
+
+void CollectionTarget::create(const mirror::Table& table) {
+  run(single("create", table.name), {kNamespaceExists});
+}
+
+void CollectionTarget::check_rename(const mirror::Table& table, const ColumnChange& change) const {
+  const auto needs_snapshot = [&](std::string_view reason) {
+    throw TransientError(std::string(mirror::kValuesLost),
+                         fmt::format("column {} was renamed to {}, which {}", change.before.name, change.after.name, reason));
+  };
+  const bool has_composite_id = std::ranges::count(table.columns, true, &TableColumn::key) > 1;
+  if ((change.before.key && has_composite_id) || change.before.name == "_id" || change.after.name == "_id") {
+    needs_snapshot("changes the _id of every document");
+  }
+  if (dates_.below(change.before.name).is_date() != dates_.below(change.after.name).is_date()) {
+    needs_snapshot("changes its type, because date_fields has only one of the names");
+  }
+}
+
+void CollectionTarget::alter(const mirror::Table& table, const ColumnChange& change) {
+  if (change.kind == ColumnChange::Kind::kAdd || change.kind == ColumnChange::Kind::kRetype) return;
+  if (change.kind == ColumnChange::Kind::kRename) check_rename(table, change);
+  const Document pipeline = pipeline_of(change);
+  const Document type = single("$type", get_field(change.before.name));
+  const Document has_field(BCON_NEW("$ne", "[", BCON_DOCUMENT(type.get()), "missing", "]"));
+  for_each_page_of_ids(table.name, [&](std::span<const Document> page) {
+    Document filter = single("_id", any_id_of(page));
+    filter.add("$expr", has_field);
+    const BulkHandle bulk = client().new_bulk(table.name);
+    append_update_many(bulk, filter, pipeline);
+    throw_if_rejected(client().execute(bulk));
+  });
+}
+
+void CollectionTarget::rename(const mirror::Table& from, const std::string& to) {
+  Document request = single("renameCollection", settings_.database + '.' + from.name);
+  request.add("to", settings_.database + '.' + to);
+  run(std::move(request), {kNamespaceNotFound}, "admin");
+}
+
+bool CollectionTarget::copy_documents(const std::string& from, const std::string& to) {
+  for (std::vector<Document> page = find(from, {}); !page.empty(); page = find(from, {.after = &page.back()})) {
+    const BulkHandle bulk = client().new_bulk(to);
+    for (const Document& document : page) append_operation(bulk, Action::kReplace, document);
+    const auto rejection = client().execute(bulk);
+    if (rejection && rejection->duplicate_key) return false;
+    throw_if_rejected(rejection);
+  }
+  return true;
+}
+
+// The collection stays in place, with its indexes, validator, shard key and change streams.
+void CollectionTarget::publish(const mirror::Table& staging, bool /*redefines*/) {
+  const std::string& live = staging.staging_for;
+  if (!inspect(live)) create({.name = live});
+  if (!copy_documents(staging.name, live)) {
+    // An outdated document has the unique value of another. $out replaces all documents at once, and keeps indexes and options.
+    const Document stage = single("$out", live);
+    run(Document(
+        BCON_NEW("aggregate", BCON_UTF8(staging.name.c_str()), "pipeline", "[", BCON_DOCUMENT(stage.get()), "]", "cursor", "{", "}")));
+    return;
+  }
+  for_each_page_of_ids(live, [&](std::span<const Document> page) {
+    const std::vector<Document> kept = find(staging.name, {.filter = single("_id", any_id_of(page)), .only_ids = true});
+    if (kept.size() == page.size()) return;
+    Document stale = any_id_of(page);
+    bson_concat(stale.get(), any_id_of(kept, "$nin").get());
+    delete_many(live, single("_id", stale));
+  });
+}
+
+void CollectionTarget::drop(const mirror::Table& staging) {
+  run(single("drop", staging.name), {kNamespaceNotFound});
+}
+
+void CollectionTarget::delete_many(const std::string& collection, const Document& filter) {
+  const BulkHandle bulk = client().new_bulk(collection);
+  append_operation(bulk, Action::kDeleteMany, filter);
+  throw_if_rejected(client().execute(bulk));
+}
+
+void CollectionTarget::write(const mirror::Table& table, const mirror::RowOperation& operation) {
+  if (operation.kind == RowKind::kClear) {
+    flush();
+    return for_each_page_of_ids(table.name,
+                                [&](std::span<const Document> page) { delete_many(table.name, single("_id", any_id_of(page))); });
+  }
+  Document id = operation.key.empty() ? id_from_text(operation.row_id) : id_of_key(operation.key);
+  Operation next{.action = Action::kDelete, .document = with_columns(std::move(id), operation.values, dates_)};
+  if (operation.kind == RowKind::kUpdate) {
+    next.action = Action::kMerge;
+    if (buffers_[table.name].expects_rows == !operation.must_exist) flush();
+    buffers_[table.name].expects_rows = operation.must_exist;
+  } else if (operation.kind == RowKind::kPut) {
+    next.action = operation.change != nullptr && operation.change->expect_new ? Action::kInsert : Action::kReplace;
+  }
+  Buffer& buffer = buffers_[table.name];
+  buffer.table = table.staging_for.empty() ? table.name : table.staging_for;
+  buffer.operations.push_back(std::move(next));
+}
+
+void CollectionTarget::flush() {
+  for (const auto& [collection, buffer] : std::exchange(buffers_, {})) send(collection, buffer);
+}
+
+void CollectionTarget::send(const std::string& collection, const Buffer& buffer) {
+  const auto updates = [](const Operation& o) { return o.action == Action::kReplace || o.action == Action::kMerge; };
+  // Each change between inserts and updates starts another command, which waits for the journal.
+  bool try_inserts = std::ranges::none_of(buffer.operations, updates);
+  for (std::span<const Operation> rest = buffer.operations; !rest.empty(); try_inserts = false) {
+    const BulkHandle bulk = client().new_bulk(collection);
+    for (const Operation& o : rest) {
+      append_operation(bulk, o.action == Action::kInsert && !try_inserts ? Action::kReplace : o.action, o.document);
+    }
+    const auto rejection = client().execute(bulk);
+    const std::size_t done = rejection ? std::min(rejection->index, rest.size()) : rest.size();
+    const auto writes = std::ranges::count_if(rest.first(done), [](const Operation& o) { return o.action != Action::kDelete; });
+    if (buffer.expects_rows.value_or(false) && client().updated_documents() < writes) {
+      report_incomplete(buffer.table, "an update with unchanged TOAST values found no document");
+    }
+    if (!try_inserts || !rejection || !rejection->duplicate_key) return throw_if_rejected(rejection);
+    rest = rest.subspan(done);  // probably a replay
+  }
+}
+
+std::vector<Document> CollectionTarget::find(const std::string& collection, const Query& query) {
+  const Document by_id(BCON_NEW("_id", BCON_INT32(1)));
+  Document request = single("find", collection);
+  Document filters = single("0", query.filter);
+  if (query.after != nullptr) {
+    Document other;
+    other.add_id("$ne", *query.after);
+    filters.add("1", single("_id", other));
+  }
+  // $gt would find only ids of the same type. The index bound `min` ignores a filter's own bounds, so only a full scan uses it.
+  if (query.after != nullptr && query.filter.child("_id")) {
+    Document last;
+    last.add_id("$literal", *query.after);
+    filters.add("2", Document(BCON_NEW("$expr", "{", "$gt", "[", "$_id", BCON_DOCUMENT(last.get()), "]", "}")));
+  } else if (query.after != nullptr) {
+    Document start;
+    start.add_id("_id", *query.after);
+    request.add("min", start);
+    request.add("hint", by_id);
+  }
+  request.add("filter", Document(BCON_NEW("$and", BCON_ARRAY(filters.get()))));
+  request.add("sort", by_id);
+  if (query.only_ids) request.add("projection", by_id);
+  for (const char* name : {"limit", "batchSize"}) bson_append_int64(request.get(), name, -1, static_cast<std::int64_t>(query.limit));
+  bson_append_bool(request.get(), "singleBatch", -1, true);
+  return run(std::move(request)).children("cursor.firstBatch");
+}
+
+void CollectionTarget::for_each_page_of_ids(const std::string& collection, const std::function<void(std::span<const Document>)>& visit) {
+  for (std::vector<Document> page = find(collection, {.only_ids = true}); !page.empty();
+       page = find(collection, {.after = &page.back(), .only_ids = true})) {
+    visit(page);
+  }
+}
+
+mirror::RowPage CollectionTarget::read(const mirror::Table& table, const mirror::RowQuery& query) {
+  const Document after = id_from_text(query.cursor);
+  mirror::RowPage page;
+  const Query selected{.filter = filter_of(query, dates_), .after = query.cursor.empty() ? nullptr : &after, .limit = query.limit};
+  for (const Document& document : find(table.name, selected)) {
+    page.rows.push_back({.id = id_text(document), .values = row_json(document, table, dates_)});
+  }
+  // A reply has at most 16 MiB, so a short page need not be the last.
+  if (!page.rows.empty()) page.cursor = page.rows.back().id;
+  return page;
+}
+
+std::optional<std::string> CollectionTarget::read_state(const std::string& key) {
+  const auto stored = client().find_one(settings_.checkpoint_collection, state_id(key));
+  return stored ? std::optional(stored->text("value")) : std::nullopt;
+}
+
+void CollectionTarget::write_state(const std::string& key, const std::optional<std::string>& value) {
+  Document document = state_id(key);
+  if (value && value->size() >= kDocumentBytesMax) throw ConnectorError("mongodb.server", "the mirror's state exceeds 16 MiB: " + key);
+  if (value) document.add("value", *value);
+  const BulkHandle bulk = client().new_bulk(settings_.checkpoint_collection);
+  append_operation(bulk, value ? Action::kReplace : Action::kDelete, document);
+  if (const auto rejection = client().execute(bulk))
+    throw ConnectorError("mongodb.server", "cannot store the mirror's state: " + rejection->text);
+}
+
+std::optional<mirror::Predecessor> CollectionTarget::predecessor(const Assignment& partition) {
+  const std::string id = cdc::released_checkpoint_id(context_, partition);
+  const auto tracker = client().find_one(settings_.checkpoint_collection, single("_id", id + ":tracker"));
+  auto earlier = cdc::read_released_checkpoint(tracker ? tracker->text("state") : "", partition);
+  // This document has the position of the last event that must not be repeated.
+  const auto checkpoint = client().find_one(settings_.checkpoint_collection, single("_id", id));
+  if (!checkpoint) return earlier;
+  if (!earlier) earlier.emplace();
+  try {
+    earlier->applied = AppliedChanges::from_json(checkpoint->text("applied"));
+  } catch (const RecordError&) {
+    throw ConnectorError("mongodb.server", fmt::format("the checkpoint {} is corrupt", id));
+  }
+  return earlier;
+}
+
+}  // namespace sluice::mongodb_sink

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <initializer_list>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <sluice/mirror/table_target.hpp>
+
+#include "bulk_writer.hpp"
+
+namespace sluice::mongodb_sink {
+
+// Mirrors each table into a collection. Work on a whole collection goes page by page, so that every request fits in `timeout`.
+class CollectionTarget final : public mirror::TableTarget {
+ public:
+  CollectionTarget(const Settings& settings, const Context& context) : settings_(settings), context_(context) {}
+
+  [[nodiscard]] std::string name_of(const mirror::SourceName& source) override;
+  [[nodiscard]] std::optional<mirror::TableFacts> inspect(const std::string& table) override;
+  void create(const mirror::Table& table) override;
+  void alter(const mirror::Table& table, const mirror::ColumnChange& change) override;
+  void rename(const mirror::Table& from, const std::string& to) override;
+  void publish(const mirror::Table& staging, bool redefines) override;
+  void drop(const mirror::Table& staging) override;
+
+  void write(const mirror::Table& table, const mirror::RowOperation& operation) override;
+  void flush() override;
+  void rollback() override { buffers_.clear(); }
+  [[nodiscard]] mirror::RowPage read(const mirror::Table& table, const mirror::RowQuery& query) override;
+
+  [[nodiscard]] std::optional<std::string> read_state(const std::string& key) override;
+  void write_state(const std::string& key, const std::optional<std::string>& value) override;
+  [[nodiscard]] std::optional<mirror::Predecessor> predecessor(const Assignment& partition) override;
+
+ private:
+  struct Operation {
+    Action action;
+    Document document;
+  };
+  struct Buffer {
+    std::vector<Operation> operations;
+    std::string table;                   // for report_incomplete
+    std::optional<bool> expects_rows{};  // the same for all its updates, because the server only counts the matches
+  };
+  // Selects documents in the order of their `_id`.
+  struct Query {
+    Document filter{};
+    const Document* after = nullptr;
+    std::size_t limit = 1000;
+    bool only_ids = false;
+  };
+
+  [[nodiscard]] Client& client();
+  // Returns the reply of a command that succeeded or failed with a tolerated code.
+  Document run(Document request, std::initializer_list<std::int64_t> tolerated = {}, const char* database = nullptr);
+  void throw_if_rejected(const std::optional<Rejection>& rejection) const;
+  void send(const std::string& collection, const Buffer& buffer);
+  void delete_many(const std::string& collection, const Document& filter);
+  [[nodiscard]] std::vector<Document> find(const std::string& collection, const Query& query);
+  void for_each_page_of_ids(const std::string& collection, const std::function<void(std::span<const Document>)>& visit);
+  // Returns false if a unique index rejected a document.
+  [[nodiscard]] bool copy_documents(const std::string& from, const std::string& to);
+  void check_rename(const mirror::Table& table, const mirror::ColumnChange& change) const;
+
+  const Settings& settings_;
+  const Context& context_;
+  NameTemplate template_ = settings_.collection_template();
+  const DatePaths dates_{settings_.date_fields};
+  std::map<std::string, Buffer> buffers_;  // by collection
+  std::optional<Client> client_;
+};
+
+}  // namespace sluice::mongodb_sink
