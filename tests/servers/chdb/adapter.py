@@ -4,7 +4,7 @@ import json
 import random
 from pathlib import Path
 
-from tests.servers.tracked_mirror import UNCHANGED, TrackedMirrorTests, event
+from tests.servers.tracked_mirror import UNCHANGED, TrackedMirrorTests, debezium, event
 from tests.support import catalogue, server
 from tests.support.catalogue import PASSWORD, ndjson, run, timed
 from tests.support.catalogue_http import installed, login
@@ -151,49 +151,127 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.assertIn("cannot hold changes", self.doctor(self.create() | {"mode": "cdc"}))
         self.assertIn("database absent does not exist", self.doctor(self.settings("{topic}") | {"database": "absent"}))
 
+    def wait_for_warning(self, text):
+        self.wait(lambda: text in str(self.status()["conditions"]), f"a warning with {text}")
+
     def test_mirror_waits_for_the_right_key_and_a_new_column(self):
         self.connect(self.table(f"(id Int64, n Int32, big String, {MIRROR} (n, id)") | {"mode": "cdc"})
-        self.daemon.produce([event(1, "c", 1, n=1, big="a"), event(2, "c", 2, n=2, big="b", added=1)])
-        self.wait_for_error("the source's key is (id)")
+        self.deliver([event(1, "c", 1, n=1, big="a"), event(2, "c", 2, n=2, big="b", added=1)])
+        self.wait_for_warning("but the source's is (id)")
         self.create_mirror()
-        self.wait_for_error("has no column added")
+        self.wait_for_warning("has no column added")
         self.server.query(f"ALTER TABLE {self.name}.t ADD COLUMN added Int8")
-        self.wait(lambda: self.progress() == 2, "the retry")
+        self.wait(lambda: len(self.mirrored()) == 2, "the retry")
         self.assertEqual((self.mirrored(), self.dead_lettered()), ({1: (1, "a"), 2: (2, "b")}, 0))
 
-    def test_mirror_is_incomplete_after_the_retry_limit(self):
-        self.connect(self.create_mirror(), GIVE_UP)
-        self.deliver([event(1, "c", 1, n=1, big="a", added=1), event(2, "c", 2, n=2, big="b")])
-        self.assertIn("gave up on the event at offset 0", str(self.conditions()["mirror.incomplete"]))
+    def test_mirror_ignores_unknown_fields_if_asked(self):
+        self.connect(self.table(f"(id Int64, n Int32, {MIRROR} id") | {"mode": "cdc", "ignore_unknown_fields": True})
+        self.deliver([event(1, "c", 1, n=1, big="a"), event(2, "u", 1, n=2, big=UNCHANGED)])
+        self.assertEqual((self.select("id, n", "t FINAL"), self.conditions()), ([[1, 2]], {}))
+
+    def test_mirror_writes_above_the_stored_versions(self):
+        settings = self.create_mirror()
+        self.server.query(f"INSERT INTO {self.name}.t VALUES (1, 0, 'from the future', {2**63}, 0)")
+        self.connect(settings)
+        self.deliver([event(1, "u", 1, n=1, big=UNCHANGED)])
+        self.assertEqual(self.mirrored(), {1: (1, "from the future")})
+
+    def test_mirror_inserts_the_gathered_batches_as_one_part(self):
+        settings = self.create_mirror()
+        self.server.query(f"SYSTEM STOP MERGES {self.name}.t")
+        self.daemon.produce([event(n, "c", n, n=n, big="a") for n in range(1, 41)])
+        self.connect(settings | {"insert_interval": "1m", "insert_rows": 40}, "batching.max_records = 2")
+        self.wait(lambda: len(self.mirrored()) == 40, "the rows")
+        self.assertLess(self.select("uniqExact(_part)")[0][0], 20)
 
     def test_mirror_refuses_a_second_table_in_one_target_unless_truncates_are_off(self):
-        settings = self.create_mirror()
+        settings, other = self.create_mirror(), {"id": "2", "name": "other"}
         self.connect(settings)
         self.deliver([event(1, "c", 1, n=1, big="a")])
         self.restart_daemon()
-        self.daemon.produce([event(2, "t", table={"name": "other"}), event(3, "c", 2, {"name": "other"}, n=2, big="b")])
-        self.wait_for_error("which mirrors public.items")
+        self.deliver([event(2, "t", table=other), event(3, "c", 2, other, n=2, big="b")])
+        self.wait_for_warning("already mirrors public.items")
+        self.assertEqual(self.mirrored(), {1: (1, "a")})
         self.connect(settings | {"apply_truncates": False})
+        self.daemon.produce([event(4, "c", 2, other, n=2, big="b")])
         self.wait(lambda: len(self.mirrored()) == 2, "both tables")
 
     def test_mirror_never_stores_a_default_silently(self):
         self.connect(self.create_mirror())
-        self.deliver([event(1, "u", 1, {"phase": "snapshot"}, n=1, big=UNCHANGED)])
+        self.deliver([debezium(event(1, "u", 1, {"phase": "snapshot"}, n=1, big=UNCHANGED))])
         self.assertEqual((self.mirrored(), self.conditions()), ({}, {}))
-        for commit, change, text in ((2, event(3, "u", 1, n=1, big=UNCHANGED), "TOAST column big"),
+        for commit, change, text in ((2, event(3, "u", 1, n=1, big=UNCHANGED), "TOAST column"),
                                      (4, event(5, "c", 1, n=None, big="a"), "rejected"),
                                      (6, event(7, "c", n=1, big="a"), "has no key")):
-            self.deliver([event(commit, "t"), change])
+            self.deliver([debezium(event(commit, "t")), debezium(change)])
             self.assertIn(text, str(self.conditions()["mirror.incomplete"]))
+            self.assertEqual(self.mirrored(), {})
+
+    def test_mirror_rejects_a_zero_date(self):
+        self.connect(self.table(f"(id Int64, n DateTime64(6), big String, {MIRROR} id") | {"mode": "cdc"})
+        self.deliver([event(1, "c", 1, n="0000-00-00T00:00:00", big="a")])
+        self.wait_for_warning("cannot store the date 0000-00-00")
+        self.server.query(f"ALTER TABLE {self.name}.t MODIFY COLUMN n String")
+        self.wait(lambda: self.mirrored() == {1: ("0000-00-00T00:00:00", "a")}, "the held event")
 
     def test_mirror_keeps_newer_changes_when_a_dead_letter_is_retried(self):
         self.connect(self.create_mirror())
-        self.deliver([event(1, "c", 3, n=2**40, big="truncated"), event(2, "t"), event(3, "c", 1, n=2**40, big="old"),
-                      event(4, "c", 2, n=2**40, big="b"), event(5, "u", 1, n=1, big="new")])
+        self.deliver(list(map(debezium, [event(1, "c", 3, n=2**40, big="truncated"), event(2, "t"), event(3, "c", 1, n=2**40, big="old"),
+                                         event(4, "u", 1, n=1, big="new"), event(5, "c", 2, n=2**40, big="b")])))
         self.server.query(f"ALTER TABLE {self.name}.t MODIFY COLUMN n Int64")
         self.daemon.command("dlq", "retry", self.name)
         self.wait(lambda: 2 in self.mirrored(), "the retried events")
         self.assertEqual(self.mirrored(), {1: (1, "new"), 2: (2**40, "b")})
+
+    def mirror_postgres(self, script, **settings):
+        postgres = self.enterContext(Postgres())
+        postgres.sql("postgres", script)
+        self.daemon.define("capture", "postgres_cdc_source", {"connection": postgres.uri("postgres"), "tables": ["items"]})
+        self.daemon.define(self.name, self.plugin, self.settings() | {"mode": "cdc"} | settings, topics='topic_pattern = "public.*"')
+        return postgres
+
+    def verify(self, *options):
+        return json.loads(self.daemon.run("--json", "mirror", "verify", "capture", self.name, *options)[1] or '{"tables": [{}]}')["tables"][0]
+
+    def wait_until_verified(self):
+        self.wait(lambda: self.verify().get("result") == "equal", "an equal copy")
+
+    def test_mirror_keeps_what_the_owner_of_a_table_chose(self):
+        self.table(f"(id Int64, n Nullable(Int128), price Decimal(6, 2), v LowCardinality(String), mine UInt8 DEFAULT 7, {MIRROR} id")
+        postgres = self.mirror_postgres("CREATE TABLE items (id int PRIMARY KEY, n int, price numeric(6, 2), v varchar(9));"
+                                        "INSERT INTO items VALUES (1, 1, 1.5, 'a')", create_tables=True, follow_migrations=True)
+        self.wait_until_verified()
+        self.server.query(f"INSERT INTO {self.name}.t (id, _version) VALUES (9, 1)")
+        postgres.sql("postgres", "ALTER TABLE items ALTER id TYPE bigint, ALTER n TYPE bigint, ALTER price TYPE numeric(12, 4), ALTER v TYPE text;"
+                                 "UPDATE items SET price = 12345678.1234")
+        self.wait_until_verified()
+        self.assertEqual(self.select("toTypeName((id, n, price, v)), mine", "t FINAL"),
+                         [["Tuple(Int64, Nullable(Int128), Decimal(12, 4), LowCardinality(String))", 7]])
+        postgres.sql("postgres", "ALTER TABLE items DROP CONSTRAINT items_pkey, ADD PRIMARY KEY (id, n)")
+        self.wait_for_warning("the sink has not created it")
+        self.assertEqual(self.select("mine", "t FINAL"), [[7]])
+        self.server.query(f"DROP TABLE {self.name}.t SYNC")
+        self.wait_until_verified()
+
+    def test_verify_finds_and_repairs_each_kind_of_difference(self):
+        postgres = self.mirror_postgres("""
+            CREATE TABLE items (at timestamptz, id int, price numeric(9, 2), pad char(70), big text, raw bytea, list text[], doc jsonb,
+                                ratio float8, small real, cash money, amount numeric, PRIMARY KEY (price, id, at));
+            INSERT INTO items SELECT '2024-02-03Z'::timestamptz + n % 2 * interval '0.5s', n, n / 600 * 0.5, 'p', repeat('é', n % 70),
+                repeat('x', n % 140)::bytea, ARRAY['a b', NULL], '{"b": 1.50, "a": []}', nullif(n, 7) / 7.0, 'NaN', 1234.5, n / 3.0
+            FROM generate_series(1, 6000) n""", create_tables=True, follow_migrations=True)
+        self.wait_until_verified()
+        self.server.query(f"INSERT INTO {self.name}.t SELECT * REPLACE (_version + 1 AS _version, 'damaged' AS big, id = 600 AS _deleted) "
+                          f"FROM {self.name}.t WHERE id IN (600, 5999)")
+        self.server.query(f"INSERT INTO {self.name}.t (id, _version) VALUES (0, 1)")
+        report = self.verify("--repair")
+        self.assertEqual({row["kind"]: row["key"]["id"] for row in report["repair"]["before"]["differences"]},
+                         {"changed": "5999", "missing": "600", "extra": "0"})
+        self.assertEqual((report["result"], report["rows"], report["repair"]["copied"]), ("equal", 6000, "keys"))
+        postgres.sql("postgres", "ALTER TABLE items ALTER id TYPE bigint; UPDATE items SET id = 2^40 WHERE id = 1")
+        self.wait_until_verified()
+        self.assertEqual(self.server.query(f"SHOW TABLES FROM {self.name}").split(), ["sluice_checkpoints", "t"])
+        self.assertIn("has no sequences", self.daemon.run("mirror", "sequences", "capture", self.name)[2])
 
     def test_mirror_keeps_compound_and_toasted_keys_apart(self):
         postgres = self.enterContext(Postgres())
@@ -253,7 +331,8 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         wait_until_equal()
         self.assertEqual((self.conditions(), self.dead_lettered()), ({}, 0))
         postgres.sql("postgres", "ALTER TABLE items ADD added int DEFAULT 7")
-        self.wait_for_error("has no column added")
+        self.wait_for_warning("has no column added")
+        self.assertIn([99], self.select("id", "items FINAL"))
         self.server.query(f"ALTER TABLE {self.name}.items ADD COLUMN added Int32")
         self.wait(lambda: self.select("min(added)", "items FINAL") == [[7]], "the new snapshot")
         wait_until_equal()

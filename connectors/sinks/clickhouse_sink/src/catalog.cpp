@@ -12,8 +12,6 @@ namespace {
 
 constexpr std::size_t kCachedTablesMax = 4096;
 constexpr std::chrono::minutes kDefinitionLifetime{1};
-constexpr const char* kMirrorLayout =
-    "add the columns _version UInt64 and _deleted UInt8, and use ENGINE = ReplacingMergeTree(_version, _deleted) ORDER BY the source's key";
 
 bool is_table_name(std::string_view name) {
   // The inner tables of materialized views start with a dot.
@@ -23,9 +21,15 @@ bool is_table_name(std::string_view name) {
 
 }  // namespace
 
-Loss Table::check_loss(JsonValue member) const {
-  const auto column = columns.find(member.key());
-  const Loss loss = column == columns.end() ? Loss::kNone : column->second.parsed.loss_of(member);
+void require_table_name(std::string_view name, bool is_reserved) {
+  if (is_table_name(name) && !is_reserved) return;
+  throw RecordError("record.invalid_name", fmt::format("invalid table name: {}", name.substr(0, 255)),
+                    {.hint = "use at most 255 bytes, no control character and no leading dot, and do not name checkpoint_table"});
+}
+
+Loss Table::check_loss(std::string_view field, JsonValue value) const {
+  const auto column = columns.find(field);
+  const Loss loss = column == columns.end() ? Loss::kNone : column->second.parsed.loss_of(value);
   if (loss == Loss::kTimeDigits) on_truncated_time(*this, column->first);
   if (loss <= Loss::kNull) return loss;
   const std::string place = fmt::format("its {} column in {}", column->second.type, name);
@@ -54,7 +58,7 @@ void Catalog::report_truncated_time(const Table& table, const std::string& colum
 }
 
 void Catalog::check_target() {
-  if (template_.is_constant()) {
+  if (template_.is_constant() && settings_.mode == Mode::kInsert) {
     begin_batch();
     name_ = template_.example();
     (void)find(name_);
@@ -73,10 +77,7 @@ void Catalog::begin_batch() {
 void Catalog::with_table(const Batch& batch, const Record& record, const std::function<void(const Table&)>& use) {
   if (name_.empty() || !template_.is_constant()) {
     template_.render(batch, record, name_);
-    if (!is_table_name(name_) || (settings_.mode == Mode::kCdc && name_ == settings_.checkpoint_table)) {
-      throw RecordError("record.invalid_name", "invalid table name: " + name_.substr(0, 255),
-                        {.hint = "use at most 255 bytes, no control character and no leading dot, and do not name checkpoint_table"});
-    }
+    require_table_name(name_, /*is_reserved=*/false);
   }
   const Table& cached = find(name_);
   try {
@@ -109,53 +110,31 @@ void Catalog::throw_unsuitable(const char* code, const std::string& text, const 
   throw TransientError(code, text, {.hint = hint});
 }
 
-Table Catalog::describe(const std::string& name) {
-  Table table{.name = name, .read_at = std::chrono::steady_clock::now()};
+Table Catalog::new_table(const std::string& name) {
+  return {.name = name,
+          .read_at = std::chrono::steady_clock::now(),
+          .on_truncated_time = std::bind_front(&Catalog::report_truncated_time, this)};
+}
+
+void Catalog::add_column(Table& table, std::string_view name, std::string_view type) const {
   const ColumnType::Options options{.numbers_are_seconds = server_.dialect().reads_numbers_as_seconds,
                                     .truncate_decimals = settings_.truncate_decimals,
                                     .truncate_times = settings_.truncate_times};
-  table.on_truncated_time = std::bind_front(&Catalog::report_truncated_time, this);
-  for (const JsonValue row : server_.select("DESCRIBE TABLE " + server_.qualify(name))) {
-    const std::string_view type = row["type"].text();
-    table.columns.emplace(row["name"].text(), Column{std::string(type), ColumnType(type, options)});
-  }
+  table.columns.emplace(name, Column{std::string(type), ColumnType(type, options)});
+}
+
+Table Catalog::describe(const std::string& name) {
+  Table table = new_table(name);
+  for (const JsonValue row : server_.select("DESCRIBE TABLE " + server_.qualify(name)))
+    add_column(table, row["name"].text(), row["type"].text());
   for (const std::string& column : {settings_.id_column, settings_.text_field}) {
     if (column.empty() || table.columns.contains(column)) continue;
     throw_unsuitable("clickhouse.missing_column", fmt::format("{} has no column {}", server_.qualify(name), column),
                      "check id_column and payload_column");
   }
-  if (settings_.mode == Mode::kCdc) read_key(table);
   // An empty INSERT checks the privilege and that the table is writable.
   if (!tables_.contains(name)) server_.insert(name, "", server_.new_token());
   return table;
-}
-
-void Catalog::read_key(Table& table) {
-  const std::string database = quote_literal(settings_.database);
-  const std::string name = quote_literal(table.name);
-  std::string engine;
-  std::string sorting_key;
-  for (const JsonValue row : server_.select(
-           fmt::format("SELECT engine_full, sorting_key FROM system.tables WHERE database = {} AND name = {}", database, name))) {
-    engine = row["engine_full"].text();
-    sorting_key = row["sorting_key"].text();
-  }
-  const std::string_view kind = std::string_view(engine).substr(0, engine.find('('));
-  const auto version = table.columns.find(kVersionColumn);
-  if (!kind.ends_with("ReplacingMergeTree") || engine.find(fmt::format("{}, {})", kVersionColumn, kDeletedColumn)) == std::string::npos ||
-      version == table.columns.end() || version->second.type != "UInt64") {
-    throw_unsuitable("clickhouse.table", server_.qualify(table.name) + " cannot hold changes", kMirrorLayout);
-  }
-  // An expression such as toDate(at) would merge different keys, so it must not be the only use of its column.
-  const std::string elements = ", " + sorting_key + ", ";
-  for (const JsonValue row : server_.select(
-           fmt::format("SELECT name FROM system.columns WHERE database = {} AND table = {} AND is_in_sorting_key", database, name))) {
-    const std::string& column = table.key.emplace_back(row["name"].text());
-    const auto is_element = [&](const std::string& text) { return elements.find(fmt::format(", {}, ", text)) != std::string::npos; };
-    if (is_element(column) || is_element(quote_identifier(column))) continue;
-    throw_unsuitable("clickhouse.table", fmt::format("the sorting key of {} has {} only in an expression", table.name, column),
-                     kMirrorLayout);
-  }
 }
 
 }  // namespace sluice::clickhouse_sink

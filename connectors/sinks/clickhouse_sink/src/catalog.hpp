@@ -6,7 +6,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "column_type.hpp"
 #include "server.hpp"
@@ -21,16 +20,16 @@ struct Column {
 struct Table {
   std::string name{};
   std::map<std::string, Column, std::less<>> columns{};
-  std::vector<std::string> key{};  // the sorting key, in cdc mode
   std::chrono::steady_clock::time_point read_at{};
   std::function<void(const Table&, const std::string& column)> on_truncated_time{};
 
   // Throws RecordError for a number that the server would wrap, clamp or truncate. No server setting prevents that.
-  // Reports a time that is more precise than its column.
-  void check_value(JsonValue member) const { (void)check_loss(member); }
-  // The same, and returns Loss::kNull for a null that its column cannot hold.
-  [[nodiscard]] Loss check_loss(JsonValue member) const;
+  // Reports a time that is more precise than its column. Returns Loss::kNull for a null that its column cannot hold.
+  [[nodiscard]] Loss check_loss(std::string_view field, JsonValue value) const;
 };
+
+// Throws RecordError if the name is invalid, or `is_reserved`.
+void require_table_name(std::string_view name, bool is_reserved);
 
 // Chooses each record's table, and caches the tables' definitions. One thread at a time.
 class Catalog {
@@ -38,19 +37,21 @@ class Catalog {
   Catalog(const Settings& settings, const Context& context, Server& server)
       : settings_(settings), context_(context), server_(server), template_(settings.table_template()) {}
 
-  // Checks what does not depend on a record: the table, or the database if `table` is a template.
+  // Checks what does not depend on a record: the table, or the database in cdc mode and if `table` is a template.
   void check_target();
   // Lets a failed lookup be tried again, and a definition be read again if a record does not fit it.
   void begin_batch();
   // Calls `use` with the record's table. If it throws because of an old definition, it is called again with the current one.
   // Throws RecordError for an invalid name, and as Server does if the table is missing or unsuitable.
   void with_table(const Batch& batch, const Record& record, const std::function<void(const Table&)>& use);
-  void clear() { tables_.clear(); }
+
+  // These build a definition with the checks that the settings ask for.
+  [[nodiscard]] Table new_table(const std::string& name);
+  void add_column(Table& table, std::string_view name, std::string_view type) const;
 
  private:
   [[nodiscard]] const Table& find(const std::string& name);
   [[nodiscard]] Table describe(const std::string& name);
-  void read_key(Table& table);
   void report_truncated_time(const Table& table, const std::string& column);
   [[noreturn]] void throw_unsuitable(const char* code, const std::string& text, const std::string& hint) const;
 

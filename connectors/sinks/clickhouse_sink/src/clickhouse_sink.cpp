@@ -7,6 +7,8 @@
 #include <chrono>
 #include <utility>
 
+#include <sluice/compare/arguments.hpp>
+
 namespace sluice::clickhouse_sink {
 
 ClickhouseSink::ClickhouseSink(Config config, Context& context)
@@ -17,32 +19,21 @@ ClickhouseSink::ClickhouseSink(Config config, Context& context)
       server_(settings_, context, stop_.get_token()),
       catalog_(settings_, context, server_),
       writer_server_(settings_, context, stop_.get_token()),
-      writer_(writer_server_, settings_.max_request_size),
-      mirror_(settings_, context, writer_server_) {}
+      writer_(writer_server_, settings_.max_request_size) {}
 
 void ClickhouseSink::open() {
   check_connectivity(context_, settings_.connect.policy(), [this] {
     server_.negotiate();
     catalog_.check_target();
-    if (settings_.mode == Mode::kCdc) Checkpoints(settings_, context_, server_).create_if_missing();
+    if (settings_.mode == Mode::kCdc) mirror_.emplace(settings_, context_, stop_.get_token(), server_.dialect());
   });
   writer_server_.set_dialect(server_.dialect());
   thread_ = std::jthread([this] { run(); });
 }
 
 void ClickhouseSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {
-  for (const Assignment& part : parts) {
-    ordered_ = part.ordering() != Ordering::kNone;
-    if (settings_.mode != Mode::kCdc) continue;
-    try {
-      // Migrates the conditions of idle tables too.
-      Checkpoints checkpoints(settings_, context_, server_);
-      cdc::TopicTracker tracker = checkpoints.load(cdc::TrackedLog::of(context_, part.abi()));
-      if (tracker.migrate_conditions()) checkpoints.save(tracker);
-    } catch (const TransientError& error) {
-      throw ConnectorError("clickhouse.table", "cannot read the checkpoint: " + error.outcome().text);
-    }
-  }
+  for (const Assignment& part : parts) ordered_ = part.ordering() != Ordering::kNone;
+  if (mirror_) mirror_->assign(parts);
 }
 
 void ClickhouseSink::encode_row(QueuedBatch& queued, const Record& record, std::string& out) {
@@ -54,7 +45,7 @@ void ClickhouseSink::encode_row(QueuedBatch& queued, const Record& record, std::
   catalog_.with_table(queued.batch, record, [this, &queued, &row](const Table& table) {
     JsonValue replaced;
     for (const JsonValue member : row) {
-      if (table.check_loss(member) == Loss::kNull) replaced = member;
+      if (table.check_loss(member.key(), member) == Loss::kNull) replaced = member;
     }
     if (replaced.exists()) report_null(table, replaced.key());
     if (queued.runs.empty() || queued.runs.back().table != table.name) queued.runs.push_back({queued.rows.size(), table.name});
@@ -123,7 +114,8 @@ void ClickhouseSink::drop_unwanted() {
   });
 }
 
-void ClickhouseSink::revoke(std::span<const Assignment> /*parts*/) {
+void ClickhouseSink::revoke(std::span<const Assignment> parts) {
+  if (mirror_) mirror_->revoke(parts);
   const std::scoped_lock lock(mutex_);
   drop_unwanted();
 }
@@ -147,7 +139,7 @@ void ClickhouseSink::run() {
     flush_ = false;
     changed_.notify_all();
     lock.unlock();
-    settings_.mode == Mode::kCdc ? mirror_.write(batches, ordered_) : writer_.write(batches, ordered_);
+    mirror_ ? mirror_->write(batches, ordered_) : writer_.write(batches, ordered_);
   }
 }
 
@@ -155,6 +147,17 @@ void ClickhouseSink::close() {
   stop_.request_stop();
   thread_.join();
   queue_.clear();
+  mirror_.reset();
+}
+
+std::string ClickhouseSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
+  if (config.mode != Mode::kCdc) compare::reject_request("the sink is not a mirror; it needs `mode = \"cdc\"`");
+  Settings settings = config;
+  settings.ignore_unknown_fields = false;  // so that the result names the columns that a table lacks
+  Server server(settings, context, context.stop());
+  server.negotiate();
+  MirrorTarget target(settings, context, context.stop(), server.dialect());
+  return mirror::verify_action(target, context, request, /*shared=*/!config.apply_truncates);
 }
 
 }  // namespace sluice::clickhouse_sink

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <span>
 #include <stop_token>
@@ -14,11 +15,12 @@
 #include <thread>
 #include <vector>
 
+#include <sluice/mirror/verify.hpp>
 #include <sluice/plugin.hpp>
 
 #include "block_writer.hpp"
 #include "catalog.hpp"
-#include "mirror.hpp"
+#include "mirror_writer.hpp"
 
 namespace sluice::clickhouse_sink {
 
@@ -28,6 +30,7 @@ class ClickhouseSink : public AsyncSink {
   using Config = Settings;
   static constexpr Descriptor kDescriptor{
       .id = "clickhouse_sink", .summary = "Inserts JSON records or applies change events in ClickHouse", .parallel = true};
+  static constexpr auto kActions = mirror::kVerifyActions;
 
   ClickhouseSink(Config config, Context& context);
   ~ClickhouseSink() override { stop_.request_stop(); }
@@ -38,6 +41,7 @@ class ClickhouseSink : public AsyncSink {
   void send_gathered() override;
   void revoke(std::span<const Assignment> parts) override;
   void close() override;
+  [[nodiscard]] static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);
 
  private:
   void encode(QueuedBatch& queued);
@@ -58,11 +62,11 @@ class ClickhouseSink : public AsyncSink {
   Catalog catalog_;
   std::set<std::string> reported_nulls_;  // tables
   std::atomic<bool> ordered_ = true;
+  std::optional<MirrorWriter> mirror_;  // in cdc mode
 
   // These belong to thread_.
   Server writer_server_;
   BlockWriter writer_;
-  Mirror mirror_;
 
   std::mutex mutex_;
   std::condition_variable_any changed_;

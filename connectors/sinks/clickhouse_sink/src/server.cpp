@@ -45,6 +45,7 @@ constexpr std::array kDataErrors{
 constexpr std::array kFieldErrors{32, 33, 36, 49, 53, 70};
 constexpr std::array kValuePhrases{"the value of key", "Cannot parse", "Unknown element", "after eof: while converting"};
 constexpr int kNoDataToInsert = 108;
+constexpr int kAuthenticationFailed = 516;
 constexpr int kTooManyParts = 252;
 // Any other exception from a function that executes on the rows is caused by a value.
 constexpr std::array kResourceErrors{
@@ -90,6 +91,11 @@ int exception_code(const HttpResult& response) {
   return code;
 }
 
+// A statement in a replicated database returns a row per replica.
+bool has_failed(const HttpResult& response) {
+  return response.status != 200 || exception_code(response) != 0 || response.body.find("DB::Exception") != std::string::npos;
+}
+
 bool is_data_error(int code, std::string_view message) {
   const auto mentions = [&](const char* phrase) { return message.find(phrase) != std::string_view::npos; };
   if (code == kTooManyParts) return mentions("partitions for single INSERT");
@@ -122,7 +128,12 @@ std::map<std::string, std::string> preferred_settings(const Settings& settings) 
   chosen.insert(kFixedSettings.begin(), kFixedSettings.end());
   if (settings.mode == Mode::kCdc) {
     // The output settings let a stored value be inserted again unchanged.
-    chosen.insert({{kNullSetting, "0"}, {"date_time_output_format", "iso"}, {"output_format_json_quote_denormals", "1"}});
+    chosen.insert({{kNullSetting, "0"},
+                   {"date_time_output_format", "iso"},
+                   {"output_format_json_quote_denormals", "1"},
+                   {"output_format_json_quote_decimals", "1"},
+                   {"output_format_json_quote_64bit_integers", "0"},
+                   {"precise_float_parsing", "1"}});
   }
   return chosen;
 }
@@ -141,7 +152,7 @@ Server::Server(const Settings& settings, const Context& context, std::stop_token
     : settings_(settings),
       context_(context),
       service_(settings, std::move(stop), 64 * kMiB),
-      has_several_tables_(!settings.table_template().is_constant()) {
+      has_several_tables_(settings.mode == Mode::kCdc || !settings.table_template().is_constant()) {
   service_.authorize("Bearer", settings.token);
   std::random_device random;
   for (int word = 0; word < 4; ++word) token_prefix_.append(std::to_string(random())) += '-';
@@ -171,8 +182,10 @@ std::string Server::qualify(std::string_view table) const {
 void Server::throw_error(const HttpResult& response) const {
   const std::string hint = response.status == 404 ? "check url, database and table" : "";
   if (!has_several_tables_ || std::ranges::count(kTableErrors, exception_code(response)) == 0) throw_http_error(response, hint);
-  throw TransientError("clickhouse.table", response.body.substr(0, 800),
-                       {.hint = "create or fix the table, or set failure.transient to give up on its records"});
+  throw TransientError(
+      "clickhouse.table", response.body.substr(0, 800),
+      {.hint = settings_.mode == Mode::kCdc ? "create or fix the table"
+                                            : "create or fix the table, or set failure.transient to give up on its records"});
 }
 
 // An exception can follow a 200 status line.
@@ -200,20 +213,31 @@ JsonValue Server::rows_of(const HttpResult& response) {
   return result["data"];
 }
 
+const HttpResult& Server::post(const std::string& statement) {
+  constexpr std::size_t kDefaultQueryBytesMax = 256 << 10;
+  std::string url = dialect_.url;
+  if (statement.size() >= kDefaultQueryBytesMax) append_query_parameter(url, "max_query_size", std::to_string(2 * statement.size()));
+  return service_.send({.method = "POST", .url = url, .body = statement});
+}
+
 void Server::execute(const std::string& statement) {
-  const HttpResult& response = service_.send({.method = "POST", .url = dialect_.url, .body = statement});
-  // A statement in a replicated database returns a row per replica.
-  if (response.status != 200 || exception_code(response) != 0 || response.body.find("DB::Exception") != std::string::npos) {
-    throw_error(response);
-  }
+  if (const HttpResult& response = post(statement); has_failed(response)) throw_error(response);
+}
+
+void Server::change_table(const std::string& statement) {
+  const HttpResult& response = post(statement);
+  if (!has_failed(response)) return;
+  const int code = exception_code(response);
+  if (code == 0 || code == kAuthenticationFailed || std::ranges::count(kResourceErrors, code) > 0) throw_error(response);
+  throw TransientError("clickhouse.table", response.body.substr(0, 800), {.hint = "fix the table, or make the change yourself"});
 }
 
 JsonValue Server::select(const std::string& query) {
-  return rows_of(service_.send({.method = "POST", .url = dialect_.url, .body = query + " FORMAT JSON"}));
+  return rows_of(post(query + " FORMAT JSON"));
 }
 
 JsonValue Server::select_by_values(const std::string& query) {
-  const HttpResult& response = service_.send({.method = "POST", .url = dialect_.url, .body = query + " FORMAT JSON"});
+  const HttpResult& response = post(query + " FORMAT JSON");
   if (response.status == 200 && response.body_cut) throw RecordError("clickhouse.rejected", "the stored row is larger than 64 MiB");
   check_content(response, "SELECT");
   return rows_of(response);

@@ -25,7 +25,7 @@ struct Dialect {
 
 // The HTTP interface. One thread at a time.
 //
-// A failure throws ConnectorError. If `table` is a template, a failure that concerns one table throws TransientError.
+// A failure throws ConnectorError. In cdc mode, and if `table` is a template, a failure that concerns one table throws TransientError.
 class Server {
  public:
   Server(const Settings& settings, const Context& context, std::stop_token stop);
@@ -38,6 +38,8 @@ class Server {
   // The quoted database and table.
   [[nodiscard]] std::string qualify(std::string_view table) const;
   void execute(const std::string& statement);
+  // The same, but a statement that the server refuses for any lasting reason throws TransientError.
+  void change_table(const std::string& statement);
   // Returns the rows as an array of objects, valid until the next call.
   [[nodiscard]] JsonValue select(const std::string& query);
   // The same for a query with values from records. Throws RecordError if the server rejects one, or if the result is too large.
@@ -50,6 +52,7 @@ class Server {
 
  private:
   [[nodiscard]] JsonValue rows_of(const HttpResult& response);
+  [[nodiscard]] const HttpResult& post(const std::string& statement);
   void check_content(const HttpResult& response, const char* statement) const;
   void check_success(const HttpResult& response) const;
   [[noreturn]] void throw_error(const HttpResult& response) const;

@@ -3,14 +3,14 @@
 
 #include <chrono>
 
-#include "connectors/lib/cdc/topic_tracker.hpp"
+#include <sluice/mirror/table_target.hpp>
 
 namespace sluice::clickhouse_sink {
 
 void Settings::bind(Binding<Settings>& b) {
   b.required<std::string>("url", &Settings::url, {.min = 1, .max = 2048}, "URL of the HTTP interface, usually on port 8123 or 8443.");
   b.optional("database", &Settings::database, "default", {.min = 1, .max = 255}, "Database name.");
-  b.required("table", &Settings::table, {.min = 1, .max = 255}, "Name template of an existing table, without quotes or database.");
+  b.required("table", &Settings::table, {.min = 1, .max = 255}, "Name template of the table, without quotes or database.");
   b.optional("mode", &Settings::mode, Mode::kInsert, "Insert each record as a row, or apply it as a change event.");
   b.optional("id_column", &Settings::id_column, "", {.min = 0, .max = 255},
              "String column that receives the record's position in the log, for deduplication.");
@@ -25,9 +25,12 @@ void Settings::bind(Binding<Settings>& b) {
              "Minimum time between consecutive smaller inserts.");
   b.optional("settings", &Settings::settings, {}, {.min = 0, .max = 64}, "ClickHouse settings for each INSERT, such as `insert_quorum`.");
   b.optional("apply_truncates", &Settings::apply_truncates, true,
-             "In `cdc` mode, empty the table on a truncate event. Every snapshot starts with one.");
+             "In `cdc` mode, let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
+  b.optional("create_tables", &Settings::create_tables, false, "In `cdc` mode, create missing tables and columns, and widen columns.");
+  b.optional("follow_migrations", &Settings::follow_migrations, false,
+             "In `cdc` mode, rename and drop columns, and rename tables, as the source does.");
   b.optional("checkpoint_table", &Settings::checkpoint_table, "sluice_checkpoints", {.min = 1, .max = 255},
-             "Table that tracks repeated events and incomplete tables in `cdc` mode. The sink creates it if it is missing.");
+             "Table for the mirror's state in `cdc` mode. The sink creates it if it is missing.");
   bind_gaps(b);
   b.optional("token", &Settings::token, Secret(), {.min = 0, .max = 16'384}, "Fixed bearer token, instead of a user and password.");
   bind_bulk_keys(b, 8 * kMiB, "payload_column");
@@ -41,7 +44,7 @@ void Settings::validate() const {
   (void)table_template();
   validate_gaps();
   if (mode == Mode::kCdc) {
-    cdc::validate_mirror_target("/table", table);
+    mirror::validate_table_template("/table", table);
     if (!id_column.empty() || !text_field.empty()) throw ConfigError("/mode", "cdc mode allows neither id_column nor payload_column");
     if (table == checkpoint_table) throw ConfigError("/table", "table and checkpoint_table name the same table");
   }

@@ -43,6 +43,8 @@ struct Settings : BulkSettings, GapSettings {
   Duration insert_interval{};
   std::map<std::string, std::string> settings{};
   bool apply_truncates = true;
+  bool create_tables = false;
+  bool follow_migrations = false;
   std::string checkpoint_table{};
   Secret token{};
 

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "mirror_tables.hpp"
+
+namespace sluice::clickhouse_sink {
+
+// Stores each operation as a new version of its row, and reads the latest versions. One thread at a time.
+class MirrorRows {
+ public:
+  // Reports the tables in which an update has found no row to `owner`.
+  MirrorRows(const Settings& settings, const Context& context, Server& server, mirror::TableTarget& owner)
+      : settings_(settings), context_(context), server_(server), owner_(owner) {}
+
+  // `table` stores the rows of `source`.
+  void write(const MirrorTables::Definition& table, const mirror::Table& source, const mirror::RowOperation& operation);
+  void flush();
+  void discard() { buffers_.clear(); }
+  // Skips the rows whose version is below `since`.
+  [[nodiscard]] mirror::RowPage read(const MirrorTable& table, const mirror::Table& source, const mirror::RowQuery& query,
+                                     std::uint64_t since);
+
+  // Returns the first of `count` versions that are above all that the table has, and above `floor`.
+  [[nodiscard]] std::uint64_t take_versions(const MirrorTable& table, std::uint64_t count, std::uint64_t floor = 0);
+  // Call it if another writer may have used the tables.
+  void forget_versions() { last_versions_.clear(); }
+  void delete_older_rows(const MirrorTable& table, std::uint64_t since);
+
+ private:
+  // `key` and `values` are JSON members without braces, each with a trailing comma. `values` lacks the key.
+  struct Row {
+    mirror::RowOperation::Kind kind;
+    std::string key;
+    std::string values{};
+    bool must_exist = false;
+  };
+  struct Buffer {
+    MirrorTables::Definition table{};
+    std::string live_name{};
+    std::vector<std::string> kept{};  // the columns that an update keeps
+    std::vector<Row> rows{};
+  };
+  using KnownRows = std::map<std::string, std::optional<std::string>>;  // values by key
+
+  void check_date(const MirrorTable& table, const mirror::Field& field);
+  void append_field(const MirrorTable& table, const mirror::Field& field, std::string& out);
+  [[nodiscard]] std::string key_members(const MirrorTable& table, std::span<const mirror::Field> fields);
+  [[nodiscard]] std::string match_condition(const MirrorTable& table, const mirror::RowQuery& query);
+  void look_up(const Buffer& buffer, std::span<const std::string> keys, KnownRows& rows);
+  void complete_updates(Buffer& buffer);
+
+  const Settings& settings_;
+  const Context& context_;
+  Server& server_;
+  mirror::TableTarget& owner_;
+  std::map<std::string, Buffer> buffers_;
+  std::map<std::string, std::uint64_t> last_versions_;  // by UUID and name
+  std::optional<bool> stores_all_years_;
+};
+
+}  // namespace sluice::clickhouse_sink

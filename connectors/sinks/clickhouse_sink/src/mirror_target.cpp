@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "mirror_target.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include <sluice/change/fingerprint.hpp>
+
+#include "connectors/lib/cdc/released_checkpoint.hpp"
+
+namespace sluice::clickhouse_sink {
+namespace {
+
+constexpr std::string_view kStagingPrefix = "_sluice_reload_";
+
+// The entry has the UUID of a table that could not be altered.
+std::string rebuild_key(const std::string& staging) {
+  return staging + ":rebuild";
+}
+
+}  // namespace
+
+MirrorTarget::MirrorTarget(const Settings& settings, const Context& context, std::stop_token stop, const Dialect& dialect)
+    : settings_(settings), context_(context), server_(settings, context, std::move(stop)) {
+  server_.set_dialect(dialect);
+}
+
+void MirrorTarget::prepare() {
+  tables_.forget();
+  try {
+    if (const std::string name = template_.example(); template_.is_constant() && (!settings_.create_tables || tables_.find(name))) {
+      // An empty INSERT checks the privilege and that the table is writable.
+      server_.insert(tables_.get(name)->name, "", server_.new_token());
+    }
+  } catch (const TransientError& error) {
+    throw ConnectorError(error.outcome().code, error.outcome().text, {.hint = error.outcome().hint});
+  }
+  state_.create_if_missing();
+}
+
+std::string MirrorTarget::name_of(const mirror::SourceName& source) {
+  std::string name = mirror::render_table_name(template_, source);
+  require_table_name(name, name == settings_.checkpoint_table || name.starts_with(kStagingPrefix));
+  return name;
+}
+
+std::string MirrorTarget::staging_name(const std::string& table) {
+  return fmt::format("{}{:x}", kStagingPrefix, cdc::Fingerprint().add(table).value());
+}
+
+void MirrorTarget::begin() {
+  tables_.forget();
+  reloads_.clear();
+  if (is_reassigned_.exchange(false)) rows_.forget_versions();
+}
+
+const std::optional<MirrorTarget::Reload>& MirrorTarget::find_reload(const std::string& staging) {
+  if (const auto found = reloads_.find(staging); found != reloads_.end()) return found->second;
+  std::optional<Reload> reload;
+  if (const std::optional<std::string> text = state_.read(staging)) {
+    const std::size_t uuid = text->find(' ') + 1;
+    const std::size_t table = text->find(' ', uuid) + 1;
+    reload = {.table = text->substr(table), .uuid = text->substr(uuid, table - uuid - 1)};
+    std::from_chars(text->data(), text->data() + uuid, reload->since);
+  }
+  return reloads_[staging] = std::move(reload);
+}
+
+void MirrorTarget::save_reload(const std::string& staging, const std::optional<Reload>& reload) {
+  reloads_.erase(staging);
+  state_.write(staging, reload ? std::optional(fmt::format("{} {} {}", reload->since, reload->uuid, reload->table)) : std::nullopt);
+}
+
+MirrorTarget::Reload MirrorTarget::locate(const mirror::Table& table) {
+  if (table.staging_for.empty()) return {.table = table.name};
+  return find_reload(table.name).value_or(Reload{.table = table.name});
+}
+
+std::optional<mirror::TableFacts> MirrorTarget::inspect(const std::string& table) {
+  const bool is_staging = table.starts_with(kStagingPrefix);
+  const std::optional<Reload> reload = is_staging ? find_reload(table) : Reload{.table = table};
+  const MirrorTables::Definition found = reload ? tables_.find(reload->table) : nullptr;
+  // After an EXCHANGE, the staging table's name belongs to the old table.
+  if (!found || (is_staging && reload->since == 0 && found->uuid != reload->uuid)) return std::nullopt;
+  mirror::TableFacts facts{.identity = found->uuid};
+  // The first read or write reports the problem.
+  if (!found->problem.empty()) return facts;
+  facts.key = found->source_key();
+  if (settings_.ignore_unknown_fields && !settings_.create_tables) return facts;
+  std::vector<std::string>& columns = facts.columns.emplace();
+  for (const auto& [name, column] : found->columns) {
+    if (!found->is_sinks_column(name)) columns.push_back(name);
+  }
+  return facts;
+}
+
+void MirrorTarget::create(const mirror::Table& table) {
+  table.staging_for.empty() ? tables_.create(table) : create_staging(table);
+}
+
+bool MirrorTarget::needs_new_definition(const MirrorTable& live, const mirror::Table& staging) {
+  if (staging.columns.empty() || !settings_.create_tables || !settings_.follow_migrations) return false;
+  std::vector<std::string> key;
+  for (const TableColumn& column : staging.columns) {
+    if (!live.columns.contains(column.name)) return true;
+    if (column.key) key.push_back(column.name);
+  }
+  return !std::ranges::is_permutation(key, live.source_key()) || state_.read(rebuild_key(staging.name)) == live.uuid;
+}
+
+void MirrorTarget::create_staging(const mirror::Table& staging) {
+  const MirrorTables::Definition live = tables_.get(staging.staging_for);
+  if (needs_new_definition(*live, staging)) {
+    if (!live->is_own) {
+      throw TransientError("clickhouse.table",
+                           fmt::format("table {} needs another sorting key or column type, and the sink has not created it", live->name),
+                           {.hint = "Create it again with the source's definition, or drop it so that the sink creates it."});
+    }
+    tables_.create(staging);
+  } else if (live->is_keyless() && live->is_own && settings_.create_tables) {
+    // In place, each row would be there twice.
+    tables_.change(fmt::format("CREATE TABLE IF NOT EXISTS {} AS {}", server_.qualify(staging.name), server_.qualify(live->name)));
+  } else {
+    return save_reload(staging.name, Reload{.table = live->name, .uuid = live->uuid, .since = rows_.take_versions(*live, 1)});
+  }
+  save_reload(staging.name, Reload{.table = staging.name, .uuid = tables_.get(staging.name)->uuid});
+}
+
+void MirrorTarget::alter(const mirror::Table& table, const mirror::ColumnChange& change) {
+  const MirrorTables::Definition found = tables_.get(locate(table).table);
+  try {
+    tables_.alter(*found, change);
+  } catch (const TransientError& error) {
+    const std::string key = rebuild_key(staging_name(found->name));
+    if (error.outcome().code == mirror::kValuesLost && state_.read(key) != found->uuid) state_.write(key, found->uuid);
+    throw;
+  }
+}
+
+void MirrorTarget::rename(const mirror::Table& from, const std::string& to) {
+  if (tables_.find(from.name)) tables_.change(fmt::format("RENAME TABLE {} TO {}", server_.qualify(from.name), server_.qualify(to)));
+}
+
+void MirrorTarget::publish(const mirror::Table& staging, bool /*redefines*/) {
+  const Reload reload = locate(staging);
+  const MirrorTables::Definition table = tables_.get(reload.table);
+  if (reload.since != 0) {
+    if (table->uuid != reload.uuid) report_incomplete(table->name, "the target table was dropped during a reload");
+    rows_.delete_older_rows(*table, reload.since);
+  } else if (table->uuid == reload.uuid) {
+    tables_.change(fmt::format("EXCHANGE TABLES {} AND {}", server_.qualify(staging.name), server_.qualify(staging.staging_for)));
+  }
+}
+
+void MirrorTarget::drop(const mirror::Table& staging) {
+  if (tables_.find(staging.name)) tables_.change("DROP TABLE IF EXISTS " + server_.qualify(staging.name));
+  if (find_reload(staging.name)) save_reload(staging.name, std::nullopt);
+}
+
+void MirrorTarget::write(const mirror::Table& table, const mirror::RowOperation& operation) {
+  if (table.staging_for.empty()) return rows_.write(tables_.get(table.name), table, operation);
+  const Reload reload = locate(table);
+  const MirrorTables::Definition found = tables_.get(reload.table);
+  // The clock may have gone back since the reload began.
+  if (reload.since != 0) static_cast<void>(rows_.take_versions(*found, 0, reload.since));
+  rows_.write(found, table, operation);
+}
+
+mirror::RowPage MirrorTarget::read(const mirror::Table& table, const mirror::RowQuery& query) {
+  const Reload reload = locate(table);
+  return rows_.read(*tables_.get(reload.table), table, query, reload.since);
+}
+
+std::optional<mirror::Predecessor> MirrorTarget::predecessor(const Assignment& partition) {
+  return cdc::read_released_checkpoint(state_.read(cdc::released_checkpoint_id(context_, partition)).value_or(""), partition);
+}
+
+}  // namespace sluice::clickhouse_sink

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <optional>
+#include <stop_token>
+#include <string>
+
+#include "mirror_rows.hpp"
+#include "state_table.hpp"
+
+namespace sluice::clickhouse_sink {
+
+// ClickHouse for the mirror engine.
+//
+// Most reloads work in place, which needs no further privilege and keeps the table's definition: the staging table consists of the rows
+// that are written from then on, and publishing it deletes the older ones. A table that the sink has created gets a real staging table if
+// it needs another definition, or has no key.
+class MirrorTarget final : public mirror::TableTarget {
+ public:
+  MirrorTarget(const Settings& settings, const Context& context, std::stop_token stop, const Dialect& dialect);
+
+  // Creates the state table, and checks `table` unless it is a template. Throws ConnectorError.
+  void prepare();
+  // Another worker may have written the tables. Any thread may call it.
+  void note_assignment() { is_reassigned_ = true; }
+
+  [[nodiscard]] std::string name_of(const mirror::SourceName& source) override;
+  [[nodiscard]] std::string staging_name(const std::string& table) override;
+  [[nodiscard]] std::optional<mirror::TableFacts> inspect(const std::string& table) override;
+  void create(const mirror::Table& table) override;
+  void alter(const mirror::Table& table, const mirror::ColumnChange& change) override;
+  void rename(const mirror::Table& from, const std::string& to) override;
+  void publish(const mirror::Table& staging, bool redefines) override;
+  void drop(const mirror::Table& staging) override;
+  void write(const mirror::Table& table, const mirror::RowOperation& operation) override;
+  void flush() override { rows_.flush(); }
+  [[nodiscard]] mirror::RowPage read(const mirror::Table& table, const mirror::RowQuery& query) override;
+  [[nodiscard]] std::optional<std::string> read_state(const std::string& key) override { return state_.read(key); }
+  void write_state(const std::string& key, const std::optional<std::string>& value) override { state_.write(key, value); }
+  void begin() override;
+  void rollback() override { rows_.discard(); }
+  [[nodiscard]] std::optional<mirror::Predecessor> predecessor(const Assignment& partition) override;
+
+ private:
+  // Where the rows of a staging table are. It is stored under the staging table's name.
+  struct Reload {
+    std::string table{};
+    std::string uuid{};       // which `table` had at the start
+    std::uint64_t since = 0;  // the first version of a reload in place; otherwise 0
+  };
+
+  [[nodiscard]] const std::optional<Reload>& find_reload(const std::string& staging);
+  void save_reload(const std::string& staging, const std::optional<Reload>& reload);
+  // Where the rows of any table are. The UUID is empty for an ordinary one.
+  [[nodiscard]] Reload locate(const mirror::Table& table);
+  [[nodiscard]] bool needs_new_definition(const MirrorTable& live, const mirror::Table& staging);
+  void create_staging(const mirror::Table& staging);
+
+  const Settings& settings_;
+  const Context& context_;
+  Server server_;
+  NameTemplate template_ = settings_.table_template();
+  StateTable state_{settings_, server_};
+  MirrorTables tables_{settings_, context_, server_};
+  MirrorRows rows_{settings_, context_, server_, *this};
+  std::map<std::string, std::optional<Reload>> reloads_;  // a cache
+  std::atomic<bool> is_reassigned_ = false;
+};
+
+}  // namespace sluice::clickhouse_sink
