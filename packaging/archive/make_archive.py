@@ -13,6 +13,7 @@ from pathlib import Path
 
 PREFIX = "/opt/sluice"  # only the systemd unit names it
 LIBRARIES = "lib/sluice/lib"
+MIRROR = "lib/sluice/libsluice_mirror.so"  # a Python interpreter loads it, so no program's RPATH applies
 NOTICES = "share/doc/sluice/third-party"
 SYSTEM_FOLDER = Path("/usr/lib") / sysconfig.get_config_var("MULTIARCH")
 # These come from the user's system. A bundled libstdc++ would break plugins that were built with a newer compiler.
@@ -48,7 +49,7 @@ def files_to_bundle(root: Path) -> dict[str, Path]:
         if not modules:
             sys.exit(f"archive: {SYSTEM_FOLDER / pattern} not found; run scripts/setup.sh --build")
         files |= {f"{folder}/{module.name}": module for module in modules}
-    files |= needed_libraries([*programs(root), *root.glob("lib/sluice/plugins/*.so"), *files.values()])
+    files |= needed_libraries([*programs(root), root / MIRROR, *root.glob("lib/sluice/plugins/*.so"), *files.values()])
     return {name: file for name, file in files.items() if name != RDKAFKA}
 
 
@@ -64,6 +65,7 @@ def bundle(root: Path, files: dict[str, Path]) -> None:
         if program.name != "sluice-jq":  # jq programs must see an empty environment
             run("patchelf", "--add-needed", "libsluice_archive_paths.so", program)
         run("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/../{LIBRARIES}", program)
+    run("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/../../{LIBRARIES}", root / MIRROR)
 
 
 def owning_packages(files: dict[str, Path]) -> dict[str, str]:

@@ -113,7 +113,8 @@ class Image(unittest.TestCase):
         shutil.copy(SOURCE / "connectors/sinks/iceberg_sink/config.example.toml", self.connectors)
         self.assertIn("0 error(s)", self.shell(self.runtime, "sluice check"))
         self.shell(self.runtime, "pip check; PYTHONPATH=/usr/share/sluice/python:/usr/lib/sluice/plugins "
-                                 "python3 -c 'import httpx, pyiceberg_core, sluice_iceberg.lake, sluice_iceberg.writer'")
+                                 "python3 -c 'import httpx, pyiceberg_core, sluice_iceberg.lake, sluice_iceberg.mirror, sluice.mirror._library as library; "
+                                 "library._entry()'")
 
     def test_the_kafka_plugins_load_the_current_librdkafka(self):
         version = re.search(r"(?m)^version=(\d+\.\d+)", (SOURCE / "packaging/sluice-librdkafka.sh").read_text())[1]

@@ -5,6 +5,8 @@ sluice_python_test(Python.lookback lookback_test.py WRAPPER PYTHONPATH=${CMAKE_S
 set_tests_properties(Python.paging PROPERTIES LABELS "integration" TIMEOUT 400)
 sluice_python_test(Python.table_schema table_schema_test.py WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 set_tests_properties(Python.table_schema PROPERTIES LABELS "integration")
+sluice_python_test(Python.mirror mirror_test.py WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
+set_tests_properties(Python.mirror PROPERTIES LABELS "integration")
 sluice_python_test(Python.daemon daemon_test.py)
 sluice_python_test(Python.kills kills_test.py)
 sluice_python_test(Python.reported reported_test.py)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """iceberg_sink, read with Iceberg's Java library."""
 import json
+import os
 
 from sluice.mirror_conformance import Destination
 from tests.servers.iceberg.servers import PYTHON, LakeTable, shared_catalog
@@ -13,6 +14,8 @@ settings, table, key = json.loads(sys.argv[1]), sys.argv[2], sys.argv[3]
 s3 = {"s3." + name.replace("_", "-"): value for name, value in settings["s3"].items()}
 load_catalog("lake", uri=settings["url"], **s3).load_table((settings["namespace"], table)).delete(f"id = {key}")
 """
+# `sluice init` checks the sink's settings with the first python3 in PATH.
+os.environ["PATH"] = f"{PYTHON.parent}:{os.environ['PATH']}"
 
 
 class Adapter(Destination):

@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from sluice import Assignment, Batch, Context, Partition, RecordError, WriteResult
+from sluice import Assignment, Batch, Context, Partition, RecordError, TransientError, WriteResult
 from sluice import mirror as engine
 from sluice.mirror import ColumnChange, RowOperation, RowPage, RowQuery, Table, TableFacts
 
@@ -62,7 +62,7 @@ class LakeTarget(engine.TableTarget):
         with retried_errors():
             try:
                 yield
-            except RecordError:
+            except (RecordError, TransientError):
                 raise
             except BaseException:
                 for copy in self.tables.targets.values():
@@ -179,6 +179,7 @@ class LakeTarget(engine.TableTarget):
 class MirrorWriter:
     def __init__(self, settings: Settings, context: Context) -> None:
         self._buffer_size = settings.buffer_size
+        self._has_ended_late_start = False
         self._target = LakeTarget(settings, context)
         self._target.tables.inspect_known()
         self._mirror = engine.Mirror(self._target, context, engine.MirrorOptions(
@@ -205,6 +206,9 @@ class MirrorWriter:
 
     def flush(self) -> None:
         with self._mirror.lock:
+            if self._mirror.tracks_tables and not self._has_ended_late_start:  # each table now shows by itself whether it lacks rows
+                self._target.tables.session.registry.resolve("*", "iceberg.late_start")
+                self._has_ended_late_start = True
             self._mirror.flush()
             for copy in self._target.copies():
                 copy.unsaved_loss = ""

@@ -2,7 +2,7 @@
 # mypy: disable-error-code="import-not-found, import-untyped"
 """Remembers what a connector's tables cannot tell after they are gone: that they existed, and the partitions' epochs. Also reports their problems.
 
-The entries are properties of an empty table, because not every catalog has namespace properties. Problems are lasting conditions of the daemon.
+The entries are properties of a table, because not every catalog has namespace properties. Problems are lasting conditions of the daemon.
 A condition's detail is a time that orders it among the table's truncate events. A mark here repeats each open condition's times, because the
 daemon's conditions do not outlast an older backup or a new data directory.
 """
@@ -117,6 +117,12 @@ class Registry:
         elif not is_known:
             return
         self._reported.add((table, code, text))
+
+    def resolve(self, table: str, code: str) -> None:
+        if self._open_since(table, code):
+            self._context.resolve_condition(code, self._lake.label(table))
+            self._unsaved.pop(self._mark_key(table, code), None)
+            self._obsolete.append(self._mark_key(table, code))
 
     def note_emptied(self, table: str, at_us: int) -> None:
         """A committed truncate event ends the problems that were found before it."""

@@ -64,7 +64,12 @@ class Reload(Copy):
             self._is_claimed = True
 
     def refresh(self) -> Checkpoint:
-        self._live.refresh()
+        try:
+            if self._live.exists():
+                self._live.refresh()
+        except ConnectorError:  # the table was dropped
+            self.forget()
+            raise
         if not self.exists():
             self.forget()
             self._live.report("iceberg.table_changed", f"table {self.label} lost its branch {BRANCH} during a reload")

@@ -174,7 +174,7 @@ class Copy(Target):
         if self._buffer.has_rows() or self._buffer.is_truncated:
             return self._buffer.has_rows()
         snapshot = self.table.current_snapshot() if self.exists() else None
-        return bool(snapshot) and (not snapshot.summary or snapshot.summary["total-records"] != "0")
+        return snapshot is not None and (not snapshot.summary or snapshot.summary["total-records"] != "0")
 
     def discard_pending(self) -> None:
         """The pending operations are those of the engine's open transaction."""

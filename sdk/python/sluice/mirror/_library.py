@@ -27,7 +27,7 @@ class _Text(ctypes.Structure):
         return self
 
     def read(self) -> bytes:
-        return ctypes.string_at(self.ptr, self.len) if self.len else b""
+        return ctypes.string_at(self.ptr, self.len) if self.ptr else b""
 
 
 _TEXT = ctypes.POINTER(_Text)

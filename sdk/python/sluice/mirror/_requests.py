@@ -32,6 +32,7 @@ class Requests:
     def __init__(self, target: TableTarget, context: Context, is_verifying: bool = False) -> None:
         self._target, self._context, self._is_verifying = target, context, is_verifying
         self._data = b""
+        self.has_shown_table = False
         self.assignments: dict[tuple[str, str, int], Assignment] = {}  # by stream, topic and partition
 
     def answer(self, request: dict[str, Any], data: bytes) -> object:
@@ -48,6 +49,10 @@ class Requests:
 
     def _on_set_condition(self, severity: int, **condition: str) -> None:
         self._context.set_condition(severity=_SEVERITIES[severity], **condition)
+
+    def _on_set_table(self, **table: Any) -> None:
+        self.has_shown_table = True
+        self._context.set_table(**table)
 
     def _on_lasting(self, operation: int, severity: int, code: str, subject: str, **occurrence: Any) -> LastingStatus:
         if operation == _RAISE:

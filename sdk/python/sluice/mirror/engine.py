@@ -83,6 +83,11 @@ class Mirror:
         self._closing = threading.Event()
         self._thread = threading.Thread(target=self._maintain, name="mirror", daemon=True)
 
+    @property
+    def tracks_tables(self) -> bool:
+        """Whether the status has listed a table. The events of Debezium do not describe their tables' states."""
+        return self._requests.has_shown_table
+
     def assign(self, assignments: Sequence[Assignment]) -> None:
         with self.lock:
             self._requests.assignments.update({_key(each.partition): each for each in assignments})

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# ruff: noqa: B027 - the empty methods are optional
 """The interface of a database that mirrors tables. It follows <sluice/mirror/table_target.hpp>."""
 import abc
 import contextlib
