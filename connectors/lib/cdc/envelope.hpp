@@ -16,46 +16,34 @@ struct RowImages {
   const Tuple* after = nullptr;
 };
 
+// What a source supplies for one event.
+struct Change {
+  char op = 0;
+  RowImages rows = {};
+  bool is_snapshot = false;
+  std::int64_t commit = 0;
+  std::int64_t index = 0;
+  std::int64_t time_us = 0;
+  std::int64_t now_us = 0;             // set by the Emitter, for Debezium's envelope
+  std::string_view sequence = "null";  // JSON, for Debezium's envelope
+  std::string_view source = {};        // the source's own members of "source"; in Debezium's envelope each follows a comma
+};
+
+// Writes the events of one table in one envelope.
+class Encoder {
+ public:
+  virtual ~Encoder() = default;
+
+  // The caller sets the result's destination.
+  [[nodiscard]] virtual Event event(const Change& change) = 0;
+  // The value of kOldKeyHeader or kNewKeyHeader.
+  [[nodiscard]] virtual std::string key_header(const Tuple& row) const = 0;
+};
+
 template <typename T>
 void append_number(std::string& out, std::string_view label, T value) {
   const fmt::format_int digits(value);
   out.append(label).append(digits.data(), digits.size());
-}
-
-// Builds an event in Debezium's JSON envelope. `format` encodes the rows of one table, as postgres::RowFormat does.
-// `append_source(out)` writes the members of the "source" object.
-template <typename RowFormat, typename AppendSource>
-[[nodiscard]] Event make_event(std::shared_ptr<const Destination> destination, const RowFormat& format, char op, std::int64_t time_us,
-                               const RowImages& rows, AppendSource append_source) {
-  constexpr std::size_t kTypicalEventBytes = 640;
-  std::string out;
-  out.reserve(kTypicalEventBytes);
-  out += R"({"before":)";
-  if (rows.before == nullptr) {
-    out += "null";
-  } else if (rows.before_is_key) {
-    format.append_key(*rows.before, out);
-  } else {
-    format.append_row(*rows.before, out);
-  }
-  out += R"(,"after":)";
-  if (rows.after == nullptr) {
-    out += "null";
-  } else {
-    format.append_row(*rows.after, out);
-    std::string unchanged;
-    for (std::size_t i = 0; i < rows.after->size(); ++i) {
-      if ((*rows.after)[i].kind == Cell::Kind::kUnchanged) append_json_string(format.columns()[i].name, unchanged += ',');
-    }
-    if (!unchanged.empty()) out.append(R"(,"unchanged":[)").append(unchanged, 1).append("]");
-  }
-  append_source(out += R"(,"source":{)");
-  out.append(R"(},"op":")").push_back(op);
-  append_number(out, R"(","ts_ms":)", time_us / 1000);
-  out += '}';
-  Event event{.destination = std::move(destination), .payload = std::move(out), .timestamp_us = time_us};
-  if (const Tuple* row = rows.after != nullptr ? rows.after : rows.before) event.key = format.key(*row);
-  return event;
 }
 
 }  // namespace sluice::cdc

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/cdc/status_board.hpp"
 
+#include <algorithm>
 #include <tuple>
+
+#include <fmt/format.h>
 
 namespace sluice::cdc {
 namespace {
@@ -36,6 +39,29 @@ void StatusBoard::show(Conditions conditions, Tables tables) {
 std::string StatusBoard::state_of(const std::string& label) const {
   const auto found = tables_.find(label);
   return found == tables_.end() ? "" : found->second.state;
+}
+
+void add_condition(StatusBoard::Conditions& conditions, const std::string& subject, const Problem& problem, Severity severity) {
+  conditions[{problem.code, subject}] = {
+      .code = problem.code, .subject = subject, .severity = severity, .text = problem.text, .hint = problem.hint};
+}
+
+void show_snapshot(TableStatus& table, bool is_running, std::uint64_t rows_done, std::uint64_t rows_estimate, const std::string& reason) {
+  table.state = is_running ? "snapshot" : "waiting";
+  table.rows_done = rows_done;
+  table.rows_total = rows_estimate == 0 ? 0 : std::max(rows_estimate, rows_done);
+  table.text = reason;
+}
+
+void show_held(TableStatus& table, const Problem& problem) {
+  table.state = "held";
+  table.text = problem.text;
+  table.hint = problem.hint;
+}
+
+Problem failed_snapshot(std::string code, std::string_view table, const Outcome& failure) {
+  return {std::move(code), fmt::format("the snapshot of table {} cannot go on: {}", table, failure.text),
+          failure.hint.empty() ? "The connector retries." : failure.hint};
 }
 
 }  // namespace sluice::cdc

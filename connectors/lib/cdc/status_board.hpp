@@ -6,6 +6,8 @@
 
 #include <sluice/context.hpp>
 
+#include "connectors/lib/cdc/problem.hpp"
+
 namespace sluice::cdc {
 
 // The conditions and table states that a source shows. Only differences are sent to the host.
@@ -26,5 +28,12 @@ class StatusBoard {
   Conditions conditions_;
   Tables tables_;
 };
+
+void add_condition(StatusBoard::Conditions& conditions, const std::string& subject, const Problem& problem, Severity severity);
+// Shows that a snapshot is due or running. `rows_estimate` is 0 if unknown.
+void show_snapshot(TableStatus& table, bool is_running, std::uint64_t rows_done, std::uint64_t rows_estimate, const std::string& reason);
+void show_held(TableStatus& table, const Problem& problem);
+// The problem of a table whose reads keep failing.
+[[nodiscard]] Problem failed_snapshot(std::string code, std::string_view table, const Outcome& failure);
 
 }  // namespace sluice::cdc

@@ -88,13 +88,6 @@ std::string topic_of(const cdc::CaptureSettings& settings, const TableId& table)
   return to_topic_name((settings.debezium.prefix_topics ? settings.topic_prefix + '.' : "") + qualified_name(table));
 }
 
-std::shared_ptr<const cdc::Destination> destination_of(const cdc::CaptureSettings& settings, const TableId& table, cdc::TableInfo info) {
-  info.has_column_ids = false;
-  info.markers = settings.emits_truncates();
-  return std::make_shared<cdc::Destination>(
-      cdc::Destination{.topic = topic_of(settings, table), .route = {.partition = 0}, .headers = {{cdc::kCaptureHeader, info.encode()}}});
-}
-
 TableEncoder::TableEncoder(const cdc::CaptureSettings& settings, Table table, OnLoss on_loss)
     : settings_(settings.debezium),
       table_(std::move(table)),
@@ -192,7 +185,7 @@ std::string TableEncoder::key_header(const cdc::Tuple& row) const {
   return out + '}';
 }
 
-cdc::Event TableEncoder::event(const Change& change) {
+cdc::Event TableEncoder::event(const cdc::Change& change) {
   const cdc::RowImages& rows = change.rows;
   if (rows.before != nullptr && !rows.before_is_key) allow_nulls(*rows.before);
   if (rows.after != nullptr) allow_nulls(*rows.after);

@@ -27,34 +27,18 @@ struct Table {
   std::string generation;  // of the positions
 };
 
-struct Change {
-  char op = 0;
-  cdc::RowImages rows;
-  bool is_snapshot = false;
-  std::int64_t commit = 0;
-  std::int64_t index = 0;
-  std::int64_t time_us = 0;
-  std::int64_t now_us = 0;
-  std::string_view sequence = "null";  // JSON
-  std::string_view source;             // the members for Table::source_fields, each after a comma
-};
-
 [[nodiscard]] std::string topic_of(const cdc::CaptureSettings& settings, const TableId& table);
-[[nodiscard]] std::shared_ptr<const cdc::Destination> destination_of(const cdc::CaptureSettings& settings, const TableId& table,
-                                                                     cdc::TableInfo info);
 
 // Writes the events of one table as Debezium and Kafka's JsonConverter do.
-class TableEncoder {
+class TableEncoder final : public cdc::Encoder {
  public:
   using OnLoss = std::function<void(const std::string& column, Loss)>;
 
   // `on_loss` is called for each value of a new row that the encoding changes.
   TableEncoder(const cdc::CaptureSettings& settings, Table table, OnLoss on_loss);
 
-  // The caller sets the result's destination.
-  [[nodiscard]] cdc::Event event(const Change& change);
-  // The value of cdc::kOldKeyHeader or cdc::kNewKeyHeader.
-  [[nodiscard]] std::string key_header(const cdc::Tuple& row) const;
+  [[nodiscard]] cdc::Event event(const cdc::Change& change) override;
+  [[nodiscard]] std::string key_header(const cdc::Tuple& row) const override;
 
  private:
   void write_schemas();

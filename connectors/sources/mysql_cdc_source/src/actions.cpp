@@ -6,101 +6,73 @@
 
 #include <sluice/compare/actions.hpp>
 #include <sluice/compare/arguments.hpp>
+#include "connectors/lib/cdc/actions.hpp"
 #include "connectors/lib/mysql/compared_table.hpp"
 #include "snapshot/table_query.hpp"
 
 namespace sluice::mysql_cdc {
 namespace {
 
-constexpr std::size_t kRequestedKeysMax = 1000;
+constexpr cdc::SnapshotRequest::Dialect kActionDialect{"mysql.action", cdc::NamePattern::Syntax::kMysql, "database", "orders"};
 constexpr std::size_t kStateBytesForKeys = 256U << 10U;  // the state has a size limit
 
-[[noreturn]] void reject_action(std::string text, std::string hint) {
-  throw RecordError("mysql.action", std::move(text), {.hint = std::move(hint)});
-}
-
-// The name is as the status shows it, or else a SQL name or pattern.
-std::vector<TableName> named_tables(const CaptureParts& parts, std::string_view text) {
-  std::vector<TableName> found;
-  const auto pattern = cdc::NamePattern::parse(text, cdc::NamePattern::Syntax::kMysql);
-  for (const auto& [name, entry] : parts.definitions.entries()) {
-    if (!entry.latest->is_table) continue;
-    if (parts.selection.label(name) == text) return {name};
-    if (pattern && pattern->matches({name.database, name.table})) found.push_back(name);
-  }
-  if (found.empty()) reject_action(fmt::format("table {} is not captured", text), "Write the name as `sluice connector status` shows it.");
-  if (found.size() > 1 && !pattern->has_wildcard())
-    reject_action(fmt::format("several databases have a table {}", text), "Write database.table.");
-  return found;
-}
-
-std::vector<Key> requested_keys(const Definition& table, JsonValue list) {
+std::vector<Key> requested_keys(const Definition& table, const cdc::SnapshotRequest& request) {
   const std::vector<std::size_t> parts = key_of(table.columns);
-  if (list.kind() != JsonKind::kArray || parts.empty())
-    reject_action(fmt::format("`keys` must be an array, and table {} must have a key", table.name.sql()), "Leave `keys` out.");
-  std::vector<Key> keys;
-  for (const JsonValue object : list) {
-    Key& key = keys.emplace_back();
-    for (const std::size_t part : parts) {
-      const Column& column = table.columns[part];
-      const JsonValue value = object[column.name];
-      const auto text = key_text(column, std::string(value.text()));
-      if (!text || (value.kind() != JsonKind::kString && value.kind() != JsonKind::kNumber)) {
-        reject_action(fmt::format("a key has no valid value for column {}", quote_name(column.name)),
-                      R"(Write each key as in the records, such as {"id": 7}.)");
-      }
-      key.push_back(*text);
-    }
-    if (keys.size() > kRequestedKeysMax) reject_action(fmt::format("`keys` has more than {} keys", kRequestedKeysMax), "Leave `keys` out.");
-  }
-  return keys;
+  std::vector<std::string> names;
+  names.reserve(parts.size());
+  for (const std::size_t part : parts) names.push_back(table.columns[part].name);
+  return request.keys(table.name.sql(), names, [&](std::size_t i, JsonValue value) -> std::optional<std::string> {
+    if (value.kind() != JsonKind::kString && value.kind() != JsonKind::kNumber) return std::nullopt;
+    return key_text(table.columns[parts[i]], std::string(value.text()));
+  });
 }
 
 // Returns false if the whole table must be read instead.
-bool queue_keys(const CaptureParts& parts, const TableName& name, JsonValue list) {
+bool queue_keys(const CaptureParts& parts, const TableName& name, const cdc::SnapshotRequest& request) {
   State& state = parts.progress.state;
   const Definitions::Pointer table = parts.definitions.current(name);
-  if (!list.exists() || !table || table->unreadable) return false;
-  const std::vector<Key> keys = requested_keys(*table, list);
+  if (!request.has_keys() || !table || table->unreadable) return false;
+  const std::vector<Key> keys = requested_keys(*table, request);
   if (table->key_index.empty() || state.table(name)->step == Step::kWaiting) return false;
   state.update(name, [&](TableState& t) { t.keys.insert(t.keys.end(), keys.begin(), keys.end()); });
   return state.encode().size() <= kStateBytesForKeys;
 }
 
-std::string request_snapshot(JsonValue arguments, Session& session) {
-  if (arguments["table"].kind() != JsonKind::kString) reject_action("`table` is missing", R"(Send {"table": "orders"}.)");
+std::string request_snapshot(const cdc::SnapshotRequest& request, Session& session) {
   const CaptureParts& parts = session.parts();
-  std::string names;
-  for (const TableName& name : named_tables(parts, arguments["table"].text())) {
-    if (session.tracker().captures(name) && !queue_keys(parts, name, arguments["keys"])) {
+  std::vector<cdc::SnapshotRequest::Table> captured;
+  for (const auto& [name, entry] : parts.definitions.entries()) {
+    if (entry.latest->is_table) captured.push_back({parts.selection.label(name), name.database, name.table});
+  }
+  std::vector<std::string> labels;
+  for (const std::size_t i : request.select(captured)) {
+    const TableName name{captured[i].container, captured[i].name};
+    if (session.tracker().captures(name) && !queue_keys(parts, name, request)) {
       session.tracker().reread(name, "it was requested", TableTracker::Cause::kRequest);
       parts.definitions.invalidate(name);
     }
-    sql::append_item(names, cdc::json_quote(parts.selection.label(name)), ",");
+    labels.push_back(captured[i].label);
   }
   parts.progress.checkpoint();
   session.show_status();
-  return fmt::format(R"({{"tables":[{}]}})", names);
+  return cdc::snapshot_response(labels);
 }
 
 std::string describe_tables(Session& session, const cdc::StatusBoard& board) {
   const CaptureParts& parts = session.parts();
   session.show_status();
-  std::string tables;
+  std::vector<cdc::ListedTable> tables;
   for (const auto& [name, entry] : parts.definitions.entries()) {
     if (!entry.latest->is_table) continue;
     const auto known = parts.progress.state.table(name);
     const Layout layout = Layout::of(known ? *known : TableState{.name = name}, entry.latest->columns, parts.selection);
-    std::string columns;
-    for (const Column& column : layout.columns)
-      sql::append_item(columns, fmt::format(R"({{"name":{},"key":{}}})", cdc::json_quote(column.name), column.key_position != 0), ",");
-    sql::append_item(tables,
-                     fmt::format(R"({{"schema":{},"name":{},"topic":{},"state":"{}","columns":[{}]}})",
-                                 cdc::json_quote(parts.selection.schema(name)), cdc::json_quote(name.table),
-                                 cdc::json_quote(session.events().topic(name)), board.state_of(parts.selection.label(name)), columns),
-                     ",");
+    tables.push_back({.schema = parts.selection.schema(name),
+                      .name = name.table,
+                      .topic = session.events().topic(name),
+                      .state = board.state_of(parts.selection.label(name))});
+    for (const Column& column : layout.columns) tables.back().columns.push_back({column.name, column.key_position != 0});
   }
-  return fmt::format(R"({{"tables":[{}]}})", tables);
+  return cdc::tables_response(tables);
 }
 
 // Only the state knows the earlier names of a table and its columns, so it must have followed the table's last migration.
@@ -110,20 +82,24 @@ Columns captured_columns(Server& server, const Selection& selection, const Table
     Layout layout = Layout::of(*known, describe(server, name).columns, selection);
     if (layout.signature == known->signature && !layout.may_leak) return std::move(layout.columns);
   }
-  reject_action(
+  throw RecordError(
+      kActionDialect.code,
       fmt::format("the connector has not yet seen the present columns of table {}, which may include an excluded one", name.sql()),
-      "Try again when the connector is running and has caught up.");
+      {.hint = "Try again when the connector is running and has caught up."});
 }
 
 }  // namespace
 
 std::string run_action(const ActionRequest& request, Session& session, const cdc::StatusBoard& board) {
-  if (request.name == "position")
-    return fmt::format(R"({{"current":{},"stored":{}}})", session.catch_up(), session.parts().progress.stored.confirmed);
+  if (request.name == "position") {
+    const std::int64_t current = session.catch_up();
+    return cdc::position_response(current, session.parts().progress.stored.confirmed);
+  }
   // A table may be newer than the last look at the catalog.
   session.check_catalog();
   JsonDocument arguments;
-  return request.name == "tables" ? describe_tables(session, board) : request_snapshot(arguments.parse(request.arguments), session);
+  if (request.name == "tables") return describe_tables(session, board);
+  return request_snapshot({kActionDialect, arguments.parse(request.arguments)}, session);
 }
 
 std::string run_comparison(const Settings& settings, const Context& context, const ActionRequest& request) {

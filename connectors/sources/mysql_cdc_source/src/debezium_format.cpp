@@ -87,49 +87,36 @@ std::vector<debezium::Column> debezium_columns(const Columns& columns) {
 
 }  // namespace
 
-DebeziumFormat::DebeziumFormat(const CaptureParts& parts, const Layout& table)
-    : parts_(parts),
-      source_start_(fmt::format(R"(,"table":{},"server_id":)", cdc::json_quote(table.name.table))),
-      encoder_(parts.settings,
-               {.connector = "mysql",
-                .source_fields = kDebeziumSource,
-                .database = table.name.database,
-                .id = {table.name.database, table.name.table},
-                .columns = debezium_columns(table.columns),
-                .generation = fmt::format("{}-{}", parts.progress.state.capture->generation, parts.progress.state.capture->fork)},
-               std::bind_front(note_loss, std::ref(parts.progress.state), table.name)) {}
+std::shared_ptr<cdc::Encoder> debezium_encoder(const CaptureParts& parts, const Layout& table) {
+  State& state = parts.progress.state;
+  return std::make_shared<debezium::TableEncoder>(
+      parts.settings,
+      debezium::Table{.connector = "mysql",
+                      .source_fields = kDebeziumSource,
+                      .database = table.name.database,
+                      .id = {table.name.database, table.name.table},
+                      .columns = debezium_columns(table.columns),
+                      .generation = fmt::format("{}-{}", state.capture->generation, state.capture->fork)},
+      std::bind_front(note_loss, std::ref(state), table.name));
+}
 
-cdc::Event DebeziumFormat::event(char op, const Stamp& stamp, const cdc::RowImages& rows) {
+void append_debezium_source(const Stamp& stamp, const Bookmark& last, std::string& out) {
   const bool is_snapshot = stamp.gtid.empty();
-  const Bookmark& last = parts_.progress.state.position->last;
-  source_.clear();
-  cdc::append_number(source_, source_start_, stamp.server_id);
+  cdc::append_number(out, R"(,"server_id":)", stamp.server_id);
   if (is_snapshot) {
-    source_ += R"(,"gtid":null)";
+    out += R"(,"gtid":null)";
   } else {
-    append_json_string(stamp.gtid, source_ += R"(,"gtid":)");
+    append_json_string(stamp.gtid, out += R"(,"gtid":)");
   }
-  append_json_string(is_snapshot ? last.file : stamp.file, source_ += R"(,"file":)");
-  cdc::append_number(source_, R"(,"pos":)", is_snapshot ? last.offset : stamp.offset);
-  cdc::append_number(source_, R"(,"row":)", stamp.row);
-  source_.append(R"(,"thread":)").append(stamp.thread == 0 ? "null" : fmt::format_int(stamp.thread).c_str()).append(R"(,"query":null)");
-  return encoder_.event({.op = op,
-                         .rows = rows,
-                         .is_snapshot = is_snapshot,
-                         .commit = stamp.commit,
-                         .index = stamp.index,
-                         .time_us = stamp.time_us,
-                         .now_us = parts_.context.wall_us(),
-                         .source = source_});
+  append_json_string(is_snapshot ? last.file : stamp.file, out += R"(,"file":)");
+  cdc::append_number(out, R"(,"pos":)", is_snapshot ? last.offset : stamp.offset);
+  cdc::append_number(out, R"(,"row":)", stamp.row);
+  out.append(R"(,"thread":)").append(stamp.thread == 0 ? "null" : fmt::format_int(stamp.thread).c_str()).append(R"(,"query":null)");
 }
 
 void note_dropped(const CaptureParts& parts, const TableName& table) {
   if (!parts.settings.is_debezium()) return;
   parts.progress.state.edit().dropped.report(parts.context, parts.settings, debezium::TableId{table.database, table.table}.label());
-}
-
-void forget_dropped(const CaptureParts& parts, const TableName& table) {
-  cdc::resolve_notice(parts.context, cdc::Notice::kDroppedTable, debezium::TableId{table.database, table.table}.label());
 }
 
 void show_shared_topics(const CaptureParts& parts, cdc::StatusBoard::Conditions& conditions) {

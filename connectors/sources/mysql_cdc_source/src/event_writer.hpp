@@ -3,7 +3,7 @@
 
 #include <sluice/change/table_info.hpp>
 #include "capture_parts.hpp"
-#include "connectors/lib/cdc/envelope.hpp"
+#include "connectors/lib/cdc/emitter.hpp"
 #include "tables/layout.hpp"
 
 namespace sluice::mysql_cdc {
@@ -23,12 +23,12 @@ struct Stamp {
   std::uint64_t thread = 0;  // 0 if unknown
 };
 
-// Turns changes, snapshot rows and markers into records in the outbox. An event that cannot be written sets its table's `trouble`.
+// Gives the emitter what only MySQL knows about tables and changes. An event that cannot be written sets its table's `trouble`.
 class EventWriter {
  public:
-  explicit EventWriter(const CaptureParts& parts) : parts_(parts), state_(parts.progress.state) {}
+  explicit EventWriter(const CaptureParts& parts);
 
-  void limit_records(std::uint64_t bytes_max) { record_bytes_max_ = bytes_max; }
+  void limit_records(std::uint64_t bytes_max) { emitter_.limit_records(bytes_max); }
   // Empty for the connector's own topic.
   [[nodiscard]] std::string topic(const TableName& name) const;
 
@@ -37,31 +37,30 @@ class EventWriter {
   void truncate(Layout& table, const Stamp& stamp, bool begins_snapshot = false);
   void marker(Layout& table, cdc::Marker::Kind kind, const Stamp& stamp);
   // Ends the transaction, if it had an event with an atomic stamp.
-  void commit(const Stamp& stamp);
-  void resume_transaction() { transaction_open_ = parts_.settings.whole_transactions; }
+  void commit(const Stamp& stamp) { emitter_.commit(stamp.commit); }
+  void resume_transaction() { emitter_.resume_transaction(); }
 
-  // These three are for use between transactions. The stamp follows every event so far, also those of earlier connections.
+  // These four are for use between transactions. The stamp follows every event so far, also those of earlier connections.
   [[nodiscard]] Stamp next_stamp();
-  void row(Layout& table, const cdc::Tuple& row);
-  void absent_row(Layout& table, const cdc::Tuple& key);
+  void row(Layout& table, const cdc::Tuple& row) { emit(table, 'r', next_stamp(), {.after = &row}); }
+  void absent_row(Layout& table, const cdc::Tuple& key) { emit(table, 'd', next_stamp(), {.before = &key, .before_is_key = true}); }
+  void end_snapshot(Layout& table);
 
   // Records that consumers lack changes of the table. Keeps an earlier problem.
   void report(const TableName& table, std::string code, std::string_view cause, std::string_view cure);
 
  private:
-  [[nodiscard]] const EventFormat& format(Layout& table, bool atomic);
-  [[nodiscard]] cdc::TableInfo table_info(const Layout& table, const TableState& known, bool atomic) const;
-  [[nodiscard]] cdc::Event event(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
-  void push(const Layout& table, cdc::Event event);
-  void push_delete(const Layout& table, cdc::Event event);
-  void enqueue(cdc::Event&& event) { parts_.progress.outbox.push(std::move(event), parts_.progress.resume); }
+  [[nodiscard]] cdc::EventTable& events_of(Layout& table);
+  [[nodiscard]] const cdc::EventTable& described(Layout& table, const Stamp& stamp);
+  // The result is valid until the next call.
+  [[nodiscard]] cdc::Change change_of(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
+  void emit(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
 
   const CaptureParts parts_;
   State& state_;
-  const std::shared_ptr<const cdc::Destination> commits_ = std::make_shared<cdc::Destination>(cdc::Destination{.route = {.partition = 0}});
-  std::uint64_t record_bytes_max_ = 0;
+  cdc::Emitter emitter_;
   Stamp last_stamp_;
-  bool transaction_open_ = false;
+  std::string source_;
 };
 
 }  // namespace sluice::mysql_cdc

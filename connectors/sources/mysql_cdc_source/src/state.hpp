@@ -8,6 +8,7 @@
 
 #include "binlog/column.hpp"
 #include "binlog/gtid.hpp"
+#include "connectors/lib/cdc/emitter.hpp"
 #include "connectors/lib/cdc/notices.hpp"
 #include "connectors/lib/cdc/outbox.hpp"
 #include "connectors/lib/cdc/problem.hpp"
@@ -62,6 +63,13 @@ struct TableState {
   [[nodiscard]] bool has_work() const { return step != Step::kStreaming || !keys.empty(); }
   [[nodiscard]] bool in_snapshot() const { return step == Step::kWaiting || step == Step::kReading; }
   [[nodiscard]] bool awaits_first_snapshot() const { return step == Step::kWaiting && !reload; }
+  [[nodiscard]] cdc::SnapshotProgress progress() const {
+    return {.waiting = step == Step::kWaiting,
+            .reading = step == Step::kReading,
+            .reload = reload,
+            .marks_end = marks_end,
+            .lacks_rows = has_work() || trouble};
+  }
 };
 using Step = TableState::Step;
 

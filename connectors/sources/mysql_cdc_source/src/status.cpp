@@ -14,11 +14,6 @@ namespace {
 constexpr const char* kUncheckedCode = "mysql.unlogged_unchecked";
 constexpr const char* kRestartSubject = "restart";
 
-void add_condition(CaptureStatus& status, const std::string& subject, const Problem& problem, Severity severity) {
-  status.conditions[{problem.code, subject}] = {
-      .code = problem.code, .subject = subject, .severity = severity, .text = problem.text, .hint = problem.hint};
-}
-
 // A snapshot is complete only once the log has its last rows.
 TableState shown_state(const Progress& progress, const TableName& name) {
   const auto known = progress.state.table(name);
@@ -35,10 +30,7 @@ Problem obstacle_of(const CaptureParts& parts, const Definition& table, const Ta
     // The stream may not have reached the statement that explains a missing column.
     if (layout.blocked && (!layout.may_leak || parts.definitions.current(table.name))) return layout.blocked;
   }
-  if (failure != nullptr && known.has_work()) {
-    return {"mysql.snapshot", fmt::format("the snapshot of table {} cannot go on: {}", table.name.sql(), failure->text),
-            failure->hint.empty() ? "The connector retries." : failure->hint};
-  }
+  if (failure != nullptr && known.has_work()) return cdc::failed_snapshot("mysql.snapshot", table.name.sql(), *failure);
   return {};
 }
 
@@ -47,25 +39,22 @@ TableStatus& add_table(CaptureStatus& status, const CaptureParts& parts, const D
   const std::string label = parts.selection.label(table.name);
   TableStatus& shown = status.tables[label] = {.name = label, .state = "streaming", .lag_ms = 0};
   if (known.has_work()) {
-    shown.state = known.step == Step::kWaiting || known.step == Step::kCreated ? "waiting" : "snapshot";
-    shown.rows_done = static_cast<std::uint64_t>(known.rows);
-    shown.rows_total = table.rows_estimate == 0 ? 0 : std::max(table.rows_estimate, shown.rows_done);
-    shown.text = known.reason;
+    const bool is_running = known.step != Step::kWaiting && known.step != Step::kCreated;
+    cdc::show_snapshot(shown, is_running, static_cast<std::uint64_t>(known.rows), table.rows_estimate, known.reason);
   }
   Problem problem = obstacle_of(parts, table, known, failure);
   if (!problem && known.step != Step::kWaiting) problem = known.trouble;
   if (problem) {
-    add_condition(status, label, problem, Severity::kError);
-    shown.state = "held";
-    shown.text = problem.text;
-    shown.hint = problem.hint;
+    cdc::add_condition(status.conditions, label, problem, Severity::kError);
+    cdc::show_held(shown, problem);
   } else if (!known.reason.empty()) {
-    add_condition(status, label, {"mysql.snapshot", fmt::format("table {} gets a new snapshot: {}", label, known.reason)}, Severity::kInfo);
+    cdc::add_condition(status.conditions, label, {"mysql.snapshot", fmt::format("table {} gets a new snapshot: {}", label, known.reason)},
+                       Severity::kInfo);
   } else if (!table.cascades.empty() && parts.settings.cascades == CascadePolicy::kHold) {
-    add_condition(status, label,
-                  {kCascadeCode, fmt::format("table {} has a cascading foreign key, whose changes the server does not log", label),
-                   R"(The table is held when the key may have acted. Set `cascades = "snapshot"` to read it again instead.)"},
-                  Severity::kWarning);
+    cdc::add_condition(status.conditions, label,
+                       {kCascadeCode, fmt::format("table {} has a cascading foreign key, whose changes the server does not log", label),
+                        R"(The table is held when the key may have acted. Set `cascades = "snapshot"` to read it again instead.)"},
+                       Severity::kWarning);
   }
   if (parts.settings.is_debezium()) {
     known.losses.show(parts.settings, {table.name.database, table.name.table}, cdc::snapshot_command(parts.context.connector_key(), label),
@@ -87,7 +76,7 @@ void add_unmatched_entries(CaptureStatus& status, const CaptureParts& parts) {
     const Problem problem{
         "mysql.no_table", fmt::format("`{}` in `tables` matches no table that the user may read", entry),
         fmt::format("Check the name and its case, and that {} has SELECT on it. A view cannot be captured.", parts.server.account())};
-    add_condition(status, entry, problem, Severity::kWarning);
+    cdc::add_condition(status.conditions, entry, problem, Severity::kWarning);
     if (!pattern_of(entry).has_wildcard())
       status.tables[entry] = {.name = entry, .state = "held", .text = problem.text, .hint = problem.hint};
   }
@@ -99,10 +88,10 @@ void add_unmatched_entries(CaptureStatus& status, const CaptureParts& parts) {
                                  [&](const Column& column) { return parts.selection.entry_excludes(i, known, column.name); });
     };
     if (pattern_of(entry).has_wildcard() || any_table(has_column)) continue;
-    add_condition(status, entry,
-                  {"mysql.no_column", fmt::format("`{}` in `exclude_columns` matches no captured column", entry),
-                   "Write table.column or database.table.column."},
-                  Severity::kWarning);
+    cdc::add_condition(status.conditions, entry,
+                       {"mysql.no_column", fmt::format("`{}` in `exclude_columns` matches no captured column", entry),
+                        "Write table.column or database.table.column."},
+                       Severity::kWarning);
   }
 }
 
@@ -113,7 +102,7 @@ void add_unlogged_blind_spot(CaptureStatus& status, const CaptureParts& parts) {
   Problem problem{kUncheckedCode, "writes with sql_log_bin = 0 cannot be noticed: " + obstacle.text, obstacle.cure + '.'};
   const bool is_accepted = parts.settings.accept_unlogged_risk;
   if (!is_accepted) problem.hint += " Or set `accept_unlogged_risk = true`, and run `sluice mirror verify` on a schedule.";
-  add_condition(status, "", problem, is_accepted ? Severity::kInfo : Severity::kWarning);
+  cdc::add_condition(status.conditions, "", problem, is_accepted ? Severity::kInfo : Severity::kWarning);
 }
 
 }  // namespace
@@ -129,10 +118,10 @@ CaptureStatus CaptureStatus::of(const CaptureParts& parts, const Snapshots* snap
   add_unlogged_blind_spot(status, parts);
   if (parts.settings.is_debezium()) show_shared_topics(parts, status.conditions);
   if (parts.server.filters_log()) {
-    add_condition(status, "",
-                  {"mysql.setup", "the server omits a TRUNCATE or ALTER from its log if the session's default database is filtered",
-                   "Remove binlog_do_db and binlog_ignore_db."},
-                  Severity::kWarning);
+    cdc::add_condition(status.conditions, "",
+                       {"mysql.setup", "the server omits a TRUNCATE or ALTER from its log if the session's default database is filtered",
+                        "Remove binlog_do_db and binlog_ignore_db."},
+                       Severity::kWarning);
   }
   return status;
 }

@@ -18,10 +18,7 @@ TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& condi
   // A snapshot is complete only once the log has its last rows.
   if (const auto stored = view.stored.table(oid); known && !known->has_work() && stored && stored->has_work()) known = stored;
   const TableName& name = table != nullptr ? table->name : view.state.table(oid)->name;
-  const auto add = [&](const Problem& problem, Severity severity) {
-    conditions[{problem.code, name.sql()}] = {
-        .code = problem.code, .subject = name.sql(), .severity = severity, .text = problem.text, .hint = problem.hint};
-  };
+  const auto add = [&](const Problem& problem, Severity severity) { cdc::add_condition(conditions, name.sql(), problem, severity); };
   if (known && config_.is_debezium())
     known->losses.show(config_, {name.schema, name.name}, cdc::snapshot_command(context_.connector_key(), name.label()), conditions);
   const bool needs_read = known ? known->has_work() : config_.snapshot && !view.state.table(oid);
@@ -30,24 +27,19 @@ TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& condi
   TableStatus status{.name = name.label(), .state = started ? "streaming" : "waiting", .lag_ms = 0};
   if (const auto lag = view.lags_ms.find(oid); lag != view.lags_ms.end()) status.lag_ms = lag->second;
   if (needs_read) {
-    status.state = known && known->step != TableState::Step::kWaiting ? "snapshot" : "waiting";
-    status.rows_done = known ? known->rows : 0;
-    status.rows_total = table == nullptr || table->rows_estimate == 0 ? 0 : std::max(table->rows_estimate, status.rows_done);
-    status.text = known ? known->reason : "";
+    cdc::show_snapshot(status, known && known->step != TableState::Step::kWaiting, known ? known->rows : 0,
+                       table == nullptr ? 0 : table->rows_estimate, known ? known->reason : "");
   }
   Problem problem = known && known->step != TableState::Step::kWaiting ? known->trouble : Problem();
   if (const Outcome* const failure = view.snapshots == nullptr || !needs_read ? nullptr : view.snapshots->failure(oid)) {
-    problem = {"postgres.snapshot", fmt::format("the snapshot of table {} cannot go on: {}", name.sql(), failure->text),
-               failure->hint.empty() ? "The connector retries." : failure->hint};
+    problem = cdc::failed_snapshot("postgres.snapshot", name.sql(), *failure);
   }
   if (table != nullptr && needs_read && table->unreadable) problem = table->unreadable;
   if (table != nullptr && table->blocked) problem = table->blocked;
   if (table != nullptr && table->warning) add(table->warning, Severity::kWarning);
   if (problem) {
     add(problem, Severity::kError);
-    status.state = "held";
-    status.text = problem.text;
-    status.hint = problem.hint;
+    cdc::show_held(status, problem);
   } else if (const std::string blocker = view.snapshots == nullptr ? "" : view.snapshots->blocker(oid); !blocker.empty() && needs_read) {
     status.text = fmt::format("the snapshot of table {} waits for {} to end", name.sql(), blocker);
     add({"postgres.snapshot", status.text, "End that transaction, which may have written the table before it was published."},
@@ -62,9 +54,7 @@ TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& condi
 
 void CaptureStatus::show(const View& view) {
   Conditions conditions;
-  for (const auto& [subject, problem] : view.observation.warnings) {
-    conditions[{problem.code, subject}] = {.code = problem.code, .subject = subject, .text = problem.text, .hint = problem.hint};
-  }
+  for (const auto& [subject, problem] : view.observation.warnings) cdc::add_condition(conditions, subject, problem, Severity::kWarning);
   if (config_.is_debezium()) {
     std::vector<debezium::TableId> names;
     names.reserve(view.observation.tables.size());

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "catalog/table_definition.hpp"
+#include "connectors/lib/cdc/emitter.hpp"
 #include "connectors/lib/cdc/notices.hpp"
 #include "connectors/lib/debezium/losses.hpp"
 #include "visibility.hpp"
@@ -72,7 +73,13 @@ struct TableState {
   std::string encoded = {};
 
   [[nodiscard]] bool has_work() const { return step != Step::kStreaming || !keys.empty(); }
-  [[nodiscard]] bool is_being_read() const { return step == Step::kReading || step == Step::kEnding; }
+  [[nodiscard]] cdc::SnapshotProgress progress() const {
+    return {.waiting = step == Step::kWaiting,
+            .reading = step == Step::kReading || step == Step::kEnding,
+            .reload = reload,
+            .marks_end = marks_end,
+            .lacks_rows = has_work() || trouble};
+  }
 };
 
 // The part of the state that rarely changes.

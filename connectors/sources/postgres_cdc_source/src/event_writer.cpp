@@ -3,19 +3,23 @@
 
 #include <fmt/format.h>
 
-#include <sluice/utf8.hpp>
-
 #include "catalog/catalog.hpp"
-#include "connectors/lib/cdc/large_event.hpp"
+#include "catalog/debezium_columns.hpp"
+#include "connectors/lib/debezium/table_encoder.hpp"
 
 namespace sluice::postgres {
 namespace {
 
-cdc::Phase phase_of(const TableState* table) {
-  using Step = TableState::Step;
-  if (table == nullptr || table->step == Step::kWaiting) return cdc::Phase::kPending;
-  if (table->step != Step::kStreaming && table->reload) return cdc::Phase::kReload;
-  return table->has_work() || table->trouble ? cdc::Phase::kSnapshot : cdc::Phase::kStreaming;
+constexpr auto kDebeziumSource = std::to_array<debezium::SourceField>({{"string", "schema"},
+                                                                       {"string", "table"},
+                                                                       {"int64", "txId", true},
+                                                                       {"int64", "lsn", true},
+                                                                       {"int64", "xmin", true},
+                                                                       {"string", "origin", true},
+                                                                       {"int64", "origin_lsn", true}});
+
+std::string notice_subject(const TableName& table) {
+  return debezium::TableId{table.schema, table.name}.label();
 }
 
 }  // namespace
@@ -36,131 +40,122 @@ EventWriter::EventWriter(const CdcConfig& config, const Context& context, CdcSta
     : config_(config),
       context_(context),
       state_(state),
-      outbox_(outbox),
       catalog_(catalog),
       database_(PQdb(catalog.get())),
-      checks_text_(holds_unchecked_text(catalog)),
-      commits_(std::make_shared<cdc::Destination>(cdc::Destination{.route = {.partition = 0}})) {}
+      emitter_(config, context,
+               {.invalid_text_code = "postgres.invalid_text",
+                .large_event_code = "postgres.large_event",
+                .checks_text = holds_unchecked_text(catalog),
+                .enqueue = [&outbox, &state](cdc::Event&& event) { outbox.push(std::move(event), state); }}) {}
 
-const std::shared_ptr<const cdc::Destination>& EventWriter::destination(TableLayout& table, bool atomic) {
-  auto now = state_.table(table.name.oid);
-  if (table.destination && table.destination_state == now && table.destination_atomic == atomic) return table.destination;
-  const Capture& capture = *state_.capture;
-  const cdc::TableInfo info{.connector = std::string(context_.connector_key()),
-                            .origin = capture.system_id + '/' + database_,
-                            .id = std::to_string(table.name.oid),
-                            .schema = table.name.schema,
-                            .name = table.name.name,
-                            .publication = config_.publication,
-                            .version = now ? static_cast<std::int64_t>(now->version) : 0,
-                            .phase = now || config_.snapshot ? phase_of(now.get()) : cdc::Phase::kStreaming,
-                            .has_column_ids = table.column_ids.has_value(),
-                            .column_ids = table.column_ids.value_or(Numbers()),
-                            .markers = config_.truncate_events,
-                            .atomic = atomic,
-                            .fork = static_cast<std::int64_t>(capture.fork),
-                            .covered = now && now->step == TableState::Step::kWaiting && now->drops,
-                            .marks_ends = now && now->is_being_read() ? now->marks_end : config_.marks_ends()};
-  table.destination_state = std::move(now);
-  table.destination_atomic = atomic;
-  if (config_.is_debezium()) return table.destination = debezium::destination_of(config_, {table.name.schema, table.name.name}, info);
-  table.source = fmt::format(R"("connector":"postgresql","name":{},"db":{},"schema":{},"table":{})", cdc::json_quote(config_.slot),
-                             cdc::json_quote(database_), cdc::json_quote(table.name.schema), cdc::json_quote(table.name.name));
-  // One partition, because truncates and key changes must stay in order with every other event of the table.
-  return table.destination =
-             std::make_shared<cdc::Destination>(cdc::Destination{.topic = config_.whole_transactions ? "" : table.name.topic(config_),
-                                                                 .route = {.partition = 0},
-                                                                 .headers = {{cdc::kColumnsHeader, table.format.header()},
-                                                                             {cdc::kGenerationHeader, capture.generation},
-                                                                             {cdc::kTableHeader, info.encode()}}});
+cdc::EventTable& EventWriter::events_of(TableLayout& table) {
+  if (table.events) return *table.events;
+  const TableName& name = table.name;
+  const std::string names = fmt::format(R"(,"schema":{},"table":{})", cdc::json_quote(name.schema), cdc::json_quote(name.name));
+  table.events = std::make_shared<cdc::EventTable>(
+      cdc::EventTable{.rows = table.format,
+                      .topic = config_.whole_transactions ? "" : name.topic(config_),
+                      .label = notice_subject(name),
+                      .on_refusal = std::bind_front(&EventWriter::report, this, name),
+                      .source = config_.is_debezium() ? names
+                                                      : fmt::format(R"("connector":"postgresql","name":{},"db":{}{})",
+                                                                    cdc::json_quote(config_.slot), cdc::json_quote(database_), names)});
+  return *table.events;
 }
 
-cdc::Event EventWriter::event(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
-  if (table.encoder) {
-    cdc::Event out = debezium_event(table, op, stamp, rows);
-    out.destination = destination(table, /*atomic=*/false);
-    return out;
+void EventWriter::prepare(TableLayout& table) {
+  if (!config_.is_debezium()) return;
+  const TableName& name = table.name;
+  events_of(table).debezium = std::make_shared<debezium::TableEncoder>(
+      config_,
+      debezium::Table{.connector = "postgresql",
+                      .source_fields = kDebeziumSource,
+                      .database = database_,
+                      .id = {name.schema, name.name},
+                      .columns = debezium_columns(catalog_, name.oid, table.columns, table.column_ids),
+                      // A new primary can reuse positions.
+                      .generation = fmt::format("{}-{}", state_.capture->generation, state_.capture->fork)},
+      std::bind_front(&EventWriter::note_loss, this, name.oid));
+}
+
+const cdc::EventTable& EventWriter::described(TableLayout& table, const Stamp& stamp) {
+  cdc::EventTable& events = events_of(table);
+  const Capture& capture = *state_.capture;
+  if (events.is_described(capture.revision, stamp.atomic)) return events;
+  const auto known = state_.table(table.name.oid);
+  emitter_.describe(events, {.info = {.origin = capture.system_id + '/' + database_,
+                                      .id = std::to_string(table.name.oid),
+                                      .schema = table.name.schema,
+                                      .name = table.name.name,
+                                      .publication = config_.publication,
+                                      .version = known ? static_cast<std::int64_t>(known->version) : 0,
+                                      .has_column_ids = table.column_ids.has_value(),
+                                      .column_ids = table.column_ids.value_or(Numbers()),
+                                      .atomic = stamp.atomic,
+                                      .fork = static_cast<std::int64_t>(capture.fork),
+                                      .covered = known && known->step == TableState::Step::kWaiting && known->drops},
+                             .snapshot = known ? known->progress() : cdc::SnapshotProgress{.waiting = config_.snapshot},
+                             .generation = capture.generation,
+                             .revision = capture.revision});
+  return events;
+}
+
+cdc::Change EventWriter::change_of(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
+  cdc::Change change{.op = op,
+                     .rows = rows,
+                     .is_snapshot = stamp.xid == 0,
+                     .commit = static_cast<std::int64_t>(stamp.position.lsn),
+                     .index = static_cast<std::int64_t>(stamp.position.index),
+                     .time_us = stamp.time_us};
+  source_ = events_of(table).source;
+  if (!config_.is_debezium()) source_ += change.is_snapshot ? R"(,"snapshot":"true")" : R"(,"snapshot":"false")";
+  source_.append(R"(,"txId":)").append(change.is_snapshot ? "null" : fmt::format_int(stamp.xid).c_str());
+  if (!config_.is_debezium()) cdc::append_number(source_, R"(,"ts_ms":)", stamp.time_us / 1000);
+  cdc::append_number(source_, R"(,"lsn":)", stamp.lsn);
+  if (config_.is_debezium()) {
+    source_ += R"(,"xmin":null,"origin":null,"origin_lsn":null)";
+    // Debezium starts the sequence with the previous commit. This one orders the events in the same way, and is the same in a replay.
+    sequence_.clear();
+    cdc::append_number(sequence_, R"("[\")", stamp.position.lsn);
+    cdc::append_number(sequence_, R"(\",\")", stamp.lsn);
+    change.sequence = sequence_ += R"(\"]")";
   }
-  transaction_open_ = transaction_open_ || stamp.atomic;
-  return cdc::make_event(destination(table, stamp.atomic), table.format, op, stamp.time_us, rows, [&](std::string& out) {
-    out += table.source;
-    if (stamp.xid == 0) {
-      out += R"(,"snapshot":"true","txId":null)";
-    } else {
-      cdc::append_number(out, R"(,"snapshot":"false","txId":)", stamp.xid);
-    }
-    cdc::append_number(out, R"(,"ts_ms":)", stamp.time_us / 1000);
-    cdc::append_number(out, R"(,"lsn":)", stamp.lsn);
-    cdc::append_number(out, R"(,"commit_lsn":)", stamp.position.lsn);
-    cdc::append_number(out, R"(,"index":)", stamp.position.index);
-  });
+  change.source = source_;
+  return change;
+}
+
+void EventWriter::emit(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
+  emitter_.row(described(table, stamp), change_of(table, op, stamp, rows));
 }
 
 void EventWriter::change(TableLayout& table, const pgoutput::Change& change, const Stamp& stamp) {
   using Kind = pgoutput::Change::Kind;
   using Old = pgoutput::Change::Old;
-  cdc::RowImages rows{.before = change.old == Old::kNone ? nullptr : &change.before, .before_is_key = change.old == Old::kKey};
-  if (change.kind == Kind::kDelete) return push_delete(table, event(table, 'd', stamp, rows));
-  if (rows.before != nullptr && table.format.key(change.before) != table.format.key(change.after)) {
-    Stamp earlier = stamp;
-    --earlier.position.index;
-    cdc::Event removal = event(table, 'd', earlier, rows);
-    cdc::Event creation = event(table, 'c', stamp, {.after = &change.after});
-    removal.headers.emplace_back(cdc::kNewKeyHeader, table.encoder ? table.encoder->key_header(change.after) : creation.key.value_or(""));
-    creation.headers.emplace_back(cdc::kOldKeyHeader, table.encoder ? table.encoder->key_header(change.before) : removal.key.value_or(""));
-    push_delete(table, std::move(removal));
-    return push(table, std::move(creation));
-  }
-  rows.after = &change.after;
-  push(table, event(table, change.kind == Kind::kInsert ? 'c' : 'u', stamp, rows));
+  const cdc::RowImages rows{.before = change.old == Old::kNone ? nullptr : &change.before,
+                            .before_is_key = change.old == Old::kKey,
+                            .after = change.kind == Kind::kDelete ? nullptr : &change.after};
+  emit(table, change.kind == Kind::kDelete ? 'd' : change.kind == Kind::kInsert ? 'c' : 'u', stamp, rows);
 }
 
 void EventWriter::truncate(TableLayout& table, const Stamp& stamp) {
+  const Oid oid = table.name.oid;
+  const bool begins = stamp.xid == 0;
   if (!config_.emits_truncates()) {
-    if (table.encoder && stamp.xid != 0) note_loss(table.name.oid, "", debezium::Loss::kTruncate);
+    if (!begins) note_loss(oid, "", debezium::Loss::kTruncate);
     return;
   }
-  cdc::Event out = event(table, 't', stamp, {});
-  out.headers.emplace_back(kSlotHeader, state_.capture->system_id + '/' + config_.slot);
-  if (stamp.xid == 0 && config_.emits_markers()) {
-    out.headers.emplace_back(cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode());
-    out.headers.emplace_back(cdc::kTableCountHeader, std::to_string(config_.whole_transactions ? state_.capture->tables.size() : 1));
-  }
-  if (const auto known = state_.table(table.name.oid); stamp.xid == 0 && known && known->unsent == TableState::Unsent::kLost) {
-    out.headers.emplace_back("sluice.skipped", "true");
-    state_.update(table.name.oid, [](TableState& t) { t.unsent = TableState::Unsent::kInserts; });
-  }
-  push(table, std::move(out));
-  if (stamp.xid == 0)
-    cdc::resolve_notice(context_, cdc::Notice::kDroppedTable, debezium::TableId{table.name.schema, table.name.name}.label());
-}
-
-void EventWriter::warn_of_skipped_rows(const TableName& table) {
-  if (warned_.insert(table.oid).second)
-    cdc::raise_notice_once(context_, cdc::Notice::kSkippedChanges, debezium::TableId{table.schema, table.name}.label());
-}
-
-// A mirror is right anyway, so the source warns only if its events are not meant for one.
-void EventWriter::lose_unsent_rows(const TableName& table) {
-  if (!config_.emits_markers()) return warn_of_skipped_rows(table);
-  if (state_.table(table.oid)->unsent != TableState::Unsent::kLost)
-    state_.update(table.oid, [](TableState& t) { t.unsent = TableState::Unsent::kLost; });
-}
-
-void EventWriter::commit() {
-  if (!std::exchange(transaction_open_, false)) return;
-  const cdc::Marker marker{.kind = cdc::Marker::Kind::kCommit, .commit = static_cast<std::int64_t>(state_.position.lsn)};
-  outbox_.push({.destination = commits_, .headers = {{cdc::kMarkerHeader, marker.encode()}}}, state_);
+  const bool skipped = begins && state_.table(oid) && state_.table(oid)->unsent == TableState::Unsent::kLost;
+  if (skipped) state_.update(oid, [](TableState& t) { t.unsent = TableState::Unsent::kInserts; });
+  emitter_.truncate(described(table, stamp), change_of(table, 't', stamp, {}),
+                    {.begins_snapshot = begins,
+                     .captured_tables = state_.capture->tables.size(),
+                     .slot = state_.capture->system_id + '/' + config_.slot,
+                     .skipped = skipped});
 }
 
 void EventWriter::marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp& stamp) {
-  if (!config_.emits_markers()) return;
-  transaction_open_ = transaction_open_ || stamp.atomic;
-  const cdc::Marker marker{
-      .kind = kind, .commit = static_cast<std::int64_t>(stamp.position.lsn), .index = static_cast<std::int64_t>(stamp.position.index)};
-  outbox_.push(
-      {.destination = destination(table, stamp.atomic), .timestamp_us = stamp.time_us, .headers = {{cdc::kMarkerHeader, marker.encode()}}},
-      state_);
+  emitter_.marker(described(table, stamp),
+                  {kind, static_cast<std::int64_t>(stamp.position.lsn), static_cast<std::int64_t>(stamp.position.index)}, stamp.time_us);
 }
 
 // No transaction commits at an odd LSN. Each stamp takes two indexes, as a change does.
@@ -171,44 +166,36 @@ Stamp EventWriter::next_stamp() {
   return {.position = last_stamp_, .lsn = lsn, .time_us = context_.wall_us()};
 }
 
-void EventWriter::begin_snapshot(TableLayout& table) {
-  truncate(table, next_stamp());
+void EventWriter::end_snapshot(TableLayout& table) {
+  if (emitter_.marks_end_of(state_.table(table.name.oid)->progress())) marker(table, cdc::Marker::Kind::kEnd, next_stamp());
 }
 
-void EventWriter::row(TableLayout& table, const Tuple& row) {
-  push(table, event(table, 'r', next_stamp(), {.after = &row}));
+void EventWriter::warn_of_skipped_rows(const TableName& table) {
+  if (warned_.insert(table.oid).second) cdc::raise_notice_once(context_, cdc::Notice::kSkippedChanges, notice_subject(table));
 }
 
-void EventWriter::absent_row(TableLayout& table, const Tuple& key) {
-  push_delete(table, event(table, 'd', next_stamp(), {.before = &key, .before_is_key = true}));
+// A mirror is right anyway, so the source warns only if its events are not meant for one.
+void EventWriter::lose_unsent_rows(const TableName& table) {
+  if (!config_.emits_markers()) return warn_of_skipped_rows(table);
+  if (state_.table(table.oid)->unsent != TableState::Unsent::kLost)
+    state_.update(table.oid, [](TableState& t) { t.unsent = TableState::Unsent::kLost; });
 }
 
-void EventWriter::push_delete(const TableLayout& table, cdc::Event event) {
-  cdc::Event tombstone{.destination = event.destination, .key = event.key, .timestamp_us = event.timestamp_us};
-  if (table.encoder && event.headers.back().first == cdc::kNewKeyHeader) tombstone.headers = {event.headers.back()};
-  push(table, std::move(event));
-  if (config_.tombstones && tombstone.key) outbox_.push(std::move(tombstone), state_);
+void EventWriter::note_dropped(const TableName& table) {
+  if (config_.is_debezium()) state_.edit().dropped.report(context_, config_, notice_subject(table));
 }
 
-void EventWriter::push(const TableLayout& table, cdc::Event event) {
-  if (checks_text_ && (!is_utf8(*event.payload) || (event.prefix && !is_utf8(*event.prefix)))) {
-    return report(table.name, "postgres.invalid_text", cdc::row_name(event) + " has text that is not UTF-8",
-                  "Correct the value or exclude its column.");
-  }
-  const auto refusal = cdc::fit_event(std::move(event), record_bytes_max_, config_,
-                                      [this](cdc::Event&& record) { outbox_.push(std::move(record), state_); });
-  if (refusal) report(table.name, "postgres.large_event", refusal->cause, refusal->cure);
+void EventWriter::note_loss(Oid table, const std::string& column, debezium::Loss loss) {
+  const auto known = state_.table(table);
+  if (config_.is_debezium() && known && !known->losses.has(column))
+    state_.update(table, [&](TableState& t) { t.losses.add(column, loss); });
 }
 
 void EventWriter::report(const TableName& table, std::string code, std::string_view cause, std::string_view cure) {
   const auto known = state_.table(table.oid);
   if (!known || known->trouble) return;
-  const std::string command = cdc::snapshot_command(context_.connector_key(), known->name.label());
-  state_.update(table.oid, [&](TableState& t) {
-    t.trouble = {.code = std::move(code),
-                 .text = fmt::format("copies of table {} are incomplete: {}", table.label(), cause),
-                 .hint = cure.empty() ? fmt::format("Run {}.", command) : fmt::format("{} Then run {}.", cure, command)};
-  });
+  const Problem trouble = emitter_.incomplete(std::move(code), table.label(), known->name.label(), cause, cure);
+  state_.update(table.oid, [&](TableState& t) { t.trouble = trouble; });
 }
 
 }  // namespace sluice::postgres

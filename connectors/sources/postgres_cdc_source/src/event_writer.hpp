@@ -8,8 +8,7 @@
 
 #include <sluice/change/table_info.hpp>
 #include "cdc_state.hpp"
-#include "connectors/lib/cdc/envelope.hpp"
-#include "connectors/lib/debezium/table_encoder.hpp"
+#include "connectors/lib/cdc/emitter.hpp"
 #include "pgoutput.hpp"
 
 namespace sluice::postgres {
@@ -29,25 +28,19 @@ struct TableLayout {
   RowFormat format;
   std::optional<Numbers> column_ids;  // absent if the attnums are unknown
   std::vector<SourceColumn> columns = {};
-  std::shared_ptr<debezium::TableEncoder> encoder = {};  // only for Debezium's envelope
-
-  // Cached by EventWriter for one state of the table.
-  std::string source = {};
-  std::shared_ptr<const cdc::Destination> destination = {};
-  std::shared_ptr<const TableState> destination_state = {};
-  bool destination_atomic = false;
+  std::shared_ptr<cdc::EventTable> events = {};  // cached by EventWriter
 };
 
 // The layout of a table's snapshot rows: its published columns without the excluded ones.
 [[nodiscard]] TableLayout layout_of(const TableDefinition& table, Connection& catalog);
 
-// Turns changes, snapshot rows and markers into records in the outbox. An event that cannot be written sets its table's `trouble`.
+// Gives the emitter what only PostgreSQL knows about tables and changes. An event that cannot be written sets its table's `trouble`.
 class EventWriter {
  public:
   EventWriter(const CdcConfig& config, const Context& context, CdcState& state, cdc::Outbox<CdcState>& outbox, Connection& catalog);
 
   void begin_poll(std::uint64_t record_bytes_max) {
-    record_bytes_max_ = record_bytes_max;
+    emitter_.limit_records(record_bytes_max);
     warned_.clear();
   }
   // Call before the layout's first change or row. It may query the catalog.
@@ -57,16 +50,17 @@ class EventWriter {
   void change(TableLayout& table, const pgoutput::Change& change, const Stamp& stamp);
   void truncate(TableLayout& table, const Stamp& stamp);
   // Ends the transaction, if it had an event with an atomic stamp.
-  void commit();
-  void resume_transaction() { transaction_open_ = config_.whole_transactions; }
+  void commit() { emitter_.commit(static_cast<std::int64_t>(state_.position.lsn)); }
+  void resume_transaction() { emitter_.resume_transaction(); }
   void marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp& stamp);
 
   // The rest is for use between transactions.
   // Follows every event so far, also those of earlier connections, and precedes the next transaction.
   [[nodiscard]] Stamp next_stamp();
-  void begin_snapshot(TableLayout& table);
-  void row(TableLayout& table, const Tuple& row);
-  void absent_row(TableLayout& table, const Tuple& key);
+  void begin_snapshot(TableLayout& table) { truncate(table, next_stamp()); }
+  void row(TableLayout& table, const Tuple& row) { emit(table, 'r', next_stamp(), {.after = &row}); }
+  void absent_row(TableLayout& table, const Tuple& key) { emit(table, 'd', next_stamp(), {.before = &key, .before_is_key = true}); }
+  void end_snapshot(TableLayout& table);
 
   // Tells the consumers that need every change that a row of a table without a key may have no events.
   void lose_unsent_rows(const TableName& table);
@@ -78,25 +72,22 @@ class EventWriter {
   void report(const TableName& table, std::string code, std::string_view cause, std::string_view cure);
 
  private:
-  [[nodiscard]] const std::shared_ptr<const cdc::Destination>& destination(TableLayout& table, bool atomic);
-  [[nodiscard]] cdc::Event event(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
-  [[nodiscard]] cdc::Event debezium_event(const TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
-  void push(const TableLayout& table, cdc::Event event);
-  void push_delete(const TableLayout& table, cdc::Event event);
+  [[nodiscard]] cdc::EventTable& events_of(TableLayout& table);
+  [[nodiscard]] const cdc::EventTable& described(TableLayout& table, const Stamp& stamp);
+  // The result is valid until the next call.
+  [[nodiscard]] cdc::Change change_of(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
+  void emit(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
 
   const CdcConfig& config_;
   const Context& context_;
   CdcState& state_;
-  cdc::Outbox<CdcState>& outbox_;
   Connection& catalog_;
   const std::string database_;
-  const bool checks_text_;
-  const std::shared_ptr<const cdc::Destination> commits_;
-  std::uint64_t record_bytes_max_ = 0;
+  cdc::Emitter emitter_;
   Position last_stamp_;
-  std::string scratch_;
+  std::string source_;
+  std::string sequence_;
   std::set<Oid> warned_;  // of skipped rows in this poll, so that a row needs no call to the host
-  bool transaction_open_ = false;
 };
 
 }  // namespace sluice::postgres

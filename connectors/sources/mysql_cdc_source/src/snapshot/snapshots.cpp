@@ -245,8 +245,7 @@ bool Snapshots::send_block(Read& read) {
 void Snapshots::finish(Read& read) {
   const auto known = state_.table(read.table->name);
   parts_.context.log(LogLevel::kInfo, fmt::format("the snapshot of {} is complete: {} rows", known->name.sql(), known->rows));
-  if (known->reload || known->marks_end || parts_.settings.marks_ends())
-    events_.marker(read.layout, cdc::Marker::Kind::kEnd, events_.next_stamp());
+  events_.end_snapshot(read.layout);
   state_.update(known->name, [](TableState& t) {
     t.step = Step::kStreaming;
     t.reload = t.marks_end = false;

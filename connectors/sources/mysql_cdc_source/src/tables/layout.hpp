@@ -9,9 +9,6 @@
 
 namespace sluice::mysql_cdc {
 
-class DebeziumFormat;
-struct EventFormat;
-
 // The columns of a table's events.
 struct Layout {
   TableName name = {};
@@ -24,8 +21,7 @@ struct Layout {
   std::set<std::string> excluded = {};  // in lower case
   bool may_leak = false;                // an excluded column is missing, and may be in `columns` under another name; implies `blocked`
   Problem blocked = {};
-  std::shared_ptr<EventFormat> format = {};       // cached by EventWriter
-  std::shared_ptr<DebeziumFormat> debezium = {};  // also, for Debezium's envelope
+  std::shared_ptr<cdc::EventTable> events = {};  // cached by EventWriter
 
   [[nodiscard]] static Layout of(const TableState& table, const Columns& all, const Selection& selection);
   // Points `values` at the layout's columns in a whole row.

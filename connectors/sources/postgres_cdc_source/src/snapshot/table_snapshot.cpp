@@ -89,8 +89,7 @@ void TableSnapshot::finish() {
   const TableState& before = stored();
   if (before.step == SnapshotStep::kStreaming) return;
   parts_.context.log(LogLevel::kInfo, fmt::format("the snapshot of {} is complete: {} rows", table_->name.sql(), before.rows));
-  if (before.reload || before.marks_end || parts_.config.marks_ends())
-    parts_.events.marker(layout_, cdc::Marker::Kind::kEnd, parts_.events.next_stamp());
+  parts_.events.end_snapshot(layout_);
   parts_.state.update(oid_, [](TableState& t) {
     t.step = SnapshotStep::kStreaming;
     t.reload = t.marks_end = false;

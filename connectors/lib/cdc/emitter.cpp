@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/cdc/emitter.hpp"
+
+#include <sluice/utf8.hpp>
+
+#include "connectors/lib/cdc/large_event.hpp"
+#include "connectors/lib/cdc/notices.hpp"
+
+namespace sluice::cdc {
+namespace {
+
+Phase phase_of(const SnapshotProgress& snapshot) {
+  if (snapshot.waiting) return Phase::kPending;
+  if (snapshot.reading && snapshot.reload) return Phase::kReload;
+  return snapshot.lacks_rows ? Phase::kSnapshot : Phase::kStreaming;
+}
+
+bool changes_key(const RowJson& format, const Tuple& before, const Tuple& after) {
+  for (std::size_t i = 0; i < format.columns().size(); ++i) {
+    if (format.columns()[i].key && before.at(i) != after.at(i)) return format.key(before) != format.key(after);
+  }
+  return false;
+}
+
+Event event_in_own_envelope(const RowJson& format, const Change& change) {
+  constexpr std::size_t kTypicalEventBytes = 640;
+  const RowImages& rows = change.rows;
+  std::string out;
+  out.reserve(kTypicalEventBytes);
+  out += R"({"before":)";
+  if (rows.before == nullptr) {
+    out += "null";
+  } else if (rows.before_is_key) {
+    format.append_key(*rows.before, out);
+  } else {
+    format.append_row(*rows.before, out);
+  }
+  out += R"(,"after":)";
+  if (rows.after == nullptr) {
+    out += "null";
+  } else {
+    format.append_row(*rows.after, out);
+    std::string unchanged;
+    for (std::size_t i = 0; i < rows.after->size(); ++i) {
+      if ((*rows.after)[i].kind == Cell::Kind::kUnchanged) append_json_string(format.columns()[i].name, unchanged += ',');
+    }
+    if (!unchanged.empty()) out.append(R"(,"unchanged":[)").append(unchanged, 1).append("]");
+  }
+  out.append(R"(,"source":{)").append(change.source);
+  append_number(out, R"(,"commit_lsn":)", change.commit);
+  append_number(out, R"(,"index":)", change.index);
+  out.append(R"(},"op":")").push_back(change.op);
+  append_number(out, R"(","ts_ms":)", change.time_us / 1000);
+  out += '}';
+  Event event{.payload = std::move(out), .timestamp_us = change.time_us};
+  if (const Tuple* row = rows.after != nullptr ? rows.after : rows.before) event.key = format.key(*row);
+  return event;
+}
+
+}  // namespace
+
+Emitter::Emitter(const CaptureSettings& settings, const Context& context, Source source)
+    : settings_(settings),
+      context_(context),
+      source_(std::move(source)),
+      commits_(std::make_shared<Destination>(Destination{.route = {.partition = 0}})) {}
+
+void Emitter::describe(EventTable& table, Description description) const {
+  TableInfo& info = description.info;
+  info.connector = context_.connector_key();
+  info.phase = phase_of(description.snapshot);
+  info.markers = settings_.emits_truncates();
+  info.marks_ends = description.snapshot.reading ? description.snapshot.marks_end && !settings_.is_debezium() : settings_.marks_ends();
+  // One partition, because truncates and key changes must stay in order with every other event of the table.
+  Destination destination{.topic = table.topic, .route = {.partition = 0}};
+  if (settings_.is_debezium()) {
+    info.has_column_ids = false;
+    destination.headers = {{kCaptureHeader, info.encode()}};
+  } else {
+    destination.headers = {
+        {kColumnsHeader, table.rows.header()}, {kGenerationHeader, std::string(description.generation)}, {kTableHeader, info.encode()}};
+  }
+  table.destination = std::make_shared<Destination>(std::move(destination));
+  table.revision = description.revision;
+  table.atomic = info.atomic;
+}
+
+Event Emitter::event(const EventTable& table, Change change) {
+  transaction_open_ = transaction_open_ || table.atomic;
+  if (table.debezium) change.now_us = context_.wall_us();
+  Event out = table.debezium ? table.debezium->event(change) : event_in_own_envelope(table.rows, change);
+  out.destination = table.destination;
+  return out;
+}
+
+void Emitter::row(const EventTable& table, const Change& change) {
+  const RowImages& rows = change.rows;
+  if (rows.after == nullptr) return push_delete(table, event(table, change));
+  if (rows.before != nullptr && changes_key(table.rows, *rows.before, *rows.after)) return move_row(table, change);
+  push(table, event(table, change));
+}
+
+void Emitter::move_row(const EventTable& table, const Change& change) {
+  Change half = change;
+  half.op = 'd';
+  half.rows.after = nullptr;
+  --half.index;
+  Event removal = event(table, half);
+  half.op = 'c';
+  half.rows = {.after = change.rows.after};
+  ++half.index;
+  Event creation = event(table, half);
+  removal.headers.emplace_back(kNewKeyHeader, table.debezium ? table.debezium->key_header(*change.rows.after) : creation.key.value_or(""));
+  creation.headers.emplace_back(kOldKeyHeader, table.debezium ? table.debezium->key_header(*change.rows.before) : removal.key.value_or(""));
+  push_delete(table, std::move(removal));
+  push(table, std::move(creation));
+}
+
+void Emitter::truncate(const EventTable& table, const Change& change, const Truncation& truncation) {
+  Event out = event(table, change);
+  if (!truncation.slot.empty()) out.headers.emplace_back(kSlotHeader, truncation.slot);
+  if (truncation.begins_snapshot && settings_.emits_markers()) {
+    out.headers.emplace_back(kMarkerHeader, Marker{.kind = Marker::Kind::kBegin}.encode());
+    out.headers.emplace_back(kTableCountHeader, std::to_string(settings_.whole_transactions ? truncation.captured_tables : 1));
+  }
+  if (truncation.skipped) out.headers.emplace_back(kSkippedHeader, "true");
+  push(table, std::move(out));
+  if (truncation.begins_snapshot) resolve_notice(context_, Notice::kDroppedTable, table.label);
+}
+
+bool Emitter::marks_end_of(const SnapshotProgress& snapshot) const {
+  return (snapshot.reload && settings_.emits_markers()) || (snapshot.marks_end && !settings_.is_debezium()) || settings_.marks_ends();
+}
+
+void Emitter::marker(const EventTable& table, const Marker& marker, std::int64_t time_us) {
+  if (!settings_.emits_markers() && marker.kind != Marker::Kind::kEnd) return;
+  transaction_open_ = transaction_open_ || table.atomic;
+  source_.enqueue({.destination = table.destination, .timestamp_us = time_us, .headers = {{kMarkerHeader, marker.encode()}}});
+}
+
+void Emitter::commit(std::int64_t position) {
+  if (!std::exchange(transaction_open_, false)) return;
+  const Marker marker{.kind = Marker::Kind::kCommit, .commit = position};
+  source_.enqueue({.destination = commits_, .headers = {{kMarkerHeader, marker.encode()}}});
+}
+
+void Emitter::push_delete(const EventTable& table, Event event) {
+  Event tombstone{.destination = event.destination, .key = event.key, .timestamp_us = event.timestamp_us};
+  if (table.debezium && event.headers.back().first == kNewKeyHeader) tombstone.headers = {event.headers.back()};
+  push(table, std::move(event));
+  if (settings_.tombstones && tombstone.key) source_.enqueue(std::move(tombstone));
+}
+
+bool Emitter::has_valid_text(const Event& event) {
+  if (event.prefix && event.prefix != valid_prefix_) {
+    if (!is_utf8(*event.prefix)) return false;
+    valid_prefix_ = event.prefix;
+  }
+  return is_utf8(*event.payload);
+}
+
+void Emitter::push(const EventTable& table, Event event) {
+  if (source_.checks_text && !has_valid_text(event)) {
+    return table.on_refusal(source_.invalid_text_code, row_name(event) + " has text that is not UTF-8",
+                            "Correct the value or exclude its column.");
+  }
+  if (const auto refusal = fit_event(std::move(event), record_bytes_max_, settings_, source_.enqueue))
+    table.on_refusal(source_.large_event_code, refusal->cause, refusal->cure);
+}
+
+Problem Emitter::incomplete(std::string code, std::string_view table, std::string_view captured_as, std::string_view cause,
+                            std::string_view cure) const {
+  const std::string command = snapshot_command(context_.connector_key(), captured_as);
+  return {.code = std::move(code),
+          .text = fmt::format("copies of table {} are incomplete: {}", table, cause),
+          .hint = cure.empty() ? fmt::format("Run {}.", command) : fmt::format("{} Then run {}.", cure, command)};
+}
+
+}  // namespace sluice::cdc
