@@ -99,6 +99,53 @@ class FirstSnapshot(SnapshotCase):
 
 
 @both_ways
+class EndMarkers(SnapshotCase):
+    def ends(self, job, table):
+        """The number of the table's end markers in the log."""
+        records = job.daemon.command("consume", "db/capture" if self.whole_transactions else f"db/public.{table}").splitlines()
+        headers = [{header["name"]: header["value"] for header in json.loads(record)["headers"]} for record in records]
+        return sum(each.get("sluice.marker", "").startswith("end ") and json.loads(each["sluice.table"])["name"] == table for each in headers)
+
+    def test_a_first_snapshot_has_none_by_default(self):
+        self.assertEqual(self.ends(self.mirror(THREE_ITEMS), "items"), 0)
+
+    def test_every_snapshot_has_one(self):
+        job = self.mirror(THREE_ITEMS + KEYLESS.replace("items", "empty"), tables=("items", "empty"), mirror_protocol=2)
+        self.assertEqual([self.ends(job, table) for table in ("items", "empty", "other")], [1, 1, 1])
+        self.assertEqual({table["state"] for table in job.tables("mirror").values()}, {"streaming"})
+
+    def test_a_half_loaded_table_is_not_streaming(self):
+        gate = "CREATE FUNCTION gate(id int) RETURNS bool RETURN id < 2000 OR pg_advisory_xact_lock_shared(1) IS NOT NULL;"
+        job = self.job(ITEMS + FILL, target=gate + "CREATE TABLE items (id int PRIMARY KEY CHECK (gate(id)), v text)", mirror_protocol=2)
+        job.sink_options = "batching.max_records = 100"
+        job.target("SELECT pg_advisory_lock(1)")
+        job.start()
+        job.wait(lambda: job.state("capture", "items") == "streaming", "the source to finish")
+        job.wait(lambda: job.target("SELECT FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"), "the sink to reach the gate")
+        job.crash()
+        self.assertEqual(job.wait(lambda: job.state("mirror", "items"), "the table's state"), "snapshot")
+        job.target("SELECT pg_advisory_unlock(1)")
+        job.converges("items")
+        self.assertEqual(job.state("mirror", "items"), "streaming")
+
+    def changed_during_the_snapshot(self, before, after):
+        job = self.slow_job(ITEMS + FILL, rate=200)
+        job.capture["mirror_protocol"] = before
+        self.wait_for_rows(job.start(), 200)
+        job.capture["mirror_protocol"] = after
+        job.capture_options = ""
+        job.crash()
+        job.converges("items")
+        self.assertEqual((self.ends(job, "items"), job.state("mirror", "items")), (1, "streaming"))
+
+    def test_turned_off_during_the_snapshot(self):
+        self.changed_during_the_snapshot(2, 1)
+
+    def test_turned_on_during_the_snapshot(self):
+        self.changed_during_the_snapshot(1, 2)
+
+
+@both_ways
 class UnderLoad(SnapshotCase):
     DOCUMENTS = f"""CREATE TABLE items (id int PRIMARY KEY, v text, body text); {FILL}
                     UPDATE items SET body = id || {TOASTED} WHERE id % 10 = 0;"""

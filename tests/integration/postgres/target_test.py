@@ -188,6 +188,20 @@ class DeferrableConstraints(MirrorCase):
         self.shifts("CREATE TABLE items (id int PRIMARY KEY, place int);", self.KEY, "place")
 
 
+class DroppedTarget(MirrorCase):
+    def test_a_quiet_table_is_noticed(self):
+        job = self.mirror(THREE_ITEMS)
+        job.target("DROP TABLE items")
+        job.follow_snapshots(job.holds("items", "dropped", "sluice connector snapshot"))
+        job.converges("items")
+
+    def test_a_quiet_table_is_noticed_after_a_restart(self):
+        job = self.mirror(THREE_ITEMS)
+        with job.down():
+            job.target("DROP TABLE items")
+        job.holds("items", "dropped", "sluice connector snapshot")
+
+
 @both_ways
 class SharedTargetName(MirrorCase):
     def test_second_table_is_held_until_truncates_are_off(self):

@@ -25,6 +25,13 @@ class Migrations(CaptureCase):
             job.converges("items")
             self.assertEqual(job.snapshots("items"), 1, statement)
 
+    def test_every_table_becomes_streaming_with_end_markers(self):
+        job = self.mirror(THREE_ITEMS + "CREATE TABLE keyless (n INT)", mirror_protocol=2)
+        job.source("CREATE TABLE quiet (id INT PRIMARY KEY); CREATE TABLE busy (id INT PRIMARY KEY); INSERT INTO busy VALUES (1)")
+        tables = ("items", "other", "keyless", "quiet", "busy")
+        job.converges(*tables)
+        self.assertEqual({job.state(job.sink_key, table) for table in tables}, {"streaming"})
+
     def test_migrations_that_change_rows_are_followed_by_a_snapshot(self):
         job = self.mirror()
         for statement in ("ADD n DECIMAL(5,2) DEFAULT 1.25", "MODIFY n DECIMAL(5,1)", "ADD z INT NOT NULL", "ADD g INT AS (id * 2) VIRTUAL",
