@@ -36,7 +36,6 @@ void Mirror::assign(Session& sql, std::span<const Assignment> parts) {
   }
   SqlStore store(sql, dialect_, context_.connector_key());
   adopt_tables(store, applied);
-  if (!settings_.apply_truncates) mark_merging(store);
   engine_.assign(store, job_, topics);
 }
 
@@ -47,13 +46,6 @@ void Mirror::adopt_tables(SqlStore& store, const std::map<std::string, std::stri
            positions->second.find(cdc::json_quote(table.generation)) != std::string::npos;
   };
   Engine::edit_tables(store, is_adoptable, [&](TrackedTable& table) { table.job = job_; });
-}
-
-void Mirror::mark_merging(SqlStore& store) {
-  const auto replaces = [&](const std::string& key, const TrackedTable& table) {
-    return table.job == job_ && key == table.target.label() && !table.merges;
-  };
-  Engine::edit_tables(store, replaces, [](TrackedTable& table) { table.merges = true; });
 }
 
 void Mirror::share_publications(SqlStore& store) {

@@ -39,8 +39,6 @@ class Mirror {
  private:
   // Records this job in its rows from release 0.2.0. `applied` has the job's source positions by topic.
   void adopt_tables(SqlStore& store, const std::map<std::string, std::string>& applied);
-  // Tells other sinks that this one no longer removes rows, even from a table that has no events.
-  void mark_merging(SqlStore& store);
   // Copies each MySQL table's publication to the rows that release 0.2.0 wrote for the same database.
   void share_publications(SqlStore& store);
   [[nodiscard]] std::string choose_queue(Session& sql, const Assignment& part, const OffsetHistory& history);

@@ -19,6 +19,7 @@ struct MirrorOptions {
   bool follow_migrations = true;                        // also rename and drop columns, and replace a table that cannot be altered
   bool rename_tables = true;
   bool exclusive_targets = false;     // refuse two source tables for one target, even if `apply_truncates` is off
+  bool merges_untracked = false;      // tables of Debezium's events may share a target, and only their truncate events are refused
   bool applies_late_retries = false;  // apply a retried dead letter, with a warning, although its row may have changed since
 };
 

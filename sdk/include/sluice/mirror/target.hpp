@@ -60,6 +60,8 @@ class Target {
   virtual void start_attempt() {}
   // Runs before each record.
   virtual void next_record() {}
+  // Runs for each event of the table, also if it is queued or skipped.
+  virtual void note_event(const TargetName& /*target*/) {}
   // Runs after each commit, outside a transaction.
   virtual void committed() {}
   // Makes the current transaction give up quickly on a locked table.

@@ -112,6 +112,11 @@ Engine::~Engine() = default;
 void Engine::assign(Store& store, std::string job, const std::vector<std::string>& topics) {
   impl_->job = std::move(job);
   impl_->status.set_release_hint(store.release_hint());
+  // Tells other tables and sinks that this one no longer removes rows, even from a table that has no events.
+  const auto replaces = [&](const std::string& key, const TrackedTable& table) {
+    return table.job == impl_->job && key == table.target.label() && !table.merges;
+  };
+  if (!impl_->options.apply_truncates) edit_tables(store, replaces, [](TrackedTable& table) { table.merges = true; });
   const std::set<std::string> assigned(topics.begin(), topics.end());
   for (const auto& [key, table] : TableStore(store).list()) {
     if (assigned.contains(table.topic)) impl_->show(key, table);

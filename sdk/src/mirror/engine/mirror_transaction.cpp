@@ -329,6 +329,7 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
 void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, const TrackedTable* previous, const Event& event) {
   const cdc::TableInfo& info = event.source.info;
   const bool begins = event.marker == MarkerKind::kBegin && previous != nullptr;
+  target_.note_event(table.target);
   if (begins && !table.held.empty() && mirror_.replaces(info) && !retrying_) {
     queues_.discard(key);
     table.held = table.hint = {};

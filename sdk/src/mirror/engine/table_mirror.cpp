@@ -59,10 +59,23 @@ void TableMirror::take_over_old_name(TrackedTable& table) {
   }
 }
 
+// A target that may have other rows keeps its name.
+void TableMirror::release_old_name(const TrackedTable& table) {
+  for (const auto& [key, listed] : tables_.current(table.id)) {
+    const bool is_same = listed.id == table.id && listed.origin == table.origin && listed.connector == table.connector;
+    if (!is_same || listed.retired || listed.refused || !listed.held.empty() || listed.job != table.job) continue;
+    if (listed.source == table.source || listed.target == table.target || listed.version >= table.version) continue;
+    TrackedTable& old = tables_.lock(key);
+    target_.note_abandoned(old);
+    release(old);
+  }
+}
+
 void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const EventSource& source, std::uint64_t offset) {
   // A table that was created empty begins in the phase kStreaming, and has no end marker.
   table.loading = source.info.phase == Phase::kReload || (source.info.marks_ends && source.info.phase == Phase::kSnapshot);
   if (!replaces(source.info)) {
+    release_old_name(table);
     follow(table, source, /*refills=*/false);
     if (!options_.apply_truncates) target_.note_ignored_truncate(table, offset);
     const bool repeats =
@@ -168,7 +181,10 @@ void TableMirror::write(const TrackedTable& table, const cdc::TableInfo& info, R
 
 bool TableMirror::merges(const TrackedTable& table) {
   const auto is_other = [&](const TableStore::Writer& writer) {
-    return writer.table->id != table.id || writer.table->origin != table.origin;
+    const TrackedTable& other = *writer.table;
+    // A source that is set up again leaves the rows of its earlier tables behind.
+    const bool is_predecessor = other.connector == table.connector && other.source == table.source && other.job == table.job;
+    return !is_predecessor && (other.id != table.id || other.origin != table.origin);
   };
   return std::ranges::any_of(tables_.writers_of(table.target), is_other);
 }
@@ -204,7 +220,7 @@ void TableMirror::follow(TrackedTable& table, const EventSource& source, bool re
   if (replaced && !refills && !table.identity.empty() && target_.is_empty(table.target)) {
     table.incomplete = "the target table was dropped";
   } else if ((replaced || state.identity.empty()) && !refills && source.info.version != 0 && replaces(source.info) &&
-             !(target_.was_loaded(table) && !state.identity.empty()) && target_.is_empty(table.target)) {
+             !target_.was_loaded(table) && target_.is_empty(table.target)) {
     table.incomplete = "the sink did not receive its snapshot";
   }
   if (replaced) table.orphans.clear();

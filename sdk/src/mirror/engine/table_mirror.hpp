@@ -35,6 +35,7 @@ class TableMirror {
 
  private:
   void take_over_old_name(TrackedTable& table);
+  void release_old_name(const TrackedTable& table);
   // Whether another source table has the same target.
   [[nodiscard]] bool merges(const TrackedTable& table);
   void follow(TrackedTable& table, const EventSource& source, bool refills);

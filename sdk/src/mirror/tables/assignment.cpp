@@ -10,14 +10,37 @@ namespace {
 
 constexpr std::uint64_t kEpochCounterRange = 1U << 24U;  // the higher bits change when the connector moves to another node
 
+// A target that accepts any field may have created no table for a source table without rows.
+bool has_target(Workspace& work, const Assignment& part, const Predecessor& earlier, const std::string& table) {
+  const auto traced = std::ranges::find(earlier.traced, table, &Predecessor::TracedTable::table);
+  if (traced != earlier.traced.end()) return work.inspect(traced->target).has_value();
+  const std::string_view label = table;
+  const std::size_t dot = label.find('.');
+  const SourceName name{.stream = part.stream(),
+                        .topic = part.topic(),
+                        .schema = dot == std::string_view::npos ? "" : label.substr(0, dot),
+                        .table = label.substr(dot + 1)};
+  try {
+    return work.inspect(work.target.name_of(name)).has_value();
+  } catch (const OutcomeError& error) {
+    if (error.outcome().scope != OutcomeScope::kRecord) throw;
+    return false;
+  }
+}
+
 AppliedChanges adopt_predecessor(Workspace& work, const Assignment& part, const std::string& topic) {
+  // A topic that is created again has the same predecessor.
+  const std::string done = fmt::format("succeeded/{}/{}", topic, part.partition());
+  if (work.state.get(done)) return {};
   const auto earlier = work.target.predecessor(part);
   if (!earlier) return {};
+  work.state.set(done, "");
   for (const std::string& table : earlier->tables) {
     if (!work.state.get(kAdoptedEntries + table)) work.state.set(kAdoptedEntries + table, topic + ' ');
+    if (has_target(work, part, *earlier, table)) work.state.set(kAdoptedTargetEntries + table, "");
   }
   for (const Predecessor::TracedTable& table : earlier->traced) {
-    work.state.set(kTracedEntries + table.table, table.target);
+    if (!table.source_id.empty()) work.state.set(kTracedEntries + table.table, table.target);
     Layout layout = work.layouts.get(table.target);
     if (layout.is_known) continue;
     layout.columns = table.columns;
@@ -27,7 +50,7 @@ AppliedChanges adopt_predecessor(Workspace& work, const Assignment& part, const 
     work.layouts.save(table.target, layout);
   }
   for (const Predecessor::Problem& problem : earlier->problems) {
-    work.marks.add({.copy = {.source = problem.table},
+    work.marks.add({.copy = problem.table.empty() ? unknown_copy(topic) : Copy{.source = problem.table},
                     .code = problem.code,
                     .text = problem.text,
                     .found_us = std::max<std::int64_t>(problem.found_us, 1)});

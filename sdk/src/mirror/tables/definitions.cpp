@@ -47,6 +47,7 @@ void Definitions::swap_in_staging(const std::string& table) {
   work_.layouts.save(table, layout);
   const Table& staging = work_.layouts.staging(table);
   if (work_.inspect(staging.name)) work_.target.publish(staging, layout.is_outdated);
+  work_.target.drop(staging);
   layout.has_staging = layout.is_outdated = false;
   layout.swapped_identity = work_.inspect(table).value_or(TableFacts()).identity;
   work_.layouts.save(table, layout);
@@ -140,7 +141,6 @@ void Definitions::begin_staging(const std::string& table) {
 void Definitions::publish(const std::string& table) {
   work_.barrier(table);
   if (work_.layouts.get(table).has_staging) swap_in_staging(table);
-  work_.target.drop(work_.layouts.staging(table));
 }
 
 void Definitions::drop_staging(const std::string& table) {
@@ -157,7 +157,6 @@ void Definitions::redefine(const std::string& table) {
   work_.target.drop(staging);
   work_.target.create(staging);
   swap_in_staging(table);
-  work_.target.drop(staging);
 }
 
 }  // namespace sluice::mirror

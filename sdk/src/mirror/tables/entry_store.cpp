@@ -14,6 +14,11 @@ namespace {
 constexpr std::size_t kChunkBytes = 512U << 10U;
 constexpr std::string_view kQueueEntries = "queue/";
 
+// The start of the entries that index the tables by their ids. The table's key follows.
+std::string tables_with(const std::string& id) {
+  return "id/" + cdc::json_quote(id);
+}
+
 }  // namespace
 
 std::optional<EntryStore::StoredProgress> EntryStore::find_progress(const std::string& partition) const {
@@ -58,7 +63,9 @@ void EntryStore::save_table(const std::string& key, const std::optional<std::str
   const TrackedTable before = TrackedTable::decode(lock_table(key));
   const TrackedTable table = state ? TrackedTable::decode(*state) : before;
   work_.state.set(kTrackedEntries + key, state);
+  if (!before.id.empty()) work_.state.set(tables_with(before.id) + key, std::nullopt);
   if (table.id.empty()) return;
+  if (state) work_.state.set(tables_with(table.id) + key, "");
   // A snapshot may have ended the same problem earlier in the transaction.
   const bool is_new = table.incomplete != before.incomplete || table.version != before.version;
   if (is_new && !table.incomplete.empty() && !table.refused) {
@@ -68,7 +75,7 @@ void EntryStore::save_table(const std::string& key, const std::optional<std::str
 }
 
 void EntryStore::share_claim(const std::string& key, const TrackedTable& table, bool is_removed) {
-  const std::string holder = fmt::format("{}{}", key == table.target.label() ? "=" : "+", work_.state.prefix());
+  const std::string holder = fmt::format("{}{}", key == table.target.label() && !table.merges ? "=" : "+", work_.state.prefix());
   const std::string claim = TrackedTable{.target = table.target,
                                          .job = table.job,
                                          .connector = table.connector,
@@ -92,10 +99,11 @@ void EntryStore::share_claim(const std::string& key, const TrackedTable& table, 
 }
 
 std::vector<Store::TableRow> EntryStore::list_tables(const std::string& id) {
-  const std::string member = R"("id":)" + cdc::json_quote(id);
+  const std::string prefix = id.empty() ? kTrackedEntries : tables_with(id);
   std::vector<TableRow> rows;
-  for (auto& [key, state] : work_.state.list(kTrackedEntries, id.empty() ? "" : member)) {
-    rows.push_back({.key = key.substr(std::string_view(kTrackedEntries).size()), .state = std::move(state)});
+  for (const auto& [entry, value] : work_.state.list(prefix)) {
+    const std::string key = entry.substr(prefix.size());
+    rows.push_back({.key = key, .state = lock_table(key)});
   }
   return rows;
 }

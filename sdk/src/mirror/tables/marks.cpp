@@ -77,10 +77,14 @@ bool Marks::has_acknowledged() const {
 
 void Marks::drop_acknowledged() {
   for (const auto& [key, mark] : list("mark/")) {
-    if (!is_acknowledged(mark)) continue;
-    state_.set(key, std::nullopt);
-    has_changed_ = true;
+    if (is_acknowledged(mark)) state_.set(key, std::nullopt);
   }
+}
+
+// Another worker may have changed them.
+bool Marks::take_changed() {
+  const State::Entries now = state_.list("mark/");
+  return std::exchange(last_taken_, now) != now;
 }
 
 std::optional<Condition> Marks::find_incomplete(const Copy& copy) const {

@@ -51,9 +51,9 @@ class Marks {
   void rollback() { cleared_.clear(); }
   // Raises the conditions of the marks, if any are new.
   void raise();
-  void raise_all_later() { has_new_ = has_changed_ = true; }
+  void raise_all_later() { has_new_ = true; }
   // Whether marks have come or gone since the last call.
-  [[nodiscard]] bool take_changed() { return std::exchange(has_changed_, false); }
+  [[nodiscard]] bool take_changed();
 
  private:
   [[nodiscard]] std::vector<std::pair<std::string, Mark>> list(const std::string& prefix) const;
@@ -65,7 +65,7 @@ class Marks {
   const bool apply_truncates_;
   std::set<std::pair<std::string, std::string>> cleared_;  // codes and subjects
   bool has_new_ = false;
-  bool has_changed_ = false;
+  std::optional<State::Entries> last_taken_;
 };
 
 }  // namespace sluice::mirror

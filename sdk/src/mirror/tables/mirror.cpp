@@ -15,16 +15,24 @@
 namespace sluice::mirror {
 namespace {
 
-// The workers of a connector share its stored state.
-std::shared_ptr<std::mutex> connector_mutex(std::string_view connector) {
-  static std::mutex guard;
-  static std::map<std::string, std::weak_ptr<std::mutex>> mutexes;
-  const std::scoped_lock lock(guard);
-  std::weak_ptr<std::mutex>& known = mutexes[std::string(connector)];
-  auto shared = known.lock();
-  if (!shared) known = shared = std::make_shared<std::mutex>();
-  return shared;
-}
+// The workers of one connector, which share its stored state.
+struct Workers {
+  std::mutex mutex;
+  std::map<const void*, std::set<std::string>> topics;  // by worker
+
+  [[nodiscard]] static std::shared_ptr<Workers> of(std::string_view connector) {
+    static std::mutex guard;
+    static std::map<std::string, std::weak_ptr<Workers>> connectors;
+    const std::scoped_lock lock(guard);
+    std::weak_ptr<Workers>& known = connectors[std::string(connector)];
+    auto shared = known.lock();
+    if (!shared) known = shared = std::make_shared<Workers>();
+    return shared;
+  }
+  [[nodiscard]] bool read(const std::string& topic) const {
+    return std::ranges::any_of(topics, [&](const auto& worker) { return worker.second.contains(topic); });
+  }
+};
 
 // Its value is the prefix of the keys of the connector's last job.
 std::string last_job_key(const Context& context) {
@@ -45,11 +53,16 @@ class Mirror::Impl {
                  .whole_transactions = work_.atomicity == Atomicity::kTransaction,
                  .own_condition = [this](const TrackedTable& table) { return work_.marks.find_incomplete(copy_of(table)); }},
                 context) {}
+  ~Impl() {
+    thread_ = {};
+    const std::scoped_lock lock(workers_->mutex);
+    workers_->topics.erase(this);
+  }
 
   // Runs `action` under the connector's lock. No error leaves it with the scope record, because the daemon would blame a record.
   template <typename Action>
   auto guarded(const Action& action) {
-    const std::scoped_lock lock(*mutex_);
+    const std::scoped_lock lock(workers_->mutex);
     try {
       return action();
     } catch (const OutcomeError& error) {
@@ -76,6 +89,7 @@ class Mirror::Impl {
  private:
   [[nodiscard]] Engine::Backend backend() { return {.target = adapter_, .store = store_}; }
   void recover() {
+    has_failed_ = true;
     store_.expect_garbage();
     work_.recover();
   }
@@ -88,12 +102,13 @@ class Mirror::Impl {
 
   Workspace work_;
   EntryStore store_{work_};
-  TableAdapter adapter_{work_};
+  TableAdapter adapter_{work_, [this](const std::string& topic) { return workers_->read(topic); }};
   Engine engine_;
-  const std::shared_ptr<std::mutex> mutex_ = connector_mutex(work_.context.connector_key());
+  const std::shared_ptr<Workers> workers_ = Workers::of(work_.context.connector_key());
   std::map<std::string, Origin> assigned_;  // by partition_name
+  bool has_failed_ = false;                 // since the marks were last followed
   std::mutex timer_mutex_;
-  std::jthread thread_;  // last, so that it ends first
+  std::jthread thread_;
 };
 
 void Mirror::Impl::transact(const std::function<void()>& action) {
@@ -121,10 +136,10 @@ void Mirror::Impl::assign(std::span<const Assignment> parts) {
       topics.push_back(assigned_[name].full_topic());
     }
   });
-  checkpoint();
   publish_topics();
   show_adopted_tables(work_);
   engine_.assign(store_, job, topics);
+  checkpoint();
 }
 
 void Mirror::Impl::revoke(std::span<const Assignment> parts) {
@@ -135,7 +150,7 @@ void Mirror::Impl::revoke(std::span<const Assignment> parts) {
 void Mirror::Impl::publish_topics() {
   std::set<std::string> topics;
   for (const auto& [name, origin] : assigned_) topics.insert(origin.full_topic());
-  adapter_.set_topics(std::move(topics));
+  workers_->topics[this] = std::move(topics);
 }
 
 Mirror::Accepted Mirror::Impl::accept(const Batch& batch, std::uint32_t begin) {
@@ -205,7 +220,7 @@ bool Mirror::Impl::retry(const std::string& key) {
 // A table stops being incomplete when its mark is gone.
 void Mirror::Impl::follow_marks() {
   if (work_.marks.has_acknowledged()) transact([&] { work_.marks.drop_acknowledged(); });
-  if (!work_.marks.take_changed()) return;
+  if (!work_.marks.take_changed() && !std::exchange(has_failed_, false)) return;
   const auto is_settled = [&](const std::string& /*key*/, const TrackedTable& table) {
     return !table.incomplete.empty() && !table.refused && table.held.empty() && !work_.marks.find_incomplete(copy_of(table));
   };

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "state.hpp"
 
-#include <array>
+#include <algorithm>
+#include <bit>
 
 #include <fmt/format.h>
 
@@ -10,11 +11,11 @@
 namespace sluice::mirror {
 namespace {
 
-constexpr std::size_t kStateBuckets = 32;
+constexpr std::size_t kBucketBytes = 16U << 10U;  // on average, at most
 constexpr std::size_t kHeadBytesMax = 16U << 10U;
 
-std::size_t bucket_of(const std::string& key) {
-  return cdc::Fingerprint().add(key).value() % kStateBuckets;
+std::size_t bucket_of(const std::string& key, std::size_t buckets) {
+  return cdc::Fingerprint().add(key).value() % buckets;
 }
 
 void append_entry(std::string& members, const std::string& key, const std::string* value) {
@@ -63,11 +64,12 @@ void State::load(const std::string& head) {
   JsonDocument document;
   const JsonValue root = parse_stored(document, prefix_ + "head", head);
   const std::uint64_t spills = stored_count(root["spills"]);
+  const std::size_t buckets = stored_count(root["buckets"]);
   if (!std::exchange(head_, std::nullopt) || spills != spills_ || spills == 0) {
     entries_.clear();
     JsonDocument bucket;
-    for (std::size_t i = 0; spills > 0 && i < kStateBuckets; ++i) {
-      const std::string key = fmt::format("{}bucket:{}", prefix_, i);
+    for (std::size_t i = 0; i < buckets; ++i) {
+      const std::string key = bucket_key(i, buckets);
       for (const JsonValue entry : parse_stored(bucket, key, target_.read_state(key).value_or(""))) {
         entries_.emplace(entry.key(), entry.text());
       }
@@ -83,6 +85,7 @@ void State::load(const std::string& head) {
     }
   }
   spills_ = spills;
+  buckets_ = buckets;
   head_ = head;
 }
 
@@ -135,8 +138,8 @@ void State::commit() {
 void State::save() {
   if (is_saved_) return;
   write_head();
-  is_saved_ = true;
   if (head_ && head_->size() > kHeadBytesMax) spill();
+  is_saved_ = true;
 }
 
 void State::write_head() {
@@ -145,23 +148,32 @@ void State::write_head() {
     const auto found = entries_.find(key);
     append_entry(members, key, found == entries_.end() ? nullptr : &found->second);
   }
-  std::string head = fmt::format(R"({{"spills":{},"entries":{{{}}}}})", spills_, members);
+  std::string head = fmt::format(R"({{"spills":{},"buckets":{},"entries":{{{}}}}})", spills_, buckets_, members);
   target_.write_state(prefix_ + "head", head);
   head_ = std::move(head);
 }
 
-// The stored head has the same values, so a crash between two buckets changes nothing.
+std::string State::bucket_key(std::size_t index, std::size_t buckets) const {
+  return fmt::format("{}bucket:{}/{}", prefix_, index, buckets);
+}
+
+// The stored head has the same values, so a crash between two buckets changes nothing. A larger number of buckets has other keys.
 void State::spill() {
-  std::set<std::size_t> changed;
-  for (const std::string& key : recent_) changed.insert(bucket_of(key));
-  std::array<std::string, kStateBuckets> buckets;
-  for (const auto& [key, value] : entries_) append_entry(buckets.at(bucket_of(key)), key, &value);
-  for (std::size_t i = 0; i < kStateBuckets; ++i) {
-    if (spills_ == 0 || changed.contains(i)) target_.write_state(fmt::format("{}bucket:{}", prefix_, i), '{' + buckets.at(i) + '}');
+  std::size_t bytes = 0;
+  for (const auto& [key, value] : entries_) bytes += key.size() + value.size();
+  const std::size_t count = std::max(buckets_, std::bit_ceil((bytes / kBucketBytes) + 1));
+  std::map<std::size_t, std::string> changed;
+  for (const std::string& key : recent_) changed[bucket_of(key, count)];
+  for (std::size_t i = 0; count != buckets_ && i < count; ++i) changed[i];
+  for (const auto& [key, value] : entries_) {
+    if (const auto bucket = changed.find(bucket_of(key, count)); bucket != changed.end()) append_entry(bucket->second, key, &value);
   }
+  for (const auto& [index, members] : changed) target_.write_state(bucket_key(index, count), '{' + members + '}');
+  const std::size_t earlier = std::exchange(buckets_, count);
   ++spills_;
   recent_.clear();
   write_head();
+  for (std::size_t i = 0; earlier != count && i < earlier; ++i) target_.write_state(bucket_key(i, earlier), std::nullopt);
 }
 
 }  // namespace sluice::mirror

@@ -13,7 +13,7 @@ namespace sluice::mirror {
 // A connector's named texts, which change atomically on top of TableTarget::write_state.
 //
 // One stored value, the head, holds the entries that have changed lately, so writing it commits them. When it grows large, they move to
-// a fixed number of buckets. The cost of a commit therefore does not depend on the number of tables.
+// buckets, whose number grows with the state. The cost of a commit therefore does not depend on the number of tables.
 class State {
  public:
   using Entries = std::map<std::string, std::string>;
@@ -50,12 +50,14 @@ class State {
  private:
   void load(const std::string& head);
   void write_head();
+  [[nodiscard]] std::string bucket_key(std::size_t index, std::size_t buckets) const;
   void spill();
 
   TableTarget& target_;
   std::string prefix_;
   std::optional<std::string> head_;  // as last read or written; absent before the first refresh
   std::uint64_t spills_ = 0;
+  std::size_t buckets_ = 0;
   Entries entries_;
   std::set<std::string> recent_;  // the keys that the head has
   std::map<std::string, std::optional<std::string>> pending_;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "table_adapter.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include <sluice/change/fingerprint.hpp>
@@ -113,7 +115,7 @@ void TableAdapter::note_abandoned(const TrackedTable& table) {
 void TableAdapter::check_single_writer(const Wanted& wanted) {
   const Layout& layout = work_.layouts.get(wanted.copy.target);
   const bool is_other = layout.source != wanted.copy.source || layout.topic != wanted.topic;
-  if (layout.source.empty() || !is_other || !topics_.contains(layout.topic) || !work_.inspect(wanted.copy.target)) return;
+  if (layout.source.empty() || !is_other || !reads_topic_(layout.topic) || !work_.inspect(wanted.copy.target)) return;
   throw TransientError("mirror.same_target",
                        fmt::format("{} from {} cannot use {}, which mirrors {} from {}", wanted.copy.source, wanted.topic,
                                    wanted.copy.target, layout.source, layout.topic),
@@ -138,17 +140,19 @@ std::string TableAdapter::follow(const SchemaChange& change) {
   if (change.shared && work_.options.exclusive_targets && !is_same_table) check_single_writer(wanted);
   // An adopted table owns its target before its first event.
   const std::string& owner = work_.layouts.get(name).source;
-  if (owner != table.source && work_.state.get(kTracedEntries + owner) &&
+  if (owner != table.source && work_.options.apply_truncates &&
       work_.state.get(kAdoptedEntries + owner) == work_.layouts.get(name).topic + ' ')
     check_single_writer(wanted);
   if (change.refills) {
     work_.marks.clear(wanted.copy);
+    work_.marks.clear(unknown_copy(table.topic));
     work_.forget_pins(name);
     work_.state.set(kAdoptedEntries + table.source, std::nullopt);
   } else if (change.had_snapshot || !table.identity.empty()) {
     // The engine finds this too, but not when the transaction is repeated and the table has rows.
     const auto facts = definitions_.inspect(name);
-    if (!facts || (facts->identity != table.identity && !wanted.was_loaded && is_empty(change.target))) {
+    const bool was_adopted = wanted.was_loaded && work_.state.get(kAdoptedTargetEntries + table.source);
+    if (wanted.was_loaded ? !facts && was_adopted : !facts || (facts->identity != table.identity && is_empty(change.target))) {
       const bool was_there = !table.identity.empty() || wanted.was_loaded;
       work_.mark_at_once(
           Marks::incomplete(wanted.copy, was_there ? "the target table was dropped" : "the sink did not receive its snapshot"));
@@ -157,6 +161,15 @@ std::string TableAdapter::follow(const SchemaChange& change) {
   if (wanted.was_loaded && !change.refills)
     work_.state.set(kAdoptedEntries + table.source, table.topic + ' ' + columns_checksum(change.after));
   definitions_.follow(wanted);
+  const auto is_gone = [&](const TrackedColumn& old) {
+    return std::ranges::none_of(change.after, [&](const TrackedColumn& column) { return column.id == old.id && column.name == old.name; });
+  };
+  if (change.merges && std::ranges::any_of(change.before, is_gone)) {
+    work_.marks.add({.copy = wanted.copy,
+                     .code = kColumnsChangedCode,
+                     .text = fmt::format("{} has lost or renamed a column, which the sink does not follow in the shared table {}",
+                                         table.source, name)});
+  }
   return "";
 }
 
@@ -189,8 +202,10 @@ void TableAdapter::write(const TargetName& target, RowChange& change, WriteOptio
   // An outdated table keeps its old rows until the reload ends.
   if (layout.is_outdated && layout.has_staging) return;
   if (layout.is_outdated) definitions_.redefine(name);
-  if (change.operation == ChangeOperation::kTruncate && layout.claims.size() <= 1)
+  if (change.operation == ChangeOperation::kTruncate && layout.claims.size() <= 1) {
     work_.marks.clear({.source = layout.source, .target = name});
+    work_.marks.clear(unknown_copy(work_.origin.full_topic()));
+  }
   rows_.write(work_.layouts.live(name), change);
 }
 

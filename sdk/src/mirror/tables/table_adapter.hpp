@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
-#include <set>
 #include <string>
 
 #include "definitions.hpp"
@@ -13,12 +13,13 @@ namespace sluice::mirror {
 // The engine's Target, on top of a TableTarget.
 class TableAdapter final : public Target {
  public:
-  explicit TableAdapter(Workspace& work) : work_(work), decoder_(work.options.record_error, work.context) {}
+  // `reads_topic` tells whether any worker of the sink reads a topic, written stream/topic.
+  TableAdapter(Workspace& work, std::function<bool(const std::string&)> reads_topic)
+      : work_(work), decoder_(work.options.record_error, work.context), reads_topic_(std::move(reads_topic)) {}
 
-  // The topics that the sink reads, as stream/topic.
-  void set_topics(std::set<std::string> topics) { topics_ = std::move(topics); }
   void start_attempt() override;
   void next_record() override;
+  void note_event(const TargetName& target) override { work_.note_use(target.table); }
   [[nodiscard]] bool is_table_fault(const OutcomeError& error) const override { return error.outcome().scope == OutcomeScope::kRecord; }
 
   [[nodiscard]] TargetName name_of(const SourceName& source) override { return {.table = work_.target.name_of(source)}; }
@@ -55,6 +56,7 @@ class TableAdapter final : public Target {
   // Follows the schema marker of an adopted table. Returns false if its earlier columns are unknown.
   [[nodiscard]] bool follow_traced(const cdc::TableInfo& info, std::string_view adopted, const std::vector<TrackedColumn>& columns);
   void check_single_writer(const Wanted& wanted);
+  void check_not_shared(const Copy& copy);
   void ignore_truncate(const Copy& copy, std::uint64_t offset);
   [[nodiscard]] Copy untracked_copy(const RowChange& change, const cdc::TableInfo* info);
   // Brings the target of an event without a table header up to date.
@@ -66,7 +68,7 @@ class TableAdapter final : public Target {
   RowWriter rows_{work_};
   ChangeDecoder decoder_;
   cdc::TableInfoReader infos_;
-  std::set<std::string> topics_;
+  const std::function<bool(const std::string&)> reads_topic_;
   std::map<std::string, Followed> followed_;  // in this transaction, by database, schema and table
 };
 

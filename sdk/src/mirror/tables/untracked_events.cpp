@@ -58,7 +58,7 @@ const Copy& TableAdapter::follow_untracked(const Record& record, const RowChange
   const Wanted wanted{
       .copy = untracked_copy(change, info), .topic = work_.origin.full_topic(), .columns = track_columns(change.source_columns)};
   const Copy& copy = wanted.copy;
-  if (work_.options.apply_truncates || work_.options.exclusive_targets) check_single_writer(wanted);
+  if ((work_.options.apply_truncates && !work_.options.merges_untracked) || work_.options.exclusive_targets) check_single_writer(wanted);
   const bool truncates = change.operation == ChangeOperation::kTruncate;
   const std::string known_key = fmt::format("{}{} {}", kUntrackedEntries, wanted.topic, copy.target);
   if (!definitions_.inspect(copy.target) && work_.state.get(known_key) && !truncates) {
@@ -67,7 +67,8 @@ const Copy& TableAdapter::follow_untracked(const Record& record, const RowChange
   // A truncate event may not know the columns.
   if (truncates && wanted.columns.empty() && !work_.inspect(copy.target)) return (followed_[table] = {"none", copy}).copy;
   definitions_.follow(wanted);
-  work_.state.set(known_key, copy.source);
+  // Several tables of one topic leave the name of the first.
+  if (!work_.state.get(known_key) || !work_.options.merges_untracked) work_.state.set(known_key, copy.source);
   const std::string signature = columns_signature(record, change);
   const std::string signature_key = fmt::format("columns/{} {}", wanted.topic, copy.source);
   const std::string earlier = work_.state.get(signature_key).value_or("");
@@ -101,10 +102,22 @@ void TableAdapter::apply_untracked(const Record& record, std::string_view topic,
   write_untracked(copy, *change);
 }
 
+void TableAdapter::check_not_shared(const Copy& copy) {
+  for (const auto& [key, source] : work_.state.list(kUntrackedEntries)) {
+    const std::string topic = key.substr(0, key.find(' ')).substr(std::string_view(kUntrackedEntries).size());
+    const bool is_other = source != copy.source || topic != work_.origin.full_topic();
+    if (!is_other || key.substr(key.find(' ') + 1) != copy.target || !reads_topic_(topic)) continue;
+    throw TransientError("mirror.same_target",
+                         fmt::format("a truncate of {} would erase the rows of {} in {}", copy.source, source, copy.target),
+                         {.hint = "Give each table its own target, for example with {topic}, or set apply_truncates = false."});
+  }
+}
+
 void TableAdapter::write_untracked(const Copy& copy, RowChange& change) {
   if (change.operation == ChangeOperation::kTruncate) {
     if (!work_.inspect(copy.target)) return;
     if (!work_.options.apply_truncates) return ignore_truncate(copy, change.offset);
+    if (work_.options.merges_untracked) check_not_shared(copy);
     for (const auto& [key, offset] : work_.state.list(rejected_rows_of(copy.target))) work_.state.set(key, std::nullopt);
   } else if (work_.state.has_any(rejected_rows_of(copy.target))) {
     // The old and the new key of a moved row both get a later event.
@@ -117,7 +130,7 @@ void TableAdapter::write_untracked(const Copy& copy, RowChange& change) {
 }
 
 void TableAdapter::note_rejection(const Record& record, const Outcome& rejection) {
-  Copy copy;
+  Copy copy = unknown_copy(work_.origin.full_topic());
   try {
     AppliedChanges unfiltered;
     const cdc::TableInfo* const info = infos_.read(record);

@@ -86,10 +86,17 @@ class Workspace {
 inline constexpr const char* kAdoptedEntries = "adopted/";
 // The targets of the adopted tables whose column ids are known, by their names at the source.
 inline constexpr const char* kTracedEntries = "traced/";
+// Those of them whose targets existed at that time.
+inline constexpr const char* kAdoptedTargetEntries = "adopted target/";
 // The targets of the records without a table header. The key has the topic, a space and the target. The value names the source table.
 inline constexpr const char* kUntrackedEntries = "untracked/";
 // Each TrackedTable, by its key.
 inline constexpr const char* kTrackedEntries = "table/";
+
+// For a problem with a record that names no table. The next snapshot in the topic ends it.
+[[nodiscard]] inline Copy unknown_copy(const std::string& topic) {
+  return {.target = topic};
+}
 
 [[nodiscard]] inline Copy copy_of(const TrackedTable& table) {
   return {.source = table.source, .target = table.target.table, .connector = table.connector};

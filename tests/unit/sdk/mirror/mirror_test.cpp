@@ -170,6 +170,50 @@ TEST_F(MirrorTest, AMirrorThatStartsMidwayContinuesALoadedTargetButNotAnEmptyOne
   EXPECT_TRUE(sink.host.tables().at(0).needs_snapshot);
 }
 
+TEST_F(MirrorTest, ATableOfAnEarlierVersionKeepsItsTarget) {
+  sink.drain();
+  const auto before = rows_of(db, "t1");
+  db.state.clear();
+  db.predecessor = Predecessor{.tables = {"other.t1"}, .traced = {{.table = "other.t1", .target = "t1"}}};
+  sink.stop();
+  sink.drain();
+  table.rows.clear();
+  source.request_snapshot("public.t1");
+  source.finish_snapshots();
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1"), before);
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.held t1"));
+}
+
+TEST_F(MirrorTest, AnEmptyTableOfAnEarlierVersionNeedsNoTarget) {
+  db.predecessor = Predecessor{.tables = {"public.t1"}};
+  sink.committed["public.t1"] = source.topics["public.t1"].size();
+  table.rows.clear();
+  source.insert(table, "\"first\"");
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
+TEST_F(MirrorTest, WithoutTruncatesTheOldCopyOfARenamedTableIsReported) {
+  sink.options.apply_truncates = false;
+  sink.drain();
+  source.rename_table(table);
+  source.finish_snapshots();
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1r"), source.rows_of(table));
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.dropped public.t1"));
+}
+
+TEST_F(MirrorTest, TwoWorkersDoNotShareATarget) {
+  db.has_columns = false;
+  add_debezium_event('c', 1, "first");
+  sink.drain();
+  const Topics second_topic{{"other", source.topics["debezium"]}};
+  ModelSink second(db, second_topic);
+  EXPECT_THROW(second.drain(), ConnectorError);
+}
+
 TEST_F(MirrorTest, TheStateThatACommitWritesDoesNotGrowWithTheTables) {
   constexpr int kCommits = 20;
   ModelSource many(random, /*whole_transactions=*/true);
