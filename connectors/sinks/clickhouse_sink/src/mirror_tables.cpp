@@ -16,7 +16,8 @@ constexpr const char* kMirrorLayout =
 
 // npos unless the column is a whole element of the sorting key.
 std::size_t position_in_key(const std::string& sorting_key, const std::string& column) {
-  const std::string elements = ", " + sorting_key + ", ";
+  const bool is_enclosed = sorting_key.starts_with('(') && sorting_key.ends_with(')');
+  const std::string elements = fmt::format(", {}, ", is_enclosed ? sorting_key.substr(1, sorting_key.size() - 2) : sorting_key);
   return std::min(elements.find(fmt::format(", {}, ", column)), elements.find(fmt::format(", {}, ", quote_identifier(column))));
 }
 
