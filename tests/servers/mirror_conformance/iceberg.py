@@ -48,7 +48,9 @@ class Adapter(Destination):
         metadata = table.metadata()
         schema = next(schema for schema in metadata["schemas"] if schema["schema-id"] == metadata["current-schema-id"])
         schema = schema | {"fields": change(schema["fields"], metadata["last-column-id"] + 1)}
-        updates = [{"action": "add-schema", "schema": schema}, {"action": "set-current-schema", "schema-id": -1}]
+        # The catalog does not add a schema that the table had before.
+        schema_id = next((known["schema-id"] for known in metadata["schemas"] if known["fields"] == schema["fields"]), -1)
+        updates = [{"action": "add-schema", "schema": schema}, {"action": "set-current-schema", "schema-id": schema_id}]
         shared_catalog().request("POST", table.path, {"requirements": [], "updates": updates})
 
     def block(self, table):

@@ -41,12 +41,13 @@ class StateStore:
         self._cached: dict[str, tuple[int, str]] = {}  # the snapshot and the value, by key
 
     def _load(self) -> Table | None:
-        self._table = self._session.lake.load(REGISTRY_TABLE)
-        self._fresh_until = time.monotonic() + _FRESH_SECONDS
+        if not self._table or time.monotonic() >= self._fresh_until:
+            self._table = self._session.lake.load(REGISTRY_TABLE)
+            self._fresh_until = time.monotonic() + _FRESH_SECONDS
         return self._table
 
     def read(self, key: str) -> str | None:
-        table = self._table if time.monotonic() < self._fresh_until else self._load()
+        table = self._load()
         entry: str | None = table.properties.get(_PREFIX + key) if table else None
         if table is None or entry is None:
             return None

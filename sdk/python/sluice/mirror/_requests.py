@@ -32,7 +32,7 @@ class Requests:
     def __init__(self, target: TableTarget, context: Context, is_verifying: bool = False) -> None:
         self._target, self._context, self._is_verifying = target, context, is_verifying
         self._data = b""
-        self.has_shown_table = False
+        self.table_states: dict[str, str] = {}  # as last shown
         self.assignments: dict[tuple[str, str, int], Assignment] = {}  # by stream, topic and partition
 
     def answer(self, request: dict[str, Any], data: bytes) -> object:
@@ -51,8 +51,15 @@ class Requests:
         self._context.set_condition(severity=_SEVERITIES[severity], **condition)
 
     def _on_set_table(self, **table: Any) -> None:
-        self.has_shown_table = True
-        self._context.set_table(**table)
+        """A table is streaming only once readers have its rows. If that fails, the sink's next flush reports the error."""
+        begins_streaming = table["state"] == "streaming" and self.table_states.get(table["name"]) != "streaming"
+        self.table_states[table["name"]] = table["state"]
+        try:
+            if begins_streaming and self._target.atomicity == Atomicity.PER_TABLE:
+                with self._target.translating_errors():
+                    self._target.sync()
+        finally:
+            self._context.set_table(**table)
 
     def _on_lasting(self, operation: int, severity: int, code: str, subject: str, **occurrence: Any) -> LastingStatus:
         if operation == _RAISE:

@@ -86,7 +86,7 @@ class Mirror:
     @property
     def tracks_tables(self) -> bool:
         """Whether the status has listed a table. The events of Debezium do not describe their tables' states."""
-        return self._requests.has_shown_table
+        return bool(self._requests.table_states)
 
     def assign(self, assignments: Sequence[Assignment]) -> None:
         with self.lock:
