@@ -39,6 +39,24 @@ function(sluice_add_readme_target name)
   endif()
 endfunction()
 
+# sluice_add_mirror_conformance(NAME ADAPTER): the script BUILD/conformance, which runs the Python file ADAPTER with the installed Sluice and
+# the plugin NAME, and a test that runs it for each source.
+function(sluice_add_mirror_conformance name adapter)
+  cmake_path(ABSOLUTE_PATH adapter)
+  set(python_sdk ${SLUICE_SDK_PREFIX}/share/sluice/python)
+  set(program ${SLUICE_SDK_PREFIX}/bin/sluice)
+  foreach(word IN ITEMS adapter python_sdk program CMAKE_CURRENT_BINARY_DIR)
+    string(REPLACE "'" "'\\''" quoted_${word} "${${word}}")
+  endforeach()
+  file(GENERATE OUTPUT conformance CONTENT "#!/bin/sh
+export PYTHONPATH='${quoted_python_sdk}'\${PYTHONPATH:+:$PYTHONPATH}
+exec \"\${PYTHON:-python3}\" '${quoted_adapter}' --sluice '${quoted_program}' --plugin-path '${quoted_CMAKE_CURRENT_BINARY_DIR}' \"$@\"
+" FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
+  foreach(source IN ITEMS postgres mysql)
+    add_test(NAME ${name}.from_${source} COMMAND ${CMAKE_CURRENT_BINARY_DIR}/conformance --source ${source})
+  endforeach()
+endfunction()
+
 # sluice_package_connector(NAME CONTACT "Name <mail>"): `cmake --install` puts the plugin where a Sluice of the same prefix looks for it, and
 # `cpack` in the build folder makes a Debian package of it, sluice-NAME.
 function(sluice_package_connector name)

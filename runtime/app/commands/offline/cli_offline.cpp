@@ -137,6 +137,7 @@ void add_new_commands(CLI::App& app, CommandLine& line) {
     command->add_option("NAME", wanted.name, "Lower-case words with underscores, for example acme_events")->required();
     command->add_option("--dir", wanted.dir, "Parent directory of the project")->capture_default_str();
     command->add_option("--lang", wanted.lang, "Language of the project")->check(CLI::IsMember({"cpp", "python"}))->capture_default_str();
+    if (wanted.kind == "sink") command->add_flag("--mirror", wanted.mirror, "Create a C++ sink that mirrors database tables");
   }
 }
 

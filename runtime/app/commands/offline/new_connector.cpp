@@ -73,10 +73,23 @@ std::vector<std::string> python_project_commands(const fs::path& folder, const s
                       quoted((folder / "example" / (name + "_api.py")).string()))};
 }
 
+std::string first_job_arguments(const NewConnector& wanted, const fs::path& folder) {
+  if (!wanted.mirror) return "run --config " + quoted((folder / "example" / "sluice.toml").string());
+  return fmt::format("init --source postgres_cdc --sink {} --plugin-path {} --dir {}", wanted.name, quoted((folder / "build").string()),
+                     quoted((folder / "job").string()));
+}
+
+std::string file_to_edit(const NewConnector& wanted) {
+  if (wanted.lang == "python") return wanted.name + ".py";
+  return fmt::format("src/{}.cpp", wanted.mirror ? wanted.name : "back_end");
+}
+
 }  // namespace
 
 Result<ExitCode> new_connector(const Console& console, const NewConnector& wanted) {
   SLUICE_CHECK(judge_connector_name(wanted.name));
+  const bool python = wanted.lang == "python";
+  if (wanted.mirror && python) return fail(Errc::kInvalidArgument, "--mirror creates only C++ projects; remove --lang python");
   if (const auto installed = make_plugin_catalog({}, {})->resolve(wanted.name)) {
     return fail(Errc::kInvalidArgument,
                 fmt::format("the plugin '{0}' is already installed as {1}, and installing the new one would replace "
@@ -85,14 +98,13 @@ Result<ExitCode> new_connector(const Console& console, const NewConnector& wante
   }
   SLUICE_TRY(const fs::path program, files::own_program());
   const fs::path prefix = program.parent_path().parent_path();
-  const fs::path from = prefix / "share" / "sluice" / "templates" / (wanted.kind + "_template");
-  const bool python = wanted.lang == "python";
+  const fs::path from = prefix / "share" / "sluice" / "templates" / (wanted.mirror ? "mirror_template" : wanted.kind + "_template");
   SLUICE_TRY(const fs::path folder, write_scaffold({.from = from, .name = wanted.name, .into = wanted.dir, .python = python}));
   const fs::path shown = folder.lexically_normal();
   std::vector<std::string> commands =
       python ? python_project_commands(shown, wanted.name, prefix) : cpp_project_commands(console, shown, prefix);
-  commands.push_back(fmt::format("{} run --config {}", is_system_prefix(prefix) ? "sluice" : quoted(program.string()),
-                                 quoted((shown / "example" / "sluice.toml").string())));
+  commands.push_back(
+      fmt::format("{} {}", is_system_prefix(prefix) ? "sluice" : quoted(program.string()), first_job_arguments(wanted, shown)));
   if (console.json()) {
     json::object out;
     out["folder"] = shown.string();
@@ -103,7 +115,7 @@ Result<ExitCode> new_connector(const Console& console, const NewConnector& wante
     return ExitCode::kOk;
   }
   console.print(fmt::format("Created {}, a {} project. Implement the parts marked TODO(connector-author) in {}\n\nnext:\n", shown.string(),
-                            wanted.kind, (python ? shown / (wanted.name + ".py") : shown / "src" / "back_end.cpp").string()));
+                            wanted.kind, (shown / file_to_edit(wanted)).string()));
   for (const std::string& command : commands) console.print(fmt::format("  {}\n", command));
   return ExitCode::kOk;
 }

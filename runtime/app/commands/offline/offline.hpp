@@ -37,6 +37,7 @@ struct NewConnector {
   std::string name;
   std::string lang = "cpp";         // or "python"
   std::filesystem::path dir = ".";  // the connector's folder is made in it
+  bool mirror = false;              // a sink for the mirror engine
 };
 // Copies a template of the installation out, renames it and says what to do next.
 [[nodiscard]] Result<ExitCode> new_connector(const Console& console, const NewConnector& wanted);

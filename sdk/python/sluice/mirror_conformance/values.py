@@ -65,8 +65,15 @@ class SourceTable:
         """Empty if the rows are equal."""
         wanted, present = (collections.Counter(map(self._canonical, rows)) for rows in (self.rows, found))
         missing, extra = sorted((wanted - present).elements()), sorted((present - wanted).elements())
-        parts = [f"{len(rows)} {word}, such as {_show(rows[0])}" for word, rows in (("missing", missing), ("extra", extra)) if rows]
-        return f"of {len(self.rows)} rows, " + "; ".join(parts) if parts else ""
+        if not missing and not extra:
+            return ""
+        counts = f"of {len(self.rows)} rows, {len(missing)} missing and {len(extra)} extra"
+        if not missing or not extra:
+            return f"{counts}, such as {_show_row((missing or extra)[0])}"
+        row = dict(missing[0])
+        nearest = dict(min(extra, key=lambda other: len(set(other) ^ set(missing[0]))))
+        return f"{counts}; " + ", ".join(f"{name} is {_show(nearest.get(name))} instead of {_show(row.get(name))}"
+                                         for name in sorted(row.keys() | nearest.keys()) if row.get(name) != nearest.get(name))
 
     def _canonical(self, row: Row) -> Canonical:
         return tuple(sorted((name, self._spell(name, value)) for name, value in row.items() if value is not None))
@@ -78,5 +85,9 @@ class SourceTable:
             return f"<{type(value).__name__} {value!r}>"
 
 
-def _show(row: Canonical) -> str:
-    return "{" + ", ".join(f"{name}: {text[:48]!r}" + (f" ({len(text)} characters)" if len(text) > 48 else "") for name, text in row) + "}"
+def _show(text: str | None) -> str:
+    return "null" if text is None else repr(text[:48]) + (f" ({len(text)} characters)" if len(text) > 48 else "")
+
+
+def _show_row(row: Canonical) -> str:
+    return "{" + ", ".join(f"{name}: {_show(text)}" for name, text in row) + "}"
