@@ -77,7 +77,11 @@ bool Marks::has_acknowledged() const {
 
 void Marks::drop_acknowledged() {
   for (const auto& [key, mark] : list("mark/")) {
-    if (is_acknowledged(mark)) state_.set(key, std::nullopt);
+    if (!is_acknowledged(mark)) continue;
+    state_.set(key, std::nullopt);
+    if (mark.code != kIncompleteCode) continue;
+    // The operator may have repaired those rows, so their dead letters are no longer their last changes.
+    for (const auto& [row, offset] : state_.list("rejected/" + cdc::json_quote(mark.copy.target))) state_.set(row, std::nullopt);
   }
 }
 

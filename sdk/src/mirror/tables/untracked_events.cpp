@@ -154,6 +154,7 @@ void TableAdapter::apply_retried(const Record& record) {
   if (change == nullptr) return;
   const Copy copy = untracked_copy(*change, info);
   const std::string origin = fmt::format("{} {}", work_.origin.full_topic(), record.abi().origin->offset);
+  work_.marks.drop_acknowledged();
   const bool is_last = work_.state.get(rejected_row(copy.target, *change)) == origin;
   const bool is_allowed = change->operation != ChangeOperation::kTruncate && (is_last || work_.options.applies_late_retries);
   if (!is_allowed || work_.atomicity == Atomicity::kPerTable) {
