@@ -24,7 +24,7 @@ const std::string& live_index(const mirror::Table& table) {
   return table.staging_for.empty() ? table.name : table.staging_for;
 }
 
-// Set from the migration that needs another mapping until the reload that brings it.
+// Set from the migration that needs another mapping until the reload that brings it. It lists the fields whose mappings must stay.
 std::string remap_key(const std::string& index) {
   return "remap:" + index;
 }
@@ -52,7 +52,7 @@ bool has_values(JsonValue source, const std::vector<Field>& wanted) {
 }
 
 [[noreturn]] void throw_needs_snapshot(const std::string& text) {
-  throw TransientError(std::string(mirror::kValuesLost), text);
+  throw TransientError(std::string(mirror::kValuesLost), text, {.hint = "The table needs a snapshot."});
 }
 
 }  // namespace
@@ -93,7 +93,11 @@ std::optional<mirror::TableFacts> IndexTarget::inspect(const std::string& table)
 }
 
 void IndexTarget::create(const mirror::Table& table) {
-  if (table.staging_for.empty()) return indexes_.create(table.name);
+  if (table.staging_for.empty()) {
+    indexes_.create(table.name);
+    if (settings_.follow_migrations) indexes_.map_numbers(table.name, table.columns);
+    return;
+  }
   const auto refusal = indexes_.create_staging(table.name);
   if (!refusal) return;
   const std::string text = fmt::format("cannot create the index {} for a reload of {}: {}", table.name, table.staging_for, *refusal);
@@ -121,13 +125,22 @@ void IndexTarget::check_ids(const mirror::Table& table, const ColumnChange& chan
   }
 }
 
+void IndexTarget::check_mapping(const mirror::Table& table, const ColumnChange& change) {
+  if (indexes_.find_conflicts(table.name, {&change.after, 1}).empty()) return;
+  // A mapping that never had its column's type is the owner's choice, such as `date` for a text.
+  const std::set<std::string> chosen = indexes_.find_conflicts(table.name, table.columns);
+  if (chosen.contains(change.before.name)) return;
+  std::string names;
+  for (const std::string& name : chosen) names += (names.empty() ? "" : ",") + cdc::json_quote(name);
+  state_.write(remap_key(table.name), '[' + names + ']');
+  throw_needs_snapshot(fmt::format("the index {} maps the field {} to another type", table.name, change.after.name));
+}
+
 void IndexTarget::alter(const mirror::Table& table, const ColumnChange& change) {
-  if (change.kind == ColumnChange::Kind::kAdd) return;
   const bool maps_field = change.kind != ColumnChange::Kind::kDrop && table.staging_for.empty() && settings_.follow_migrations;
-  if (maps_field && !indexes_.find_conflicts(table.name, {&change.after, 1}).empty()) {
-    state_.write(remap_key(table.name), "yes");
-    throw_needs_snapshot(fmt::format("the index {} maps the field {} to another type", table.name, change.after.name));
-  }
+  if (maps_field) indexes_.map_numbers(table.name, {&change.after, 1});
+  if (change.kind == ColumnChange::Kind::kAdd) return;
+  if (maps_field) check_mapping(table, change);
   if (change.kind == ColumnChange::Kind::kRename) check_ids(table, change);
   if (change.kind != ColumnChange::Kind::kRetype) rewrite_field(index_of(table), change);
 }
@@ -159,12 +172,15 @@ void IndexTarget::publish(const mirror::Table& staging, bool redefines) {
   if (is_in_place(staging.name)) return;
   const std::string& live = staging.staging_for;
   if (!indexes_.identity(live)) indexes_.create(live);
-  if (redefines && settings_.follow_migrations && state_.read(remap_key(live))) {
-    const std::set<std::string> conflicts = indexes_.find_conflicts(live, staging.columns);
-    if (!conflicts.empty()) indexes_.replace(live, staging.name, conflicts);
+  if (const auto chosen = redefines && settings_.follow_migrations ? state_.read(remap_key(live)) : std::nullopt) {
+    std::set<std::string> conflicts = indexes_.find_conflicts(live, staging.columns);
+    JsonDocument names;
+    for (const JsonValue name : names.parse(*chosen)) conflicts.erase(std::string(name.text()));
+    if (!conflicts.empty()) indexes_.replace(live, staging, conflicts);
     state_.write(remap_key(live), std::nullopt);
     if (!conflicts.empty()) return;
   }
+  if (settings_.follow_migrations) indexes_.map_numbers(live, staging.columns);
   documents_.copy(staging.name, live);
   documents_.scan(live, [&](std::vector<Document> page) {
     std::vector<Document> wanted = page;

@@ -42,6 +42,8 @@ class IndexTarget final : public mirror::TableTarget {
   [[nodiscard]] bool is_in_place(const std::string& staging);
   void set_in_place(const std::string& staging, bool in_place);
   [[nodiscard]] const std::string& index_of(const mirror::Table& table);
+  // These throw an error with the code kValuesLost if the change needs a snapshot.
+  void check_mapping(const mirror::Table& table, const mirror::ColumnChange& change);
   void check_ids(const mirror::Table& table, const mirror::ColumnChange& change);
   void rewrite_field(const std::string& index, const mirror::ColumnChange& change);
   void update_by_replacing(const mirror::Table& table, const Document& wanted, const mirror::RowOperation& operation);

@@ -38,13 +38,13 @@ std::string add_alias_action(std::string_view index, std::string_view name, Json
                      members_of(alias, [](std::string_view) { return true; }));
 }
 
-// Covers the types of dynamic mapping, apart from text, which takes any scalar.
+// Covers the types that the sink or dynamic mapping chooses, apart from text, which takes any scalar.
 bool mapping_fits(std::string_view mapping, TypeKind kind) {
   using enum TypeKind;
   const bool is_integer = kind == kInt16 || kind == kInt32 || kind == kInt64;
   if (kind == kUnknown) return true;
   if (mapping == "long") return is_integer;
-  if (mapping == "float") return is_integer || kind == kFloat || kind == kDouble || kind == kDecimal;
+  if (mapping == "float" || mapping == "double") return is_integer || kind == kFloat || kind == kDouble || kind == kDecimal;
   if (mapping == "boolean") return kind == kBool;
   if (mapping == "date") return kind == kDate || kind == kTimestamp || kind == kTimestampTz;
   return true;
@@ -155,6 +155,25 @@ void Indexes::rename(const std::string& from, const std::string& to) {
   hand_over(from, to, "");
 }
 
+void Indexes::map_numbers(const std::string& index, std::span<const TableColumn> columns) {
+  const auto is_real = [](const TableColumn& column) {
+    return column.type.kind == TypeKind::kFloat || column.type.kind == TypeKind::kDouble;
+  };
+  if (std::ranges::none_of(columns, is_real)) return;
+  const JsonValue mappings = first_member(call("GET", index_path(index) + "/_mapping"))["mappings"];
+  if (mappings["dynamic_templates"].exists() || (mappings["dynamic"].exists() && mappings["dynamic"].text() != "true")) return;
+  std::string fields;
+  for (const TableColumn& column : columns) {
+    // NaN and the infinities arrive as strings.
+    if (is_real(column) && !mappings["properties"][column.name].exists())
+      fields += fmt::format(R"(,{}:{{"type":"double","ignore_malformed":true}})", json_quote(column.name));
+  }
+  if (fields.empty()) return;
+  // After a refusal, dynamic mapping applies.
+  const HttpResult& response = cluster_.send("PUT", index_path(index) + "/_mapping", R"({"properties":)" + object_of(fields) + '}');
+  if (response.status != 200 && !is_refusal(response)) throw_http_error(response);
+}
+
 std::set<std::string> Indexes::find_conflicts(const std::string& index, std::span<const TableColumn> columns) {
   std::set<std::string> names;
   const JsonValue fields = first_member(call("GET", index_path(index) + "/_mapping"))["mappings"]["properties"];
@@ -164,7 +183,7 @@ std::set<std::string> Indexes::find_conflicts(const std::string& index, std::spa
   return names;
 }
 
-void Indexes::replace(const std::string& index, const std::string& staging, const std::set<std::string>& fields) {
+void Indexes::replace(const std::string& index, const mirror::Table& staging, const std::set<std::string>& fields) {
   const JsonValue root = call("GET", index_path(index) + "?flat_settings=true");
   if (auto second = root.begin(); second == root.end() || ++second != root.end()) {
     throw TransientError("elasticsearch.unavailable", fmt::format("cannot change the mapping of {}, an alias of several indexes", index),
@@ -180,7 +199,8 @@ void Indexes::replace(const std::string& index, const std::string& staging, cons
   drop_staging(name);
   call("PUT", index_path(name),
        fmt::format(R"({{"settings":{},"mappings":{{"properties":{}{}}}}})", object_of(settings), object_of(kept), options));
-  documents_.copy(staging, name);
+  map_numbers(name, staging.columns);
+  documents_.copy(staging.name, name);
   documents_.refresh(name);
   hand_over(old_name, name, old_name == index ? index : "");
 }

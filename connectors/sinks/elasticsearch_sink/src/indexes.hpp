@@ -6,7 +6,7 @@
 #include <span>
 #include <string>
 
-#include <sluice/change/table_schema.hpp>
+#include <sluice/mirror/table_target.hpp>
 
 #include "documents.hpp"
 
@@ -27,10 +27,12 @@ class Indexes {
   // Keeps the settings, mappings and aliases.
   void rename(const std::string& from, const std::string& to);
 
+  // Maps the floating-point columns, unless the index has its own rule for them. Dynamic mapping would take `long` or `float`.
+  void map_numbers(const std::string& index, std::span<const TableColumn> columns);
   // The columns whose field has a mapping for another type.
   [[nodiscard]] std::set<std::string> find_conflicts(const std::string& index, std::span<const TableColumn> columns);
   // A mapping cannot change. This copies `staging` into a new index without the mappings of `fields`, and makes `index` an alias of it.
-  void replace(const std::string& index, const std::string& staging, const std::set<std::string>& fields);
+  void replace(const std::string& index, const mirror::Table& staging, const std::set<std::string>& fields);
 
  private:
   // Throws unless the status is 200. The result is valid until the next call.

@@ -157,7 +157,8 @@ void CollectionTarget::create(const mirror::Table& table) {
 void CollectionTarget::check_rename(const mirror::Table& table, const ColumnChange& change) const {
   const auto needs_snapshot = [&](std::string_view reason) {
     throw TransientError(std::string(mirror::kValuesLost),
-                         fmt::format("column {} was renamed to {}, which {}", change.before.name, change.after.name, reason));
+                         fmt::format("column {} was renamed to {}, which {}", change.before.name, change.after.name, reason),
+                         {.hint = "The table needs a snapshot."});
   };
   const bool has_composite_id = std::ranges::count(table.columns, true, &TableColumn::key) > 1;
   if ((change.before.key && has_composite_id) || change.before.name == "_id" || change.after.name == "_id") {

@@ -13,6 +13,7 @@ void MongodbSink::open() {
                                       .apply_truncates = settings_.apply_truncates,
                                       .follow_migrations = settings_.follow_migrations,
                                       .rename_tables = settings_.follow_migrations,
+                                      .merges_untracked = settings_.collection_template().is_constant(),
                                       .applies_late_retries = true};
   mirror_.emplace(target_, options, context_);
 }
