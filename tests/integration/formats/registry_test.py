@@ -117,7 +117,7 @@ class Framing(RegistryTest):
             binary(b"\2", b"\4", __value_schema_id=b"\1" + GUID.bytes, __key_schema_id=frame(1), trace=b"x"),
             binary(b"\1" + GUID.bytes + b"\2", frame(1) + b"\4", __value_schema_id=b""), binary(b"\2", __value_schema_id=b"\1short"))
         self.assertEqual([(part(each, "key"), part(each, "payload")) for each in (by_header, by_prefix)], [(b"2", b'{"n":1}')] * 2)
-        self.assertEqual([header["name"] for header in by_header["headers"]], ["trace"])
+        self.assertEqual([header["name"] for header in by_header["headers"]], ["trace", "sluice.schema"])
         self.assertIn("header is invalid", broken)
 
     def test_framed_output_drops_a_stale_header(self):

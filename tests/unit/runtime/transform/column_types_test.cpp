@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+// The description of a table follows the steps.
+#include "tests/unit/runtime/transform/support.hpp"
+
+namespace sluice::transform::test {
+namespace {
+
+// The header sluice.schema of the result, without quotes.
+std::string schema_after(const std::string& steps, const std::string& payload, const std::string& header, const std::string& value) {
+  std::string shown = run_one(steps, payload, {.headers = {{header, value}}});
+  EXPECT_FALSE(shown.starts_with("FAILED")) << shown;
+  if (header != "sluice.schema") {
+    EXPECT_TRUE(shown.contains(header + ':' + value)) << shown;
+  }
+  const std::size_t at = shown.find("sluice.schema:");
+  shown = at == std::string::npos ? "none" : shown.substr(at + 14);
+  std::erase(shown, '`');
+  return shown;
+}
+
+std::string row_schema_after(const std::string& steps) {
+  return schema_after(steps, "{`id`:1,`at`:null,`o`:{`n`:1}}", "sluice.schema", "key(id) struct<id:int64,at:date,o:struct<n:int32>>");
+}
+
+std::string event_schema_after(const std::string& steps) {
+  return schema_after(steps, "{`op`:`c`,`source`:{},`before`:null,`after`:{`id`:1,`n`:2}}", "postgres.columns",
+                      "{`id`:[23,-1,1],`n`:[20,-1,0]}");
+}
+
+TEST(ColumnTypes, FieldsKeepTheirTypesUnderOtherNames) {
+  EXPECT_EQ(row_schema_after("{`type`:`rename_fields`,`fields`:{`id`:`k`}},{`type`:`delete_fields`,`fields`:[`o`]}"),
+            "key(k) struct<k:int64,at:date>");
+  EXPECT_EQ(row_schema_after("{`type`:`keep_fields`,`fields`:[`at`]},{`type`:`add_fields`,`fields`:{`x`:1}}"), "struct<at:date>");
+}
+
+TEST(ColumnTypes, WrittenFieldsLoseTheirTypesEvenIfNull) {
+  EXPECT_EQ(row_schema_after("{`type`:`mask`,`fields`:[`at`,`o.n`,`id`]}"), "struct<id:auto,at:auto,o:auto>");
+  EXPECT_EQ(row_schema_after("{`type`:`hash`,`secret`:`0123456789abcdef`,`fields`:[`id`]},{`type`:`cast`,`fields`:{`at`:`string`}}"),
+            "key(id) struct<id:string,at:string,o:struct<n:int32>>");
+  EXPECT_EQ(row_schema_after("{`type`:`cast`,`fields`:{`id`:`string`},`when`:{`field`:`id`,`equals`:2}}"),
+            "key(id) struct<id:auto,at:date,o:struct<n:int32>>");
+  EXPECT_EQ(row_schema_after("{`type`:`rename_fields`,`fields`:{`id`:`at`},`overwrite`:true}"), "struct<at:auto,o:struct<n:int32>>");
+}
+
+TEST(ColumnTypes, AProgramEndsTheDescription) {
+  EXPECT_EQ(row_schema_after(jq(".at = 5")), "none");
+  EXPECT_EQ(row_schema_after(jq(".") + ",{`type`:`add_fields`,`fields`:{`$headers.sluice.schema`:`struct<at:int32>`}}"),
+            "struct<at:int32>");
+}
+
+TEST(ColumnTypes, AnUnwrappedRowGetsADescriptionIfItsSourceColumnsAreWrong) {
+  const std::string unwrap = "{`type`:`unwrap_envelope`}";
+  const std::string mask = "{`type`:`mask`,`fields`:[`after.n`]}";
+  EXPECT_EQ(event_schema_after(unwrap), "none");
+  EXPECT_EQ(event_schema_after(mask), "none");
+  EXPECT_EQ(event_schema_after(mask + ',' + unwrap), "key(id) struct<id:int32,n:auto>");
+  EXPECT_EQ(event_schema_after(unwrap + ",{`type`:`rename_fields`,`fields`:{`n`:`m`}}"), "key(id) struct<id:int32,m:int64>");
+  EXPECT_EQ(event_schema_after(unwrap + ',' + jq(".x = 1")), "none");
+  EXPECT_EQ(event_schema_after(unwrap + ',' + jq(".n |= tostring")), "key(id) struct<id:int32,n:auto>");
+}
+
+TEST(ColumnTypes, ADescribedEnvelopeGivesTheTypesOfItsRow) {
+  EXPECT_EQ(
+      schema_after("{`type`:`unwrap_envelope`}", "{`op`:`c`,`after`:{`n`:1}}", "sluice.types", "struct<op:string,after:struct<n:int32>>"),
+      "struct<n:int32>");
+}
+
+}  // namespace
+}  // namespace sluice::transform::test
