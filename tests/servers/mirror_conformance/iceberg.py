@@ -7,12 +7,24 @@ from sluice.mirror_conformance import Destination
 from tests.servers.iceberg.servers import PYTHON, LakeTable, shared_catalog
 from tests.support.catalogue import run
 
+# The sink reports any other writer, except for a compaction. Only `mirror verify` finds a compaction that has lost a row.
 DELETE_ROW = """
 import json, sys
 from pyiceberg.catalog import load_catalog
+from pyiceberg.table.snapshots import Operation, Summary
 settings, table, key = json.loads(sys.argv[1]), sys.argv[2], sys.argv[3]
 s3 = {"s3." + name.replace("_", "-"): value for name, value in settings["s3"].items()}
-load_catalog("lake", uri=settings["url"], **s3).load_table((settings["namespace"], table)).delete(f"id = {key}")
+catalog = load_catalog("lake", uri=settings["url"], **s3)
+commit = catalog.commit_table
+
+def as_compaction(update):
+    if update.action != "add-snapshot":
+        return update
+    summary = Summary(Operation.REPLACE, **update.snapshot.summary.additional_properties)
+    return update.model_copy(update={"snapshot": update.snapshot.model_copy(update={"summary": summary})})
+
+catalog.commit_table = lambda table, requirements, updates: commit(table, requirements, tuple(map(as_compaction, updates)))
+catalog.load_table((settings["namespace"], table)).delete(f"id = {key}")
 """
 # `sluice init` checks the sink's settings with the first python3 in PATH.
 os.environ["PATH"] = f"{PYTHON.parent}:{os.environ['PATH']}"
