@@ -167,8 +167,7 @@ class MirrorJob(contextlib.ExitStack):
         if sink["state"] in ("starting", "connecting"):
             return False
         committed = {partition["topic"]: partition["committed_next"] for partition in sink["partitions"]}
-        loading = [table for table in sink["tables"] if table["state"] == "snapshot" and captured.get(table["name"], {}).get("state") == "streaming"
-                   and "No event marks the end" not in (table.get("text") or "")]
+        loading = [table for table in sink["tables"] if table["state"] == "snapshot" and captured.get(table["name"], {}).get("state") == "streaming"]
         return not loading and all((committed.get(name) or 0) >= end for name, end in ends.items())
 
     def report(self):
