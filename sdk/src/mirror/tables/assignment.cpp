@@ -97,6 +97,11 @@ void prepare_partition(Workspace& work, EntryStore& store, const Assignment& par
     next.progress.applied = stored->progress.applied;
   } else if (part.committed_next() >= stored->progress.next_offset || !may_be_seek || !is_rebuilt(work, store, topic)) {
     return;
+  } else if (part.committed_next() == 0) {
+    // The tables go through their old names and versions again.
+    for (const Store::TableRow& row : store.list_tables("")) {
+      if (TrackedTable::decode(row.state).topic == topic) store.save_table(row.key, std::nullopt);
+    }
   }
   work.state.set("attempted/" + name, std::nullopt);
   store.set_progress(name, next);

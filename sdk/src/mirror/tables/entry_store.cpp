@@ -63,6 +63,7 @@ void EntryStore::save_table(const std::string& key, const std::optional<std::str
   const TrackedTable before = TrackedTable::decode(lock_table(key));
   const TrackedTable table = state ? TrackedTable::decode(*state) : before;
   work_.state.set(kTrackedEntries + key, state);
+  work_.state.set(kRefillingEntries + key, std::nullopt);
   if (!before.id.empty()) work_.state.set(tables_with(before.id) + key, std::nullopt);
   if (table.id.empty()) return;
   if (state) work_.state.set(tables_with(table.id) + key, "");

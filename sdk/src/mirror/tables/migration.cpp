@@ -90,14 +90,17 @@ void Migration::check_key() {
     if (column.key) known.insert(name);
     // A crash may have come between a rename and the saving of the layout.
     const auto is_column = [&](const std::string& key) {
-      return may_have(column.name) ? key == column.name : key == name || key == temporary_name(column);
+      if (may_have(column.name)) return key == column.name;
+      return key == temporary_name(column) || (key == name && std::ranges::count(layout_.columns, key, &TrackedColumn::name) == 0);
     };
     if (facts_.key && std::ranges::any_of(*facts_.key, is_column)) fixed.insert(name);
   }
   if (facts_.key) {
     const std::set<std::string> actual(facts_.key->begin(), facts_.key->end());
     const bool is_renamed = fixed == wanted && fixed.size() == actual.size();
-    if (is_renamed || (actual == wanted && (known == wanted || is_first_ || work_.is_empty(work_.layouts.live(name_))))) return;
+    if (is_renamed || (actual == wanted && (known == wanted || is_first_))) return;
+    // The operator has created the table again.
+    if (actual == wanted && !work_.options.follow_migrations && work_.is_empty(work_.layouts.live(name_))) return;
     throw TransientError(std::string(kValuesLost),
                          fmt::format("the key of table {} is {}, but the source's is {}", name_, column_list(actual), column_list(wanted)));
   }

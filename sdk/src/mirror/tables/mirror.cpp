@@ -210,6 +210,7 @@ void Mirror::Impl::checkpoint() {
 }
 
 bool Mirror::Impl::retry(const std::string& key) {
+  if (work_.state.get(kRefillingEntries + key)) return false;
   const std::string topic = TrackedTable::decode(store_.lock_table(key)).topic;
   const auto part = std::ranges::find_if(assigned_, [&](const auto& entry) { return entry.second.full_topic() == topic; });
   if (part == assigned_.end() && !topic.empty()) return false;

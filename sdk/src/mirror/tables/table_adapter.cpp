@@ -143,6 +143,10 @@ std::string TableAdapter::follow(const SchemaChange& change) {
   if (owner != table.source && work_.options.apply_truncates &&
       work_.state.get(kAdoptedEntries + owner) == work_.layouts.get(name).topic + ' ')
     check_single_writer(wanted);
+  if (change.refills && table.frozen && work_.atomicity != Atomicity::kTransaction) {
+    work_.state.set_committed(kRefillingEntries + name, "");
+    work_.checkpoint();
+  }
   if (change.refills) {
     work_.marks.clear(wanted.copy);
     work_.marks.clear(unknown_copy(table.topic));
@@ -186,7 +190,8 @@ void TableAdapter::rename(const TargetName& from, const TargetName& to) {
 void TableAdapter::finish_staging(const TrackedTable& table) {
   work_.barrier(table.target.table);
   // A repeated call publishes nothing, so it must keep the marks that are newer than the first.
-  if (work_.layouts.get(table.target.table).has_staging && table.incomplete != kLostInFailover) {
+  const bool publishes = work_.layouts.get(table.target.table).has_staging && work_.inspect(work_.layouts.staging(table.target.table).name);
+  if (publishes && table.incomplete != kLostInFailover) {
     work_.marks.clear(copy_of(table), /*at_once=*/work_.atomicity != Atomicity::kTransaction);
     work_.marks.before_commit();
     work_.checkpoint();

@@ -90,6 +90,8 @@ inline constexpr const char* kTracedEntries = "traced/";
 inline constexpr const char* kAdoptedTargetEntries = "adopted target/";
 // The targets of the records without a table header. The key has the topic, a space and the target. The value names the source table.
 inline constexpr const char* kUntrackedEntries = "untracked/";
+// The targets whose snapshots have begun in a transaction that has not committed. Their queued events no longer fit them.
+inline constexpr const char* kRefillingEntries = "refilling/";
 // Each TrackedTable, by its key.
 inline constexpr const char* kTrackedEntries = "table/";
 
