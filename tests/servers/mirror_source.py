@@ -43,7 +43,7 @@ def check_mirror(case, settings, read):
             expected = sorted(([row[name] for name in columns] for row in rows), key=str)
             case.wait(lambda: sorted(read(table, columns), key=str) == expected, f"an equal copy of {table}")
 
-    case.daemon.define("capture", "postgres_cdc_source", {"connection": postgres.uri("postgres"), "tables": list(TABLES)})
+    case.daemon.define("capture", "postgres_cdc_source", {"connection": postgres.uri("postgres"), "tables": ["public.*"]})
     case.daemon.define(case.name, case.plugin, settings | {"mode": "cdc"}, topics='topic_pattern = "public.*"')
     wait_until_equal()
     before = case.progress()
@@ -64,3 +64,28 @@ def check_mirror(case, settings, read):
     wait_until_equal()
     case.assertEqual(case.dead_lettered(), 0)
     return postgres
+
+
+def check_migrations(case, postgres, documents):
+    """Follows check_mirror, for a target without fixed columns. `documents(table)` returns the rows as dictionaries."""
+    def migrate(script, table):
+        postgres.sql("postgres", script)
+        rows = json.loads(postgres.sql("postgres", f"SELECT json_agg(t) FROM {table} t"))
+
+        def comparable(rows):  # the spelling of the other types differs
+            return sorted((sorted((k, v) for k, v in row.items() if v is not None and k not in ("price", "at")) for row in rows), key=str)
+
+        case.wait(lambda: comparable(documents(table)) == comparable(rows), f"an equal copy after {script}")
+        case.wait(lambda: not case.status()["conditions"], f"a healthy sink after {script}")
+
+    migrate("""ALTER TABLE items RENAME "a.b`c" TO "$name"; ALTER TABLE items RENAME id TO n; INSERT INTO items (n, "$name") VALUES (60, 'x')""", "items")
+    migrate("ALTER TABLE items DROP raw; INSERT INTO items (n) VALUES (61)", "items")
+    migrate("ALTER TABLE items ALTER ok TYPE text USING 'was ' || ok; INSERT INTO items (n, ok) VALUES (62, 'text')", "items")
+    migrate("ALTER TABLE items RENAME TO goods; INSERT INTO goods (n) VALUES (63)", "goods")
+    case.assertEqual(documents("items"), [])
+    migrate("CREATE TABLE pairs (a int, b int, PRIMARY KEY (b, a)); INSERT INTO pairs VALUES (1, 2), (3, 4)", "pairs")
+    postgres.sql("postgres", "ALTER TABLE pairs RENAME a TO c; DELETE FROM pairs WHERE c = 1")
+    case.wait_for_conditions("mirror.held")  # the ids contain the key's names
+    case.daemon.command("connector", "snapshot", "capture", "public.pairs")
+    migrate("INSERT INTO pairs VALUES (5, 6)", "pairs")
+    case.daemon.command("mirror", "verify", "capture", case.name)

@@ -52,7 +52,7 @@ class Mirror(Index):
     file = "elasticsearch_sink-cdc.json"
 
     def mirror(self, archive):
-        """Applies the events of `items`. The sink does not support tables without a key."""
+        """Applies the events of `items`. The release did not support tables without a key."""
         self.unpack(archive)
         self.start_daemon()
         total = len(self.daemon.command("consume", "test/public.items").splitlines())
@@ -66,7 +66,7 @@ class Mirror(Index):
     def test_events_address_the_frozen_documents(self):
         self.load()
         self.mirror("log.tar.xz")
-        self.assertEqual(self.dead_lettered(), 1, "only the snapshot's truncate event, which would hide documents with other IDs")
+        self.assertEqual(self.dead_lettered(), 0)  # apply_truncates is off, or the snapshot would hide documents with other IDs
         expected = [(row["id"], row["name"], row["price"]) for row in self.thaw("log.json")["tables"]["items"]]
         self.assertCountEqual([(row["id"], row["name"], row["price"]) for row in self.documents().values()], expected)
 

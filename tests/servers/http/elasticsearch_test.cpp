@@ -132,22 +132,24 @@ TEST_F(Elasticsearch, DataStreamsGetATimestampAndIgnoreRepeats) {
 }
 
 TEST_F(Elasticsearch, AppliesChangeEvents) {
-  const TestRecord truncate{.payload = R"({"op":"t"})"};
-  const auto insert = [](const char* key) { return TestRecord{key, R"({"op":"c","after":{"n":1,"big":"kept"}})"}; };
-  open(R"("index": "docs-new", "mode": "cdc")");
-  EXPECT_THAT(rejected(send_records({truncate,
-                                     insert(R"({"id":1})"),
-                                     insert(R"({"id":2})"),
-                                     {R"({"id":2})", R"({"op":"d"})"},
-                                     {R"({"id":2})"},
-                                     {R"({"id":1})", R"({"op":"u","after":{"n":2,"big":"__debezium_unavailable_value"}})"},
-                                     truncate})),
-              ElementsAre(6));
+  const TestRecord truncate{.payload = R"({"op":"t","source":{"table":"t"}})"};
+  const auto insert = [](const char* key) { return TestRecord{key, R"({"op":"c","after":{"n":1,"big":"kept"},"source":{"table":"t"}})"}; };
+  const std::string mirror = R"("index": "docs-new", "mode": "cdc", "checkpoint_index": "docs-state")";
+  open(mirror);
+  EXPECT_THAT(
+      rejected(send_records({truncate,
+                             insert(R"({"id":1})"),
+                             insert(R"({"id":2})"),
+                             {R"({"id":2})", R"({"op":"d","source":{"table":"t"}})"},
+                             {R"({"id":2})"},
+                             {R"({"id":1})", R"({"op":"u","after":{"n":2,"big":"__debezium_unavailable_value"},"source":{"table":"t"}})"},
+                             truncate})),
+      IsEmpty());
   EXPECT_THAT(server_.documents("docs-new"), ElementsAre(R"(1 {"n":2,"big":"kept"})"));
-  open(R"("index": "docs-new", "mode": "cdc", "apply_truncates": true)");
-  EXPECT_THAT(rejected(send_records({insert(R"({"id":3})"), truncate, insert(R"({"a": 1, "b": "x"})")})), IsEmpty());
+  open(mirror + R"(, "apply_truncates": true)");
+  EXPECT_THAT(rejected(send_records({insert(R"({"id":3})"), truncate, insert(R"({"a": 1, "b": "x"})")}, 7)), IsEmpty());
   EXPECT_THAT(server_.documents("docs-new"), ElementsAre(R"({"a":1,"b":"x"} {"n":1,"big":"kept"})"));
-  expect_blocked(send({R"({"op":"t","source":{"table":"other"}})"}, 3), "overwrite each other", 3);
+  expect_blocked(send({R"({"op":"t","source":{"table":"other"}})"}, 10), "which mirrors", 10);
   EXPECT_EQ(server_.documents("docs-new").size(), 1U);
 }
 

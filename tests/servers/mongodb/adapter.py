@@ -6,12 +6,13 @@ from datetime import datetime
 import pymongo
 from bson import Decimal128, Int64
 
-from tests.servers.mirror_source import check_mirror
-from tests.servers.tracked_mirror import Conditions, TrackedMirrorTests, event
+from tests.servers.mirror_source import check_migrations, check_mirror
+from tests.servers.tracked_mirror import TrackedMirrorTests, debezium, event, reload
 from tests.support import catalogue, server
 from tests.support.catalogue import CACHE, PASSWORD, ndjson, run, timed
 
 PROGRAMS = CACHE / "mongodb-8.0.23/bin"
+NUMBER = {"n": {"$not": {"$type": "string"}}}
 
 
 class Server(server.Server):
@@ -36,7 +37,7 @@ class Server(server.Server):
             client["$external"].command("createUser", "CN=sluice", roles=[{"role": "root", "db": "admin"}], writeConcern={"j": True})
 
 
-class Sink(Conditions, catalogue.SinkCase):
+class Sink(TrackedMirrorTests, catalogue.SinkCase):
     plugin, bulk_client, bench_rows, duplicates = "mongodb_sink", "`mongoimport`", 100_000, False
 
     def create(self):
@@ -177,35 +178,53 @@ class Sink(Conditions, catalogue.SinkCase):
         self.assertEqual(self.dead_lettered(), 5)
         self.assertIn(f"not authorized to write to {self.name}.t", self.doctor(settings))
 
-    def test_a_retried_change_is_reported_and_never_truncates(self):
+    def test_a_retried_change_is_applied_and_reported(self):
+        self.connect(self.create_mirror())
+        self.deliver([debezium(event(1, "c", 1, n="x", big="retried")), debezium(event(2, "u", 1, n=2, big="newer"))])
+        self.acknowledge("mirror.incomplete")
+        self.db.command("collMod", "t", validator={})
+        self.daemon.command("dlq", "retry", self.name)
+        self.wait(lambda: self.mirrored() == {1: ("x", "retried")}, "the retried event")
+        self.wait_for_conditions("mirror.incomplete")
+        self.assertIn("may have replaced a newer change", self.conditions()["mirror.incomplete"]["text"])
+        self.assertTrue(self.conditions()["mirror.incomplete"]["lasting"])
+
+    def test_a_retried_truncate_deletes_nothing(self):
         settings = self.create() | {"mode": "cdc", "collection": None}
         self.connect(settings | {"checkpoint_collection": "items"})  # rejects every event of that table
-        self.deliver([event(1, "t"), event(2, "c", 1, n=1)])
+        self.deliver([debezium(event(1, "t")), debezium(event(2, "c", 1, n=1))])
         self.db["items"].insert_one({"_id": 2})
         self.connect(settings)
         self.wait_until_running()
-        self.db["items"].delete_many({"state": {"$exists": True}})
-        self.acknowledge("mirror.incomplete")
-        self.assertEqual(self.conditions(), {})
         self.daemon.command("dlq", "retry", self.name)
         self.wait(lambda: self.db["items"].find_one(1), "the retried event")
-        self.assertEqual((self.db["items"].count_documents({}), self.conditions().keys()), (2, {"mongodb.retried_change"}))
-        self.assertTrue(self.conditions()["mongodb.retried_change"]["lasting"])
+        self.assertEqual(self.db["items"].find_one(2), {"_id": 2})
 
-    def test_a_mirror_is_incomplete_until_a_snapshot_or_an_acknowledgement(self):
-        settings = self.create() | {"mode": "cdc", "date_fields": ["at"]}
-        self.db.create_collection("t", validator={"n": {"$ne": 0}})
-        self.connect(settings)
-        self.deliver([event(1, "t"), event(2, "c", 1, n=0), event(3, "c", 2, n=1)])
-        self.restart_daemon()
-        self.wait(self.conditions, "the condition")
-        self.assertIn("sluice connector snapshot capture public.items", self.conditions()["mirror.incomplete"]["hint"])
-        self.deliver([event(4, "c", 3, n=0), event(5, "t"), event(6, "r", 1, n=5)])
-        self.assertEqual((self.read(), self.conditions()), ([{"_id": 1, "id": 1, "n": 5}], {}))
-        self.deliver([event(7, "c", 4, at="soon")])
-        self.acknowledge("mirror.incomplete")
-        self.deliver([event(8, "c", 5, n=1)])
-        self.assertEqual((len(self.read()), self.conditions()), (2, {}))
+    def test_a_held_table_goes_on_when_the_validator_accepts_it(self):
+        self.connect(self.create_mirror())
+        self.deliver([event(1, "c", 1, n="x", big="a"), event(2, "c", 2, n=1, big="b")])
+        self.assertEqual((self.mirrored(), self.conditions().keys()), ({}, {"mirror.held"}))
+        self.db.command("collMod", "t", validator={})
+        self.wait_for_conditions()
+        self.assertEqual((self.mirrored(), self.dead_lettered()), ({1: ("x", "a"), 2: (1, "b")}, 0))
+
+    def test_a_reload_keeps_the_collection_and_its_unique_index(self):
+        self.connect(self.create_mirror())
+        self.db.t.create_index("big", unique=True)
+        many = {key: (0, str(key)) for key in [*range(1200), "text"]}  # two pages, and ids of two types
+        self.deliver([event(1 + i, "c", key, n=0, big=big) | {"key": json.dumps({"id": key})} for i, (key, (_, big)) in enumerate(many.items())])
+        uuid = next(self.db.list_collections(filter={"name": "t"}))["info"]["uuid"]
+        first, *rest = reload(2000, {1: (1, "1"), 1100: (1, "1100")})
+        self.deliver([first, *rest[:-1]])
+        self.assertEqual(self.mirrored(), many)
+        self.deliver(rest[-1:])
+        self.assertEqual(self.mirrored(), {1: (1, "1"), 1100: (1, "1100")})
+        self.assertEqual(next(self.db.list_collections(filter={"name": "t"}))["info"]["uuid"], uuid)
+        swapped = {1: (2, "1100"), 1100: (2, "1")}
+        self.deliver(reload(3000, swapped))
+        self.assertEqual((self.mirrored(), self.conditions()), (swapped, {}))
+        self.assertEqual((list(self.db.t.index_information()), self.db.t.options()["validator"]), (["_id_", "big_1"], NUMBER))
+        self.assertCountEqual(self.db.list_collection_names(), ["t", "sluice_checkpoints"])
 
     def test_a_snapshot_ends_only_the_problem_of_its_own_topic(self):
         def send(topic, *events):
@@ -217,27 +236,20 @@ class Sink(Conditions, catalogue.SinkCase):
         self.daemon.command("topic", "create", "test/other")
         self.daemon.define(self.name, self.plugin, settings, topics='topic = "data"\n[[streams]]\nstream = "test"\ntopic = "other"')
         for topic in "data", "other":
-            send(topic, event(1, "c", 1, at="soon"))
-        self.assertEqual(len(self.status()["conditions"]), 2)
-        send("data", event(2, "t"))
-        self.assertIn("test/other", self.conditions()["mirror.incomplete"]["subject"])
-        send("other", event(2, "t"))
+            send(topic, debezium(event(1, "c", 1, at="soon")))
+        send("data", debezium(event(2, "t")))
+        self.assertEqual(self.conditions().keys(), {"mirror.incomplete"})
+        send("other", debezium(event(2, "t")))
         self.assertEqual(self.conditions(), {})
 
     def create_mirror(self):
-        return self.create() | {"mode": "cdc"}
+        settings = self.create() | {"mode": "cdc"}
+        self.db.t.drop()
+        self.db.create_collection("t", validator=NUMBER)
+        return settings
 
     def mirrored(self):
         return {row["_id"]: (row["n"], row["big"]) for row in self.db.t.find()}
-
-    test_mirror_reports_an_ignored_truncate = TrackedMirrorTests.test_mirror_reports_an_ignored_truncate_until_it_is_acknowledged
-    test_mirror_keeps_the_first_text = TrackedMirrorTests.test_mirror_keeps_the_first_text_and_the_setting_clears_only_earlier_problems
-    test_mirror_keeps_a_problem_in_a_replay = TrackedMirrorTests.test_mirror_keeps_a_problem_when_an_earlier_truncate_is_replayed
-    test_debezium_envelopes = TrackedMirrorTests.test_debezium_envelopes_are_applied_once_and_their_losses_are_shown
-    second_table = TrackedMirrorTests.second_table
-    test_mirror_marks_every_table = TrackedMirrorTests.test_mirror_marks_every_table_of_a_partition_at_the_marker_of_a_failover
-    test_mirror_skips_covered_changes = TrackedMirrorTests.test_mirror_skips_changes_that_a_snapshot_covers
-    test_mirror_reports_a_failover = TrackedMirrorTests.test_mirror_reports_a_failover_a_split_event_and_a_dropped_table
 
     def test_mirror_reports_a_failover_only_if_it_lost_changes_also_across_restarts(self):
         self.connect(self.create_mirror())
@@ -250,23 +262,20 @@ class Sink(Conditions, catalogue.SinkCase):
         self.assertIn("failover", str(self.wait(self.conditions, "the condition") or self.conditions()))
         self.assertEqual(self.mirrored()[3], (3, "new"))
 
-    def check_two_schemas(self, collection, kept, refused):
-        self.connect(self.create() | {"mode": "cdc", "collection": collection}, 'failure.transient = { policy = 1, then = "dead_letter" }')
+    def test_a_second_table_cannot_empty_a_collection(self):
+        self.connect(self.create() | {"mode": "cdc", "collection": "{field.source.table}"})
         other = {"schema": "sales", "id": "2"}
         self.deliver([event(1, "t"), event(2, "c", 1), event(3, "t", table=other), event(4, "c", 2, other), event(5, "c", 3)])
-        self.assertEqual(([row["_id"] for row in self.db["items"].find()], self.dead_lettered()), (kept, refused))
-        self.assertIn("sales.items", str(self.conditions()["mirror.incomplete"]))
+        self.assertEqual([row["_id"] for row in self.db["items"].find()], [1, 3])
+        self.assertIn("sales.items", self.conditions()["mirror.same_target"]["text"])
 
-    def test_a_template_cannot_mirror_two_tables_into_one_collection(self):
-        self.check_two_schemas("{field.source.table}", [1, 3], 2)
-
-    def test_tables_that_mirror_into_a_fixed_collection_cannot_empty_it(self):
-        self.check_two_schemas("items", [1, 2, 3], 1)
-        self.deliver([event(6, "t")])
-        self.assertEqual(self.db["items"].count_documents({}), 3)
+    def test_tables_share_a_collection_without_apply_truncates(self):
+        self.connect(self.create_mirror() | {"apply_truncates": False})
+        self.deliver([event(1, "c", 1, n=1, big="a"), event(2, "c", 2, {"schema": "sales", "id": "2"}, n=2, big="b")])
+        self.assertEqual((self.mirrored(), self.conditions()), ({1: (1, "a"), 2: (2, "b")}, {}))
 
     def test_mirrors_postgres(self):
-        settings = self.create() | {"collection": None, "date_fields": ["at"]}
+        settings = self.create() | {"collection": None, "date_fields": ["at"], "follow_migrations": True}
         self.db["items"].insert_one({"stale": True})
         postgres = check_mirror(self, settings, lambda table, columns: [[row.get(name) for name in columns] for row in self.db[table].find()])
         # Each of these is interrupted after its delete has taken effect.
@@ -280,3 +289,5 @@ class Sink(Conditions, catalogue.SinkCase):
         self.assertIn("injected", self.daemon.latest_log())
         self.assertEqual(self.db["items"].find_one(50)["big"], "5" * 3000)
         self.assertEqual((self.db.notes.count_documents({"body": "twin"}), self.dead_lettered()), (1, 0))
+        check_migrations(self, postgres, lambda table: list(self.db[table].find({}, {"_id": False})))
+        self.assertEqual(self.db.goods.find_one(50)["at"], datetime(2044, 2, 3, 1, 2, 3, 500000))

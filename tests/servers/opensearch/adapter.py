@@ -5,7 +5,8 @@ import os
 import shutil
 import sys
 
-from tests.servers.tracked_mirror import TrackedMirrorTests, event, marker
+from tests.servers.mirror_source import check_migrations, check_mirror
+from tests.servers.tracked_mirror import UNCHANGED, TrackedMirrorTests, debezium, event, reload
 from tests.support import catalogue, server
 from tests.support.catalogue import WRONG_PASSWORD, ndjson, run, timed
 from tests.support.catalogue_http import Nginx, installed, login, request
@@ -92,9 +93,51 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
     def mirrored(self):
         return {row["id"]: (row["n"], row["big"]) for row in self.read(100)}
 
-    def second_table(self):
-        """An index mirrors one table, so the second one has no rows."""
-        return [event(10, "c", 2, n=1, big="lost"), marker(10, "schema", {"id": "2", "name": "notes"})]
+    def create_mirror_of_two_tables(self):
+        return self.create_mirror() | {"index": self.name + "-{field.source.table}"}
+
+    def test_mirrors_postgres(self):
+        def documents(table):
+            url = f"{self.server.url}/{self.name}-public.{table}"
+            request("POST", f"{url}/_refresh?ignore_unavailable=true")
+            return [hit["_source"] for hit in json.loads(request("GET", f"{url}/_search?size=100&ignore_unavailable=true"))["hits"]["hits"]]
+
+        index = {"aliases": {f"{self.name}-search": {}}, "mappings": {"properties": {"big": {"type": "text", "analyzer": "simple"}}}}
+        request("PUT", f"{self.server.url}/{self.name}-public.items", json.dumps(index))
+        settings = {"url": self.server.url, "index": self.name + "-{topic}", "apply_truncates": True, "follow_migrations": True}
+        postgres = check_mirror(self, settings, lambda table, columns: [[row.get(name) for name in columns] for row in documents(table)])
+        check_migrations(self, postgres, documents)
+        [found] = json.loads(request("GET", f"{self.server.url}/{self.name}-search")).values()
+        self.assertEqual(found["mappings"]["properties"]["big"]["analyzer"], "simple")
+
+    def test_mirror_reloads_an_alias_page_by_page_and_keeps_its_documents(self):
+        settings = self.create_mirror()
+        request("PUT", f"{self.server.url}/{self.name}/_alias/{self.name}-alias")
+        self.connect(settings | {"index": f"{self.name}-alias", "checkpoint_index": f"{self.name}-state"})
+        self.deliver([event(key, "c", key, n=0, big="old") for key in range(1, 1200)])
+        rows = {key: (1, "new") for key in range(100, 1300)}
+        *loading, end = reload(2000, rows)
+        self.deliver(loading)
+        self.assertEqual({row["big"] for row in self.read(2000)}, {"old"})
+        self.deliver([end])
+        self.assertEqual(({row["id"]: (row["n"], row["big"]) for row in self.read(2000)}, self.conditions()), (rows, {}))
+        [state] = json.loads(request("GET", f"{self.server.url}/{self.name}-state*/_mapping")).values()
+        self.assertEqual(state["mappings"]["properties"], {"mirror": {"type": "object", "enabled": False}})
+
+    def test_mirror_reloads_in_place_if_it_may_not_create_an_index(self):
+        template = {"index_patterns": [f"{self.name}-state-*"], "data_stream": {}}  # makes the server refuse the index
+        request("PUT", f"{self.server.url}/_index_template/{self.name}", json.dumps(template))
+        self.connect(self.create_mirror() | {"checkpoint_index": f"{self.name}-state"})
+        first, second, *rest = reload(5, {2: (2, "b"), 3: (3, "c")})
+        self.deliver([event(1, "c", 1, n=1, big="a"), first, second])
+        self.restart_daemon()
+        self.deliver(rest)
+        self.assertEqual((self.mirrored(), self.conditions()), ({2: (2, "b"), 3: (3, "c")}, {}))
+
+    def test_mirror_replaces_an_object_in_a_partial_update(self):
+        self.connect(self.create_mirror())
+        self.deliver([event(1, "c", 1, n=1, big="a", doc={"x": 1, "y": 2}), event(2, "u", 1, n=2, big=UNCHANGED, doc={"x": 3})])
+        self.assertEqual(self.read(100), [{"id": 1, "n": 2, "big": "a", "doc": {"x": 3}}])
 
     def test_mirror_works_without_its_checkpoint_index(self):
         request("PUT", f"{self.server.url}/{self.name}-state", json.dumps({"settings": {"index.blocks.write": True}}))
@@ -102,20 +145,36 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         first = event(1, "c", 1, n=1, big="a")
         self.deliver([first, event(2, "u", 1, n=2, big="a"), first])
         self.assertEqual((self.mirrored(), self.conditions().keys()), ({1: (2, "a")}, {"elasticsearch.untracked"}))
+        self.deliver([event(3, "c", 2, n="x", big="held in memory")])
+        self.assertEqual(self.conditions().keys(), {"elasticsearch.untracked", "mirror.held", "mirror.incomplete"})
+        request("PUT", f"{self.server.url}/{self.name}-state/_settings", json.dumps({"index.blocks.write": None}))
+        self.deliver([event(4, "c", 3, n=3, big="c")])
+        self.restart_daemon()
+        self.wait_for_conditions("mirror.held")
+        request("PUT", f"{self.server.url}/{self.name}/_mapping", json.dumps({"properties": {"n": {"type": "long", "ignore_malformed": True}}}))
+        self.wait_for_conditions()
+        self.assertEqual(self.mirrored().keys(), {1, 2, 3})
 
-    def test_mirror_is_incomplete_after_the_retry_limit(self):
+    def test_mirror_holds_a_table_while_its_index_is_blocked(self):
         request("PUT", f"{self.server.url}/{self.name}-data", json.dumps({"settings": {"index.blocks.write": True}}))
         self.connect(self.create_mirror() | {"index": self.name + "-{topic}"}, 'failure.transient = { policy = 2, then = "dead_letter" }')
         self.deliver([event(1, "c", 1, n=1, big="a"), event(2, "c", 2, n=2, big="b")])
-        self.assertIn("gave up on the event at offset 0", str(self.conditions()["mirror.incomplete"]))
+        self.assertIn("blocked", self.conditions()["mirror.held"]["text"])
+        request("PUT", f"{self.server.url}/{self.name}-data/_settings", json.dumps({"index.blocks.write": None}))
+        self.wait_for_conditions()
+        request("POST", f"{self.server.url}/{self.name}-data/_refresh")
+        self.assertEqual((json.loads(request("GET", f"{self.server.url}/{self.name}-data/_count"))["count"], self.dead_lettered()), (2, 0))
+
+    def deliver_debezium(self, events):
+        self.deliver(list(map(debezium, events)))
 
     def test_mirror_keeps_newer_documents_when_a_dead_letter_is_retried(self):
         self.connect(self.create_mirror())
-        self.deliver([event(1, "c", 1, n="x", big="truncated"), event(2, "t"), event(3, "c", 2, n="x", big="old"),
-                      event(4, "u", 2, n=1, big="new"), event(5, "c", 3, n="x", big="deleted"), event(6, "c", 4, n="x", big="old"),
-                      event(7, "c", 5, n="x", big="first"), event(8, "u", 5, n="x", big="last")])
+        self.deliver_debezium([event(1, "c", 1, n="x", big="truncated"), event(2, "t"), event(3, "c", 2, n="x", big="old"),
+                               event(4, "u", 2, n=1, big="new"), event(5, "c", 3, n="x", big="deleted"), event(6, "c", 4, n="x", big="old"),
+                               event(7, "c", 5, n="x", big="first"), event(8, "u", 5, n="x", big="last")])
         self.restart_daemon()
-        self.deliver([event(9, "d", 3), event(10, "u", 4, n=1, big="new")])
+        self.deliver_debezium([event(9, "d", 3), event(10, "u", 4, n=1, big="new")])
         request("PUT", f"{self.server.url}/{self.name}/_mapping", json.dumps({"properties": {"n": {"type": "long", "ignore_malformed": True}}}))
         self.daemon.command("dlq", "retry", self.name)
         self.wait(lambda: self.mirrored().get(5) == ("x", "last"), "the retried events")
@@ -123,11 +182,11 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
 
     def test_mirror_retries_no_dead_letter_from_before_an_acknowledgement(self):
         self.connect(self.create_mirror())
-        self.deliver([event(1, "c", 1, n="x", big="before")])
+        self.deliver_debezium([event(1, "c", 1, n="x", big="before")])
         self.acknowledge("mirror.incomplete")
         request("PUT", f"{self.server.url}/{self.name}/_mapping", json.dumps({"properties": {"n": {"type": "long", "ignore_malformed": True}}}))
         self.daemon.command("dlq", "retry", self.name)
-        self.wait_for_error("could replace a newer version")
+        self.wait_for_error("could replace a later change")
         self.assertEqual((self.mirrored(), self.conditions()), ({}, {}))
 
     def test_moves_to_another_node_and_back(self):
