@@ -231,7 +231,7 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         return postgres
 
     def verify(self, *options):
-        return json.loads(self.daemon.run("--json", "mirror", "verify", "capture", self.name, *options)[1] or '{"tables": [{}]}')["tables"][0]
+        return json.loads(self.daemon.run("mirror", "verify", "capture", self.name, "--json", *options)[1] or '{"tables": [{}]}')["tables"][0]
 
     def wait_until_verified(self):
         self.wait(lambda: self.verify().get("result") == "equal", "an equal copy")
