@@ -85,6 +85,34 @@ class Values(SinkCase):
         self.settle()
         self.assertEqual(self.table.rows(), [{"id": 1, "__absent": '["body"]'}])
 
+    def write_described(self, header, description, *rows):
+        lines = (json.dumps({"payload": json.dumps(row), "headers": [{"name": header, "value": description}]}) + "\n" for row in rows)
+        self.daemon.command("produce", "db/events", stdin="".join(lines))
+        self.settle()
+
+    def test_a_description_types_new_columns_and_changes_old_ones_only_to_take_a_value(self):
+        self.table.create([{"id": 1, "name": "id", "type": "int", "required": False}, {"id": 2, "name": "at", "type": "string", "required": False}])
+        self.start()
+        description = "struct<id: int64, at: date, n: int16, ratio: decimal, total: decimal(9,2), exact: timestamp(ns), users: list<struct<day: date>>>"
+        row = {"id": 1, "at": "2024-01-02", "n": None, "ratio": 10, "total": "1.50", "exact": "2024-01-02T00:00:00.000000001", "users": [{"day": "2024-01-02"}]}
+        self.write_described("sluice.schema", description, row)
+        kinds = self.table.columns()
+        self.assertEqual((kinds.pop("users")["element"]["fields"][0]["type"], kinds),
+                         ("date", {"id": "int", "at": "string", "n": "int", "ratio": "double", "total": "decimal(9, 2)", "exact": "string"}))
+        self.write_described("sluice.schema", description,
+                             {"id": 2, "users": []}, {"id": 1 << 40, "users": [{"new": True}]}, {"id": 3, "users": [{"day": 1, "x": 1}]})
+        self.assertEqual(({row["id"]: row["users"] for row in self.table.rows()}, self.dead_letters()),
+                         ({1: [{"day": "2024-01-02", "new": None}], 2: [], 1 << 40: [{"day": None, "new": True}]}, 1))
+
+    def test_database_arrays_become_lists(self):
+        self.start()
+        self.write_described("postgres.columns", '{"tags": [1009, -1, 0], "flags": [1000, -1, 0], "clock": [1083, -1, 0], "n": [1700, 329730, 0]}',
+                             {"tags": r'{a,"b \"c",NULL,"NULL"}', "flags": "{t,f}", "clock": "01:02:03", "n": "1200"},
+                             {"tags": "{{a},{b}}", "flags": None, "clock": None, "n": None})
+        self.assertEqual((self.table.rows(), self.dead_letters()),
+                         ([{"tags": ["a", 'b "c', None, "NULL"], "flags": [True, False], "clock": "01:02:03", "n": "1200"}], 1))
+        self.assertEqual([self.table.columns()[name] for name in ("clock", "n")], ["time", "decimal(7, 0)"])
+
     def test_a_retried_dead_letter_arrives_once(self):
         self.start(columns__n="int")
         self.write({"n": 1}, {"n": 1 << 40}, {"n": 2})

@@ -5,6 +5,7 @@ import random
 from datetime import UTC, date, datetime, time
 from decimal import Decimal
 
+import pyarrow as pa
 import pyarrow.parquet as pq
 
 from tests.servers.parquet.lake import LakeTest, settings
@@ -34,9 +35,9 @@ class SharedDirectory(LakeTest):
         self.daemon.start()
         self.wait(lambda: {"s/a", "s/b"} <= {topic["name"] for topic in self.daemon.get("topics")["topics"]}, "the sinks to create their topics")
 
-    def write(self, topic, row, types=None):
+    def write(self, topic, row, types=None, header="sluice.types"):
         before = len(self.files())
-        record = {"payload": json.dumps(row), "headers": [{"name": "sluice.types", "value": types}] if types else []}
+        record = {"payload": json.dumps(row), "headers": [{"name": header, "value": types}] if types else []}
         self.daemon.command("produce", f"s/{topic}", stdin=json.dumps(record) + "\n")
         self.wait(lambda: len(self.files()) > before, "a file")
 
@@ -55,6 +56,26 @@ class SharedDirectory(LakeTest):
         self.write("a", {"id": "text"}, "struct<id: string>")
         self.write("b", {"id": 0.5})
         self.assertEqual(self.conflicts(), [])
+
+    def test_a_directory_keeps_the_kind_of_types_that_it_began_with(self):
+        row, described = {"day": "2024-01-02"}, ("struct<day: date>", "sluice.schema")
+        self.start({"out": ("ab", {})}, path_template="old")
+        self.write("a", row)
+        self.write("b", row, *described)
+        self.start({"out": ("ab", {})}, path_template="old")
+        self.write("a", row, *described)
+        self.start({"out": ("ab", {}), "other": ("ab", {})}, path_template="old")
+        self.wait(lambda: self.daemon.delivered("other") == 3, "the second sink's files")
+        self.assertEqual(({str(pq.read_schema(file).field("day").type) for file in self.files()}, self.conflicts()), ({"string"}, []))
+
+    def test_a_described_directory_stays_described(self):
+        described = ("struct<day: date>", "sluice.schema")
+        self.start({"out": ("ab", {})}, path_template="new")
+        self.write("a", {"day": "2024-01-02"}, *described)
+        self.write("a", {"n": 1})
+        self.start({"out": ("ab", {})}, path_template="new")
+        self.write("a", {"day": "2024-01-03"}, *described)
+        self.assertEqual((self.types()["day"], self.conflicts()), ("DATE", []))
 
     def test_sinks_with_conflicting_declarations_warn_until_the_state_is_deleted(self):
         sinks = {"out": ("a", {"price": "double"}), "other": ("b", {"price": "decimal(9,2)"})}
@@ -231,6 +252,34 @@ class Directories(LakeTest):
         self.assertEqual(self.query("SELECT k, n FROM lake ORDER BY k"), [(1, 1.0), (2, 2.5)])
 
 
+class Files(LakeTest):
+    def copy(self):
+        self.source()
+        self.sink(flush="0s")
+        self.daemon.start()
+        self.wait(self.files, "a file")
+        return pq.read_table(self.files()[0])
+
+    def test_parquet_keeps_its_types(self):
+        at = datetime(2024, 3, 1, 9, 30, 0, 1000, UTC)
+        columns = {"total": (pa.decimal128(9, 2), Decimal("19.90")), "day": (pa.date32(), date(2024, 1, 2)), "ratio": (pa.float32(), 10),
+                   "at": (pa.timestamp("ms", "UTC"), at), "exact": (pa.timestamp("ns"), 1), "clock": (pa.time64("us"), time(1, 2)),
+                   "raw": (pa.binary(), b"\0\xff"), "none": (pa.int32(), None), "sums": (pa.map_(pa.string(), pa.int64()), [("a", 1)]),
+                   "items": (pa.list_(pa.struct([("day", pa.date32())])), [{"day": date(2024, 1, 2)}, None])}
+        pq.write_table(pa.table({name: pa.array([value], kind) for name, (kind, value) in columns.items()}), self.root / "in/a.parquet")
+        self.assertEqual(self.copy(), pq.read_table(self.root / "in/a.parquet"))
+
+    def test_avro_keeps_its_types(self):
+        def sized(data):
+            return bytes([len(data) * 2 & 0x7F | 0x80, len(data) >> 6]) + data
+
+        schema = {"type": "record", "name": "r", "fields": [{"name": "day", "type": {"type": "int", "logicalType": "date"}}]}
+        sync = b"s" * 16
+        header = b"Obj\1\2" + sized(b"avro.schema") + sized(json.dumps(schema).encode()) + b"\0" + sync
+        (self.root / "in/a.avro").write_bytes(header + b"\2" + sized(b"\2") + sync)
+        self.assertEqual(self.copy().to_pylist(), [{"day": date(1970, 1, 2)}])
+
+
 class Schemas(LakeTest):
     def decode(self, lines, format_settings):
         """Encodes the lines in the source, and decodes them in the sink."""
@@ -251,6 +300,13 @@ class Schemas(LakeTest):
             ("counts", "MAP(VARCHAR, BIGINT)"), ("items", "FLOAT[]"), ("either", "JSON"), ("parent", "JSON")])
         self.assertEqual(self.query("FROM lake"), [(1, None, Decimal("123456789012345678.90"), datetime(2024, 3, 1, 9, 30, 0, 1, UTC),
                                                     date(2024, 2, 29), {"a": 1}, [0.5, None], '"x"', None)])
+
+    def test_a_schema_applies_by_default_and_follows_transforms(self):
+        self.daemon.write("row.proto", 'syntax = "proto3"; message Row { float ratio = 1; int32 n = 2; }')
+        encoding = '{ type = "protobuf", schema = "../row.proto", message = "Row" }'
+        steps = 'transforms = [{ type = "rename_fields", fields = { ratio = "share" } }, { type = "mask", fields = ["n"] }]'
+        self.assertEqual(self.convert([{"ratio": 10, "n": 1}], f"input_format = {encoding}\n{steps}", f"output_format = {encoding}"), {})
+        self.assertEqual(self.types(), {"share": "FLOAT", "n": "VARCHAR"})
 
     def test_protobuf(self):
         self.daemon.write("event.proto", """syntax = "proto3"; import "google/protobuf/timestamp.proto"; message Empty {}

@@ -70,6 +70,8 @@ class Appender(Target):
         source = read_table_schema(message.headers)
         if is_envelope and source and source.has_database_text:
             header, source = b"", None  # they describe the rows inside the envelope
+        if not self.session.settings.create_tables:
+            source = None
         self.claim(lambda: self._first_columns(source, fields, later))
         if self.has(message):
             return None
@@ -82,7 +84,7 @@ class Appender(Target):
         try:
             row = self._convert(fields)
         except RecordError:
-            if not source or not self.session.settings.create_tables:
+            if not source:
                 raise
             self._fit(header, source, fields, later, has_misfit=True)
             row = self._convert(fields)

@@ -34,7 +34,9 @@ std::string_view inferred_type(JsonValue value) {
 
 // Outside a database's text, bytes are base64, which a bytea column would store undecoded.
 oid::Modified column_type_for(const Type& type, bool has_database_text) {
-  const oid::Modified chosen = oid::of(type);
+  oid::Modified chosen = oid::of(type);
+  // Such as `timestamp` for `timestamp(6)`.
+  if (type_of_postgres(chosen.type, -1) == type_of_postgres(chosen.type, chosen.modifier)) chosen.modifier = -1;
   if (has_database_text) return chosen;
   if (chosen.type == oid::kBytea) return {.type = oid::kText};
   return chosen.type == oid::array_of(oid::kBytea) ? oid::Modified{.type = oid::array_of(oid::kText)} : chosen;
