@@ -85,7 +85,7 @@ def check_migrations(case, postgres, documents):
     case.assertEqual(documents("items"), [])
     migrate("CREATE TABLE pairs (a int, b int, PRIMARY KEY (b, a)); INSERT INTO pairs VALUES (1, 2), (3, 4)", "pairs")
     postgres.sql("postgres", "ALTER TABLE pairs RENAME a TO c; DELETE FROM pairs WHERE c = 1")
-    case.wait_for_conditions("mirror.held")  # the ids contain the key's names
+    case.wait(lambda: "mirror.held" in case.conditions(), "the held table")  # the ids contain the key's names
     case.daemon.command("connector", "snapshot", "capture", "public.pairs")
     migrate("INSERT INTO pairs VALUES (5, 6)", "pairs")
     case.daemon.command("mirror", "verify", "capture", case.name)
