@@ -29,7 +29,7 @@ class Init(unittest.TestCase):
 
     def job(self, source, sink):
         """The connector files of a new job."""
-        result = json.loads(self.init(source, sink, "--topic", "shop/capture", "--dir", f"{source}-{sink}", "--json"))
+        result = json.loads(self.init(source, sink, "--topic", "shop/capture", "--dir", f"{source}-{Path(sink).stem}", "--json"))
         return [tomllib.loads((self.root / name).read_text()) for name in result["files"][1:]]
 
     def test_every_plugin_is_valid_and_its_optional_lines_can_be_uncommented(self):
@@ -85,6 +85,10 @@ class Init(unittest.TestCase):
                 self.assertEqual(sink["streams"], [{"stream": "shop", **({"topic": "capture"} if is_sql else {"topic_pattern": "*.*"})}])
                 self.assertTrue(sink["request_snapshots"])
                 self.assertLessEqual((dict.fromkeys(flags, True) | {"mode": "cdc"}).items(), sink["plugin_config"].items())
+
+    def test_a_third_party_sink_that_can_be_verified_is_a_mirror(self):
+        source, sink = self.job("postgres_cdc", Path(BUILD, "templates/mirror_template/mirror_template.so").resolve())
+        self.assertEqual((source["plugin_config"]["mirror_protocol"], sink["request_snapshots"]), (2, True))
 
     def test_each_job_has_its_own_slot(self):
         first, second = (self.job("postgres_cdc", sink)[0]["plugin_config"]["slot"] for sink in ("postgres", "null"))
