@@ -143,7 +143,8 @@ std::string TableAdapter::follow(const SchemaChange& change) {
   if (owner != table.source && work_.options.apply_truncates &&
       work_.state.get(kAdoptedEntries + owner) == work_.layouts.get(name).topic + ' ')
     check_single_writer(wanted);
-  if (change.refills && table.frozen && work_.atomicity != Atomicity::kTransaction) {
+  const bool is_queued = work_.origin.name.empty();
+  if (change.refills && table.frozen && !is_queued && work_.atomicity != Atomicity::kTransaction) {
     work_.state.set_committed(kRefillingEntries + name, "");
     work_.checkpoint();
   }
