@@ -19,6 +19,11 @@ set_tests_properties(Scaffold.HttpConnectorsBehaveAlike Scaffold.AFeedMissesNoth
 add_library(feed_source_example OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sdk/examples/feed_source.cpp)  # for the linter
 target_link_libraries(feed_source_example PRIVATE sluice::sdk)
 
+sluice_python_test(Scaffold.AMirrorPassesTheSuite mirror_test.py)
+set_tests_properties(Scaffold.AMirrorPassesTheSuite PROPERTIES LABELS "integration" TIMEOUT 900)
+add_library(sqlite_mirror_example OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sdk/examples/sqlite_mirror.cpp)  # for the linter
+target_link_libraries(sqlite_mirror_example PRIVATE sluice::sdk_mirror SQLite::SQLite3)
+
 add_executable(field_reports_test field_reports_test.cpp)
 target_link_libraries(field_reports_test PRIVATE source_template_objects sluice::sdk_testing GTest::gmock GTest::gtest_main)
 gtest_discover_tests(field_reports_test DISCOVERY_MODE PRE_TEST PROPERTIES TIMEOUT 60 LABELS integration)
