@@ -35,7 +35,8 @@ ConnectorStatus StatusBoard::snapshot() const {
   }
   const StateTracker::View view = tracker_.view(clock_.monotonic(), rate_limit_wait);
   out.state = view.state;
-  out.since = wall_at(clock_, view.since);
+  if (!since_ || since_->first != view.since) since_.emplace(view.since, wall_at(clock_, view.since));
+  out.since = since_->second;
   out.recovery_is_overdue = view.recovery_is_overdue;
   if (view.retry_at && view.state != State::kPaused) out.next_retry_at = wall_at(clock_, *view.retry_at);
   const TimestampUs now = clock_.wall();

@@ -46,6 +46,8 @@ class StatusBoard {
   const Clock& clock_;
   mutable std::mutex mutex_;
   mutable StateTracker tracker_;
+  // Converted once, so that callers can compare `since` to notice a restart.
+  mutable std::optional<std::pair<Clock::Monotonic, TimestampUs>> since_;
   ConnectorStatus status_;
   PluginStatus plugin_status_;
 };

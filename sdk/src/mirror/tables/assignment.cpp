@@ -90,7 +90,7 @@ void prepare_partition(Workspace& work, EntryStore& store, const Assignment& par
   const std::string topic = fmt::format("{}/{}", part.stream(), part.topic());
   const auto stored = store.find_progress(name);
   EntryStore::StoredProgress next{.cluster_id = part.cluster_id(), .progress = {.next_offset = part.committed_next()}};
-  const bool may_be_seek = has_skipped_epoch(work, part) || part.committed_next() == 0;
+  const bool may_be_seek = has_skipped_epoch(work, part);
   if (!stored) {
     next.progress.applied = adopt_predecessor(work, part, topic);
   } else if (stored->cluster_id != next.cluster_id) {

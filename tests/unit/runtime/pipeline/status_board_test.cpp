@@ -23,6 +23,13 @@ TEST_F(StatusBoardTest, AStateDatesFromWhenItWasEntered) {
   EXPECT_EQ(board_.snapshot().connect_attempts, 0U);
 }
 
+TEST(StatusBoard, TheStartOfAStateIsTheSameAtEveryLook) {
+  StatusBoard board(config::ConnectorConfig{}, system_clock());
+  board.enter(StateTracker::Phase::kRunning);
+  const TimestampUs since = board.snapshot().since;
+  for (int look = 0; look < 1000; ++look) ASSERT_EQ(board.snapshot().since, since);
+}
+
 TEST_F(StatusBoardTest, ConnectAttemptsAreCountedFromTheStartOfConnecting) {
   const TimestampUs began = clock_.wall();
   board_.enter(StateTracker::Phase::kConnecting);

@@ -103,6 +103,17 @@ TEST_F(MirrorTest, AQuietTableThatIsDroppedNeedsASnapshot) {
   EXPECT_TRUE(sink.host.tables().at(0).needs_snapshot);
 }
 
+TEST_F(MirrorTest, ASeekRebuildsAnEmptiedTable) {
+  rename_label();
+  source.insert(table, "\"new\"");
+  sink.drain();
+  db.tables.at("t1").rows.clear();
+  sink.seek_to_start();
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
 TEST_F(MirrorTest, ASecondJobGetsTheTargetOnlyAfterItIsDropped) {
   sink.drain();
   Topics topics = source.topics;

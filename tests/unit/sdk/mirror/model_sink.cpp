@@ -35,6 +35,12 @@ void ModelSink::stop() {
   host.clear_tables();
 }
 
+void ModelSink::seek_to_start() {
+  committed.clear();
+  epoch_ += 2;
+  stop();
+}
+
 void ModelSink::start() {
   if (!mirror_) {
     target_ = std::make_unique<MemoryTarget>(db_);
@@ -44,6 +50,7 @@ void ModelSink::start() {
     if (assigned_.contains(topic)) continue;
     auto abi = abi_of<sluice_assignment>(topic, job_);
     abi.committed_next = sent_[topic] = committed[topic];
+    abi.epoch = epoch_;
     const Assignment part(abi);
     mirror_->assign({&part, 1});
     assigned_.insert(topic);

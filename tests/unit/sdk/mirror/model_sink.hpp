@@ -22,6 +22,8 @@ class ModelSink {
 
   // Forgets everything that is not durable. The daemon's offsets may be behind.
   void stop();
+  // Like `sluice connector seek --offset earliest`.
+  void seek_to_start();
   // Each starts the sink and assigns new topics first.
   void deliver(const std::string& topic, std::size_t records_max);
   void checkpoint();
@@ -49,6 +51,7 @@ class ModelSink {
   std::unique_ptr<Mirror> mirror_;
   std::map<std::string, std::size_t> sent_;
   std::set<std::string> assigned_;
+  std::uint64_t epoch_ = 0;
 };
 
 [[nodiscard]] std::multiset<std::string> rows_of(const Database& database, const std::string& table);

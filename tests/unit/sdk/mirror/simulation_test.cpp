@@ -160,8 +160,6 @@ class Simulation {
       names.insert(table.name);
     }
     for (const Condition& condition : sink_.host.conditions()) {
-      // A seek that rebuilds dropped tables also brings back their old names.
-      if (drops_targets_ && condition.code == "mirror.dropped") continue;
       EXPECT_TRUE(source_.dropped.contains(condition.subject.substr(condition.subject.find('.') + 1))) << condition.text;
     }
     for (const auto& [name, table] : db_.tables) EXPECT_TRUE(names.contains(name) || drops_targets_) << "table " << name << " is left over";
