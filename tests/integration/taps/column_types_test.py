@@ -11,9 +11,10 @@ MOMENT = {"type": ["null", "string"], "format": "date-time"}
 FIELDS = {
     "id": ({"type": "integer"}, 1, "bigint"),
     "n": ({"type": ["integer", "null"]}, None, "bigint"),
-    "huge": ({"type": "integer", "maximum": 2**64 - 1}, 2**64 - 1, "numeric(38,0)"),
+    "huge": ({"type": "integer", "maximum": 2**64 - 1}, 2**64 - 1, "numeric"),
     "ratio": ({"type": ["number", "integer"]}, 10, "numeric"),
-    "price": ({"type": "number", "multipleOf": 0.01}, 19.9, "numeric(38,2)"),
+    "price": ({"type": "number", "multipleOf": 0.01}, 1.005, "numeric"),
+    "day_with_time": ({"type": "string", "format": "date"}, "2024-01-02T10:00:00Z", "text"),
     "at": ({"anyOf": [MOMENT, {"type": "null"}]}, "2024-01-01T00:00:00Z", "timestamp with time zone"),
     "local": (MOMENT | {"airbyte_type": "timestamp_without_timezone"}, "2024-01-01T00:00:00", "timestamp without time zone"),
     "loose": ({"anyOf": [MOMENT, {"type": "string"}]}, "soon", "text"),

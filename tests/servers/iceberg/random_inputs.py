@@ -8,18 +8,14 @@ from pyiceberg.schema import Schema
 from pyiceberg.types import NestedField
 from sluice import RecordError
 from sluice_iceberg.arrays import to_columns
-from sluice_iceberg.change_event import read_change
 from sluice_iceberg.column_types import infer_type, parse_type, source_types
-from sluice_iceberg.message import Log, Message
+from sluice_iceberg.json_value import parse_object
 from sluice_iceberg.values import Column
 
 TYPES = ["boolean", "int", "long", "float", "double", "decimal(9, 2)", "decimal(38, 0)", "date", "time", "timestamp", "timestamptz", "string", "uuid",
          "binary", "fixed[2]"]
-RECORD = {"payload": rb'{"op":"u","before":{"a":1},"after":{"a":-1.5e3,"b":"2024-02-29T01:02:03.5+05:30","c":"\\x00ff","d":[true],"e":"01:02:03"},'
-                     rb'"unchanged":["d"],"source":{"table":"t","commit_lsn":1,"index":2}}',
-          "key": b'{"a":1}', "postgres.columns": b'{"a":[1700,655366,1],"b":["x",-1,0,23,-1]}', "postgres.generation": b"g", "sluice.marker": b"gone 1 2",
-          "sluice.position": b"g 1 2", "__debezium.oldkey": b'{"a":2}',
-          "sluice.table": b'{"connector":"c","origin":"o","id":"1","schema":"s","name":"t","version":1,"phase":"streaming","columns":[1,2],"fork":3}'}
+RECORD = {"payload": rb'{"a":-1.5e3,"b":"2024-02-29T01:02:03.5+05:30","c":"\\x00ff","d":[true],"e":"01:02:03"}',
+          "columns": b'{"a":[1700,655366,1],"b":["x",-1,0,23,-1]}'}
 PIECES = [b"", b"0", b"9" * 30, b"e999", b"-", b".", b'"', b"null", b"[]", b"{}", b"true", b"\\ud800", b"\xff", b" ", "٣".encode(), b'"x"', b"1.5"]
 
 
@@ -33,12 +29,11 @@ def run(chance):
     columns = [Column(NestedField(1, "c", parse_type(kind))) for kind in TYPES]
     converted = {column: [] for column in columns}
     for _ in range(5000):
-        parts = {name: mutate(chance, data) if chance.random() < 0.3 else data for name, data in RECORD.items() if chance.random() < 0.9}
+        parts = {name: mutate(chance, data) if chance.random() < 0.3 else data for name, data in RECORD.items()}
         with contextlib.suppress(RecordError):
-            change = read_change(Message(Log("s/t/0", "", 1, 1), 0, "s", "t", parts.pop("key", None), parts.pop("payload", None), parts, False))
-            for kind in source_types(change.columns).values() if change else ():
+            for kind in source_types(parts["columns"]).values():
                 parse_type(kind)
-            for value in change.values.values() if change else ():
+            for value in parse_object(parts["payload"], "the payload").values():
                 parse_type(infer_type(value))
                 for column in columns:
                     with contextlib.suppress(RecordError):

@@ -122,9 +122,11 @@ class Appender(Target):
                         f"from offset {message.offset} on a second time", "Remove the repeated rows.")
 
     def _new_columns(self, known: Iterable[str], source: TableSchema | None, fields: dict[str, Any], later: Later) -> dict[str, str]:
-        # An integer that a double would round is better off with the inferred type.
-        described = {name: kind for name, kind in described_types(source).items() if kind != "double" or _fits(name, parse_type(kind), fields.get(name))}
-        described, known = described | dict(self.session.settings.columns), set(known)
+        known = set(known)
+        # A first value that the type would reject, such as a time without a zone, is better off with the inferred type.
+        described = {name: kind for name, kind in described_types(source).items()
+                     if name in known or "struct" in kind or _fits(name, parse_type(kind), fields.get(name))}
+        described |= dict(self.session.settings.columns)
         new = {name: described.get(name) or infer_type(value, (other.get(name) for other in later()))
                for name, value in fields.items() if name not in known and (value is not None or name in described)}
         check_new_names(known, new)

@@ -38,8 +38,17 @@ oid::Modified column_type_for(const Type& type, bool has_database_text) {
   // Such as `timestamp` for `timestamp(6)`.
   if (type_of_postgres(chosen.type, -1) == type_of_postgres(chosen.type, chosen.modifier)) chosen.modifier = -1;
   if (has_database_text) return chosen;
+  // A tap gives only a scale, which its values may exceed. The server would round them.
+  constexpr int kAnyPrecision = 38;
+  const Type& element = type.kind == TypeKind::kList && !type.children.empty() ? type.children[0] : type;
+  if (element.kind == TypeKind::kDecimal && element.precision == kAnyPrecision) chosen.modifier = -1;
   if (chosen.type == oid::kBytea) return {.type = oid::kText};
   return chosen.type == oid::array_of(oid::kBytea) ? oid::Modified{.type = oid::array_of(oid::kText)} : chosen;
+}
+
+// The server would drop the time.
+bool is_date_with_time(const Type& type, JsonValue value) {
+  return type.kind == TypeKind::kDate && value.text().find(':') != std::string_view::npos;
 }
 
 // The described key, or else the one that the source's table has.
@@ -145,7 +154,7 @@ std::string TargetTable::define(const Field& field, const std::vector<ColumnDesc
   const TableColumn* const column = described != nullptr ? described->find(field.name) : nullptr;
   if (source != source_columns.end() && (described == nullptr || (column != nullptr && column->type == type_of(*source)))) {
     type = resolve_type(sql_, source->native_type, source->native_modifier, source->base_type, source->base_modifier);
-  } else if (column != nullptr && column->type.kind != TypeKind::kUnknown) {
+  } else if (column != nullptr && column->type.kind != TypeKind::kUnknown && !is_date_with_time(column->type, field.value)) {
     const auto [id, modifier] = column_type_for(column->type, described->has_database_text);
     type = resolve_type(sql_, std::to_string(id), std::to_string(modifier));
   }
