@@ -30,6 +30,7 @@ struct Table {
   std::string name = {};
   std::vector<TableColumn> columns = {};  // empty if the events do not describe them
   std::string staging_for = {};           // the table that this one will replace; empty for an ordinary table
+  bool redefines = false;                 // that table cannot be altered to these columns and key, so publish will redefine it
 };
 
 // A table that exists.

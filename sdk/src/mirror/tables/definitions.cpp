@@ -44,6 +44,7 @@ Layout Definitions::before_swap(const std::string& table) {
 
 void Definitions::swap_in_staging(const std::string& table) {
   Layout layout = before_swap(table);
+  layout.staging_identity.clear();
   work_.layouts.save(table, layout);
   const Table& staging = work_.layouts.staging(table);
   if (work_.inspect(staging.name)) work_.target.publish(staging, layout.is_outdated);
@@ -60,7 +61,8 @@ void Definitions::create(const Wanted& wanted) {
     throw TransientError("mirror.held", fmt::format("table {} does not exist", name), {.hint = "Create it, or set `create_tables`."});
   }
   // The claims end with the table.
-  work_.layouts.save(name, with_definition({.has_staging = work_.layouts.get(name).has_staging}, wanted));
+  const Layout& old = work_.layouts.get(name);
+  work_.layouts.save(name, with_definition({.has_staging = old.has_staging, .staging_identity = old.staging_identity}, wanted));
   work_.target.create(work_.layouts.live(name));
 }
 
@@ -135,7 +137,18 @@ void Definitions::begin_staging(const std::string& table) {
   work_.target.create(work_.layouts.staging(table));
   Layout layout = work_.layouts.get(table);
   layout.has_staging = true;
+  layout.staging_identity = work_.inspect(work_.layouts.staging(table).name).value_or(TableFacts()).identity;
   work_.layouts.save(table, layout);
+}
+
+// A target that creates tables at their first write would hide the loss of the earlier rows.
+void Definitions::check_staging(const std::string& table) {
+  const std::string expected = work_.layouts.get(table).staging_identity;
+  const std::string& staging = work_.layouts.staging(table).name;
+  if (expected.empty()) return;
+  if (const auto facts = work_.inspect(staging); facts && facts->identity == expected) return;
+  throw TransientError(std::string(kValuesLost), fmt::format("the staging table {} was dropped during the reload", staging),
+                       {.hint = "Request another snapshot."});
 }
 
 void Definitions::publish(const std::string& table) {
@@ -147,6 +160,7 @@ void Definitions::drop_staging(const std::string& table) {
   work_.barrier(table);
   Layout layout = work_.layouts.get(table);
   layout.has_staging = false;
+  layout.staging_identity.clear();
   work_.layouts.save(table, layout);
   work_.target.drop(work_.layouts.staging(table));
 }

@@ -32,6 +32,8 @@ class Definitions {
   void rename(const std::string& from, const std::string& to);
 
   void begin_staging(const std::string& table);
+  // Throws an error with the code kValuesLost unless the staging table has all the rows that were written to it.
+  void check_staging(const std::string& table);
   void publish(const std::string& table);
   void drop_staging(const std::string& table);
   // Gives an outdated table its new definition, without its rows.

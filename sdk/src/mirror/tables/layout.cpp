@@ -25,6 +25,7 @@ Layout decode_layout(const std::string& key, std::string_view text) {
                 .source = std::string(root["source"].text()),
                 .topic = std::string(root["topic"].text()),
                 .has_staging = root["staging"].as_bool().value_or(false),
+                .staging_identity = std::string(root["staging_identity"].text()),
                 .is_outdated = root["outdated"].as_bool().value_or(false),
                 .moves_from = std::string(root["moves_from"].text()),
                 .moved_to = std::string(root["moved_to"].text()),
@@ -41,11 +42,12 @@ std::string Layout::encode() const {
   std::string members;
   for (const auto& [holder, state] : claims)
     members += fmt::format("{}{}:{}", members.empty() ? "" : ",", json_quote(holder), json_quote(state));
-  return fmt::format(
-      R"({{"columns":{},"known":{},"source_id":{},"source":{},"topic":{},"staging":{},"outdated":{},"moves_from":{},"moved_to":{},)"
-      R"("identity":{},"swapped_identity":{},"claims":{{{}}}}})",
-      encode_columns(columns), is_known, json_quote(source_id), json_quote(source), json_quote(topic), has_staging, is_outdated,
-      json_quote(moves_from), json_quote(moved_to), json_quote(identity), json_quote(swapped_identity), members);
+  return fmt::format(R"({{"columns":{},"known":{},"source_id":{},"source":{},"topic":{},"staging":{},"staging_identity":{},)"
+                     R"("outdated":{},"moves_from":{},"moved_to":{},)"
+                     R"("identity":{},"swapped_identity":{},"claims":{{{}}}}})",
+                     encode_columns(columns), is_known, json_quote(source_id), json_quote(source), json_quote(topic), has_staging,
+                     json_quote(staging_identity), is_outdated, json_quote(moves_from), json_quote(moved_to), json_quote(identity),
+                     json_quote(swapped_identity), members);
 }
 
 TableColumn table_column(const TrackedColumn& column) {
@@ -73,7 +75,7 @@ void Layouts::save(const std::string& table, const Layout& layout) {
 Layouts::Cached& Layouts::remember(const std::string& table, Layout layout) {
   Table live{.name = table};
   for (const TrackedColumn& column : layout.columns) live.columns.push_back(table_column(column));
-  Table staging{.name = target_.staging_name(table), .columns = live.columns, .staging_for = table};
+  Table staging{.name = target_.staging_name(table), .columns = live.columns, .staging_for = table, .redefines = layout.is_outdated};
   return cached_[table] = {.layout = std::move(layout), .live = std::move(live), .staging = std::move(staging)};
 }
 

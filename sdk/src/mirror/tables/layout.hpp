@@ -18,9 +18,10 @@ struct Layout {
   std::string source = {};                  // schema.table of the last writer
   std::string topic = {};
   bool has_staging = false;
-  bool is_outdated = false;     // `columns` describes only the staging table, which must replace the table
-  std::string moves_from = {};  // the old name, during a rename
-  std::string moved_to = {};    // the new name; the other members then describe the table there
+  std::string staging_identity = {};  // until its publication begins
+  bool is_outdated = false;           // `columns` describes only the staging table, which must replace the table
+  std::string moves_from = {};        // the old name, during a rename
+  std::string moved_to = {};          // the new name; the other members then describe the table there
   // The engine's own swaps keep a table's identity. It is `identity` while the target says `swapped_identity`, or while that is empty.
   std::string identity = {};
   std::string swapped_identity = {};

@@ -190,6 +190,7 @@ void TableAdapter::rename(const TargetName& from, const TargetName& to) {
 
 void TableAdapter::finish_staging(const TrackedTable& table) {
   work_.barrier(table.target.table);
+  definitions_.check_staging(table.target.table);
   // A repeated call publishes nothing, so it must keep the marks that are newer than the first.
   const bool publishes = work_.layouts.get(table.target.table).has_staging && work_.inspect(work_.layouts.staging(table.target.table).name);
   if (publishes && table.incomplete != kLostInFailover) {

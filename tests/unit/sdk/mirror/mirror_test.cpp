@@ -103,6 +103,19 @@ TEST_F(MirrorTest, AQuietTableThatIsDroppedNeedsASnapshot) {
   EXPECT_TRUE(sink.host.tables().at(0).needs_snapshot);
 }
 
+TEST_F(MirrorTest, AStagingTableThatWasReplacedIsNotPublished) {
+  sink.drain();
+  source.request_snapshot("public.t1");
+  source.finish_snapshots();
+  sink.deliver("public.t1", sink.lag("public.t1") - 1);
+  MemoryTable& staging = db.tables.at(staging_table({.table = "t1"}));
+  staging.rows.clear();
+  staging.identity = "another";
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
+  EXPECT_TRUE(sink.host.tables().at(0).needs_snapshot);
+}
+
 TEST_F(MirrorTest, ASeekRebuildsAnEmptiedTable) {
   rename_label();
   source.insert(table, "\"new\"");
