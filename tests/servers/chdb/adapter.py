@@ -4,7 +4,7 @@ import json
 import random
 from pathlib import Path
 
-from tests.servers.tracked_mirror import UNCHANGED, TrackedMirrorTests, debezium, event
+from tests.servers.tracked_mirror import UNCHANGED, TrackedMirrorTests, debezium, event, reload
 from tests.support import catalogue, server
 from tests.support.catalogue import PASSWORD, ndjson, run, timed
 from tests.support.catalogue_http import installed, login
@@ -223,6 +223,38 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.wait(lambda: 2 in self.mirrored(), "the retried events")
         self.assertEqual(self.mirrored(), {1: (1, "new"), 2: (2**40, "b")})
 
+    def test_mirror_reloads_across_a_restart_and_a_new_column(self):
+        def changed(records, old, new):
+            return [json.loads(json.dumps(record).replace(old, new)) for record in records]
+
+        self.connect(self.settings() | {"mode": "cdc", "create_tables": True, "follow_migrations": True})
+        self.deliver([event(1, "c", 1, n=1, big="a")])
+        for commit, key_type, tables in (10, "[20, -1, 1]", 2), (20, "[25, -1, 1]", 3):  # in place, then beside the table
+            first, second, *rest = changed(reload(commit, {2: (commit, "b"), 3: (3, "c")}), "[20, -1, 1]", key_type)
+            self.deliver([first, second])
+            self.assertEqual(len(self.server.query(f"SHOW TABLES FROM {self.name}").split()), tables)
+            self.restart_daemon()
+            self.deliver(changed(rest, "[25, -1, 0]", rf'[25, -1, 0], \"added{commit}\": [23, -1, 0]'))
+            self.assertEqual((self.select("toInt8(id), n", "t FINAL ORDER BY id"), self.conditions()), ([[2, commit], [3, 3]], {}))
+            self.assertEqual(self.select(f"count(added{commit})"), [[0]])
+
+    def check_deletes_repeat_their_rows(self, clause):
+        self.connect(self.table(f"(id Int64, n Int32, big String, mine UInt8 DEFAULT 7, {MIRROR} id {clause}") | {"mode": "cdc"})
+        self.deliver([event(key, "c", key, n=99, big="a") for key in (1, 2, 3)])
+        self.server.query(f"ALTER TABLE {self.name}.t MODIFY COLUMN mine DEFAULT 8")
+        self.deliver([event(4, "d", 1), event(5, "c", 4, n=98, big="a"), event(6, "d", 4), event(7, "u", 2, n=99, big=UNCHANGED)])
+        self.deliver(reload(8, {3: (99, "kept")}))
+        self.assertEqual(self.select("id, n, mine", "t WHERE _deleted ORDER BY id"), [[1, 99, 7], [2, 99, 8], [4, 98, 8]])
+        self.server.query(f"ALTER TABLE {self.name}.t MODIFY SETTING allow_experimental_replacing_merge_with_cleanup = 1")
+        self.server.query(f"OPTIMIZE TABLE {self.name}.t FINAL CLEANUP")
+        self.assertEqual((self.mirrored(), self.conditions()), ({3: (99, "kept")}, {}))
+
+    def test_mirror_deletes_stay_in_the_partition_of_their_rows(self):
+        self.check_deletes_repeat_their_rows("PARTITION BY n")
+
+    def test_mirror_deletes_expire_with_their_rows(self):
+        self.check_deletes_repeat_their_rows("TTL toDate('2000-01-01') + toIntervalYear(n)")
+
     def mirror_postgres(self, script, **settings):
         postgres = self.enterContext(Postgres())
         postgres.sql("postgres", script)
@@ -252,6 +284,30 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.assertEqual(self.select("mine", "t FINAL"), [[7]])
         self.server.query(f"DROP TABLE {self.name}.t SYNC")
         self.wait_until_verified()
+
+    def replace_key(self):
+        postgres = self.mirror_postgres("CREATE TABLE items (id int PRIMARY KEY, n int); INSERT INTO items VALUES (1, 1), (2, 2)",
+                                        create_tables=True, follow_migrations=True)
+        self.wait_until_verified()
+        postgres.sql("postgres", """BEGIN; ALTER TABLE items ADD new_id uuid DEFAULT gen_random_uuid(); ALTER TABLE items DROP id;
+                                    ALTER TABLE items RENAME new_id TO id; ALTER TABLE items ADD PRIMARY KEY (id); COMMIT""")
+
+    def wait_for_replaced_key(self):
+        self.wait(lambda: self.select("toTypeName(id), n", "t FINAL ORDER BY n") == [["UUID", 1], ["UUID", 2]], "the new key")
+        self.wait_until_verified()
+        self.wait_for_conditions()
+
+    def test_mirror_follows_a_replaced_key_with_a_new_table(self):
+        self.replace_key()
+        self.wait_for_replaced_key()
+
+    def test_mirror_holds_a_replaced_key_until_the_owner_creates_the_table_again(self):
+        self.table(f"(id Int32, n Int32, {MIRROR} id")
+        self.replace_key()
+        self.wait_for_warning("the sink has not created it")
+        self.assertCountEqual(self.select("id", "t FINAL"), [[1], [2]])
+        self.table(f"(id UUID, n Int32, {MIRROR} id")
+        self.wait_for_replaced_key()
 
     def test_verify_finds_and_repairs_each_kind_of_difference(self):
         postgres = self.mirror_postgres("""

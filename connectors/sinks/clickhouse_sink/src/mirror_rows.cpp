@@ -171,12 +171,13 @@ void MirrorRows::write(const MirrorTables::Definition& table, const mirror::Tabl
 void MirrorRows::look_up(const Buffer& buffer, std::span<const std::string> keys, KnownRows& rows) {
   const MirrorTable& table = *buffer.table;
   if (keys.size() <= kKeysPerLookup) {
+    const std::vector<std::string> columns = table.deletes_need_values ? value_columns(table, {}) : buffer.kept;
     std::string objects;
     for (std::size_t i = 0; i < keys.size(); ++i) objects += numbered_object(keys[i], i);
     const std::string query = fmt::format(
         "SELECT _sluice_row{0} FROM (SELECT {1}{0} FROM {2} FINAL WHERE ({1}) IN (SELECT {1} FROM {3}) AND {4} = 0) AS stored "
         "INNER JOIN {3} AS wanted USING ({1})",
-        buffer.kept.empty() ? "" : ", " + quoted_columns(buffer.kept), quoted_columns(table.key), server_.qualify(table.name),
+        columns.empty() ? "" : ", " + quoted_columns(columns), quoted_columns(table.key), server_.qualify(table.name),
         parsed_rows(table, table.key, objects), kDeletedColumn);
     try {
       for (const JsonValue row : server_.select_by_values(query)) {
@@ -197,16 +198,23 @@ void MirrorRows::look_up(const Buffer& buffer, std::span<const std::string> keys
 }
 
 // Adds the unchanged values to each update, and removes those without a row.
-void MirrorRows::complete_updates(Buffer& buffer) {
+// A delete may need the values too: in another partition, or with an earlier TTL, it could be removed before the row that it hides.
+void MirrorRows::complete_rows(Buffer& buffer) {
+  const auto needs_old_row = [&](const Row& row) {
+    return row.kind == OperationKind::kUpdate || (row.kind == OperationKind::kDelete && buffer.table->deletes_need_values);
+  };
+  const auto is_owners = [&](std::string_view column) {
+    return buffer.table->deletes_need_values && std::ranges::count(buffer.kept, column) == 0;
+  };
   KnownRows latest;
   std::set<std::string_view> seen;
   std::vector<std::string> stored_keys;
   for (const Row& row : buffer.rows) {
-    if (row.kind == OperationKind::kUpdate) latest[row.key];
+    if (needs_old_row(row)) latest[row.key];
   }
   if (latest.empty()) return;
   for (const Row& row : buffer.rows) {
-    if (seen.insert(row.key).second && row.kind == OperationKind::kUpdate) stored_keys.push_back(row.key);
+    if (seen.insert(row.key).second && needs_old_row(row)) stored_keys.push_back(row.key);
   }
   if (!stored_keys.empty()) look_up(buffer, stored_keys, latest);
   JsonDocument old_document;
@@ -221,11 +229,13 @@ void MirrorRows::complete_updates(Buffer& buffer) {
       if (!old) continue;
       const JsonValue changed = new_document.parse(object_of_members(row.values));
       for (const JsonValue member : old_document.parse(object_of_members(*old))) {
-        if (changed[member.key()].exists()) continue;
+        if (changed[member.key()].exists() || is_owners(member.key())) continue;
         append_json_string(member.key(), row.values);
         member.append_json(row.values += ':');
         row.values += ',';
       }
+    } else if (needs_old_row(row)) {
+      row.values = known->second.value_or("");
     }
     if (known != latest.end()) known->second = row.kind == OperationKind::kDelete ? std::nullopt : std::optional(row.values);
     complete.push_back(std::move(row));
@@ -235,7 +245,7 @@ void MirrorRows::complete_updates(Buffer& buffer) {
 
 void MirrorRows::flush() {
   for (auto& [name, buffer] : std::exchange(buffers_, {})) {
-    complete_updates(buffer);
+    complete_rows(buffer);
     std::uint64_t version = take_versions(*buffer.table, buffer.rows.size());
     std::string body;
     for (const Row& row : buffer.rows) {
@@ -263,8 +273,10 @@ std::uint64_t MirrorRows::take_versions(const MirrorTable& table, std::uint64_t 
 }
 
 void MirrorRows::delete_older_rows(const MirrorTable& table, std::uint64_t since) {
+  std::vector<std::string> columns = value_columns(table, {});
+  columns.insert(columns.end(), table.key.begin(), table.key.end());
   server_.change_table(fmt::format("INSERT INTO {0} ({1}, {2}, {3}) SELECT {1}, {4}, 1 FROM {0} FINAL WHERE {2} < {5} AND {3} = 0",
-                                   server_.qualify(table.name), quoted_columns(table.key), kVersionColumn, kDeletedColumn,
+                                   server_.qualify(table.name), quoted_columns(columns), kVersionColumn, kDeletedColumn,
                                    take_versions(table, 1, since), since));
 }
 

@@ -54,7 +54,7 @@ class MirrorRows {
   [[nodiscard]] std::string key_members(const MirrorTable& table, std::span<const mirror::Field> fields);
   [[nodiscard]] std::string match_condition(const MirrorTable& table, const mirror::RowQuery& query);
   void look_up(const Buffer& buffer, std::span<const std::string> keys, KnownRows& rows);
-  void complete_updates(Buffer& buffer);
+  void complete_rows(Buffer& buffer);
 
   const Settings& settings_;
   const Context& context_;

@@ -21,6 +21,13 @@ std::size_t position_in_key(const std::string& sorting_key, const std::string& c
   return std::min(elements.find(fmt::format(", {}, ", column)), elements.find(fmt::format(", {}, ", quote_identifier(column))));
 }
 
+bool may_be_in_ttl(std::string_view engine, const std::string& column) {
+  const std::size_t start = engine.find(" TTL ");
+  if (start == std::string_view::npos) return false;
+  const std::string_view ttl = engine.substr(start, engine.rfind(" SETTINGS ") - start);
+  return ttl.find(column) != std::string_view::npos || ttl.find(quote_identifier(column)) != std::string_view::npos;
+}
+
 std::string find_layout_problem(const MirrorTable& table, std::string_view engine, const std::string& sorting_key) {
   const auto version = table.columns.find(kVersionColumn);
   if (!engine.substr(0, engine.find('(')).ends_with("ReplacingMergeTree") ||
@@ -40,8 +47,8 @@ std::string find_layout_problem(const MirrorTable& table, std::string_view engin
 
 MirrorTables::Definition MirrorTables::describe(const std::string& name) {
   const JsonValue rows = server_.select(fmt::format(
-      "SELECT * FROM (SELECT name, type, default_kind, is_in_sorting_key, position FROM system.columns WHERE database = {0} AND table = "
-      "{1}) "
+      "SELECT * FROM (SELECT name, type, default_kind, is_in_sorting_key, is_in_partition_key, position FROM system.columns "
+      "WHERE database = {0} AND table = {1}) "
       "AS c CROSS JOIN (SELECT uuid, engine_full, sorting_key, comment FROM system.tables WHERE database = {0} AND name = {1}) AS t "
       "ORDER BY position",
       quote_literal(settings_.database), quote_literal(name)));
@@ -53,7 +60,11 @@ MirrorTables::Definition MirrorTables::describe(const std::string& name) {
   for (const JsonValue row : rows) {
     const std::string column(row["name"].text());
     catalog_.add_column(*table, column, row["type"].text());
-    if (row["is_in_sorting_key"].text() == "1") table->key.push_back(column);
+    if (row["is_in_sorting_key"].text() == "1") {
+      table->key.push_back(column);
+    } else if (row["is_in_partition_key"].text() == "1" || may_be_in_ttl(first["engine_full"].text(), column)) {
+      table->deletes_need_values = true;
+    }
     if (const std::string_view kind = row["default_kind"].text(); kind.empty() || kind == "DEFAULT") table->stored.push_back(column);
   }
   std::erase_if(table->stored, [&](const std::string& column) { return table->is_sinks_column(column); });

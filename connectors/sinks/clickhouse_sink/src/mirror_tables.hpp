@@ -20,6 +20,7 @@ struct MirrorTable : Table {
   std::vector<std::string> key{};     // in sorting order
   std::vector<std::string> stored{};  // the columns that an INSERT may set, without the sink's own
   bool is_own = false;                // the sink has created it
+  bool deletes_need_values = false;   // the partition key or the TTL uses a column outside `key`
   std::string problem{};              // why it cannot hold changes
 
   [[nodiscard]] bool is_keyless() const { return key.size() == 1 && key.front() == kRowIdColumn; }

@@ -16,9 +16,9 @@ namespace {
 
 constexpr std::string_view kStagingPrefix = "_sluice_reload_";
 
-// The entry has the UUID of a table that could not be altered.
-std::string rebuild_key(const std::string& staging) {
-  return staging + ":rebuild";
+// During a reload that redefines a table, the entry has the UUID of the empty table that its owner has made for it.
+std::string recreated_key(const std::string& staging) {
+  return staging + ":recreated";
 }
 
 }  // namespace
@@ -108,7 +108,13 @@ bool MirrorTarget::needs_new_definition(const MirrorTable& live, const mirror::T
     if (!live.columns.contains(column.name)) return true;
     if (column.key) key.push_back(column.name);
   }
-  return !std::ranges::is_permutation(key, live.source_key()) || state_.read(rebuild_key(staging.name)) == live.uuid;
+  if (!std::ranges::is_permutation(key, live.source_key())) return true;
+  if (!staging.redefines || live.is_own) return staging.redefines;
+  // The owner chooses the types, so only an empty table shows that it was created again.
+  if (state_.read(recreated_key(staging.name)) == live.uuid) return false;
+  if (!rows_.read(live, staging, {}, 0).rows.empty()) return true;
+  state_.write(recreated_key(staging.name), live.uuid);
+  return false;
 }
 
 void MirrorTarget::create_staging(const mirror::Table& staging) {
@@ -117,7 +123,7 @@ void MirrorTarget::create_staging(const mirror::Table& staging) {
     if (!live->is_own) {
       throw TransientError("clickhouse.table",
                            fmt::format("table {} needs another sorting key or column type, and the sink has not created it", live->name),
-                           {.hint = "Create it again with the source's definition, or drop it so that the sink creates it."});
+                           {.hint = "Create it again, empty and with the source's definition, or drop it so that the sink creates it."});
     }
     tables_.create(staging);
   } else if (live->is_keyless() && live->is_own && settings_.create_tables) {
@@ -130,26 +136,20 @@ void MirrorTarget::create_staging(const mirror::Table& staging) {
 }
 
 void MirrorTarget::alter(const mirror::Table& table, const mirror::ColumnChange& change) {
-  const MirrorTables::Definition found = tables_.get(locate(table).table);
-  try {
-    tables_.alter(*found, change);
-  } catch (const TransientError& error) {
-    const std::string key = rebuild_key(staging_name(found->name));
-    if (error.outcome().code == mirror::kValuesLost && state_.read(key) != found->uuid) state_.write(key, found->uuid);
-    throw;
-  }
+  tables_.alter(*tables_.get(locate(table).table), change);
 }
 
 void MirrorTarget::rename(const mirror::Table& from, const std::string& to) {
   if (tables_.find(from.name)) tables_.change(fmt::format("RENAME TABLE {} TO {}", server_.qualify(from.name), server_.qualify(to)));
 }
 
-void MirrorTarget::publish(const mirror::Table& staging, bool /*redefines*/) {
+void MirrorTarget::publish(const mirror::Table& staging, bool redefines) {
   const Reload reload = locate(staging);
   const MirrorTables::Definition table = tables_.get(reload.table);
   if (reload.since != 0) {
     if (table->uuid != reload.uuid) report_incomplete(table->name, "the target table was dropped during a reload");
     rows_.delete_older_rows(*table, reload.since);
+    if (redefines) state_.write(recreated_key(staging.name), std::nullopt);
   } else if (table->uuid == reload.uuid) {
     tables_.change(fmt::format("EXCHANGE TABLES {} AND {}", server_.qualify(staging.name), server_.qualify(staging.staging_for)));
   }
