@@ -274,6 +274,14 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.deliver([event(1, "c", 1, n=1, big="a"), event(2, "c", 2, {"schema": "sales", "id": "2"}, n=2, big="b")])
         self.assertEqual((self.mirrored(), self.conditions()), ({1: (1, "a"), 2: (2, "b")}, {}))
 
+    def test_mirror_reloads_across_a_restart_and_a_new_column(self):
+        self.connect(self.create_mirror() | {"follow_migrations": True})
+        first, second, *rest = reload(5, {2: (2, "b"), 3: (3, "c")})
+        self.deliver([event(1, "c", 1, n=1, big="a"), first, second])
+        self.restart_daemon()
+        self.deliver([json.loads(json.dumps(record).replace("[25, -1, 0]", r'[25, -1, 0], \"added\": [23, -1, 0]')) for record in rest])
+        self.assertEqual((self.mirrored(), self.conditions()), ({2: (2, "b"), 3: (3, "c")}, {}))
+
     def test_mirrors_postgres(self):
         settings = self.create() | {"collection": None, "date_fields": ["at"], "follow_migrations": True}
         self.db["items"].insert_one({"stale": True})

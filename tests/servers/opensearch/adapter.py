@@ -11,6 +11,7 @@ from tests.support import catalogue, server
 from tests.support.catalogue import WRONG_PASSWORD, ndjson, run, timed
 from tests.support.catalogue_http import Nginx, installed, login, request
 from tests.support.ports import reserve_port
+from tests.support.postgres_server import Postgres
 
 
 class Server(server.Server):
@@ -124,15 +125,65 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         [state] = json.loads(request("GET", f"{self.server.url}/{self.name}-state*/_mapping")).values()
         self.assertEqual(state["mappings"]["properties"], {"mirror": {"type": "object", "enabled": False}})
 
-    def test_mirror_reloads_in_place_if_it_may_not_create_an_index(self):
-        template = {"index_patterns": [f"{self.name}-state-*"], "data_stream": {}}  # makes the server refuse the index
-        request("PUT", f"{self.server.url}/_index_template/{self.name}", json.dumps(template))
-        self.connect(self.create_mirror() | {"checkpoint_index": f"{self.name}-state"})
+    def check_reload_with_a_restart(self):
         first, second, *rest = reload(5, {2: (2, "b"), 3: (3, "c")})
         self.deliver([event(1, "c", 1, n=1, big="a"), first, second])
         self.restart_daemon()
-        self.deliver(rest)
+        self.deliver([json.loads(json.dumps(record).replace("[25, -1, 0]", r'[25, -1, 0], \"added\": [23, -1, 0]')) for record in rest])
         self.assertEqual((self.mirrored(), self.conditions()), ({2: (2, "b"), 3: (3, "c")}, {}))
+
+    def test_mirror_reloads_across_a_restart_and_a_new_column(self):
+        self.connect(self.create_mirror() | {"follow_migrations": True})
+        self.check_reload_with_a_restart()
+
+    def test_mirror_reloads_in_place_if_it_may_not_create_an_index(self):
+        (self.server.directory / "restricted").mkdir()
+        proxy = Nginx(self.server.directory / "restricted")
+        self.addCleanup(proxy.stop)
+        proxy.tls, proxy.locations = self.server.tls, self.server.proxy.locations + " location ~ ^/[^/]*-reload- { return 403; }"
+        proxy.prepare()
+        proxy.start()
+        self.connect(self.create_mirror() | login(f"http://127.0.0.1:{proxy.port}"))
+        self.check_reload_with_a_restart()
+
+    def test_mirror_keeps_its_documents_while_the_index_of_a_reload_is_refused(self):
+        template = {"index_patterns": [f"{self.name}-state-*"], "data_stream": {}}  # makes the server refuse the index with status 400
+        request("PUT", f"{self.server.url}/_index_template/{self.name}", json.dumps(template))
+        self.connect(self.create_mirror() | {"checkpoint_index": f"{self.name}-state"})
+        self.deliver([event(1, "c", 1, n=1, big="a"), *reload(5, {2: (2, "b")})])
+        self.wait_for_conditions("mirror.held")
+        self.assertEqual(self.mirrored(), {1: (1, "a")})
+        request("DELETE", f"{self.server.url}/_index_template/{self.name}")
+        self.wait(lambda: self.mirrored() == {2: (2, "b")}, "the reload")
+        self.wait_for_conditions()
+
+    def test_mirror_replaces_outdated_mappings_and_keeps_the_owners(self):
+        settings = self.create_mirror() | {"follow_migrations": True}
+        request("PUT", f"{self.server.url}/{self.name}/_mapping", json.dumps({"properties": {"day": {"type": "date", "format": "yyyy"}}}))
+        postgres = self.enterContext(Postgres())
+        postgres.sql("postgres", "CREATE TABLE items (id int PRIMARY KEY, n int, price int, day text); INSERT INTO items VALUES (1, 1, 9, '2024')")
+        self.daemon.define("capture", "postgres_cdc_source", {"connection": postgres.uri("postgres"), "tables": ["items"]})
+        self.daemon.define(self.name, self.plugin, settings, topics='topic_pattern = "public.*"')
+        self.wait(lambda: self.read(9), "the snapshot")
+
+        def mapping(field):
+            [index] = json.loads(request("GET", f"{self.server.url}/{self.name}/_mapping")).values()
+            return index["mappings"]["properties"][field]["type"]
+
+        def check(field):
+            self.wait(lambda: mapping(field) == "double", f"the new mapping of {field}")  # a search fails if its index is replaced meanwhile
+            self.assertEqual((self.read(9)[0][field], mapping("day")), (9.99, "date"))
+            self.wait_for_conditions()
+
+        postgres.sql("postgres", "ALTER TABLE items DROP price; UPDATE items SET n = 2")
+        self.wait(lambda: self.read(9)[0]["n"] == 2, "the update")
+        postgres.sql("postgres", "ALTER TABLE items ADD price float8; UPDATE items SET price = 9.99")
+        self.wait_for_conditions("mirror.held", "mirror.incomplete")
+        self.daemon.command("connector", "snapshot", "capture", "public.items")
+        check("price")
+        self.restart_daemon()
+        postgres.sql("postgres", "ALTER TABLE items DROP CONSTRAINT items_pkey, ADD PRIMARY KEY (id, day), ALTER n TYPE float8 USING 9.99")
+        check("n")
 
     def test_mirror_replaces_an_object_in_a_partial_update(self):
         self.connect(self.create_mirror())

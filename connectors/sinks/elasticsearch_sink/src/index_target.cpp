@@ -24,9 +24,12 @@ const std::string& live_index(const mirror::Table& table) {
   return table.staging_for.empty() ? table.name : table.staging_for;
 }
 
-// Set from the migration that needs another mapping until the reload that brings it. It lists the fields whose mappings must stay.
-std::string remap_key(const std::string& index) {
-  return "remap:" + index;
+std::string types_key(const std::string& index) {
+  return "types:" + index;
+}
+
+std::string in_place_key(const std::string& staging) {
+  return "in place:" + staging;
 }
 
 std::string document_id(std::span<const Field> key) {
@@ -70,25 +73,28 @@ std::string IndexTarget::staging_name(const std::string& table) {
   return fmt::format("{}{:014x}", staging_prefix_, cdc::Fingerprint().add(table).value());
 }
 
-bool IndexTarget::is_in_place(const std::string& staging) {
-  if (const auto known = in_place_.find(staging); known != in_place_.end()) return known->second;
-  const bool in_place = state_.read("in place:" + staging).has_value();
-  return in_place_[staging] = in_place;
+void IndexTarget::begin() {
+  in_place_.clear();
+  written_.clear();
 }
 
-void IndexTarget::set_in_place(const std::string& staging, bool in_place) {
-  if (is_in_place(staging) == in_place) return;
-  state_.write("in place:" + staging, in_place ? std::optional<std::string>("yes") : std::nullopt);
-  in_place_[staging] = in_place;
+const std::optional<std::string>& IndexTarget::in_place_index(const std::string& staging) {
+  if (const auto known = in_place_.find(staging); known != in_place_.end()) return known->second;
+  return in_place_.emplace(staging, state_.read(in_place_key(staging))).first->second;
+}
+
+void IndexTarget::set_in_place_index(const std::string& staging, const std::optional<std::string>& index) {
+  if (in_place_index(staging) == index) return;
+  state_.write(in_place_key(staging), index);
+  in_place_[staging] = index;
 }
 
 const std::string& IndexTarget::index_of(const mirror::Table& table) {
-  return !table.staging_for.empty() && is_in_place(table.name) ? table.staging_for : table.name;
+  return !table.staging_for.empty() && in_place_index(table.name) ? table.staging_for : table.name;
 }
 
 std::optional<mirror::TableFacts> IndexTarget::inspect(const std::string& table) {
-  if (table.starts_with(staging_prefix_) && is_in_place(table)) return std::nullopt;
-  const auto identity = indexes_.identity(table);
+  const auto identity = indexes_.identity(table.starts_with(staging_prefix_) ? in_place_index(table).value_or(table) : table);
   return identity ? std::optional(mirror::TableFacts{.identity = *identity}) : std::nullopt;
 }
 
@@ -106,13 +112,44 @@ void IndexTarget::create(const mirror::Table& table) {
   }
   // Earlier releases did not need that privilege.
   context_.log(LogLevel::kWarn, text + ". The index is emptied and filled again");
+  if (!indexes_.identity(table.staging_for)) indexes_.create(table.staging_for);
   documents_.clear(table.staging_for);
-  set_in_place(table.name, true);
+  set_in_place_index(table.name, table.staging_for);
 }
 
 void IndexTarget::drop(const mirror::Table& staging) {
   indexes_.drop_staging(staging.name);
-  set_in_place(staging.name, false);
+  set_in_place_index(staging.name, std::nullopt);
+}
+
+void IndexTarget::rename(const mirror::Table& from, const std::string& to) {
+  indexes_.rename(from.name, to);
+  save_types(to, from.columns);
+}
+
+void IndexTarget::save_types(const std::string& index, std::span<const TableColumn> columns) {
+  if (!settings_.follow_migrations || columns.empty()) return;
+  std::string types;
+  for (const TableColumn& column : columns) {
+    types += fmt::format("{}{}:{}", types.empty() ? '{' : ',', cdc::json_quote(column.name), cdc::json_quote(format_type(column.type)));
+  }
+  types += '}';
+  if (saved_types_[index] == types) return;
+  state_.write(types_key(index), types);
+  saved_types_[index] = std::move(types);
+}
+
+// A mapping that did not have its column's earlier type either is the owner's choice, such as `date` for a text.
+std::set<std::string> IndexTarget::find_outdated_mappings(const mirror::Table& staging) {
+  const std::string types = state_.read(types_key(staging.staging_for)).value_or("{}");
+  JsonDocument parsed;
+  std::vector<TableColumn> earlier;
+  for (const JsonValue column : parsed.parse(types)) {
+    earlier.push_back({.name = std::string(column.key()), .type = parse_type(column.text())});
+  }
+  std::set<std::string> outdated = indexes_.find_conflicts(staging.staging_for, staging.columns);
+  for (const std::string& chosen : indexes_.find_conflicts(staging.staging_for, earlier)) outdated.erase(chosen);
+  return outdated;
 }
 
 // The id of a document has the names of the key's columns, unless it is one value that is not empty.
@@ -128,19 +165,17 @@ void IndexTarget::check_ids(const mirror::Table& table, const ColumnChange& chan
 void IndexTarget::check_mapping(const mirror::Table& table, const ColumnChange& change) {
   if (indexes_.find_conflicts(table.name, {&change.after, 1}).empty()) return;
   // A mapping that never had its column's type is the owner's choice, such as `date` for a text.
-  const std::set<std::string> chosen = indexes_.find_conflicts(table.name, table.columns);
-  if (chosen.contains(change.before.name)) return;
-  std::string names;
-  for (const std::string& name : chosen) names += (names.empty() ? "" : ",") + cdc::json_quote(name);
-  state_.write(remap_key(table.name), '[' + names + ']');
+  if (indexes_.find_conflicts(table.name, table.columns).contains(change.before.name)) return;
+  save_types(table.name, table.columns);
   throw_needs_snapshot(fmt::format("the index {} maps the field {} to another type", table.name, change.after.name));
 }
 
 void IndexTarget::alter(const mirror::Table& table, const ColumnChange& change) {
   const bool maps_field = change.kind != ColumnChange::Kind::kDrop && table.staging_for.empty() && settings_.follow_migrations;
   if (maps_field) indexes_.map_numbers(table.name, {&change.after, 1});
-  if (change.kind == ColumnChange::Kind::kAdd) return;
   if (maps_field) check_mapping(table, change);
+  written_.erase(table.name);
+  if (change.kind == ColumnChange::Kind::kAdd) return;
   if (change.kind == ColumnChange::Kind::kRename) check_ids(table, change);
   if (change.kind != ColumnChange::Kind::kRetype) rewrite_field(index_of(table), change);
 }
@@ -169,16 +204,14 @@ void IndexTarget::rewrite_field(const std::string& index, const ColumnChange& ch
 
 // The index stays in place, with its settings, mappings and aliases, unless a field needs another mapping.
 void IndexTarget::publish(const mirror::Table& staging, bool redefines) {
-  if (is_in_place(staging.name)) return;
+  if (in_place_index(staging.name)) return;
   const std::string& live = staging.staging_for;
   if (!indexes_.identity(live)) indexes_.create(live);
-  if (const auto chosen = redefines && settings_.follow_migrations ? state_.read(remap_key(live)) : std::nullopt) {
-    std::set<std::string> conflicts = indexes_.find_conflicts(live, staging.columns);
-    JsonDocument names;
-    for (const JsonValue name : names.parse(*chosen)) conflicts.erase(std::string(name.text()));
-    if (!conflicts.empty()) indexes_.replace(live, staging, conflicts);
-    state_.write(remap_key(live), std::nullopt);
-    if (!conflicts.empty()) return;
+  if (redefines && settings_.follow_migrations) {
+    if (const std::set<std::string> outdated = find_outdated_mappings(staging); !outdated.empty()) {
+      indexes_.replace(live, staging, outdated);
+      return save_types(live, staging.columns);
+    }
   }
   if (settings_.follow_migrations) indexes_.map_numbers(live, staging.columns);
   documents_.copy(staging.name, live);
@@ -192,6 +225,7 @@ void IndexTarget::publish(const mirror::Table& staging, bool redefines) {
     return true;
   });
   documents_.refresh(live);
+  save_types(live, staging.columns);
 }
 
 void IndexTarget::write(const mirror::Table& table, const mirror::RowOperation& operation) {
@@ -200,6 +234,7 @@ void IndexTarget::write(const mirror::Table& table, const mirror::RowOperation& 
     flush();
     return documents_.clear(index);
   }
+  if (table.staging_for.empty() && written_.insert(index).second) save_types(index, table.columns);
   const std::string id = operation.key.empty() ? std::string(operation.row_id) : document_id(operation.key);
   check_document_id(id);
   const bool updates = operation.kind == RowKind::kUpdate;

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,7 @@ class IndexTarget final : public mirror::TableTarget {
   [[nodiscard]] std::optional<mirror::TableFacts> inspect(const std::string& table) override;
   void create(const mirror::Table& table) override;
   void alter(const mirror::Table& table, const mirror::ColumnChange& change) override;
-  void rename(const mirror::Table& from, const std::string& to) override { indexes_.rename(from.name, to); }
+  void rename(const mirror::Table& from, const std::string& to) override;
   void publish(const mirror::Table& staging, bool redefines) override;
   void drop(const mirror::Table& staging) override;
 
@@ -33,14 +34,17 @@ class IndexTarget final : public mirror::TableTarget {
 
   [[nodiscard]] std::optional<std::string> read_state(const std::string& key) override { return state_.read(key); }
   void write_state(const std::string& key, const std::optional<std::string>& value) override { state_.write(key, value); }
-  void begin() override { in_place_.clear(); }
+  void begin() override;
   void rollback() override;
   [[nodiscard]] std::optional<mirror::Predecessor> predecessor(const Assignment& partition) override;
 
  private:
-  // True if the staging index could not be created, so that the reload fills the table's own index.
-  [[nodiscard]] bool is_in_place(const std::string& staging);
-  void set_in_place(const std::string& staging, bool in_place);
+  // The table's own index, if the reload fills it because the user may not create the staging index.
+  [[nodiscard]] const std::optional<std::string>& in_place_index(const std::string& staging);
+  void set_in_place_index(const std::string& staging, const std::optional<std::string>& index);
+  // Stores the types that the documents of the index have, for find_outdated_mappings.
+  void save_types(const std::string& index, std::span<const TableColumn> columns);
+  [[nodiscard]] std::set<std::string> find_outdated_mappings(const mirror::Table& staging);
   [[nodiscard]] const std::string& index_of(const mirror::Table& table);
   // These throw an error with the code kValuesLost if the change needs a snapshot.
   void check_mapping(const mirror::Table& table, const mirror::ColumnChange& change);
@@ -60,8 +64,10 @@ class IndexTarget final : public mirror::TableTarget {
   Indexes indexes_{cluster_, api_, documents_};
   StateIndex state_{settings_, context_, cluster_};
   BulkBody body_;
-  std::map<std::uint32_t, std::string> must_exist_;  // the tables of those rows of body_
-  std::map<std::string, bool> in_place_;             // by staging index, in this transaction
+  std::map<std::uint32_t, std::string> must_exist_;             // the tables of those rows of body_
+  std::map<std::string, std::optional<std::string>> in_place_;  // by staging index, in this transaction
+  std::map<std::string, std::string> saved_types_;              // by index
+  std::set<std::string> written_;  // the indexes whose types were saved since the transaction began, or a column changed
 };
 
 }  // namespace sluice::elasticsearch_sink

@@ -97,8 +97,12 @@ std::optional<std::string> Indexes::create_staging(const std::string& index) {
   const HttpResult& response = cluster_.send("PUT", index_path(index), R"({"mappings":{"enabled":false}})");
   if (response.body.find("resource_already_exists_exception") != std::string::npos) {
     documents_.clear(index);
-  } else if (is_refusal(response)) {
+  } else if (response.status == 403 && response.body.find("block_exception") == std::string::npos) {
     return response.body.substr(0, 300);
+  } else if (is_refusal(response)) {
+    throw TransientError("elasticsearch.unavailable",
+                         fmt::format("cannot create the index {} for a reload: {}", index, response.body.substr(0, 300)),
+                         {.http_status = response.status});
   } else if (response.status != 200) {
     throw_http_error(response);
   }

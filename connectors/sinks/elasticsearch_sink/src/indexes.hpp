@@ -21,7 +21,7 @@ class Indexes {
   [[nodiscard]] std::optional<std::string> identity(const std::string& index);
   // Creates the index as a first document would, with the same privileges and templates.
   void create(const std::string& index);
-  // Creates an empty index that stores documents without indexing them. Returns the reason if the cluster refuses.
+  // Creates an empty index that stores documents without indexing them. Returns the reason if the user lacks the privilege.
   [[nodiscard]] std::optional<std::string> create_staging(const std::string& index);
   void drop_staging(const std::string& index);
   // Keeps the settings, mappings and aliases.
