@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "change_writer.hpp"
 #include <sluice/compare/arguments.hpp>
+#include "change_writer.hpp"
 #include "connectors/lib/mysql/compared_table.hpp"
 #include "mysql_sink.hpp"
 

@@ -3,8 +3,8 @@
 
 #include <sluice/plugin.hpp>
 
-#include "actions.hpp"
 #include <sluice/compare/actions.hpp>
+#include "actions.hpp"
 
 namespace sluice::mysql_cdc {
 

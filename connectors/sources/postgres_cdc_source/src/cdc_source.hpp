@@ -6,8 +6,8 @@
 
 #include <sluice/plugin.hpp>
 
-#include "capture_session.hpp"
 #include <sluice/compare/actions.hpp>
+#include "capture_session.hpp"
 
 namespace sluice::postgres {
 

@@ -3,8 +3,8 @@
 
 #include <fmt/format.h>
 
-#include "cdc_source.hpp"
 #include <sluice/compare/arguments.hpp>
+#include "cdc_source.hpp"
 #include "connectors/lib/postgres/compared_table.hpp"
 
 namespace sluice::postgres {
