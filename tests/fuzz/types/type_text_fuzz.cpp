@@ -25,6 +25,7 @@ std::optional<Parsed> round_trip(std::string_view text, Parsed (*parse)(std::str
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   if (const auto type = round_trip(text, sluice::parse_type, sluice::format_type); type && sluice::oid::of(*type).type == 0) std::abort();

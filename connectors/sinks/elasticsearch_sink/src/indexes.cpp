@@ -189,7 +189,9 @@ std::set<std::string> Indexes::find_conflicts(const std::string& index, std::spa
 
 void Indexes::replace(const std::string& index, const mirror::Table& staging, const std::set<std::string>& fields) {
   const JsonValue root = call("GET", index_path(index) + "?flat_settings=true");
-  if (auto second = root.begin(); second == root.end() || ++second != root.end()) {
+  std::size_t indexes = 0;
+  for (auto member = root.begin(); member != root.end(); ++member) ++indexes;
+  if (indexes != 1) {
     throw TransientError("elasticsearch.unavailable", fmt::format("cannot change the mapping of {}, an alias of several indexes", index),
                          {.hint = "Point the alias at one new index."});
   }

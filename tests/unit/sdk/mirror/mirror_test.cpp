@@ -26,7 +26,7 @@ class MirrorTest : public ::testing::Test {
     source.topics["debezium"].push_back({.key = fmt::format(R"({{"id":{}}})", id), .payload = payload});
   }
 
-  std::mt19937_64 random{1};  // NOLINT(cert-msc32-c,cert-msc51-cpp): the tests do not depend on its values
+  std::mt19937_64 random{1};  // NOLINT(bugprone-random-generator-seed): the tests do not depend on its values
   Database db;
   ModelSource source{random, /*whole_transactions=*/false};
   ModelSource::SourceTable& table = source.create_table(/*has_key=*/true, 3);

@@ -99,7 +99,9 @@ TEST_F(VerifyTargetTest, ScansEveryPageAndFindsKeysInTheTargetsSpellingAndOrder)
                                              {"name":"price","form":"number","key":true}],)j";
   EXPECT_EQ(act("compare_scan", rows, columns + R"("output":"cells")", "count"), "5");
   for (const std::string price : {"1.5", "3"}) {
-    EXPECT_TRUE(act("compare_find", rows, columns + R"("keys":[["2024-02-03",")" + price + "\"]]", "states").starts_with("[[[1,")) << price;
+    std::string arguments = columns;
+    arguments.append(R"("keys":[["2024-02-03",")").append(price).append("\"]]");
+    EXPECT_TRUE(act("compare_find", rows, arguments, "states").starts_with("[[[1,")) << price;
   }
   EXPECT_EQ(act("compare_find", rows, columns + R"("keys":[["2024-02-03","no number"]])", "states"), "[[[0,0,0]]]");
 }
