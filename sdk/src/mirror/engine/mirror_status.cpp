@@ -12,6 +12,7 @@ namespace sluice::mirror {
 namespace {
 
 constexpr std::uint64_t kIdleTableNs = 2'000'000'000;
+constexpr std::uint64_t kSnapshotPauseNs = 300'000'000;  // a snapshot without an end marker counts as ended after it
 constexpr std::uint64_t kTargetCheckIntervalNs = 10'000'000'000;
 constexpr std::size_t kTargetsPerCheck = 10;
 
@@ -114,7 +115,9 @@ void MirrorStatus::publish_all() {
 
 void MirrorStatus::show_idle() {
   for (auto& [key, shown] : shown_) {
-    if ((shown.status.lag_ms <= 0 && !shown.fills) || context_.monotonic_ns() < shown.at_ns + kIdleTableNs) continue;
+    if ((shown.status.lag_ms <= 0 && !shown.fills) ||
+        context_.monotonic_ns() < shown.at_ns + (shown.fills ? kSnapshotPauseNs : kIdleTableNs))
+      continue;
     shown.fills = false;
     publish(key, shown, 0);
   }
