@@ -40,6 +40,11 @@ class MirrorTarget : public mirror::Target {
   [[nodiscard]] TargetName name_of(const mirror::SourceName& source) final {
     return target_of(source.schema, sink_settings_.table_or(source.table));
   }
+  // An operator may have moved the table along with the setting `schema`.
+  [[nodiscard]] bool was_moved(const TargetName& target) final {
+    const TargetName now = target_of(target.schema, target.table);
+    return now != target && !inspect(now).identity.empty();
+  }
   void flush() final { session_.flush(); }
   void apply_untracked(const Record& record, std::string_view topic, AppliedChanges& applied, bool optimistic) final {
     session_.apply(record, topic, applied, optimistic);
