@@ -25,7 +25,7 @@ class Mirror(unittest.TestCase):
         self.assertNotIn("warning", world.run(build))
         self.assertEqual(scaffold_test.tests_passed(world.run(f"{test} --parallel 2")), 2)
         world.run(init)
-        self.assertTrue(tomllib.loads(Path(world.folder, "copy/job/connectors.d/copy.toml").read_text())["request_snapshots"])
+        self.assertTrue(tomllib.loads(Path(world.folder, "copy/job/connectors.d/copy_sink.toml").read_text())["request_snapshots"])
 
     def test_the_post_prints_what_it_shows(self):
         ran, skipped = tutorial.play(str(SOURCE / "docs/tutorials/mirror-sink.md"), str(BUILD), screenshots=False)

@@ -40,11 +40,8 @@ class MirrorTarget : public mirror::Target {
   [[nodiscard]] TargetName name_of(const mirror::SourceName& source) final {
     return target_of(source.schema, sink_settings_.table_or(source.table));
   }
-  // An operator may have moved the table along with the setting `schema`.
-  [[nodiscard]] bool was_moved(const TargetName& target) final {
-    const TargetName now = target_of(target.schema, target.table);
-    return now != target && !inspect(now).identity.empty();
-  }
+  // The sink no longer writes the table if `schema` has changed. MissedStarts reports that, unless the operator has moved the table too.
+  [[nodiscard]] bool was_moved(const TargetName& target) final { return target_of(target.schema, target.table) != target; }
   void flush() final { session_.flush(); }
   void apply_untracked(const Record& record, std::string_view topic, AppliedChanges& applied, bool optimistic) final {
     session_.apply(record, topic, applied, optimistic);
