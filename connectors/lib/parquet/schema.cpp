@@ -75,7 +75,9 @@ void Schema::declare(ColumnId id, const Type& type, Origin origin) {
 void Schema::declare(ColumnId id, std::string_view text, Origin origin) {
   const Type type = parse_type(text);
   if (const Type stored = stored_type(type, /*has_database_text=*/true); stored != type)
-    throw std::invalid_argument(fmt::format("a Parquet column cannot have the type {:.100}", format_type(type)));
+    throw std::invalid_argument(
+        fmt::format("a Parquet column cannot have the type {:.100}{}", format_type(type),
+                    type.kind == TypeKind::kDecimal ? ", because the precision must be a number from 1 to 38" : ""));
   declare(id, type, origin);
 }
 
