@@ -113,6 +113,9 @@ bool MirrorTarget::needs_new_definition(const MirrorTable& live, const mirror::T
   // The owner chooses the types, so only an empty table shows that it was created again.
   if (state_.read(recreated_key(staging.name)) == live.uuid) return false;
   if (!rows_.read(live, staging, {}, 0).rows.empty()) return true;
+  // The owner may have replaced the table since its definition was read. The next attempt then sees the new one.
+  tables_.forget();
+  if (tables_.get(live.name)->uuid != live.uuid) return true;
   state_.write(recreated_key(staging.name), live.uuid);
   return false;
 }
