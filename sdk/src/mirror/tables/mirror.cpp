@@ -105,6 +105,7 @@ class Mirror::Impl {
   TableAdapter adapter_{work_, [this](const std::string& topic) { return workers_->read(topic); }};
   Engine engine_;
   const std::shared_ptr<Workers> workers_ = Workers::of(work_.context.connector_key());
+  std::string job_;
   std::map<std::string, Origin> assigned_;  // by partition_name
   bool has_failed_ = false;                 // since the marks were last followed
   std::mutex timer_mutex_;
@@ -120,8 +121,8 @@ void Mirror::Impl::transact(const std::function<void()>& action) {
 
 void Mirror::Impl::assign(std::span<const Assignment> parts) {
   if (parts.empty()) return;
-  const std::string job = job_of(parts[0].cluster_id());
-  work_.state.open(fmt::format("{}:{}:", work_.context.connector_key(), job));
+  job_ = job_of(parts[0].cluster_id());
+  work_.state.open(fmt::format("{}:{}:", work_.context.connector_key(), job_));
   work_.layouts.forget();
   work_.marks.raise_all_later();
   std::vector<std::string> topics;
@@ -138,7 +139,7 @@ void Mirror::Impl::assign(std::span<const Assignment> parts) {
   });
   publish_topics();
   show_adopted_tables(work_);
-  engine_.assign(store_, job, topics);
+  engine_.assign(store_, job_, topics);
   checkpoint();
 }
 
@@ -221,7 +222,10 @@ bool Mirror::Impl::retry(const std::string& key) {
 // A table stops being incomplete when its mark is gone.
 void Mirror::Impl::follow_marks() {
   if (work_.marks.has_acknowledged()) transact([&] { work_.marks.drop_acknowledged(); });
-  if (!work_.marks.take_changed() && !std::exchange(has_failed_, false)) return;
+  const bool has_failed = std::exchange(has_failed_, false);
+  if (!work_.marks.take_changed() && !has_failed) return;
+  // A commit whose response was lost has changed tables that the status does not show.
+  if (has_failed) engine_.assign(store_, job_, {workers_->topics[this].begin(), workers_->topics[this].end()});
   const auto is_settled = [&](const std::string& /*key*/, const TrackedTable& table) {
     return !table.incomplete.empty() && !table.refused && table.held.empty() && !work_.marks.find_incomplete(copy_of(table));
   };
@@ -233,7 +237,7 @@ void Mirror::Impl::follow_marks() {
 bool Mirror::Impl::maintain() {
   if (assigned_.empty()) return false;
   const std::uint64_t changes = work_.state.changes();
-  if (!work_.state.is_loaded()) transact([] {});
+  if (has_failed_ || !work_.state.is_loaded()) transact([] {});
   engine_.refresh_status();
   follow_marks();
   bool more = false;
