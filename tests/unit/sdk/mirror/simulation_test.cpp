@@ -127,6 +127,8 @@ class Simulation {
     if (drops_targets_ || source_.has_poison || !db_.retypes) return;
     for (const auto& [id, table] : source_.tables) {
       if (!table.has_anchor || !table.loaded_at || sink_.committed[table.loaded_at->first] < table.loaded_at->second) continue;
+      // After a rename, the row may come from an attempt at the next snapshot, which a crash repeats.
+      if (table.loaded_at->first != "all" && table.loaded_at->first != "public." + table.name) continue;
       if (shows(ModelSource::anchor_of(table))) anchors_.insert(ModelSource::anchor_of(table));
     }
   }
