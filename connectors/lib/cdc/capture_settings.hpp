@@ -93,6 +93,7 @@ struct CaptureSettings {
   LargeEvents large_events = LargeEvents::kHold;
   std::int64_t mirror_protocol = 1;
   std::int64_t snapshot_chunk_rows = 0;
+  std::int64_t snapshot_rows_per_second = 0;
   Duration idle_interval{};
   std::string acknowledge_gaps_before;  // the host applies it
   Envelope envelope = Envelope::kSluice;
@@ -101,6 +102,7 @@ struct CaptureSettings {
   [[nodiscard]] bool is_debezium() const { return envelope == Envelope::kDebezium; }
   [[nodiscard]] bool emits_markers() const { return truncate_events && !is_debezium(); }
   [[nodiscard]] bool marks_ends() const { return mirror_protocol >= 2 && emits_markers(); }
+  [[nodiscard]] bool emits_bulk_changes() const { return mirror_protocol >= 3 && emits_markers(); }
   [[nodiscard]] bool emits_truncates() const { return is_debezium() ? debezium.skipped == SkippedOperations::kNone : truncate_events; }
 
   template <typename C>
@@ -113,12 +115,15 @@ struct CaptureSettings {
     b.template optional<LargeEvents>(
         "large_events", &C::large_events, LargeEvents::kHold,
         "For an event above `max_record_bytes`: report its table as held, or split it into parts that a mirror sink joins.");
-    b.template optional<std::int64_t>("mirror_protocol", &C::mirror_protocol, 1, {1, 2},
-                                      "Version of the records for mirror sinks. With 2, every snapshot ends with a marker.");
+    b.template optional<std::int64_t>("mirror_protocol", &C::mirror_protocol, 1, {1, 3},
+                                      "Version of the records for mirror sinks. With 2, every snapshot ends with a marker. With 3, "
+                                      "cascades, constant defaults and dropped partitions need no snapshot.");
     b.template optional<bool>("snapshot", &C::snapshot, true,
                               "Read a table's existing rows, and read them again after a change that the server does not log.");
     b.template optional<std::int64_t>("snapshot_chunk_rows", &C::snapshot_chunk_rows, 10'000, {1, 100'000},
                                       "Maximum rows per snapshot query.");
+    b.template optional<std::int64_t>("snapshot_rows_per_second", &C::snapshot_rows_per_second, 0, {0, 1'000'000'000},
+                                      "Maximum rate at which snapshots read rows. 0 means no limit.");
     b.template optional<bool>("tombstones", &C::tombstones, true, "Follow each delete event with a tombstone, for Kafka log compaction.");
     b.template optional<bool>("truncate_events", &C::truncate_events, true,
                               "Emit an event for TRUNCATE and before a table's snapshot, and the table markers. A mirror needs them.");

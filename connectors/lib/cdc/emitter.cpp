@@ -138,6 +138,18 @@ void Emitter::marker(const EventTable& table, const Marker& marker, std::int64_t
   source_.enqueue({.destination = table.destination, .timestamp_us = time_us, .headers = {{kMarkerHeader, marker.encode()}}});
 }
 
+void Emitter::bulk(const EventTable& table, const BulkChange& change, std::int64_t commit, std::int64_t index, std::int64_t time_us) {
+  // A header cannot be split. A marker without the header makes sinks request a snapshot.
+  constexpr std::size_t kBulkBytesMax = 32U << 10U;
+  transaction_open_ = transaction_open_ || table.atomic;
+  Event out{.destination = table.destination,
+            .timestamp_us = time_us,
+            .headers = {{kMarkerHeader, Marker{.kind = Marker::Kind::kBulk, .commit = commit, .index = index}.encode()}}};
+  if (std::string text = change.encode(); text.size() <= kBulkBytesMax && is_utf8(text))
+    out.headers.emplace_back(kBulkHeader, std::move(text));
+  source_.enqueue(std::move(out));
+}
+
 void Emitter::commit(std::int64_t position) {
   if (!std::exchange(transaction_open_, false)) return;
   const Marker marker{.kind = Marker::Kind::kCommit, .commit = position};

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include <sluice/change/bulk_change.hpp>
 #include <sluice/change/table_info.hpp>
 #include <sluice/context.hpp>
 
@@ -79,6 +80,9 @@ class Emitter {
   void truncate(const EventTable& table, const Change& change, const Truncation& truncation);
   // Call it for an end marker only if marks_end_of() says so.
   void marker(const EventTable& table, const Marker& marker, std::int64_t time_us);
+  // Call only if the settings emit bulk changes. EventTable::rows encodes the values. The default of a new column must be the first
+  // record that has the column. The changes of a cascade precede the change of the rows that they reference.
+  void bulk(const EventTable& table, const BulkChange& change, std::int64_t commit, std::int64_t index, std::int64_t time_us);
   // Whether the snapshot needs an end marker, even if the settings have changed since it began.
   [[nodiscard]] bool marks_end_of(const SnapshotProgress& snapshot) const;
 

@@ -40,23 +40,33 @@ std::optional<std::string> RowJson::key(const Tuple& row) const {
   return out;
 }
 
+std::string RowJson::value(std::size_t column, const Cell& cell) const {
+  std::string out;
+  append_cell(column, cell, out);
+  return out;
+}
+
+void RowJson::append_cell(std::size_t column, const Cell& cell, std::string& out) const {
+  switch (cell.kind) {
+    case Cell::Kind::kNull:
+      out += "null";
+      break;
+    case Cell::Kind::kUnchanged:
+      append_json_string(kUnavailableValue, out);
+      break;
+    case Cell::Kind::kText:
+      append_value(columns_[column].type, cell.text, out);
+      break;
+  }
+}
+
 void RowJson::append_object(const Tuple& row, bool key_only, std::string& out) const {
   out += '{';
   for (std::size_t i = 0; i < columns_.size(); ++i) {
     if (key_only && !columns_[i].key) continue;
     if (out.back() != '{') out += ',';
     out += labels_[i];
-    switch (row.at(i).kind) {
-      case Cell::Kind::kNull:
-        out += "null";
-        break;
-      case Cell::Kind::kUnchanged:
-        append_json_string(kUnavailableValue, out);
-        break;
-      case Cell::Kind::kText:
-        append_value(columns_[i].type, row[i].text, out);
-        break;
-    }
+    append_cell(i, row.at(i), out);
   }
   out += '}';
 }

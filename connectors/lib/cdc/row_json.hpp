@@ -18,6 +18,8 @@ class RowJson {
 
   void append_row(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/false, out); }
   void append_key(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/true, out); }
+  // The JSON value of one column.
+  [[nodiscard]] std::string value(std::size_t column, const Cell& cell) const;
   // Nothing if the table has no key.
   [[nodiscard]] std::optional<std::string> key(const Tuple& row) const;
   [[nodiscard]] const std::vector<ColumnDescription>& columns() const { return columns_; }
@@ -25,6 +27,7 @@ class RowJson {
   [[nodiscard]] const std::string& header() const { return header_; }
 
  private:
+  void append_cell(std::size_t column, const Cell& cell, std::string& out) const;
   void append_object(const Tuple& row, bool key_only, std::string& out) const;
 
   std::vector<ColumnDescription> columns_;

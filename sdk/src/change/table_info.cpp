@@ -13,7 +13,7 @@ namespace sluice::cdc {
 namespace {
 
 constexpr auto kPhaseNames = std::to_array<std::string_view>({"streaming", "pending", "snapshot", "reload"});
-constexpr auto kMarkerNames = std::to_array<std::string_view>({"", "begin", "end", "schema", "gone", "commit"});
+constexpr auto kMarkerNames = std::to_array<std::string_view>({"", "begin", "end", "schema", "gone", "commit", "bulk"});
 
 std::string_view take_word(std::string_view& text) {
   const std::string_view word = text.substr(0, text.find(' '));
@@ -39,6 +39,7 @@ std::string TableInfo::encode() const {
   if (atomic) out += R"(,"atomic":true)";
   if (covered) out += R"(,"covered":true)";
   if (marks_ends) out += R"(,"ends":true)";
+  if (swapped) out += R"(,"swapped":true)";
   if (fork != 0) out += fmt::format(R"(,"fork":{})", fork);
   return out + '}';
 }
@@ -63,7 +64,8 @@ TableInfo TableInfo::decode(std::string_view text) {
                  .atomic = root["atomic"].as_bool().value_or(false),
                  .fork = root["fork"].as_int64().value_or(0),
                  .covered = root["covered"].as_bool().value_or(false),
-                 .marks_ends = root["ends"].as_bool().value_or(false)};
+                 .marks_ends = root["ends"].as_bool().value_or(false),
+                 .swapped = root["swapped"].as_bool().value_or(false)};
   for (const JsonValue column : root["columns"]) info.column_ids.push_back(column.as_int64().value_or(0));
   return info;
 }

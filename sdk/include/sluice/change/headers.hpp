@@ -28,6 +28,7 @@ inline constexpr std::string_view kSlotHeader = "postgres.slot";
 // Markers, and events that take several records.
 inline constexpr std::string_view kMarkerHeader = "sluice.marker";
 inline constexpr std::string_view kTableCountHeader = "sluice.table_count";  // on a begin marker: the tables that share the topic
+inline constexpr std::string_view kBulkHeader = "sluice.bulk";               // on a bulk marker: a BulkChange
 inline constexpr std::string_view kSkippedHeader = "sluice.skipped";
 inline constexpr std::string_view kPartHeader = "sluice.part";
 inline constexpr std::string_view kOldKeyHeader = "__debezium.oldkey";

@@ -39,6 +39,7 @@ struct TableInfo {
   std::int64_t fork = 0;                      // after a failover: the commit position at which the new server's history begins
   bool covered = false;                       // the table's next snapshot covers the change, and a mirror must skip it
   bool marks_ends = false;                    // a first snapshot has an end marker too
+  bool swapped = false;                       // it was renamed, and another captured table has taken its old name
 
   [[nodiscard]] std::string label() const { return schema.empty() ? name : schema + '.' + name; }
   [[nodiscard]] std::string encode() const;
@@ -49,7 +50,7 @@ struct TableInfo {
 // The value of kMarkerHeader. kBegin is on a truncate event. The others are on records without key and payload, which a sink that does not
 // know them ignores as tombstones.
 struct Marker {
-  enum class Kind : std::uint8_t { kNone, kBegin, kEnd, kSchema, kGone, kCommit, kUnknown };
+  enum class Kind : std::uint8_t { kNone, kBegin, kEnd, kSchema, kGone, kCommit, kBulk, kUnknown };
   Kind kind = Kind::kNone;
   std::int64_t commit = 0;
   std::int64_t index = 0;

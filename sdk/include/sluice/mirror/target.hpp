@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <sluice/change/table_info.hpp>
+#include <sluice/mirror/bulk_operation.hpp>
 #include <sluice/mirror/row_change.hpp>
 #include <sluice/mirror/tracked_table.hpp>
 #include <sluice/outcome.hpp>
@@ -49,6 +50,9 @@ struct SchemaChange {
   const TrackedTable* table = nullptr;
   bool merges = false;         // the target does have other source tables
   bool has_column_ids = true;  // otherwise the ids of `after` are positions
+  // The values that existing rows have in some columns of `after`, by their source names. May be null. A target that adds such a column
+  // with its value removes the entry. The engine assigns the others with write_bulk.
+  std::vector<cdc::ColumnValue>* initial_values = nullptr;
 };
 
 // Every function runs in the Store's transaction, after the buffered rows have been written.
@@ -115,6 +119,9 @@ class Target {
   };
   // Writes or buffers one change. `change.schema` and `change.table` are those of `target`.
   virtual void write(const TargetName& target, RowChange& change, WriteOptions options) = 0;
+  // Applies the operation after the buffered changes. With `options.staging`, only the changed table is a staging table. Returns false if
+  // the target cannot select the rows exactly; the table then needs a snapshot.
+  [[nodiscard]] virtual bool write_bulk(const BulkOperation& /*operation*/, WriteOptions /*options*/) { return false; }
   // Writes the buffered changes and waits for the results.
   virtual void flush() = 0;
 
