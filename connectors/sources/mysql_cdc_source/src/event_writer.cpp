@@ -113,6 +113,10 @@ void EventWriter::marker(Layout& table, cdc::Marker::Kind kind, const Stamp& sta
   emitter_.marker(described(table, stamp), {kind, stamp.commit, stamp.index}, stamp.time_us);
 }
 
+void EventWriter::bulk(Layout& table, const cdc::BulkChange& change, const Stamp& stamp) {
+  emitter_.bulk(described(table, stamp), change, stamp.commit, stamp.index, stamp.time_us);
+}
+
 Stamp EventWriter::next_stamp() {
   constexpr std::int64_t kIndexesPerEpoch = std::int64_t{1} << 34U;
   const std::int64_t commit = state_.position->commit + 1;

@@ -36,6 +36,10 @@ class EventWriter {
   void change(Layout& table, const cdc::Tuple* before, const cdc::Tuple* after, const Stamp& stamp);
   void truncate(Layout& table, const Stamp& stamp, bool begins_snapshot = false);
   void marker(Layout& table, cdc::Marker::Kind kind, const Stamp& stamp);
+  // Call only if the settings emit bulk changes. It uses the stamp's index.
+  void bulk(Layout& table, const cdc::BulkChange& change, const Stamp& stamp);
+  // Encodes the values of a bulk change. Its columns are those of the layout.
+  [[nodiscard]] const cdc::RowJson& json_of(Layout& table) { return events_of(table).rows; }
   // Ends the transaction, if it had an event with an atomic stamp.
   void commit(const Stamp& stamp) { emitter_.commit(stamp.commit); }
   void resume_transaction() { emitter_.resume_transaction(); }
