@@ -16,11 +16,22 @@ struct MirrorOptions {
   std::vector<std::string> tables;  // empty: all
   bool repair = false;
   std::uint32_t timeout_seconds = 60;
+  std::uint64_t rows_per_second = 0;  // read from each database; 0 = no limit
+};
+
+struct CutoverOptions {
+  std::vector<std::string> types;  // the rules of --type
+  bool defer_foreign_keys = false;
+  bool skip_verify = false;
+  bool confirmed = false;
 };
 
 // kFailure unless every table is equal in the end.
 [[nodiscard]] Result<ExitCode> mirror_verify(const Console& console, const ServerOptions& server, const MirrorOptions& options);
 // kFailure if a sequence could not be set.
 [[nodiscard]] Result<ExitCode> mirror_sequences(const Console& console, const ServerOptions& server, const MirrorOptions& options);
+// kFailure if the target differs, the source is being written, or a statement failed.
+[[nodiscard]] Result<ExitCode> mirror_cutover(const Console& console, const ServerOptions& server, const MirrorOptions& options,
+                                              const CutoverOptions& cutover);
 
 }  // namespace sluice::app

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+// The actions of `sluice mirror cutover` for PostgreSQL.
+#pragma once
+
+#include <string>
+
+#include "connectors/lib/cutover/actions.hpp"
+#include "connectors/lib/postgres/connection.hpp"
+
+namespace sluice::postgres {
+
+// Runs cutover::kSchema.
+[[nodiscard]] std::string describe_schema(Connection& sql, const ActionRequest& request, const compare::OpenTable& open);
+// Runs cutover::kCutOver.
+[[nodiscard]] std::string cut_over(Connection& sql, const Context& context, const ActionRequest& request, const cutover::SinkFacts& sink);
+
+}  // namespace sluice::postgres
