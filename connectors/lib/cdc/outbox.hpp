@@ -55,6 +55,10 @@ class Outbox {
       push({}, std::move(state));
     }
   }
+  // No later event is sent until the log has stored the state of the last entry. Call it after checkpoint().
+  void barrier() {
+    if (!empty()) entries_.back().is_barrier = true;
+  }
 
   [[nodiscard]] bool empty() const { return entries_.empty(); }
   [[nodiscard]] bool in_flight() const { return sent_ > 0; }
@@ -94,7 +98,8 @@ class Outbox {
       waking_ = true;
     }
     std::size_t end = sent_;
-    while (end < (waking_ ? 1 : entries_.size()) && append(entries_[end].event, writer)) ++end;
+    const auto follows_barrier = [&] { return end > 0 && entries_[end - 1].is_barrier; };
+    while (end < (waking_ ? 1 : entries_.size()) && !follows_barrier() && append(entries_[end].event, writer)) ++end;
     if (end == sent_) return;
     State state = entries_[end - 1].state;
     if constexpr (requires { state.at_rest; }) state.at_rest = resting_ || (stopping_ && end == entries_.size());
@@ -125,6 +130,7 @@ class Outbox {
   struct Entry {
     Event event;
     State state;
+    bool is_barrier = false;
     [[nodiscard]] std::size_t bytes() const { return event.payload_bytes(); }
     [[nodiscard]] bool has_record() const { return event.destination != nullptr; }
   };
