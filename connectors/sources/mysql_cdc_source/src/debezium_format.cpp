@@ -101,9 +101,9 @@ std::shared_ptr<cdc::Encoder> debezium_encoder(const CaptureParts& parts, const 
 }
 
 void append_debezium_source(const Stamp& stamp, const Bookmark& last, std::string& out) {
-  const bool is_snapshot = stamp.gtid.empty();
+  const bool is_snapshot = stamp.file.empty();
   cdc::append_number(out, R"(,"server_id":)", stamp.server_id);
-  if (is_snapshot) {
+  if (stamp.gtid.empty()) {
     out += R"(,"gtid":null)";
   } else {
     append_json_string(stamp.gtid, out += R"(,"gtid":)");

@@ -61,7 +61,8 @@ const cdc::EventTable& EventWriter::described(Layout& table, const Stamp& stamp)
                                       .column_ids = table.ids,
                                       .atomic = stamp.atomic,
                                       .fork = capture.fork,
-                                      .covered = known.awaits_first_snapshot() && table.key.empty() && parts_.settings.emits_truncates()},
+                                      .covered = known.awaits_first_snapshot() && table.key.empty() && parts_.settings.emits_truncates(),
+.swapped = !known.renamed_from.table.empty() && capture.tables.contains(known.renamed_from)},
                              .snapshot = known.progress(),
                              .generation = capture.generation,
                              .revision = capture.revision});
@@ -70,7 +71,7 @@ const cdc::EventTable& EventWriter::described(Layout& table, const Stamp& stamp)
 
 cdc::Change EventWriter::change_of(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
   cdc::EventTable& events = events_of(table);
-  const bool is_snapshot = stamp.gtid.empty();
+  const bool is_snapshot = stamp.file.empty();
   source_ = events.source;
   if (parts_.settings.is_debezium()) {
     if (!events.debezium) events.debezium = debezium_encoder(parts_, table);
@@ -78,6 +79,8 @@ cdc::Change EventWriter::change_of(Layout& table, char op, const Stamp& stamp, c
   } else {
     if (is_snapshot) {
       source_ += R"(,"snapshot":"true","gtid":null)";
+    } else if (stamp.gtid.empty()) {
+      source_ += R"(,"snapshot":"false","gtid":null)";
     } else {
       source_.append(R"(,"snapshot":"false","gtid":")").append(stamp.gtid).push_back('"');
     }
@@ -93,6 +96,10 @@ cdc::Change EventWriter::change_of(Layout& table, char op, const Stamp& stamp, c
 }
 
 void EventWriter::emit(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
+  if (table.filled_revision != state_.capture->revision) {
+    if (state_.table(table.name)->is_empty) state_.update(table.name, [](TableState& t) { t.is_empty = false; });
+    table.filled_revision = state_.capture->revision;
+  }
   emitter_.row(described(table, stamp), change_of(table, op, stamp, rows));
 }
 
@@ -101,6 +108,10 @@ void EventWriter::change(Layout& table, const cdc::Tuple* before, const cdc::Tup
 }
 
 void EventWriter::truncate(Layout& table, const Stamp& stamp, bool begins_snapshot) {
+  state_.update(table.name, [&](TableState& t) {
+    t.is_empty = true;
+    if (begins_snapshot) t.unsent.clear();
+  });
   if (parts_.settings.emits_truncates()) {
     emitter_.truncate(described(table, stamp), change_of(table, 't', stamp, {}),
                       {.begins_snapshot = begins_snapshot, .captured_tables = state_.capture->tables.size()});
@@ -128,6 +139,12 @@ Stamp EventWriter::next_stamp() {
 
 void EventWriter::end_snapshot(Layout& table) {
   if (emitter_.marks_end_of(state_.table(table.name)->progress())) marker(table, cdc::Marker::Kind::kEnd, next_stamp());
+  state_.update(table.name, [](TableState& t) { t.renamed_from = {}; });
+}
+
+void EventWriter::note_unsent(const TableName& table, const std::string& reason) {
+  const auto known = state_.table(table);
+  if (known && known->unsent != reason) state_.update(table, [&](TableState& t) { t.unsent = reason; });
 }
 
 void EventWriter::report(const TableName& table, std::string code, std::string_view cause, std::string_view cure) {

@@ -14,9 +14,9 @@ struct Stamp {
   std::int64_t index = 0;
   std::int64_t time_us = 0;  // of the commit
   bool atomic = false;       // a commit marker follows
-  std::string gtid = {};     // empty between transactions, and then the rest is unset
+  std::string gtid = {};     // empty if the server has no GTIDs
   // The rows event.
-  std::string file = {};
+  std::string file = {};  // empty between transactions, and then `gtid` and the rest are unset
   std::uint32_t offset = 0;
   std::uint32_t row = 0;
   std::uint32_t server_id = 0;
@@ -50,6 +50,8 @@ class EventWriter {
   void absent_row(Layout& table, const cdc::Tuple& key) { emit(table, 'd', next_stamp(), {.before = &key, .before_is_key = true}); }
   void end_snapshot(Layout& table);
 
+  // For Debezium's envelope: notes that rows have changed for which Debezium sends no events either.
+  void note_unsent(const TableName& table, const std::string& reason);
   // Records that consumers lack changes of the table. Keeps an earlier problem.
   void report(const TableName& table, std::string code, std::string_view cause, std::string_view cure);
 

@@ -16,6 +16,8 @@ namespace {
 using cdc::encode_key, cdc::json_quote;
 
 constexpr std::size_t kStoredUncapturedMax = 64;  // the state has a size limit
+constexpr std::size_t kBytesWithShapesMax = 640U << 10U;
+constexpr std::size_t kTableBytes = 250;  // typical, without the shape
 
 constexpr auto kTableNumbers = std::to_array<std::pair<std::string_view, std::int64_t TableState::*>>({{"id", &TableState::id},
                                                                                                        {"version", &TableState::version},
@@ -27,7 +29,9 @@ constexpr auto kTableFlags = std::to_array<std::pair<std::string_view, bool Tabl
                                                                                              {"announces", &TableState::announces},
                                                                                              {"reload", &TableState::reload},
                                                                                              {"marks_end", &TableState::marks_end},
-                                                                                             {"untraced", &TableState::untraced}});
+                                                                                             {"untraced", &TableState::untraced},
+{"empty", &TableState::is_empty},
+{"vacated", &TableState::vacated}});
 
 [[noreturn]] void throw_foreign_state() {
   throw FatalError("mysql.state", "the stored state was not written by mysql_cdc_source", {.hint = "Give the connector a new key."});
@@ -89,6 +93,13 @@ std::string encode_table(const TableState& table) {
     out += fmt::format(R"(,"step":{},"reason":{},"cursor":{},"keys":[{}])", static_cast<int>(table.step), json_quote(table.reason),
                        encode_key(table.cursor), encode_list(table.keys, encode_key));
   }
+  if (!table.renamed_from.table.empty()) out += R"(,"renamed_from":)" + encode_name(table.renamed_from);
+  if (!table.unsent.empty()) out += R"(,"unsent":)" + json_quote(table.unsent);
+  if (const Shadow& shadow = table.shadow; !shadow.table.empty()) {
+    out += fmt::format(R"(,"shadow":{{"table":{},"alter":{},"sql_mode":{},"traced":{},"triggers":{}}})", json_quote(shadow.table),
+                       json_quote(shadow.alter), shadow.sql_mode, shadow.is_traced, shadow.has_triggers);
+  }
+  if (!table.encoded_shape.empty()) out += R"(,"shape":)" + table.encoded_shape;
   out += table.losses.encode();
   if (const Problem& trouble = table.trouble)
     out += fmt::format(R"(,"code":{},"text":{},"hint":{})", json_quote(trouble.code), json_quote(trouble.text), json_quote(trouble.hint));
@@ -108,6 +119,12 @@ TableState decode_table(JsonValue entry) {
                    .cursor = decode_key(entry["cursor"]),
                    .trouble = {text_of(entry["code"]), text_of(entry["text"]), text_of(entry["hint"])}};
   table.losses = debezium::Losses::decode(entry);
+  table.renamed_from = decode_name(entry["renamed_from"]);
+  table.unsent = text_of(entry["unsent"]);
+  const JsonValue shadow = entry["shadow"];
+  table.shadow = {text_of(shadow["table"]), text_of(shadow["alter"]), number_of(shadow["sql_mode"]),
+                  shadow["traced"].as_bool().value_or(false), shadow["triggers"].as_bool().value_or(false)};
+  if (auto shape = Shape::decode(entry["shape"])) table.shape = std::make_shared<Shape>(*std::move(shape));
   if (table.step > Step::kReading) throw_foreign_state();
   for (const auto& [name, member] : kTableNumbers) table.*member = number_of(entry[name]);
   for (const auto& [name, member] : kTableFlags) table.*member = entry[name].exists();
@@ -125,6 +142,7 @@ Capture& State::edit() {
       capture.use_count() == 1 ? std::const_pointer_cast<Capture>(capture) : std::make_shared<Capture>(capture ? *capture : Capture{});
   capture = copy;
   ++copy->revision;
+  copy->encoded_tables.reset();
   return *copy;
 }
 
@@ -134,9 +152,19 @@ std::shared_ptr<const TableState> State::table(const TableName& name) const {
   return found == capture->tables.end() ? nullptr : found->second;
 }
 
+// A shape that does not fit is lost at a restart, which can cost a snapshot.
 void State::put(TableState table) {
+  const auto known = this->table(table.name);
+  if (!table.shape) {
+    table.encoded_shape.clear();
+  } else if (!known || known->shape != table.shape) {
+    table.encoded_shape = table.shape->encode();
+    std::size_t bytes = table.encoded_shape.size();
+    for (const auto& [name, other] : capture->tables) bytes += kTableBytes + (other == known ? 0 : other->encoded_shape.size());
+    if (bytes > kBytesWithShapesMax) table.encoded_shape.clear();
+  }
   std::string encoded = encode_table(table);
-  if (encoded == table.encoded) return;
+  if (known && encoded == table.encoded && known->shape == table.shape) return;
   table.encoded = std::move(encoded);
   auto& slot = edit().tables[table.name];
   slot = std::make_shared<TableState>(std::move(table));
@@ -154,14 +182,18 @@ void State::update(const TableName& name, const std::function<void(TableState&)>
 }
 
 std::string State::encode() const {
-  return fmt::format(R"({{"gtids":{},"commit":{},"open":{},"index":{},"last":{},"configured_generation":{},"origin":{},"generation":{},)"
-                     R"("server":{},"routing":{},"epoch":{},"fork":{},"prepared":{{{}}},"tables":[{}]{}{}{}}})",
-                     json_quote(position->gtids.text()), position->commit, json_quote(position->open), index,
-                     encode_bookmark(position->last), capture->configured_generation, json_quote(capture->origin),
-                     json_quote(capture->generation), json_quote(capture->server), capture->routing, capture->epoch, capture->fork,
-                     encode_list(capture->prepared, [](const auto& xa) { return json_quote(xa.first) + ':' + encode_bookmark(xa.second); }),
-                     encode_list(capture->tables, [](const auto& table) { return std::string_view(table.second->encoded); }),
-                     encode_uncaptured(capture->uncaptured), capture->dropped.encode(), at_rest ? R"(,"at_rest":true)" : "");
+  const std::string head = fmt::format(
+      R"({{"gtids":{},"commit":{},"open":{},"index":{},"last":{},"configured_generation":{},"origin":{},"generation":{},)"
+      R"("server":{},"routing":{},"epoch":{},"fork":{},"prepared":{{{}}}{},"tables":[)",
+      json_quote(position->gtids.text()), position->commit, json_quote(position->open), index, encode_bookmark(position->last),
+      capture->configured_generation, json_quote(capture->origin), json_quote(capture->generation), json_quote(capture->server),
+      capture->routing, capture->epoch, capture->fork,
+      encode_list(capture->prepared, [](const auto& xa) { return json_quote(xa.first) + ':' + encode_bookmark(xa.second); }),
+      position->offset == 0 ? "" : fmt::format(R"(,"offset":{})", position->offset));
+  std::string tail = ']' + encode_uncaptured(capture->uncaptured) + capture->dropped.encode();
+  if (!capture->presumed_plain.empty()) tail += fmt::format(R"(,"presumed_plain":[{}])", encode_list(capture->presumed_plain, encode_name));
+  tail += at_rest ? R"(,"at_rest":true})" : "}";
+  return capture->encoded_tables.between(head, capture->tables, tail);
 }
 
 State State::decode(std::string_view text) {
@@ -175,7 +207,7 @@ State State::decode(std::string_view text) {
   const auto gtids = GtidSet::parse(root["gtids"].text());
   if (!gtids || root["gtids"].kind() != JsonKind::kString || number_of(root["commit"]) <= 0) throw_foreign_state();
   State state{.position = std::make_shared<Position>(
-                  Position{*gtids, number_of(root["commit"]), decode_bookmark(root["last"]), text_of(root["open"])}),
+                  Position{*gtids, number_of(root["commit"]), decode_bookmark(root["last"]), text_of(root["open"]), number_of(root["offset"])}),
               .index = number_of(root["index"])};
   state.edit() = {.configured_generation = number_of(root["configured_generation"]),
                   .origin = text_of(root["origin"]),
@@ -186,6 +218,7 @@ State State::decode(std::string_view text) {
                   .fork = number_of(root["fork"])};
   state.at_rest = root["at_rest"].as_bool().value_or(false);
   for (const JsonValue xa : root["prepared"]) state.edit().prepared.emplace(xa.key(), decode_bookmark(xa));
+  for (const JsonValue name : root["presumed_plain"]) state.edit().presumed_plain.insert(decode_name(name));
   for (const JsonValue table : root["tables"]) state.put(decode_table(table));
   for (const JsonValue table : root["uncaptured"]) state.put_uncaptured(decode_table(table));
   return state;

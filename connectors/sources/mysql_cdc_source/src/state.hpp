@@ -9,10 +9,12 @@
 #include "binlog/column.hpp"
 #include "binlog/gtid.hpp"
 #include "connectors/lib/cdc/emitter.hpp"
+#include "connectors/lib/cdc/encoded_tables.hpp"
 #include "connectors/lib/cdc/notices.hpp"
 #include "connectors/lib/cdc/outbox.hpp"
 #include "connectors/lib/cdc/problem.hpp"
 #include "connectors/lib/debezium/losses.hpp"
+#include "ddl/shape.hpp"
 
 namespace sluice::mysql_cdc {
 
@@ -24,6 +26,15 @@ using Key = std::vector<std::string>;
 struct ColumnNote {
   std::int64_t id = 0;
   std::string excluded_as = {};  // an earlier name that matched `exclude_columns`
+};
+
+// The table into which gh-ost or pt-online-schema-change copies the rows of a captured table.
+struct Shadow {
+  std::string table = {};  // in the same database; empty if there is none
+  std::string alter = {};  // the statement that has changed it
+  std::int64_t sql_mode = 0;
+  bool is_traced = false;     // it differs from the captured table only by `alter`
+  bool has_triggers = false;  // those of pt-online-schema-change
 };
 
 struct TableState {
@@ -46,6 +57,12 @@ struct TableState {
   std::set<std::string> excluded = {};           // the lower-case names of the excluded columns that it should have
   bool guessed = false;                          // a column's type came from a catalog that may be ahead of the stream
   bool announces = false;                        // a schema marker is due
+  std::shared_ptr<const Shape> shape = {};       // null if unknown
+  bool is_empty = false;                         // it has had no row event since it was truncated or a snapshot began
+  TableName renamed_from = {};                   // until the snapshot after a rename ends
+  Shadow shadow = {};
+  bool vacated = false;  // a table swap has removed the table, and has yet to give its name to the replacement
+  std::string unsent = {};  // the last change since its snapshot for which Debezium's envelope has no events
 
   Step step = Step::kStreaming;
   bool reload = false;     // consumers have rows of the table, so its snapshot ends with a marker
@@ -58,8 +75,11 @@ struct TableState {
   Problem trouble = {};        // consumers lack changes until the next snapshot
   debezium::Losses losses = {};
 
-  std::string encoded = {};  // set by State::put
+  // Set by State::put.
+  std::string encoded = {};
+  std::string encoded_shape = {};
 
+  [[nodiscard]] bool has_no_rows() const { return step == Step::kCreated || (is_empty && !has_work() && !trouble); }
   [[nodiscard]] bool has_work() const { return step != Step::kStreaming || !keys.empty(); }
   [[nodiscard]] bool in_snapshot() const { return step == Step::kWaiting || step == Step::kReading; }
   [[nodiscard]] bool awaits_first_snapshot() const { return step == Step::kWaiting && !reload; }
@@ -95,6 +115,9 @@ struct Capture {
   std::vector<std::shared_ptr<const TableState>> uncaptured = {};
   std::map<std::string, Bookmark> prepared = {};  // XA transactions
   cdc::DroppedTables dropped = {};
+  // Logged statements have used these tables, and a catalog that is ahead of the stream showed no trigger or view.
+  std::set<TableName> presumed_plain = {};
+  cdc::EncodedTables encoded_tables = {};  // of `tables`
 };
 
 // Transactions are numbered in the order in which they are read. The numbers are even, and the odd ones are left for snapshots.
@@ -103,6 +126,7 @@ struct Position {
   std::int64_t commit = 0;  // the number of the last one
   Bookmark last = {};
   std::string open = {};  // identifies the next one, if State::index is not 0
+  std::int64_t offset = 0;  // without GTIDs: where in last.file the stream continues; otherwise 0
 };
 
 struct State {

@@ -35,6 +35,7 @@ struct Effect {
   std::string rewrite = {};  // why rows may have changed, apart from the types in `columns`
   bool may_exist = false;    // CREATE TABLE IF NOT EXISTS
   bool drops_constraint = false;
+  bool is_opaque = false;  // nothing is known of the table afterwards, not even that it is still empty
   std::vector<std::string> databases = {};  // kWrite: it changed no table outside these; empty if it may have changed any
 };
 

@@ -93,7 +93,7 @@ Layout Layout::of(const TableState& table, const Columns& all, const Selection& 
   for (std::size_t i = 0; i < all.size(); ++i) {
     const Column& column = all[i];
     // MariaDB logs the hidden column of a unique index on a long value.
-    if (column.name.starts_with("DB_ROW_HASH_")) continue;
+    if (column.is_unnamed || column.name.starts_with("DB_ROW_HASH_")) continue;
     if (selection.excludes(table, column.name)) {
       layout.excluded.insert(lower_case(column.name));
       if (column.key_position != 0)

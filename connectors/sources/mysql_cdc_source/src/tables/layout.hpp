@@ -22,6 +22,7 @@ struct Layout {
   bool may_leak = false;                // an excluded column is missing, and may be in `columns` under another name; implies `blocked`
   Problem blocked = {};
   std::shared_ptr<cdc::EventTable> events = {};  // cached by EventWriter
+  std::uint64_t filled_revision = 0;  // of a state in which EventWriter has seen that the table is not empty
 
   [[nodiscard]] static Layout of(const TableState& table, const Columns& all, const Selection& selection);
   // Points `values` at the layout's columns in a whole row.
