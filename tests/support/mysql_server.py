@@ -15,11 +15,15 @@ from tests.support.server import Server
 
 # "mariadb", or a version that tests/servers/mysql_cdc/install.sh installs.
 FLAVOR = os.environ.get("SLUICE_TEST_MYSQL", "mariadb")
+# Runs any test without GTIDs on MySQL, and with the default row metadata.
+STOCK = os.environ.get("SLUICE_TEST_MYSQL_STOCK") == "1"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "sluice"
 
 
 class MysqlServer(Server):
     """The user `sluice` has every privilege."""
+
+    is_stock = STOCK
 
     def __init__(self, directory: Path, flavor: str = FLAVOR, options: Sequence[str] = ()) -> None:
         super().__init__(directory)
@@ -51,12 +55,13 @@ class MysqlServer(Server):
             run(self.program, *self.common, "--initialize-insecure", f"--user={getpass.getuser()}", "--skip-auto-generate-certs", *fixed)
 
     def command(self) -> list[str]:
-        own = (["--binlog-format=ROW", "--log-slave-updates", "--sync-binlog=1", "--performance-schema=ON",
-                "--performance-schema-digests-size=10000"] if self.is_mariadb else
-               ["--gtid-mode=ON", "--enforce-gtid-consistency", "--loose-mysqlx=OFF", "--secure-file-priv=NULL"])
+        own = (["--binlog-format=ROW", "--log-slave-updates", "--sync-binlog=1"] if self.is_mariadb else
+               ["--loose-mysqlx=OFF", "--secure-file-priv=NULL"])
+        if not self.is_stock:
+            own += ["--binlog-row-metadata=FULL", *([] if self.is_mariadb else ["--gtid-mode=ON", "--enforce-gtid-consistency"])]
         return [self.program, *self.common, f"--user={getpass.getuser()}", "--bind-address=127.0.0.1", f"--port={self.port}",
                 f"--socket={self.socket}", f"--ssl-ca={self.tls.ca}", f"--ssl-cert={self.tls.cert}", f"--ssl-key={self.tls.key}",
-                f"--server-id={self.port}", "--log-bin=binlog", "--binlog-row-metadata=FULL", "--character-set-server=utf8mb4",
+                f"--server-id={self.port}", "--log-bin=binlog", "--character-set-server=utf8mb4",
                 *own, *self.options]
 
     def connect(self, database: str | None = None, **options: Any) -> pymysql.Connection:

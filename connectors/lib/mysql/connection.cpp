@@ -37,6 +37,16 @@ int wait_for_socket(my_socket socket, my_bool is_read, int timeout_ms) {
   return 0;
 }
 
+std::string login_hint(const ConnectionConfig& settings, unsigned code) {
+  constexpr unsigned kSecureTransportRequired = 3159;
+  constexpr const char* kGenerated =
+      "For the certificate that MySQL generates, set `tls.ca_file` to the ca.pem of its data directory, and `tls.verify_hostname = false`.";
+  if (code == kSecureTransportRequired) return std::string("Set `tls.enabled = true`. ") + kGenerated;
+  if (code != CR_SSL_CONNECTION_ERROR) return "";
+  if (!settings.tls.verify_hostname) return "Check that `tls.ca_file` has signed the server's certificate.";
+  return std::string("The server's certificate must be signed by `tls.ca_file`, and name `host`. ") + kGenerated;
+}
+
 }  // namespace
 
 Connection::Interrupt::Interrupt(int socket) : socket_(::fcntl(socket, F_DUPFD_CLOEXEC, 0)) {
@@ -55,11 +65,7 @@ Connection::Connection(const ConnectionConfig& settings, const Context& context,
     : context_(context), is_record_fault_(is_record_fault), handle_(mysql_init(nullptr)) {
   if (!handle_) throw std::bad_alloc();
   set_options(settings);
-  if (const CancellableCall call(context_);
-      mysql_real_connect(handle_.get(), settings.host.c_str(), settings.user.c_str(), std::string(settings.password.reveal()).c_str(),
-                         settings.database.c_str(), settings.port, nullptr, CLIENT_FOUND_ROWS) == nullptr) {
-    throw_error();
-  }
+  log_in(settings);
   interrupt_.emplace(context.stop(), std::ref(socket_.emplace(mysql_get_socket(handle_.get()))));
   // A server can ignore the character set of the handshake.
   query(
@@ -72,6 +78,21 @@ Connection::Connection(const ConnectionConfig& settings, const Context& context,
 // Freeing an open cursor would read all its remaining rows.
 Connection::~Connection() {
   if (cursor_) interrupt();
+}
+
+void Connection::log_in(const ConnectionConfig& settings) {
+  const CancellableCall call(context_);
+  const bool succeeded =
+      mysql_real_connect(handle_.get(), settings.host.c_str(), settings.user.c_str(), std::string(settings.password.reveal()).c_str(),
+                         settings.database.c_str(), settings.port, nullptr, CLIENT_FOUND_ROWS) != nullptr;
+  // Unless it verifies the host name, the library goes on without TLS if the server offers none.
+  const auto offered = handle_->server_capabilities;
+  const bool is_plain = succeeded ? mysql_get_ssl_cipher(handle_.get()) == nullptr : offered != 0 && (offered & CLIENT_SSL) == 0;
+  if (settings.tls.enabled && is_plain) {
+    throw ConnectorError("mysql.connection", "the server does not offer TLS",
+                         {.hint = "Give the server a certificate, or remove the `tls` settings."});
+  }
+  if (!succeeded) throw_error(login_hint(settings, mysql_errno(handle_.get())));
 }
 
 void Connection::set_options(const ConnectionConfig& settings) {
@@ -94,23 +115,27 @@ void Connection::set_options(const ConnectionConfig& settings) {
   }
   const my_bool tls = settings.tls.enabled ? 1 : 0;
   set(MYSQL_OPT_SSL_ENFORCE, &tls);
-  set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &tls);
+  // The library verifies the chain whenever it has a CA.
+  const my_bool verifies_name = settings.tls.enabled && settings.tls.verify_hostname ? 1 : 0;
+  set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies_name);
+  // This file has no RSA key, so a server without TLS cannot obtain the password by sending a key of its own.
+  if (!settings.tls.verify_hostname) set(MYSQL_SERVER_PUBLIC_KEY, settings.tls.ca_file.c_str());
   if (!settings.tls.ca_file.empty()) set(MYSQL_OPT_SSL_CA, settings.tls.ca_file.c_str());
   if (settings.tls.cert_file.empty()) return;
   set(MYSQL_OPT_SSL_CERT, settings.tls.cert_file.c_str());
   set(MYSQL_OPT_SSL_KEY, settings.tls.key_file.c_str());
 }
 
-void Connection::throw_error() const {
+void Connection::throw_error(std::string hint) const {
   context_.throw_if_cancelled();
   const unsigned code = mysql_errno(handle_.get());
   const std::string text = fmt::format("{} (error {})", mysql_error(handle_.get()), code);
   if (is_record_fault_ != nullptr && is_record_fault_(code, mysql_sqlstate(handle_.get()))) reject_record(text);
-  if (code >= CR_MIN_ERROR && code <= CR_MAX_ERROR) throw ConnectorError("mysql.connection", text);
-  throw ServerError(text, code, mysql_sqlstate(handle_.get()));
+  if (code >= CR_MIN_ERROR && code <= CR_MAX_ERROR) throw ConnectorError("mysql.connection", text, {.hint = std::move(hint)});
+  throw ServerError(text, code, mysql_sqlstate(handle_.get()), std::move(hint));
 }
 
-Connection::Rows Connection::query(std::string_view sql) {
+Connection::Rows Connection::query(std::string_view sql, std::vector<std::string>* names) {
   context_.throw_if_cancelled();
   if (sql.size() > max_statement_bytes_) {
     refused_statement_ = true;
@@ -124,12 +149,24 @@ Connection::Rows Connection::query(std::string_view sql) {
   if (mysql_field_count(handle_.get()) == 0) return rows;
   const std::unique_ptr<MYSQL_RES, void (*)(MYSQL_RES*)> result(mysql_store_result(handle_.get()), mysql_free_result);
   if (!result) throw_error();
+  for (unsigned i = 0; names != nullptr && i < mysql_num_fields(result.get()); ++i)
+    names->emplace_back(mysql_fetch_field_direct(result.get(), i)->name);
   while (MYSQL_ROW cells = mysql_fetch_row(result.get())) {
     const auto* lengths = mysql_fetch_lengths(result.get());
     auto& row = rows.emplace_back();
     for (unsigned i = 0; i < mysql_num_fields(result.get()); ++i) row.emplace_back(cells[i] != nullptr ? cells[i] : "", lengths[i]);
   }
   return rows;
+}
+
+std::vector<Connection::NamedRow> Connection::query_named(std::string_view sql) {
+  std::vector<std::string> names;
+  std::vector<NamedRow> named;
+  for (auto& row : query(sql, &names)) {
+    NamedRow& cells = named.emplace_back();
+    for (std::size_t i = 0; i < row.size(); ++i) cells[names[i]] = std::move(row[i]);
+  }
+  return named;
 }
 
 bool Connection::needs_larger_packets() {

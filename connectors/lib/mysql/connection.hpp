@@ -4,6 +4,7 @@
 #include <mysql.h>
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -19,6 +20,21 @@
 
 namespace sluice::mysql {
 
+struct TlsConfig : TlsSettings {
+  bool verify_hostname = true;
+
+  static void bind(Binding<TlsConfig>& b) {
+    bind_tls(b, PrivateKey::kPlainFile);
+    b.optional("verify_hostname", &TlsConfig::verify_hostname, true,
+               "With `false`, accept any certificate that `ca_file` has signed. MySQL's generated certificate needs that.");
+  }
+  void validate() const {
+    TlsSettings::validate();
+    if (!verify_hostname && ca_file.empty())
+      throw ConfigError("/verify_hostname", "`verify_hostname = false` needs `ca_file`", "Use the ca.pem of the server's data directory.");
+  }
+};
+
 // The settings that all MySQL connectors share.
 struct ConnectionConfig {
   std::string host;
@@ -28,7 +44,7 @@ struct ConnectionConfig {
   Secret password;
   Duration connect_timeout{};
   Duration timeout{};
-  TlsSettings tls;
+  TlsConfig tls;
   RetryKeys connect;
 
   template <typename C>
@@ -45,7 +61,7 @@ struct ConnectionConfig {
     using namespace std::chrono_literals;
     b.template optional<Duration>("connect_timeout", &C::connect_timeout, 10s, {1s, 10min}, "Timeout of one connection attempt.");
     b.template optional<Duration>("timeout", &C::timeout, 10min, {1s, 24h}, "Timeout of one statement.");
-    b.template section<TlsSettings>("tls", &C::tls, "TLS settings.");
+    b.template section<TlsConfig>("tls", &C::tls, "TLS settings.");
     bind_connect<C>(b, &C::connect);
   }
   void validate_connection() const {
@@ -60,8 +76,8 @@ inline constexpr int kIdleSeconds = 60;
 // An error response of the server.
 class ServerError : public ConnectorError {
  public:
-  ServerError(std::string text, unsigned number, std::string sqlstate)
-      : ConnectorError("mysql.server", std::move(text)), number_(number), sqlstate_(std::move(sqlstate)) {}
+  ServerError(std::string text, unsigned number, std::string sqlstate, std::string hint = {})
+      : ConnectorError("mysql.server", std::move(text), {.hint = std::move(hint)}), number_(number), sqlstate_(std::move(sqlstate)) {}
 
   [[nodiscard]] unsigned number() const { return number_; }
   [[nodiscard]] std::string_view sqlstate() const { return sqlstate_; }
@@ -83,7 +99,10 @@ class Connection {
   ~Connection();
 
   // Throws RecordError if the statement is too large or `is_record_fault` accepts the error, and ConnectorError otherwise.
-  Rows query(std::string_view sql);
+  Rows query(std::string_view sql) { return query(sql, nullptr); }
+  // For results whose columns differ between versions.
+  using NamedRow = std::map<std::string, std::string>;
+  [[nodiscard]] std::vector<NamedRow> query_named(std::string_view sql);
   // Passes each row of a SELECT to `receive` without storing the result.
   using Values = std::span<std::optional<std::string_view>>;
   void stream(std::string_view sql, const std::function<void(Values)>& receive);
@@ -133,7 +152,9 @@ class Connection {
   };
 
   void set_options(const ConnectionConfig& settings);
-  [[noreturn]] void throw_error() const;
+  void log_in(const ConnectionConfig& settings);
+  Rows query(std::string_view sql, std::vector<std::string>* names);
+  [[noreturn]] void throw_error(std::string hint = {}) const;
 
   const Context& context_;
   const ErrorFilter is_record_fault_;

@@ -6,7 +6,6 @@ import signal
 from tests.integration.postgres import health_cases
 from tests.integration.postgres.mirror_case import OTHER
 from tests.servers.mysql_cdc.job import CaptureCase, CaptureJob
-from tests.servers.mysql_cdc.stream_test import next_second
 from tests.support.command_line import main
 from tests.support.mysql_server import MysqlServer
 
@@ -20,9 +19,6 @@ class Restarts(health_cases.Restarts, CaptureCase):
 
     @contextlib.contextmanager
     def server_down(self, job):
-        # The source cannot see a restart in the first seconds of its generation.
-        next_second(job)
-        next_second(job)
         job.source.server.stop(signal.SIGTERM)
         yield
         job.source.server.start()

@@ -21,10 +21,6 @@ def next_second(job):
     wait_for(lambda: job.source("SELECT NOW()") > now, "the next second", interval=0.1)
 
 
-def blind_spot(job):
-    return next((found for found in job.daemon.status("capture")["conditions"] if found["code"] == "mysql.unlogged_unchecked"), None)
-
-
 class Transactions(CaptureCase):
     def test_xa_rows_arrive_at_the_commit_also_after_a_kill(self):
         job = self.mirror()
@@ -71,8 +67,6 @@ class Transactions(CaptureCase):
         with job.down():
             job.capture["generation"] = 2
         job.converges("items")
-        replica.sql("SET GLOBAL binlog_row_metadata = MINIMAL")
-        self.assertIn("binlog_row_metadata = FULL", "".join(job.daemon.run("doctor")[1:]))
 
     def test_a_transaction_that_the_server_lost_in_a_crash_is_undone(self):
         server = MysqlServer.launch(self.addCleanup)
@@ -157,61 +151,13 @@ class WritesWithoutRows(CaptureCase):
         job.converges("items")
         self.assertEqual(job.snapshots("items"), 1)
 
-    def test_a_session_that_turns_the_log_off_causes_a_warning(self):
+    def test_a_session_that_sets_sql_log_bin_and_a_restart_are_no_warning(self):
         job = self.mirror()
-        self.assertEqual(job.complaints(), [])
-        next_second(job)
-        job.source("SET sql_log_bin = OFF; DELETE FROM items WHERE id = 1")
-        job.complains("mysql.unlogged")
-        self.assertIn("set sql_log_bin", job.daemon.output("doctor"))
-        job.settle()
-        job.daemon.kill()
-        job.source.server.stop()
+        job.source("SET sql_log_bin = 1")
+        job.source.server.stop(signal.SIGTERM)
         job.source.server.start()
-        job.start()
-        warning = job.complains("a session set sql_log_bin", "verify --repair")
-        job.settle()
-        job.verify("--repair")
-        job.acknowledge(warning)
-        self.assertNotIn("mysql.unlogged", [complaint.code for complaint in job.complaints()])
         job.converges("items")
-
-    def test_a_restart_of_the_server_is_shown_as_a_gap_in_that_check(self):
-        job = self.mirror()
-        self.assertIsNone(blind_spot(job))
-        next_second(job)
-        next_second(job)
-        job.source.server.stop()
-        job.source.server.start()
-        condition = job.wait(lambda: blind_spot(job), "the notice")
-        self.assertRegex(condition["text"] + condition["hint"], "restarted.*mirror verify")
-        self.assertEqual(condition["severity"], "info")
-        job.daemon.command("connector", "acknowledge", "capture")
-        job.settle()
-        self.assertIsNone(blind_spot(job))
-        job.crash()
-        job.settle()
-        self.assertIsNone(blind_spot(job))
-
-    def test_an_acknowledged_session_is_not_reported_again_but_a_later_one_is(self):
-        job = self.mirror()
-        for _ in range(2):
-            next_second(job)
-            job.source("SET sql_log_bin = OFF")
-            job.acknowledge(job.complains("a session set sql_log_bin"))
-            job.crash()
-            job.settle()
-            job.no_complaints()
-
-    def test_a_server_without_performance_schema_causes_a_warning_until_the_risk_is_accepted(self):
-        job = self.mirror(server=MysqlServer.launch(self.addCleanup, options=["--performance-schema=OFF"]))
-        job.complains("mysql.unlogged_unchecked", "performance_schema = ON.*accept_unlogged_risk = true")
-        self.assertIn("performance_schema = ON", job.daemon.output("doctor"))
-        with job.down():
-            self.assertIn("performance_schema = ON", job.daemon.output("doctor"))
-            job.capture["accept_unlogged_risk"] = True
-        job.settle()
-        self.assertEqual((job.complaints(), blind_spot(job)["severity"]), ([], "info"))
+        job.wait(lambda: not job.complaints(), "the outage to end")
 
     def test_a_filter_of_the_log_causes_a_warning(self):
         job = self.mirror(server=MysqlServer.launch(self.addCleanup, options=["--binlog-ignore-db=scratch"]))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "columns/column_history.hpp"
 #include "tables/definitions.hpp"
 
 namespace sluice::mysql_cdc {
@@ -13,6 +14,7 @@ struct CaptureParts {
   const Selection& selection;
   Definitions& definitions;
   Progress& progress;
+  ColumnHistory& history;
 };
 
 }  // namespace sluice::mysql_cdc

@@ -3,8 +3,8 @@
 
 #include <sluice/plugin.hpp>
 
-#include <sluice/compare/actions.hpp>
 #include "actions.hpp"
+#include "connectors/lib/cutover/actions.hpp"
 
 namespace sluice::mysql_cdc {
 
@@ -18,7 +18,7 @@ class CdcSource final : public Source {
                                           .bulk = true,
                                           .can_wait = true,
                                           .drains = true};
-  static constexpr auto kActions = compare::kSourceActions;
+  static constexpr auto kActions = cutover::kSourceActions;
 
   CdcSource(Config config, Context& context) : settings_(std::move(config)), context_(context) {}
 

@@ -20,6 +20,8 @@ constexpr sluice::Code kMysqlCdcSourceCodes[] = {
     {"mysql.partitions", sluice::CodeKind::kRetry, "Change events use only partition 0 of each topic, to keep a table in order."},
     {"mysql.position_lost", sluice::CodeKind::kGiveUp,
      "The server's binary log does not continue the stored position. Raise `generation` to start over."},
+    {"mysql.replica", sluice::CodeKind::kRetry,
+     "The server is a replica that has stopped or lags, so the events are behind its primary. Repair its replication."},
     {"mysql.skipped_changes", sluice::CodeKind::kInvalidInput,
      "A short-lived row of a table without a key may have no events. Give the table a key."},
     {"mysql.snapshot", sluice::CodeKind::kRetry,
@@ -29,9 +31,9 @@ constexpr sluice::Code kMysqlCdcSourceCodes[] = {
     {"mysql.state", sluice::CodeKind::kGiveUp, "The stored state belongs to another kind of connector. Give the connector a new key."},
     {"mysql.table", sluice::CodeKind::kRetry, "One table cannot be captured or read. The message names the cure; the other tables go on."},
     {"mysql.unlogged", sluice::CodeKind::kRetry,
-     "A session has set sql_log_bin, so it may have written rows without events. Run `sluice mirror verify`."},
+     "An earlier release saw a session set sql_log_bin. Run `sluice mirror verify`, and acknowledge the condition."},
     {"mysql.unlogged_unchecked", sluice::CodeKind::kRetry,
-     "The server cannot show whether a session has set sql_log_bin. Follow the hint."},
+     "No longer raised. A scheduled `sluice mirror verify` finds writes that bypass the log."},
 };
 
 SLUICE_PLUGIN("mysql_cdc_source", SLUICE_SDK_VERSION, sluice::mysql_cdc::CdcSource);

@@ -22,8 +22,7 @@ constexpr unsigned kEventsPerClockRead = 64;
 Session::Session(const Settings& settings, const Context& context, Progress& progress, cdc::StatusBoard& board)
     : settings_(settings), context_(context), progress_(progress), board_(board) {
   if (starts_over()) {
-    first_position_ = settings.start_position.empty() ? server_.visible_gtids() : GtidSet::parse(settings.start_position).value();
-    check_history(server_, {.gtids = first_position_}, "");
+    first_position_ = first_position(server_, settings.start_position);
   } else {
     check_history(server_, *state_.position, state_.capture->server);
   }
@@ -35,8 +34,8 @@ bool Session::starts_over() const {
 
 void Session::inspect() {
   definitions_.list();
-  check_unlogged_sessions();
   CaptureStatus status = CaptureStatus::of(parts_, nullptr, {});
+  status.add(advice_on(server_));
   if (!state_.capture && !status.tables.empty() &&
       std::ranges::all_of(status.tables, [](const auto& table) { return table.second.state == "held"; })) {
     const TableStatus& first = status.tables.begin()->second;
@@ -45,9 +44,26 @@ void Session::inspect() {
   board_.show(std::move(status.conditions), std::move(status.tables));
 }
 
-void Session::check_unlogged_sessions() {
-  server_.check_unlogged_sessions();
-  if (!starts_over()) report_unlogged_sessions(parts_);
+void Session::check_server() {
+  advice_ = advice_on(server_);
+  // A dump goes on waiting in the deleted file.
+  if (reader_ && server_.log_end() < reader_->location()) throw ConnectorError("mysql.connection", "the server's binary log was reset");
+  if (state_.position->offset == 0 || !server_.has_gtids()) return logged_gtids_.reset();
+  if (logged_gtids_) return;
+  GtidSet gtids = server_.visible_gtids();
+  logged_gtids_.emplace(server_.log_end(), std::move(gtids));
+}
+
+// Replaces a file position once the server has GTIDs. The position already has those of the transactions that were read.
+void Session::adopt_gtids(Location location) {
+  if (!logged_gtids_ || location < logged_gtids_->first) return;
+  auto position = std::make_shared<Position>(*state_.position);
+  position->gtids.add(logged_gtids_->second);
+  position->offset = 0;
+  logged_gtids_.reset();
+  context_.log(LogLevel::kInfo, fmt::format("the position is now the GTID set \"{}\"", position->gtids.text()));
+  state_.position = std::move(position);
+  progress_.checkpoint(/*force=*/true);
 }
 
 // Commit positions start at the time in microseconds, so a table's version grows even if the state is lost.
@@ -55,7 +71,8 @@ void Session::start_over() {
   if (state_.index != 0) events_.resume_transaction();
   const std::int64_t commit = std::max(context_.wall_us() / 2 * 2, state_.position ? state_.position->commit + 2 : 2);
   events_.commit({.commit = commit});
-  state_.position = std::make_shared<Position>(Position{.gtids = first_position_, .commit = commit});
+  first_position_.commit = commit;
+  state_.position = std::make_shared<Position>(first_position_);
   state_.index = 0;
   std::random_device entropy;
   Capture& capture = state_.edit();
@@ -65,7 +82,7 @@ void Session::start_over() {
   capture.server = server_.name();
   capture.fork = 0;
   capture.prepared.clear();
-  forget_unlogged_sessions(context_);
+  cdc::resolve_notice(context_, cdc::Notice::kUnlogged);
   tracker_.reread_all("`generation` changed", TableTracker::Cause::kMigration);
 }
 
@@ -90,6 +107,11 @@ void Session::follow_failover() {
 void Session::start() {
   if (starts_over()) start_over();
   if (state_.capture->server != server_.name()) follow_failover();
+  if (state_.position->offset == 0 && !server_.has_gtids()) {
+    auto position = std::make_shared<Position>(*state_.position);
+    position->offset = position->last.offset;
+    state_.position = std::move(position);
+  }
   const auto routing = static_cast<std::int64_t>(settings_.routing());
   if (std::exchange(state_.edit().routing, routing) != routing)
     tracker_.reread_all("the settings of its topic changed", TableTracker::Cause::kMigration);
@@ -97,10 +119,14 @@ void Session::start() {
   // successor's.
   ++state_.edit().epoch;
   backlog_end_ = server_.log_end();
-  check_unlogged_sessions();
+  check_server();
+  context_.resolve_condition("mysql.unlogged_unchecked", "restart");  // of earlier releases
   tracker_.start();
   reader_.emplace(parts_, tracker_, rows_, events_);
-  context_.log(LogLevel::kInfo, fmt::format("streaming the binary log after \"{}\"", state_.position->gtids.text()));
+  const Position& position = *state_.position;
+  context_.log(LogLevel::kInfo,
+               fmt::format("streaming the binary log after \"{}\"",
+                           position.offset == 0 ? position.gtids.text() : fmt::format("{}:{}", position.last.file, position.offset)));
   next_idle_ns_ = net::deadline_after(context_, settings_.idle_interval);
   progress_.checkpoint();
   show_status();
@@ -131,7 +157,7 @@ void Session::fill(const PollRequest& request) {
   const bool is_due = !progress_.finished && context_.monotonic_ns() >= next_idle_ns_;
   if (is_due) {
     server_.check_settings();
-    check_unlogged_sessions();
+    check_server();
     check_catalog();
     snapshots_.repeat_cascaded();
     next_idle_ns_ = net::deadline_after(context_, settings_.idle_interval);
@@ -145,6 +171,7 @@ bool Session::work_between_transactions() {
   const Location location = reader_->location();
   if (location < backlog_end_) return false;
   progress_.caught_up = true;
+  adopt_gtids(location);
   tracker_.advance(location);
   const bool caught_up = wanted_ && location >= wanted_->first && definitions_.settled();
   if (caught_up) state_.confirmed = std::exchange(wanted_, std::nullopt)->second;
@@ -163,7 +190,7 @@ bool Session::step_one_off(Location location) {
     // Only once, because a busy table has new cascades after every read.
     snapshots_.repeat_cascaded(/*at_once=*/true);
   } else {
-    check_unlogged_sessions();
+    check_server();
     progress_.finished = true;
     next_status_ns_ = 0;
   }
@@ -193,6 +220,7 @@ void Session::show_status() {
     lags_ms_ = rows_.take_lags();
   }
   CaptureStatus status = CaptureStatus::of(parts_, &snapshots_, lags_ms_);
+  status.add(advice_);
   board_.show(std::move(status.conditions), std::move(status.tables));
 }
 

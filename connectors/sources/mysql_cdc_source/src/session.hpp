@@ -2,6 +2,7 @@
 #pragma once
 
 #include "connectors/lib/cdc/status_board.hpp"
+#include "server/setup.hpp"
 #include "transaction_reader.hpp"
 
 namespace sluice::mysql_cdc {
@@ -31,7 +32,8 @@ class Session {
   [[nodiscard]] bool starts_over() const;
   void start_over();
   void follow_failover();
-  void check_unlogged_sessions();
+  void check_server();
+  void adopt_gtids(Location location);
   [[nodiscard]] bool work_between_transactions();
   [[nodiscard]] bool step_one_off(Location location);
 
@@ -44,14 +46,17 @@ class Session {
   Server server_{settings_, context_};
   const Selection selection_{settings_, server_};
   Definitions definitions_{server_, selection_};
-  const CaptureParts parts_{settings_, context_, server_, selection_, definitions_, progress_};
+  ColumnHistory history_{server_, selection_, definitions_, state_};
+  const CaptureParts parts_{settings_, context_, server_, selection_, definitions_, progress_, history_};
   EventWriter events_{parts_};
   TableTracker tracker_{parts_, events_};
   Snapshots snapshots_{parts_, tracker_, events_};
   RowReader rows_{parts_, tracker_, snapshots_, events_};
   std::optional<TransactionReader> reader_;
 
-  GtidSet first_position_;
+  Position first_position_;
+  std::vector<Advice> advice_;
+  std::optional<std::pair<Location, GtidSet>> logged_gtids_;  // a place, and GTIDs that the server logged before it
   Location backlog_end_;
   std::optional<std::pair<Location, std::int64_t>> wanted_;  // see catch_up
   std::optional<Location> end_;                              // of a one-off job, once its snapshots have ended

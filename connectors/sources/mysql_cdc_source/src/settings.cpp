@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <sluice/change/fingerprint.hpp>
+#include "binlog/bytes.hpp"
 #include "binlog/gtid.hpp"
 #include "connectors/lib/cdc/name_pattern.hpp"
 
@@ -19,9 +20,9 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("cascades", &Settings::cascades, CascadePolicy::kHold,
              "When a foreign key may have changed a table without log events: report it as held, read it again, or do nothing.");
   b.optional("accept_unlogged_risk", &Settings::accept_unlogged_risk, false,
-             "Do not warn when the server cannot show whether a session has set `sql_log_bin`.");
+             "Has no effect. A scheduled `mirror verify` finds writes that bypass the log.");
   b.optional("start_position", &Settings::start_position, "",
-             "GTID set after which the first start reads. Defaults to the server's current position.");
+             "GTID set, or `FILE:OFFSET`, after which the first start reads. Defaults to the server's current position.");
   b.optional("generation", &Settings::generation, 1, {1, 1'000'000},
              "Changing it discards the stored position and reads every table again.");
   bind_capture(b);
@@ -43,8 +44,19 @@ void Settings::validate() const {
   check_names("/tables", tables, 1);
   check_names("/exclude_tables", exclude_tables, 1);
   check_names("/exclude_columns", exclude_columns, 2);
-  if (!GtidSet::parse(start_position))
-    throw ConfigError("/start_position", "`start_position` is not a GTID set", "Write UUID:1-57 for MySQL, or 0-1-57 for MariaDB.");
+  if (!GtidSet::parse(start_position) && !parse_file_position(start_position)) {
+    throw ConfigError("/start_position", "`start_position` is not a GTID set or a file position",
+                      "Write UUID:1-57 for MySQL, 0-1-57 for MariaDB, or binlog.000003:157.");
+  }
+}
+
+std::optional<std::pair<std::string, std::uint32_t>> parse_file_position(std::string_view text) {
+  constexpr std::uint32_t kMagicBytes = 4;
+  const std::string_view file = take_until(text, ':');
+  const auto offset = parse_number<std::uint32_t>(text);
+  const std::size_t dot = file.rfind('.');
+  if (!offset || *offset < kMagicBytes || dot == std::string_view::npos || !parse_number(file.substr(dot + 1))) return std::nullopt;
+  return std::pair(std::string(file), *offset);
 }
 
 std::uint64_t Settings::routing() const {

@@ -28,4 +28,7 @@ struct Settings : mysql::ConnectionConfig, cdc::CaptureSettings {
   [[nodiscard]] std::uint64_t routing() const;
 };
 
+// Reads FILE:OFFSET, such as binlog.000003:157. Nothing for other text.
+[[nodiscard]] std::optional<std::pair<std::string, std::uint32_t>> parse_file_position(std::string_view text);
+
 }  // namespace sluice::mysql_cdc

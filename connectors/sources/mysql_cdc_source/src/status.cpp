@@ -4,15 +4,11 @@
 #include <algorithm>
 
 #include <fmt/format.h>
-#include <sluice/time/rfc3339.hpp>
 
 #include "debezium_format.hpp"
 
 namespace sluice::mysql_cdc {
 namespace {
-
-constexpr const char* kUncheckedCode = "mysql.unlogged_unchecked";
-constexpr const char* kRestartSubject = "restart";
 
 // A snapshot is complete only once the log has its last rows.
 TableState shown_state(const Progress& progress, const TableName& name) {
@@ -95,17 +91,11 @@ void add_unmatched_entries(CaptureStatus& status, const CaptureParts& parts) {
   }
 }
 
-// Says when a session with sql_log_bin = 0 would not cause the warning mysql.unlogged. Nothing shows that there was one.
-void add_unlogged_blind_spot(CaptureStatus& status, const CaptureParts& parts) {
-  const auto& obstacle = parts.server.unlogged_sessions().obstacle;
-  if (obstacle.text.empty()) return;
-  Problem problem{kUncheckedCode, "writes with sql_log_bin = 0 cannot be noticed: " + obstacle.text, obstacle.cure + '.'};
-  const bool is_accepted = parts.settings.accept_unlogged_risk;
-  if (!is_accepted) problem.hint += " Or set `accept_unlogged_risk = true`, and run `sluice mirror verify` on a schedule.";
-  cdc::add_condition(status.conditions, "", problem, is_accepted ? Severity::kInfo : Severity::kWarning);
-}
-
 }  // namespace
+
+void CaptureStatus::add(const std::vector<Advice>& advice) {
+  for (const Advice& item : advice) cdc::add_condition(conditions, item.subject, item.problem, item.severity);
+}
 
 CaptureStatus CaptureStatus::of(const CaptureParts& parts, const Snapshots* snapshots, const std::map<TableName, std::int64_t>& lags_ms) {
   CaptureStatus status;
@@ -115,14 +105,7 @@ CaptureStatus CaptureStatus::of(const CaptureParts& parts, const Snapshots* snap
     if (const auto lag = lags_ms.find(name); lag != lags_ms.end()) shown.lag_ms = lag->second;
   }
   add_unmatched_entries(status, parts);
-  add_unlogged_blind_spot(status, parts);
   if (parts.settings.is_debezium()) show_shared_topics(parts, status.conditions);
-  if (parts.server.filters_log()) {
-    cdc::add_condition(status.conditions, "",
-                       {"mysql.setup", "the server omits a TRUNCATE or ALTER from its log if the session's default database is filtered",
-                        "Remove binlog_do_db and binlog_ignore_db."},
-                       Severity::kWarning);
-  }
   return status;
 }
 
@@ -134,34 +117,6 @@ bool has_snapshot_work(const CaptureParts& parts, const Snapshots& snapshots) {
     return !table || !obstacle_of(parts, *table, known, snapshots.failure(known.name));
   };
   return snapshots.is_reading() || std::ranges::any_of(parts.progress.state.capture->tables, waits);
-}
-
-void report_unlogged_sessions(const CaptureParts& parts) {
-  // The commit position is about the time at which the generation began.
-  const std::int64_t since_us = parts.progress.state.position->commit;
-  const UnloggedSessions& sessions = parts.server.unlogged_sessions();
-  if (sessions.last_us > since_us) cdc::raise_notice(parts.context, cdc::Notice::kUnlogged, "", sessions.last_us);
-
-  const std::int64_t started_us = parts.server.started_us();
-  if (started_us <= since_us || !sessions.obstacle.text.empty()) return;
-  const LastingStatus known = parts.context.lasting_condition(kUncheckedCode, kRestartSubject);
-  if (started_us <= std::max(known.found_us, known.acknowledged_before_us)) return;
-  // The time of the start is known only to a second or two, and differs by as much between connections.
-  constexpr std::int64_t kUptimeErrorUs = 2'999'999;
-  // A restart is no evidence of such a write.
-  parts.context.raise_condition(
-      {.code = kUncheckedCode,
-       .subject = kRestartSubject,
-       .severity = Severity::kInfo,
-       .text = fmt::format("the server restarted at {}, so a write or restore with sql_log_bin = 0 just before would have gone unnoticed",
-                           us_to_rfc3339(started_us)),
-       .hint = "If there may have been one, run `sluice mirror verify`."},
-      {.found_us = started_us + kUptimeErrorUs});
-}
-
-void forget_unlogged_sessions(const Context& context) {
-  cdc::resolve_notice(context, cdc::Notice::kUnlogged);
-  context.resolve_condition(kUncheckedCode, kRestartSubject);
 }
 
 }  // namespace sluice::mysql_cdc

@@ -8,6 +8,7 @@ namespace sluice::mysql_cdc {
 
 // Follows the transactions of the binary log, and advances the position.
 //
+// A stream by file position starts with the last complete transaction, which is skipped.
 // The server logs an XA transaction's rows when it is prepared. They are skipped there, and read again at its commit.
 class TransactionReader {
  public:
@@ -17,7 +18,7 @@ class TransactionReader {
         tracker_(tracker),
         rows_(rows),
         events_(events),
-        stream_(parts.server, parts.context, state_.position->gtids) {}
+        stream_(parts.server, parts.context, *state_.position) {}
 
   // Handles one event. Returns false if none has arrived. Throws FatalError if it cannot be decoded.
   bool step();
@@ -37,6 +38,7 @@ class TransactionReader {
   };
 
   void handle(const BinlogEvent& event);
+  void begin_file(const BinlogEvent& event);
   void begin(const BinlogEvent& event, const GtidEvent& gtid);
   void query(const QueryEvent& event);
   void statement(const QueryEvent& event);
@@ -53,6 +55,7 @@ class TransactionReader {
   BinlogStream stream_;
   std::unique_ptr<BinlogReplay> replay_;
   std::optional<Transaction> open_;
+  bool skips_ = false;  // the events belong to a transaction that the position covers
   Stamp stamp_;
   Location location_;
 };

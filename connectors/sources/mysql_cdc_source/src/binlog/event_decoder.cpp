@@ -229,13 +229,12 @@ BinlogEvent::Content EventDecoder::parse(std::uint8_t code, std::string_view bod
     case kIncident:
       return IncidentEvent{};
     case kGtid:
+    case kAnonymousGtid:
       return parse_mysql_gtid(in);
     case kTaggedGtid:
       return parse_tagged_gtid(in);
     case kMariadbGtid:
       return parse_mariadb_gtid(in, header);
-    case kAnonymousGtid:
-      throw Undecodable("it was written without gtid_mode = ON");
     case kPayload:
       if (std::exchange(in_payload_, true)) throw Undecodable("a compressed transaction contains another");
       payload_.open(body);

@@ -23,6 +23,7 @@ std::string series_text(const GtidSeries& series) {
 }  // namespace
 
 std::string Gtid::text() const {
+  if (is_anonymous()) return "";
   return series.domain ? fmt::format("{}-{}-{}", *series.domain, server, number) : fmt::format("{}:{}", series_text(series), number);
 }
 
@@ -86,9 +87,19 @@ void GtidSet::merge(const Range& range) {
 }
 
 void GtidSet::add(const Gtid& gtid) {
+  if (gtid.is_anonymous()) return;
   if (!gtid.series.domain) return merge({.series = gtid.series, .first = gtid.number, .last = gtid.number});
   const auto known = std::ranges::find(ranges_, gtid.series, &Range::series);
   (known == ranges_.end() ? ranges_.emplace_back() : *known) = {.series = gtid.series, .last = gtid.number, .server = gtid.server};
+}
+
+void GtidSet::add(const GtidSet& other) {
+  for (const Range& range : other.ranges_) merge(range);
+}
+
+bool GtidSet::contains(const Gtid& gtid) const {
+  return std::ranges::any_of(ranges_,
+                             [&](const Range& r) { return r.series == gtid.series && r.first <= gtid.number && gtid.number <= r.last; });
 }
 
 bool GtidSet::contains(const GtidSet& other) const {

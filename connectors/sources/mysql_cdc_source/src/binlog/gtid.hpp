@@ -23,6 +23,8 @@ struct Gtid {
   std::uint64_t number = 0;
   std::uint32_t server = 0;  // MariaDB only
 
+  // MySQL logs such a transaction without gtid_mode = ON. Its text is empty, and no set contains it.
+  [[nodiscard]] bool is_anonymous() const { return !series.domain && number == 0; }
   [[nodiscard]] std::string text() const;
 };
 
@@ -33,6 +35,9 @@ class GtidSet {
   [[nodiscard]] static std::optional<GtidSet> parse(std::string_view text);
 
   void add(const Gtid& gtid);
+  // MySQL only.
+  void add(const GtidSet& other);
+  [[nodiscard]] bool contains(const Gtid& gtid) const;
   // For MariaDB, this set should be gtid_binlog_state, which has a GTID for each domain and server.
   [[nodiscard]] bool contains(const GtidSet& other) const;
   [[nodiscard]] std::string text() const;

@@ -32,15 +32,18 @@ void append_temporal(const Column& column, ByteReader& in, std::string& out) {
 }
 
 // The number 0 is the empty string that the server stores for an invalid ENUM value.
-void append_labels(const Column& column, std::uint64_t value, std::string& out) {
+void append_labels(const Column& column, const Encoding& encoding, std::uint64_t value, std::string& out) {
+  if (column.is_unnamed) return;
   if ((column.type == Type::kEnum ? value : static_cast<std::uint64_t>(std::bit_width(value))) > column.labels.size())
     throw Undecodable("an ENUM or SET value has no label");
+  const auto append = [&](std::size_t index) { encoding.label ? out += encoding.label(index) : out += column.labels[index]; };
   if (column.type == Type::kEnum) {
-    if (value != 0) out += column.labels[value - 1];
+    if (value != 0) append(value - 1);
     return;
   }
   for (const std::size_t start = out.size(); value != 0; value &= value - 1) {
-    out.append(out.size() == start ? "" : ",").append(column.labels[static_cast<std::size_t>(std::countr_zero(value))]);
+    out.append(out.size() == start ? "" : ",");
+    append(static_cast<std::size_t>(std::countr_zero(value)));
   }
 }
 
@@ -89,7 +92,7 @@ void append_logged_value(const Column& column, const Encoding& encoding, ByteRea
       return append_temporal(column, in, out);
     case Type::kEnum:
     case Type::kSet:
-      return append_labels(column, in.little(encoding.width), out);
+      return append_labels(column, encoding, in.little(encoding.width), out);
     default:
       return append_string(column, encoding, in.take(in.little(encoding.width)), out);
   }

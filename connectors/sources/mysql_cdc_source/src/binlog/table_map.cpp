@@ -26,6 +26,7 @@ enum class MapField : std::uint8_t {
 };
 
 constexpr std::size_t kMapColumnsMax = 8192;
+constexpr std::uint64_t kBinaryCollation = 63;
 
 std::uint32_t checked_size(std::uint32_t value, std::uint32_t least, std::uint32_t most) {
   if (value < least || value > most) throw Undecodable("a column has an invalid size");
@@ -104,23 +105,38 @@ class MapMetadata {
       const auto field = static_cast<MapField>(in.byte());
       fields_[field] = in.take(in.packed());
     }
-    if (!fields_.contains(MapField::kNames)) throw Undecodable("it was written without binlog_row_metadata = FULL");
+  }
+
+  [[nodiscard]] bool is_full() const { return fields_.contains(MapField::kNames); }
+
+  // MySQL's minimal metadata has the signs and the character sets of strings. By default MariaDB logs neither.
+  void complete(const std::vector<KnownColumn>& known, bool is_mariadb) {
+    if (known.size() != map_.columns.size()) throw Undecodable("its row has other columns than the table's definition");
+    for (std::size_t i = 0; i < known.size(); ++i) {
+      Column& column = map_.columns[i];
+      column.name = known[i].column.name;
+      column.is_unnamed = known[i].column.is_unnamed;
+      column.is_unsigned = column.type == Type::kInteger && known[i].column.is_unsigned;
+      column.key_position = known[i].column.key_position;
+      column.labels = known[i].column.labels;
+      map_.encodings[i].charset = known[i].charset != nullptr ? known[i].charset : &charsets_(kBinaryCollation);
+    }
+    if (fields_.contains(MapField::kSigns)) read_signs();
+    if (fields_.contains(MapField::kDefaultCharset) || fields_.contains(MapField::kCharsets)) read_string_charsets(is_mariadb);
+    apply_string_charsets();
+    for (std::size_t i = 0; i < known.size(); ++i) {
+      if (!known[i].column.is_unnamed && !fits(map_.columns[i], known[i].column))
+        throw Undecodable(fmt::format("its column {} has another type than in the table's definition", known[i].column.name));
+    }
   }
 
   void apply(bool is_mariadb) {
     ByteReader names(fields_[MapField::kNames]);
     for (Column& column : map_.columns) column.name = names.take(names.packed());
     read_signs();
-    read_charsets(of_types({Type::kChar, Type::kVarchar, Type::kText, is_mariadb ? Type::kGeometry : Type::kVector}),
-                  MapField::kDefaultCharset, MapField::kCharsets);
+    read_string_charsets(is_mariadb);
     read_charsets(of_types({Type::kEnum, Type::kSet}), MapField::kLabelDefaultCharset, MapField::kLabelCharsets);
-    for (const std::size_t i : of_types({Type::kChar, Type::kVarchar, Type::kText})) {
-      Column& column = map_.columns[i];
-      const Charset& charset = *map_.encodings[i].charset;
-      column.length /= charset.character_bytes_max();
-      if (charset.is_binary())
-        column.type = column.type == Type::kChar ? Type::kBinary : column.type == Type::kText ? Type::kBlob : Type::kVarbinary;
-    }
+    apply_string_charsets();
     read_labels(Type::kEnum, MapField::kEnumLabels);
     read_labels(Type::kSet, MapField::kSetLabels);
     const bool has_prefixes = fields_.contains(MapField::kPrefixKey);
@@ -144,6 +160,26 @@ class MapMetadata {
       if (std::ranges::count(types, map_.columns[i].type) > 0) found.push_back(i);
     }
     return found;
+  }
+
+  static bool fits(const Column& logged, const Column& declared) {
+    if (declared.type >= Type::kUuid) return logged.type == Type::kBinary && logged.length == declared.length;
+    return logged.type_name() == declared.type_name();
+  }
+
+  void read_string_charsets(bool is_mariadb) {
+    read_charsets(of_types({Type::kChar, Type::kVarchar, Type::kText, is_mariadb ? Type::kGeometry : Type::kVector}),
+                  MapField::kDefaultCharset, MapField::kCharsets);
+  }
+
+  void apply_string_charsets() {
+    for (const std::size_t i : of_types({Type::kChar, Type::kVarchar, Type::kText})) {
+      Column& column = map_.columns[i];
+      const Charset& charset = *map_.encodings[i].charset;
+      column.length /= charset.character_bytes_max();
+      if (charset.is_binary())
+        column.type = column.type == Type::kChar ? Type::kBinary : column.type == Type::kText ? Type::kBlob : Type::kVarbinary;
+    }
   }
 
   void read_signs() {
@@ -193,7 +229,18 @@ TableMapHeader TableMapHeader::parse(std::string_view body) {
   return {.id = id, .database = name(), .table = name(), .definition = in.rest()};
 }
 
-TableMap TableMap::parse(std::string_view definition, bool is_mariadb, const CharsetLookup& charsets) {
+bool TableMap::has_names(std::string_view definition) {
+  ByteReader in(definition);
+  const std::size_t count = in.take(in.packed()).size();
+  in.take(in.packed());
+  in.take((count + 7) / 8);
+  for (; !in.empty(); in.take(in.packed())) {
+    if (static_cast<MapField>(in.byte()) == MapField::kNames) return true;
+  }
+  return false;
+}
+
+TableMap TableMap::parse(std::string_view definition, bool is_mariadb, const CharsetLookup& charsets, const ColumnLookup& known) {
   ByteReader in(definition);
   const std::string_view types = in.take(in.packed());
   if (types.empty() || types.size() > kMapColumnsMax) throw Undecodable("it has an invalid number of columns");
@@ -204,7 +251,12 @@ TableMap TableMap::parse(std::string_view definition, bool is_mariadb, const Cha
     map.columns.push_back(read_column_type(static_cast<WireType>(types[i]), metadata, map.encodings.emplace_back()));
     map.columns.back().nullable = bit_at(nullable, i);
   }
-  MapMetadata(in, map, charsets).apply(is_mariadb);
+  MapMetadata optional(in, map, charsets);
+  if (optional.is_full()) {
+    optional.apply(is_mariadb);
+  } else {
+    optional.complete(known ? known(types.size()) : std::vector<KnownColumn>(), is_mariadb);
+  }
   return map;
 }
 

@@ -14,6 +14,7 @@ struct Encoding {
   std::uint32_t width = 0;  // the bytes of a string's length, or of an ENUM or SET
   bool compressed = false;
   Charset* charset = nullptr;
+  std::function<std::string(std::size_t index)> label = {};  // set if Column::labels may be inexact
 };
 
 // The start of a table map event.
@@ -26,13 +27,24 @@ struct TableMapHeader {
   [[nodiscard]] static TableMapHeader parse(std::string_view body);
 };
 
+// What a table map may omit about a column.
+struct KnownColumn {
+  Column column = {.is_unnamed = true};
+  Charset* charset = nullptr;  // of its values, if it is a string
+};
+// Returns a table's columns for a map that has `count`. Throws Undecodable if they are uncertain.
+using ColumnLookup = std::function<std::vector<KnownColumn>(std::size_t count)>;
+
 // A table as it was when the following rows were written.
 struct TableMap {
   Columns columns;
   std::vector<Encoding> encodings;  // parallel to `columns`
 
-  // Throws Undecodable, also if the event lacks the metadata of binlog_row_metadata = FULL.
-  [[nodiscard]] static TableMap parse(std::string_view definition, bool is_mariadb, const CharsetLookup& charsets);
+  // Whether it was written with binlog_row_metadata = FULL. Throws Undecodable.
+  [[nodiscard]] static bool has_names(std::string_view definition);
+  // Without binlog_row_metadata = FULL, `known` completes the map. Throws Undecodable, also if its columns do not fit.
+  [[nodiscard]] static TableMap parse(std::string_view definition, bool is_mariadb, const CharsetLookup& charsets,
+                                      const ColumnLookup& known = {});
 };
 
 }  // namespace sluice::mysql_cdc

@@ -53,13 +53,49 @@ std::optional<std::string_view> read_event(Connection& connection) {
   return packet.starts_with('\0') ? std::optional(packet.substr(1)) : std::nullopt;
 }
 
+bool denies_dump(const mysql::ServerError& error) {
+  return error.number() == ER_SPECIFIC_ACCESS_DENIED_ERROR || error.number() == ER_ACCESS_DENIED_ERROR;
+}
+
+// Returns the bookmark of the file's first event.
+Bookmark check_place(Server& server, const std::string& file, std::int64_t offset) {
+  try {
+    const auto replay = BinlogReplay::at(server, file, offset);
+    std::optional<BinlogEvent> event = replay->next();
+    while (event && !std::holds_alternative<FormatEvent>(event->content)) event = replay->next();
+    if (event) return {.file = file, .offset = kFirstEventOffset, .check = check_of(*event)};
+  } catch (const mysql::ServerError& error) {
+    if (denies_dump(error)) server.throw_missing_grant();
+    if (error.number() != ER_MASTER_FATAL_ERROR_READING_BINLOG) throw;
+    throw_position_lost(fmt::format("the server cannot send the transactions after {}:{}: {}", file, offset, error.what()));
+  }
+  throw_position_lost(fmt::format("the binary log {} is empty", file));
+}
+
+// The same file and offset mean other transactions on another server, and after a reset or a restore.
+void check_file_history(Server& server, const Position& position, const std::string& server_name) {
+  const Bookmark& last = position.last;
+  if (position.offset == 0 && (server_name != server.name() || last.file.empty())) {
+    throw ConnectorError("mysql.setup", fmt::format("the position is a GTID set, but gtid_mode is {}", server.variable("gtid_mode")),
+                         {.hint = "Check `host`, or turn GTIDs on. To start over, raise `generation` and remove `start_position`."});
+  }
+  if (server_name != server.name()) {
+    throw_position_lost(fmt::format("the position {}:{} is of server {}, and this is server {}; only GTIDs continue on another server",
+                                    last.file, position.offset, server_name, server.name()));
+  }
+  check_place(server, last.file, std::max(position.offset, last.offset));
+  if (BinlogReplay::open(server, last)) return;
+  throw_position_lost(fmt::format("the last event that the connector read is no longer at {}:{}, so the server was restored or reset",
+                                  last.file, last.offset));
+}
+
 void check_not_purged(Server& server, const GtidSet& gtids) {
   const auto probe = connect_as_replica(server);
   try {
     request_after(*probe, gtids, 0);
     read_event(*probe);
   } catch (const mysql::ServerError& error) {
-    if (error.number() == ER_SPECIFIC_ACCESS_DENIED_ERROR || error.number() == ER_ACCESS_DENIED_ERROR) server.throw_missing_grant();
+    if (denies_dump(error)) server.throw_missing_grant();
     if (error.number() != ER_MASTER_FATAL_ERROR_READING_BINLOG) throw;
     throw_position_lost(fmt::format("the server cannot send the transactions after \"{}\": {}", gtids.text(), error.what()));
   }
@@ -68,9 +104,14 @@ void check_not_purged(Server& server, const GtidSet& gtids) {
 }  // namespace
 
 // The server ends another dump that has the same replica id, so each connection takes a random one.
-BinlogStream::BinlogStream(const Server& server, const Context& context, const GtidSet& after)
+BinlogStream::BinlogStream(const Server& server, const Context& context, const Position& after)
     : context_(context), connection_(connect_as_replica(server)) {
-  request_after(*connection_, after, context.random() | (1U << 31U));
+  const std::uint64_t replica_id = context.random() | (1U << 31U);
+  if (after.offset == 0) {
+    request_after(*connection_, after.gtids, replica_id);
+  } else {
+    request_file(*connection_, after.last.file, static_cast<std::uint64_t>(after.offset), replica_id);
+  }
   receiver_ = std::jthread(std::bind_front(&BinlogStream::receive, this));
 }
 
@@ -121,11 +162,16 @@ void BinlogStream::wait(std::uint64_t deadline_ns) {
                     [this] { return !received_.empty() || error_ != nullptr; });
 }
 
-std::unique_ptr<BinlogReplay> BinlogReplay::open(const Server& server, const Bookmark& mark) {
+std::unique_ptr<BinlogReplay> BinlogReplay::at(const Server& server, const std::string& file, std::int64_t offset) {
   auto replay = std::make_unique<BinlogReplay>();
   replay->connection_ = connect_as_replica(server);
+  request_file(*replay->connection_, file, static_cast<std::uint64_t>(offset), 0);
+  return replay;
+}
+
+std::unique_ptr<BinlogReplay> BinlogReplay::open(const Server& server, const Bookmark& mark) {
+  auto replay = at(server, mark.file, mark.offset);
   try {
-    request_file(*replay->connection_, mark.file, static_cast<std::uint64_t>(mark.offset), 0);
     std::optional<BinlogEvent> event = replay->next();
     while (event && event->start < mark.offset && !std::holds_alternative<GtidEvent>(event->content)) event = replay->next();
     if (event && check_of(*event) == mark.check) return replay;
@@ -148,7 +194,49 @@ std::int64_t check_of(const BinlogEvent& event) {
   return begin == nullptr ? event.time : begin->commit_time_us + static_cast<std::uint32_t>(begin->gtid.number);
 }
 
+bool may_dump(const Server& server) {
+  try {
+    static_cast<void>(BinlogReplay::at(server, "", kFirstEventOffset)->next());
+  } catch (const mysql::ServerError& error) {
+    return !denies_dump(error);
+  }
+  return true;
+}
+
+std::uint64_t count_anonymous_after(const Server& server, const Position& position, std::uint64_t limit) {
+  const auto replay = position.offset == position.last.offset ? BinlogReplay::open(server, position.last)
+                                                              : BinlogReplay::at(server, position.last.file, position.offset);
+  std::uint64_t count = 0;
+  while (replay && count < limit) {
+    const std::optional<BinlogEvent> event = replay->next();
+    if (!event) break;
+    const auto* const begin = std::get_if<GtidEvent>(&event->content);
+    if (begin != nullptr && begin->gtid.is_anonymous()) ++count;
+  }
+  return count;
+}
+
+Position first_position(Server& server, const std::string& start) {
+  std::optional<Bookmark> place;
+  if (const auto named = parse_file_position(start)) place = {.file = named->first, .offset = named->second};
+  if (start.empty() && !server.has_gtids()) place = server.end_of_log();
+  Position position;
+  if (!place) {
+    position.gtids = start.empty() ? server.visible_gtids() : GtidSet::parse(start).value();
+  } else if (server.is_mariadb()) {
+    const std::string query = fmt::format("SELECT IFNULL(BINLOG_GTID_POS({}, {}), '?')", server.sql().literal(place->file), place->offset);
+    const auto gtids = GtidSet::parse(server.sql().query(query).at(0).at(0));
+    if (!gtids) throw_position_lost(fmt::format("the binary log has no event at {}", start));
+    position.gtids = *gtids;
+  } else {
+    return {.last = check_place(server, place->file, place->offset), .offset = place->offset};
+  }
+  check_history(server, position, "");
+  return position;
+}
+
 void check_history(Server& server, const Position& position, const std::string& server_name) {
+  if (position.offset != 0 || !server.has_gtids()) return check_file_history(server, position, server_name);
   const bool same_server = server_name == server.name();
   const std::string has =
       server.sql()

@@ -5,18 +5,12 @@
 #include <mysqld_error.h>
 
 #include "binlog/bytes.hpp"
+#include "server/binlog_stream.hpp"
+#include "server/setup.hpp"
 
 namespace sluice::mysql_cdc {
 namespace {
 
-// A variable that a server does not have is not required of it, except binlog_row_metadata.
-constexpr auto kRequiredSettings = std::to_array<std::pair<const char*, std::string_view>>({{"log_bin", "ON"},
-                                                                                            {"binlog_format", "ROW"},
-                                                                                            {"binlog_row_image", "FULL"},
-                                                                                            {"binlog_row_metadata", "FULL"},
-                                                                                            {"binlog_row_value_options", ""},
-                                                                                            {"enforce_gtid_consistency", "ON"},
-                                                                                            {"gtid_mode", "ON"}});
 constexpr std::size_t kRecentXidsMax = 64;
 
 std::string hex_of(std::string_view bytes) {
@@ -31,7 +25,7 @@ Location Location::of(std::string_view file, std::uint64_t offset) {
   return {parse_number(file.substr(file.rfind('.') + 1)).value_or(0), offset};
 }
 
-Server::Server(const Settings& settings, const Context& context) : settings_(settings), context_(context), sql_(connect()) {
+Server::Server(const Settings& settings, const Context& context) : settings_(settings), context_(context), sql_(connect_first()) {
   identities_.push_back(sql_->server_identity());
   const std::string user = sql_->query("SELECT CURRENT_USER()").at(0).at(0);
   account_ = sql_->literal(user.substr(0, user.rfind('@'))) + '@' + sql_->literal(user.substr(user.rfind('@') + 1));
@@ -46,10 +40,22 @@ Server::Server(const Settings& settings, const Context& context) : settings_(set
   }
 }
 
+// A user without a grant on the database cannot log in to it, but should learn of the other obstacles too.
+std::unique_ptr<Connection> Server::connect_first() {
+  try {
+    return connect();
+  } catch (const mysql::ServerError& error) {
+    if (error.number() != ER_DBACCESS_DENIED_ERROR) throw;
+    may_use_database_ = false;
+    return connect();
+  }
+}
+
 // A slow sink can keep any connection waiting. The stream waits for the queries, so they give up soon on a locked table.
 std::unique_ptr<Connection> Server::connect(std::optional<Duration> timeout) const {
   mysql::ConnectionConfig config = static_cast<const mysql::ConnectionConfig&>(settings_);
   config.timeout = timeout.value_or(config.timeout);
+  if (!may_use_database_) config.database.clear();
   auto sql = std::make_unique<Connection>(config, context_);
   sql->query(
       fmt::format("SET wait_timeout = 86400, net_write_timeout = 86400, lock_wait_timeout = 1, sql_big_selects = 1, sql_buffer_result = 0, "
@@ -62,36 +68,53 @@ std::unique_ptr<Connection> Server::connect(std::optional<Duration> timeout) con
 }
 
 bool Server::is_replica() {
-  return !sql_->query(is_mariadb() ? "SHOW GLOBAL STATUS WHERE variable_name = 'Slaves_running' AND value <> '0'" : "SHOW REPLICA STATUS")
-              .empty();
+  try {
+    return !sql_->query(is_mariadb() ? "SHOW GLOBAL STATUS WHERE variable_name = 'Slaves_running' AND value <> '0'" : "SHOW REPLICA STATUS")
+                .empty();
+  } catch (const mysql::ServerError& error) {
+    if (error.number() != ER_SPECIFIC_ACCESS_DENIED_ERROR) throw;
+    return false;  // the missing grant is reported instead
+  }
+}
+
+ReplicaHealth Server::replica_health() {
+  return read_replica_health(*this);
 }
 
 void Server::check_settings() {
-  std::string names =
-      "'server_id', 'server_uuid', 'lower_case_table_names', 'log_slave_updates', 'log_replica_updates', 'read_only', "
-      "'innodb_native_foreign_keys', 'performance_schema', 'version'";
-  for (const auto& [name, value] : kRequiredSettings) names += fmt::format(", '{}'", name);
-  for (const auto& row : sql_->query(fmt::format("SHOW GLOBAL VARIABLES WHERE variable_name IN ({})", names)))
+  for (const auto& row : sql_->query(
+           "SHOW GLOBAL VARIABLES WHERE variable_name IN ('server_id', 'server_uuid', 'lower_case_table_names', 'log_slave_updates', "
+           "'log_replica_updates', 'read_only', 'innodb_native_foreign_keys', 'version', 'basedir', 'log_bin', 'binlog_format', "
+           "'binlog_row_image', 'binlog_row_metadata', 'binlog_row_value_options', 'gtid_mode', 'binlog_order_commits', "
+           "'binlog_expire_logs_seconds', 'binlog_expire_logs_auto_purge')")) {
     variables_[row.at(0)] = row.at(1);
+  }
   if (!variables_.contains("binlog_row_metadata")) {
-    throw ConnectorError("mysql.setup", fmt::format("server version {} does not log the names of columns", variable("version")),
+    throw ConnectorError("mysql.setup", fmt::format("server version {} is not supported", variable("version")),
                          {.hint = "Use MySQL 8.0.22 or MariaDB 10.5, or a later version."});
   }
-  std::string wrong;
-  std::string lines;
-  const auto require = [&](const std::string& name, std::string_view value) {
-    if (!variables_.contains(name) || variables_[name] == value) return;
-    sql::append_item(wrong, fmt::format("{} is {}", name, variables_[name]));
-    sql::append_item(lines, name == "log_bin" ? name : fmt::format("{} = {}", name, value.empty() ? "''" : value));
+  Obstacles obstacles{.lacks_select = !may_use_database_};
+  const auto require = [&](const std::string& name, const std::string& value) {
+    if (variables_.contains(name) && variables_[name] != value) obstacles.settings.emplace_back(name, value);
   };
-  for (const auto& [name, value] : kRequiredSettings) require(name, value);
+  require("log_bin", "ON");
+  require("binlog_format", "ROW");
+  require("binlog_row_image", "FULL");
+  require("binlog_row_value_options", "");
   const std::string relays = variables_.contains("log_replica_updates") ? "log_replica_updates" : "log_slave_updates";
   if (variable(relays) == "OFF" && is_replica()) require(relays, "ON");
-  if (wrong.empty()) return;
-  // Its absence only causes a warning, but the same restart can turn it on.
-  if (!settings_.accept_unlogged_risk && variable("performance_schema") == "OFF") sql::append_item(lines, "performance_schema = ON");
-  throw ConnectorError("mysql.setup", "the server's settings do not allow change data capture: " + wrong,
-                       {.hint = fmt::format("Put these lines under [mysqld] in its configuration, and restart it: {}.", lines)});
+  if (obstacles.settings.empty() && !obstacles.lacks_select) return;
+  obstacles.lacks_replication = !may_read_log();
+  throw_obstacles(*this, obstacles);
+}
+
+bool Server::may_read_log() {
+  try {
+    sql_->query("SHOW BINARY LOGS");
+  } catch (const mysql::ServerError& error) {
+    if (error.number() == ER_SPECIFIC_ACCESS_DENIED_ERROR) return false;
+  }
+  return may_dump(*this);
 }
 
 std::string Server::variable(const std::string& name) const {
@@ -112,35 +135,6 @@ bool Server::touched_files_at(std::int64_t time_s) {
                                                   "UNIX_TIMESTAMP() - variable_value - {} BETWEEN 0 AND {}",
                                                   time_s, kStartSecondsMax))
                               .empty();
-}
-
-void Server::check_unlogged_sessions() {
-  unlogged_ = {};
-  const auto microseconds = [this](const std::string& seconds) {
-    return parse_number<std::int64_t>(sql_->query(fmt::format("SELECT FLOOR(({}) * 1000000)", seconds)).at(0).at(0)).value_or(0);
-  };
-  if (started_us_ == 0) {
-    // In this order the result is never late, so a server that started just before the connector does not seem to have restarted.
-    const std::int64_t now_us = microseconds("UNIX_TIMESTAMP()");
-    started_us_ = now_us - microseconds(sql_->query("SHOW GLOBAL STATUS LIKE 'Uptime'").at(0).at(1));
-  }
-  if (variable("performance_schema") != "ON") {
-    unlogged_.obstacle = {.text = "performance_schema is off",
-                          .cure = "Put performance_schema = ON under [mysqld], and restart the server"};
-    return;
-  }
-  constexpr std::string_view kDigests = "performance_schema.events_statements_summary_by_digest";
-  try {
-    unlogged_.last_us = microseconds(
-        fmt::format("SELECT UNIX_TIMESTAMP(MAX(last_seen)) FROM {} WHERE LOWER(digest_text) LIKE 'set %sql_log_bin%'", kDigests));
-    // A full table counts new statements in a row without a digest. The connector's own statements keep a working one from being empty.
-    if (sql_->query(fmt::format("SELECT COUNT(*) > 0 AND COUNT(*) = COUNT(digest) FROM {}", kDigests)).at(0).at(0) != "1") {
-      unlogged_.obstacle = {.text = fmt::format("{} is full or turned off", kDigests),
-                            .cure = "Enable the consumer statements_digest, or raise performance_schema_digests_size"};
-    }
-  } catch (const mysql::ServerError& error) {
-    unlogged_.obstacle = {.text = error.what(), .cure = fmt::format("Run GRANT SELECT ON {} TO {}", kDigests, account_)};
-  }
 }
 
 std::string Server::fold(const std::string& name) {
@@ -166,6 +160,17 @@ Charset& Server::charset(std::uint64_t collation) {
   return charsets_.try_emplace(collation, rows[0].at(0), parse_number<std::uint32_t>(rows[0].at(1)).value_or(1), convert).first->second;
 }
 
+Charset& Server::charset_named(const std::string& name) {
+  if (!collations_.contains(name)) {
+    const auto rows =
+        sql_->query("SELECT id FROM information_schema.collations WHERE is_default = 'Yes' AND character_set_name = " +
+                    sql_->literal(name == "utf8" ? "utf8mb3" : name) + " OR collation_name = " + sql_->literal(name + "_bin"));
+    if (rows.empty()) throw Undecodable(fmt::format("the server has no character set {}", name));
+    collations_[name] = parse_number(rows[0].at(0)).value_or(0);
+  }
+  return charset(collations_[name]);
+}
+
 // File, Position, Binlog_Do_DB, Binlog_Ignore_DB
 std::vector<std::string> Server::log_status() {
   try {
@@ -176,14 +181,17 @@ std::vector<std::string> Server::log_status() {
   }
 }
 
-void Server::throw_missing_grant() const {
-  throw ConnectorError("mysql.setup", "the user may not read the binary log",
-                       {.hint = fmt::format("Run GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {}.", account_)});
+void Server::throw_missing_grant() {
+  throw_obstacles(*this, {.lacks_replication = true});
+}
+
+Bookmark Server::end_of_log() {
+  const std::vector<std::string> status = log_status();
+  return {.file = status.at(0), .offset = std::stoll(status.at(1))};
 }
 
 Location Server::log_end() {
-  const std::vector<std::string> status = log_status();
-  return Location::of(status.at(0), std::stoull(status.at(1)));
+  return location_of(end_of_log());
 }
 
 GtidSet Server::visible_gtids() {
@@ -195,8 +203,24 @@ GtidSet Server::visible_gtids() {
   return GtidSet::parse(sql_->query("SELECT " + value).at(0).at(0)).value();
 }
 
+// The server counts a transaction without a GTID as ongoing from before it is logged until it is visible. Commits follow the order of the
+// log, so an invisible transaction up to the position would be counted together with every later one.
+bool Server::has_committed_anonymous(const Position& position) {
+  constexpr int kQuickTries = 3;
+  const auto ongoing = [this] {
+    return parse_number(sql_->query("SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'").at(0).at(1)).value_or(0);
+  };
+  std::uint64_t count = 0;
+  for (int i = 0; i < kQuickTries; ++i) {
+    if (count = ongoing(); count == 0) return true;
+  }
+  if (variable("binlog_order_commits") != "ON") return false;
+  const std::uint64_t later = count_anonymous_after(*this, position, 2 * count);
+  return ongoing() <= later;
+}
+
 bool Server::has_committed(const Position& position) {
-  if (!is_mariadb()) return visible_gtids().contains(position.gtids);
+  if (!is_mariadb()) return visible_gtids().contains(position.gtids) && (position.offset == 0 || has_committed_anonymous(position));
   // MariaDB commits an XA transaction after it has moved the snapshot position.
   for (const auto& row : recent_xids_.empty() ? Connection::Rows() : sql_->query("XA RECOVER")) {
     const std::size_t split = std::stoull(row.at(1));

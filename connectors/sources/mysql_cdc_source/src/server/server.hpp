@@ -20,15 +20,11 @@ struct Location {
   friend auto operator<=>(const Location&, const Location&) = default;
 };
 
-// What performance_schema knows about sessions that have set sql_log_bin.
-struct UnloggedSessions {
-  struct Obstacle {
-    std::string text = {};  // empty if every such session is seen
-    std::string cure = {};
-  };
-
-  std::int64_t last_us = 0;  // when the last one did so; 0 if none is known
-  Obstacle obstacle = {};
+// The worst of the channels through which a server replicates.
+struct ReplicaHealth {
+  Problem stopped = {};
+  Problem unknown = {};  // the server seems to be a replica, and the user may not see its status
+  std::int64_t lag_s = 0;
 };
 
 // The captured server, and a connection for short queries to it.
@@ -36,9 +32,9 @@ class Server {
  public:
   Server(const Settings& settings, const Context& context);
 
-  // Throws ConnectorError with every setting that the capture lacks.
+  // Throws ConnectorError with every setting that the capture lacks, and with the missing grants.
   void check_settings();
-  [[noreturn]] void throw_missing_grant() const;
+  [[noreturn]] void throw_missing_grant();
   // Opens another connection, and makes sure that it has reached the same server.
   [[nodiscard]] std::unique_ptr<Connection> connect(std::optional<Duration> timeout = {}) const;
 
@@ -48,6 +44,7 @@ class Server {
   [[nodiscard]] std::string name() const { return variable(is_mariadb() ? "server_id" : "server_uuid"); }
   // Connection::server_identity of this server, and of those that it replicates as far as it knows them.
   [[nodiscard]] const std::vector<std::string>& identities() const { return identities_; }
+  [[nodiscard]] const std::string& database() const { return settings_.database; }
   [[nodiscard]] const std::string& account() const { return account_; }
   // As of check_settings. Empty if the server has no such variable.
   [[nodiscard]] std::string variable(const std::string& name) const;
@@ -55,18 +52,19 @@ class Server {
   [[nodiscard]] bool filters_log() const { return !logged_databases_.empty() || !ignored_databases_.empty(); }
   // MariaDB's CREATE_TIME is the time of a file's last change, and Kubernetes changes the owner of every file just before a start.
   [[nodiscard]] bool touched_files_at(std::int64_t time_s);
-  // Updates the next two.
-  void check_unlogged_sessions();
-  [[nodiscard]] const UnloggedSessions& unlogged_sessions() const { return unlogged_; }
-  // When the server started, and forgot the earlier sessions.
-  [[nodiscard]] std::int64_t started_us() const { return started_us_; }
+  // Whether the server gives every transaction a GTID.
+  [[nodiscard]] bool has_gtids() const { return is_mariadb() || variable("gtid_mode") == "ON"; }
+  // Asks the server. The result is empty for a primary.
+  [[nodiscard]] ReplicaHealth replica_health();
   // Applies lower_case_table_names.
   [[nodiscard]] std::string fold(const std::string& name);
   [[nodiscard]] TableName fold(const TableName& name) { return {fold(name.database), fold(name.table)}; }
   [[nodiscard]] Charset& charset(std::uint64_t collation);
+  [[nodiscard]] Charset& charset_named(const std::string& name);
 
   // Every visible transaction is logged before it.
   [[nodiscard]] Location log_end();
+  [[nodiscard]] Bookmark end_of_log();
   [[nodiscard]] GtidSet visible_gtids();
   // A transaction is sent before it is visible, for example while it waits for a semi-synchronous replica.
   [[nodiscard]] bool has_committed(const Position& position);
@@ -75,18 +73,21 @@ class Server {
  private:
   [[nodiscard]] std::vector<std::string> log_status();
   [[nodiscard]] bool is_replica();
+  [[nodiscard]] bool may_read_log();
+  [[nodiscard]] bool has_committed_anonymous(const Position& position);
+  [[nodiscard]] std::unique_ptr<Connection> connect_first();
 
   const Settings& settings_;
   const Context& context_;
   std::vector<std::string> identities_;
+  bool may_use_database_ = true;
   std::unique_ptr<Connection> sql_;
   std::string account_;
   std::map<std::string, std::string> variables_;
   std::string logged_databases_;
   std::string ignored_databases_;
-  UnloggedSessions unlogged_;
-  std::int64_t started_us_ = 0;
   std::map<std::uint64_t, Charset> charsets_;
+  std::map<std::string, std::uint64_t> collations_;  // one of each character set
   std::deque<std::string> recent_xids_;
 };
 
